@@ -79,15 +79,7 @@ impl Relay {
         let listener = flotilla_tcp::listen(address, BACKLOG).and_then(TcpListener::from_std);
         let listener = listener.map_err(|error| RelayError::Listen { address, error })?;
         let tls = TlsAcceptor::from(Arc::new(folder.identity.server_config()?));
-        let shared = Arc::new(Shared {
-            folder: Mutex::new(folder),
-            ready: Mutex::default(),
-            came: Notify::new(),
-            is_served: watch::Sender::new(false),
-            ports: watch::Sender::default(),
-            problems: Mutex::default(),
-        });
-        Ok(Self { shared, listener, tls })
+        Ok(Self { shared: Arc::new(Shared::new(folder)), listener, tls })
     }
 
     /// Never ends.
@@ -123,6 +115,17 @@ impl Relay {
 }
 
 impl Shared {
+    fn new(folder: Folder) -> Self {
+        Self {
+            folder: Mutex::new(folder),
+            ready: Mutex::default(),
+            came: Notify::new(),
+            is_served: watch::Sender::new(false),
+            ports: watch::Sender::default(),
+            problems: Mutex::default(),
+        }
+    }
+
     /// The connection, if it is one of the owner's nodes and waits for partners.
     async fn meet(&self, tls: &TlsAcceptor, stream: TcpStream) -> io::Result<Option<TlsStream<TcpStream>>> {
         let mut stream = tls.accept(stream).await?;
@@ -237,5 +240,42 @@ impl Shared {
                 return tracing::info!(client = %partner.client, "no node took a partner");
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Barrier;
+
+    use super::*;
+
+    /// One connection ends while another comes, many times.
+    #[test]
+    fn a_ready_connection_is_never_overlooked() {
+        let folder = tempfile::tempdir().unwrap();
+        Folder::init(folder.path(), "127.0.0.1:1".parse().unwrap()).unwrap();
+        let shared = Shared::new(Folder::open(folder.path()).unwrap());
+        let (begin, end) = (Barrier::new(2), Barrier::new(2));
+        let rounds = 0..50_000;
+        let overlooked = std::thread::scope(|scope| {
+            scope.spawn(|| {
+                for _ in rounds.clone() {
+                    begin.wait();
+                    shared.forget_gone();
+                    end.wait();
+                }
+            });
+            let mut overlooked = 0;
+            for _ in rounds.clone() {
+                begin.wait();
+                let (ready, coming) = oneshot::channel();
+                shared.join_ready(ready);
+                end.wait();
+                overlooked += usize::from(!*shared.is_served.borrow());
+                drop(coming);
+            }
+            overlooked
+        });
+        assert_eq!(overlooked, 0);
     }
 }
