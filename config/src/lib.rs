@@ -16,7 +16,9 @@ mod node_file;
 mod node_keys;
 pub mod parameters;
 mod problem;
+mod quantity;
 pub mod servers;
+mod services;
 mod size;
 mod suggest;
 mod telemetry_settings;
@@ -36,5 +38,9 @@ pub use node_config::{
 };
 pub use node_file::NodeFile;
 pub use problem::{ConfigError, Mismatch, Problem};
+pub use quantity::{Size, TimeSpan};
+pub use services::{
+    CalendarSettings, MailSettings, PgpKeySettings, ScannerSettings, SiteSettings, StoreSettings, TrackingSettings,
+};
 pub use size::{parse_rate, parse_size};
 pub use toml_text::{TomlProblem, parse_toml};

@@ -10,7 +10,7 @@ pub struct Mismatch {
 }
 
 impl Mismatch {
-    pub(crate) fn new(message: impl Into<String>, mend: impl Into<String>) -> Self {
+    pub fn new(message: impl Into<String>, mend: impl Into<String>) -> Self {
         Self { message: message.into(), mend: mend.into() }
     }
 }

@@ -16,6 +16,7 @@ mod contents;
 mod deduplication;
 mod delegation;
 mod event;
+mod feed;
 mod file;
 mod file_tree;
 mod folder;
@@ -75,6 +76,7 @@ pub use delegation::Delegation;
 pub use event::{
     EventHeader, EventKind, EventOptions, EventRecord, EventState, EventTable, FileSubject, Lease, OfEvent, Subject,
 };
+pub use feed::{FeedEntry, FeedFact, TransferChange};
 pub use file::{BlobRecord, FileRecord, Properties, Usage};
 pub use file_tree::FileTree;
 pub use folder::{Entry, Folder, FolderRecord};

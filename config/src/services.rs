@@ -1,0 +1,104 @@
+//! Settings of the services that routes and the tracking feed work with. Addresses, CAs and the secret are fields of every integration.
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use crate::{Size, TimeSpan};
+
+/// A partner's server, a bucket, or a folder on the nodes.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct SiteSettings {
+    /// Login name; for S3, the id of the access key.
+    pub user: Option<String>,
+    /// SFTP: accepted host keys, each as `SHA256:…`, as a public key, or as `@cert-authority` and the public key of a CA.
+    pub host_keys: Vec<String>,
+    /// HTTPS and S3: SHA-256 fingerprints of the only certificates that are accepted. Default: any certificate of a trusted CA.
+    pub certificates: Vec<String>,
+    /// S3: address of the store. Default: that of Amazon.
+    pub endpoint: Option<String>,
+    /// S3: default `us-east-1`.
+    pub region: Option<String>,
+    /// HTTP proxy, such as `http://proxy.example.org:3128`.
+    pub proxy: Option<String>,
+    /// Most connections of one node at a time. Default: 4.
+    pub max_connections: Option<u32>,
+    /// Most bytes that one node moves in a second.
+    pub max_rate: Option<Size>,
+    /// Longest time without progress. Default: 30s.
+    pub timeout: Option<TimeSpan>,
+    /// Do not read a sent file back to compare its checksum. For servers that allow no downloads.
+    pub skip_checksum: bool,
+    /// Write files under their final name. For servers that allow no renaming.
+    pub skip_temporary_name: bool,
+}
+
+/// A virus scanner that speaks ICAP or the protocol of clamd.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct ScannerSettings {
+    /// Largest file that the scanner examines completely. Default: 25MB.
+    pub max_size: Option<Size>,
+    /// Let a file pass, marked as not scanned, if it is too large or the scanner did not read it all. Default: quarantine.
+    pub pass_unscanned: bool,
+    /// Let files pass, marked as not scanned, while the scanner is down. Default: they wait.
+    pub pass_when_down: bool,
+    /// Most connections of one node at a time. Default: 4.
+    pub max_connections: Option<u32>,
+    /// Longest time without progress. Default: 2m.
+    pub timeout: Option<TimeSpan>,
+}
+
+/// An SMTP server.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct MailSettings {
+    /// Address of the sender.
+    pub from: String,
+    /// Login name, if the server requires one.
+    pub user: Option<String>,
+    /// Send without TLS. For a relay on a trusted network; no password is sent then.
+    pub without_tls: bool,
+    /// Longest wait for an answer. Default: 15s.
+    pub timeout: Option<TimeSpan>,
+}
+
+/// A reader of the tracking feed: a receiver of CloudEvents, a syslog server, or a PostgreSQL database.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct TrackingSettings {
+    /// CloudEvents and syslog: send only these types, such as `transfer.failed` or `transfer.*`. Default: all.
+    pub types: Vec<String>,
+    /// Longest wait for an answer. Default: 10s.
+    pub timeout: Option<TimeSpan>,
+}
+
+/// A rule that moves the contents of files from the nodes' disks to an object store.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct StoreSettings {
+    /// Name of the site with the bucket.
+    pub site: String,
+    /// Move contents that are at least this old.
+    pub older_than: Option<TimeSpan>,
+    /// Move contents of at least this size. If the age is set too, both must apply.
+    pub larger_than: Option<Size>,
+    /// How long the nodes keep their copies after the store has one. Default: 1h.
+    pub keep_local: Option<TimeSpan>,
+}
+
+/// An OpenPGP key. The secret of the integration is its private key, if it is one of yours.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct PgpKeySettings {
+    /// The public key in ASCII armour. Of a private key it is filled in.
+    pub public_key: String,
+}
+
+/// Days on which schedules do not run.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct CalendarSettings {
+    /// Dates such as `2027-03-26`, or `12-25` for every year.
+    pub holidays: Vec<String>,
+}

@@ -1,0 +1,67 @@
+//! The tracking feed: changes of transfers, partners' activity and the audit log, in the order of the log.
+//!
+//! Positions begin at 1 and have no holes. The oldest entries leave first, so a reader recognises a gap by the first position that is left.
+
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use crate::activity::Activity;
+use crate::audit::AuditRecord;
+use crate::transfer::Transfer;
+use crate::work::StepReport;
+
+/// One entry of the feed.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct FeedEntry {
+    /// The log's time.
+    pub at_ms: u64,
+    pub fact: FeedFact,
+}
+
+/// The subject of an entry. Rows are shared with their tables.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub enum FeedFact {
+    /// `row` is the transfer after the change.
+    Transfer { change: TransferChange, row: Arc<Transfer> },
+    /// `number` is the key in [`crate::State::activity`].
+    Activity { number: u64, row: Arc<Activity> },
+    Audit(Arc<AuditRecord>),
+}
+
+/// A change of a transfer.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub enum TransferChange {
+    Received,
+    /// The file has lost its temporary name.
+    Renamed,
+    StepEnded(Box<StepReport>),
+    /// A step failed and will be tried again.
+    Retrying,
+    /// A step waits for a scanner or for other files.
+    Waiting,
+    Processed,
+    Failed,
+    OutcomeUnknown,
+    /// An operator has retried, resolved or resubmitted the transfer.
+    Resumed,
+    Quarantined,
+}
+
+impl TransferChange {
+    /// The name that readers of the feed see.
+    pub fn name(&self) -> &'static str {
+        match self {
+            Self::Received => "received",
+            Self::Renamed => "renamed",
+            Self::StepEnded(_) => "step.ended",
+            Self::Retrying => "retrying",
+            Self::Waiting => "waiting",
+            Self::Processed => "processed",
+            Self::Failed => "failed",
+            Self::OutcomeUnknown => "unknown",
+            Self::Resumed => "resumed",
+            Self::Quarantined => "quarantined",
+        }
+    }
+}
