@@ -1,0 +1,100 @@
+//! Writing archives to an output that cannot seek, at each format's default level.
+
+use std::io::{self, BufWriter, Read, Write};
+
+use flate2::{Compression, GzBuilder};
+use jiff::{Timestamp, tz::Offset};
+use zip::{CompressionMethod, DateTime, ZipWriter, write::SimpleFileOptions};
+
+use crate::{ArchiveError, names::Names};
+
+/// Larger files get zip64 headers. The margin to 4 GiB is for contents that grow when they are compressed.
+const ZIP32_BYTES_MAX: u64 = 7 << 29;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Format {
+    Zip,
+    Gzip,
+    Zstd,
+}
+
+impl Format {
+    pub fn extension(self) -> &'static str {
+        match self {
+            Self::Zip => "zip",
+            Self::Gzip => "gz",
+            Self::Zstd => "zst",
+        }
+    }
+}
+
+/// A file to compress.
+pub struct Input<'a> {
+    /// A relative path; only zip stores it.
+    pub name: String,
+    /// The exact length of `contents`.
+    pub length: u64,
+    pub modified_ms: u64,
+    pub contents: Box<dyn Read + 'a>,
+}
+
+impl Input<'_> {
+    fn copy_to(mut self, output: &mut dyn Write) -> Result<(), ArchiveError> {
+        let copied = io::copy(&mut self.contents.by_ref().take(self.length), output)?;
+        if copied != self.length || self.contents.read(&mut [0])? != 0 {
+            return Err(ArchiveError::WrongLength(self.name));
+        }
+        Ok(())
+    }
+}
+
+/// Writes one archive. Zip drops each input before it asks for the next; gzip and zstd require exactly one.
+pub fn compress<'a>(
+    format: Format,
+    inputs: &mut dyn Iterator<Item = Input<'a>>,
+    output: &mut dyn Write,
+) -> Result<(), ArchiveError> {
+    let mut output = BufWriter::with_capacity(64 << 10, output);
+    let mut only_input = || inputs.next().filter(|_| inputs.next().is_none()).ok_or(ArchiveError::NotOneInput);
+    match format {
+        Format::Zip => write_zip(inputs, &mut output)?,
+        Format::Gzip => {
+            let input = only_input()?;
+            let modified = u32::try_from(input.modified_ms / 1000).unwrap_or(0);
+            let mut encoder = GzBuilder::new().mtime(modified).write(&mut output, Compression::default());
+            input.copy_to(&mut encoder)?;
+            encoder.finish()?;
+        }
+        Format::Zstd => {
+            let input = only_input()?;
+            let mut encoder = zstd::Encoder::new(&mut output, zstd::DEFAULT_COMPRESSION_LEVEL)?;
+            encoder.include_checksum(true)?;
+            encoder.set_pledged_src_size(Some(input.length))?;
+            input.copy_to(&mut encoder)?;
+            encoder.finish()?;
+        }
+    }
+    Ok(output.flush()?)
+}
+
+fn write_zip(inputs: &mut dyn Iterator<Item = Input<'_>>, output: &mut dyn Write) -> Result<(), ArchiveError> {
+    let (mut zip, mut names) = (ZipWriter::new_stream(output), Names::default());
+    for input in inputs {
+        let options = SimpleFileOptions::default()
+            .compression_method(CompressionMethod::Deflated)
+            .large_file(input.length > ZIP32_BYTES_MAX)
+            .last_modified_time(zip_time(input.modified_ms).unwrap_or_default());
+        zip.start_file(names.add(&input.name)?, options).map_err(io::Error::from)?;
+        input.copy_to(&mut zip)?;
+    }
+    zip.finish().map_err(io::Error::from)?;
+    Ok(())
+}
+
+/// Zip has no time zones, so the time is UTC, and no years outside 1980 to 2107.
+fn zip_time(time_ms: u64) -> Option<DateTime> {
+    let time = Offset::UTC.to_datetime(Timestamp::from_millisecond(time_ms.try_into().ok()?).ok()?);
+    let [month, day, hour, minute, second] =
+        [time.month(), time.day(), time.hour(), time.minute(), time.second()].map(i8::unsigned_abs);
+    DateTime::from_date_and_time(time.year().unsigned_abs(), month, day, hour, minute, second).ok()
+}

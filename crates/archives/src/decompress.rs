@@ -1,0 +1,112 @@
+//! Reading hostile archives. Sizes in headers can lie, so the limits apply to the bytes that really come out.
+
+use std::{
+    cell::Cell,
+    io::{self, Read, Seek},
+};
+
+use flate2::read::MultiGzDecoder;
+
+use crate::{ArchiveError, ReadSeek, blocks::Blocks, names::without_extension, unzip::unzip};
+
+/// Small files can have any ratio without harm.
+const RATIO_FREE_BYTES: u64 = 1 << 20;
+/// A window of 32 MiB; the regular levels, up to 19, need 8 MiB.
+const ZSTD_WINDOW_LOG_MAX: u32 = 25;
+
+/// Limits for one archive as a whole.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Limits {
+    /// Also bounds the memory for the directory of a zip archive.
+    pub files_max: u32,
+    pub bytes_max: u64,
+    /// Bytes of output for each byte of the archive, beyond the first MiB of output.
+    pub ratio_max: u32,
+}
+
+type Each<'a> = dyn FnMut(&str, &mut dyn Read) -> io::Result<()> + 'a;
+
+/// Calls `each` with the safe relative path and the contents of every file; contents left unread are still checked.
+/// The first bytes decide the format. The file in gzip or zstd is called `name` without its folder and extension.
+pub fn decompress(
+    name: &str,
+    input: &mut dyn ReadSeek,
+    limits: &Limits,
+    each: &mut Each<'_>,
+) -> Result<(), ArchiveError> {
+    let allowance = Cell::new(u64::MAX);
+    let mut input = Blocks::new(input, &allowance)?;
+    let magic = input.bytes_at(0, 4)?;
+    input.rewind()?;
+    let mut budget = Budget { limits: *limits, archive_bytes: input.length, output_bytes: 0 };
+    let mut contents: Box<dyn Read> = match magic[..] {
+        [b'P', b'K', 3, 4] | [b'P', b'K', 5, 6] => {
+            return unzip(input, limits.files_max, &mut |path, contents| budget.deliver(path, contents, each));
+        }
+        [0x1f, 0x8b, ..] => Box::new(MultiGzDecoder::new(input)),
+        // The second pattern is a skippable frame, with which pzstd begins.
+        [0x28, 0xb5, 0x2f, 0xfd] | [0x50..=0x5f, 0x2a, 0x4d, 0x18] => {
+            let mut decoder = zstd::Decoder::new(input)?;
+            decoder.window_log_max(ZSTD_WINDOW_LOG_MAX)?;
+            Box::new(decoder)
+        }
+        _ => return Err(ArchiveError::UnknownFormat),
+    };
+    if limits.files_max == 0 {
+        return Err(ArchiveError::TooManyFiles(0));
+    }
+    budget.deliver(&without_extension(name)?, &mut contents, each)
+}
+
+struct Budget {
+    limits: Limits,
+    archive_bytes: u64,
+    output_bytes: u64,
+}
+
+impl Budget {
+    fn deliver(&mut self, path: &str, contents: &mut dyn Read, each: &mut Each<'_>) -> Result<(), ArchiveError> {
+        let mut reader = BudgetReader { contents, budget: self, failure: None };
+        let result = each(path, &mut reader).and_then(|()| io::copy(&mut reader, &mut io::sink()).map(drop));
+        reader.failure.map_or(result.map_err(ArchiveError::Io), Err)
+    }
+
+    fn spend(&mut self, length: usize) -> Result<usize, ArchiveError> {
+        let Limits { bytes_max, ratio_max, .. } = self.limits;
+        self.output_bytes += length as u64;
+        if self.output_bytes > bytes_max {
+            return Err(ArchiveError::TooLarge(bytes_max));
+        }
+        if self.output_bytes.saturating_sub(RATIO_FREE_BYTES) > self.archive_bytes.saturating_mul(ratio_max.into()) {
+            return Err(ArchiveError::RatioTooHigh(ratio_max));
+        }
+        Ok(length)
+    }
+}
+
+/// Remembers its failure, which the callback may replace or ignore.
+struct BudgetReader<'a> {
+    contents: &'a mut dyn Read,
+    budget: &'a mut Budget,
+    failure: Option<ArchiveError>,
+}
+
+impl Read for BudgetReader<'_> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let result = match self.failure.take() {
+            Some(failure) => Err(failure),
+            None if buffer.is_empty() => Ok(0),
+            None => self.contents.read(buffer).map_err(decoding_error).and_then(|length| self.budget.spend(length)),
+        };
+        result.map_err(|failure| io::Error::other(self.failure.insert(failure).to_string()))
+    }
+}
+
+fn decoding_error(error: io::Error) -> ArchiveError {
+    // The zstd library reports only a text.
+    if error.to_string().contains("too much memory") {
+        ArchiveError::WindowTooLarge
+    } else {
+        ArchiveError::damaged(error)
+    }
+}

@@ -1,0 +1,30 @@
+//! OpenPGP for the steps of routes: keys, and messages of any size in constant memory. All functions block.
+//!
+//! **Output is unchecked until the function returns `Ok`**: integrity and signatures come at the end of a message.
+//! The caller holds the output back, and discards it after an error.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `error` | errors, and the guard against panics of the library |
+//! | `public_key` | reading key files; partners' keys |
+//! | `private_key` | importing and generating our own keys |
+//! | `validity` | which key or subkey may do what, and when |
+//! | `write` | encrypting and signing |
+//! | `read` | decrypting and verifying |
+//! | `layers` | unwrapping a hostile message within limits |
+
+mod error;
+mod layers;
+mod private_key;
+mod public_key;
+mod read;
+mod validity;
+mod write;
+
+pub use self::{
+    error::PgpError,
+    private_key::{PrivateKey, is_private_key},
+    public_key::PublicKey,
+    read::{decrypt, verify, verify_detached},
+    write::{encrypt, sign},
+};

@@ -1,0 +1,97 @@
+//! Key files as people send them, and public keys.
+
+use std::{fmt, sync::Arc};
+
+use pgp::composed::{ArmorOptions, PublicOrSecret, SignedPublicKey};
+
+use crate::{
+    PgpError,
+    error::guarded,
+    is_private_key,
+    validity::{NEVER, Purpose, Validity},
+};
+
+/// Room for a photo and some hundred certifications.
+const KEY_BYTES_MAX: usize = 1 << 20;
+
+/// A public key with its subkeys. Clones are cheap.
+#[derive(Clone)]
+pub struct PublicKey {
+    pub(crate) signed: Arc<SignedPublicKey>,
+    pub(crate) validity: Arc<Validity>,
+}
+
+impl PublicKey {
+    /// Reads one key, armoured or binary. Accepts expired and revoked keys, and refuses private keys.
+    pub fn parse(bytes: &[u8]) -> Result<Self, PgpError> {
+        if is_private_key(bytes) {
+            return Err(PgpError::NotPublic);
+        }
+        guarded(|| match read_key(bytes)? {
+            PublicOrSecret::Public(key) => Self::new(key),
+            PublicOrSecret::Secret(_) => Err(PgpError::NotPublic),
+        })
+    }
+
+    pub(crate) fn new(signed: SignedPublicKey) -> Result<Self, PgpError> {
+        Ok(Self { validity: Arc::new(Validity::of(&signed)?), signed: Arc::new(signed) })
+    }
+
+    pub fn armored(&self) -> Result<String, PgpError> {
+        guarded(|| self.signed.to_armored_string(ArmorOptions::default()).map_err(PgpError::create))
+    }
+
+    /// The primary key's fingerprint in upper-case hexadecimal, as GnuPG prints it.
+    pub fn fingerprint(&self) -> String {
+        self.validity.fingerprint()
+    }
+
+    /// The primary user ID, without control characters.
+    pub fn user(&self) -> String {
+        self.validity.user.clone()
+    }
+
+    /// The time at which the key loses its last means to encrypt or its last means to sign, whichever is earlier.
+    pub fn expires_ms(&self) -> Option<u64> {
+        let ends = [Purpose::Encrypt, Purpose::Sign].into_iter().filter_map(|purpose| {
+            let usable = self.validity.serving(purpose).filter(|component| component.revoked_ms == NEVER);
+            usable.map(|component| component.expires_ms).max()
+        });
+        Some(ends.fold(self.validity.primary.expires_ms, u64::min)).filter(|end| *end != NEVER)
+    }
+
+    pub fn is_revoked(&self) -> bool {
+        self.validity.primary.revoked_ms != NEVER
+    }
+}
+
+impl fmt::Debug for PublicKey {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(formatter, "PublicKey({})", self.fingerprint())
+    }
+}
+
+pub(crate) fn read_key(bytes: &[u8]) -> Result<PublicOrSecret, PgpError> {
+    if bytes.len() > KEY_BYTES_MAX {
+        return Err(PgpError::NotAKey);
+    }
+    // The library ignores all armoured blocks but the first.
+    if occurrences(bytes, b"-----BEGIN PGP ") > 1 {
+        return Err(PgpError::SeveralKeys);
+    }
+    let (mut keys, _) = PublicOrSecret::from_reader_many_buf(trim_start(bytes)).map_err(|_| PgpError::NotAKey)?;
+    match (keys.next(), keys.next()) {
+        (Some(Ok(key)), None) => Ok(key),
+        (Some(Ok(_)), Some(Ok(_))) => Err(PgpError::SeveralKeys),
+        _ => Err(PgpError::NotAKey),
+    }
+}
+
+pub(crate) fn occurrences(bytes: &[u8], text: &[u8]) -> usize {
+    bytes.windows(text.len()).filter(|window| *window == text).count()
+}
+
+/// Skips the byte order mark and the blank lines that editors add. No binary OpenPGP data begins with either.
+pub(crate) fn trim_start(bytes: &[u8]) -> &[u8] {
+    bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(bytes).trim_ascii_start()
+}

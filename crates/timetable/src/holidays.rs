@@ -1,0 +1,34 @@
+//! Local days on which a schedule does not fire. Firings on such days are dropped, not moved.
+
+use std::collections::BTreeSet;
+
+use jiff::civil::Date;
+
+use crate::TimetableError;
+
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Holidays {
+    dates: BTreeSet<Date>,
+    /// Month and day.
+    yearly: BTreeSet<(i8, i8)>,
+}
+
+impl Holidays {
+    /// Reads days such as `2027-03-26`, or `12-25` for every year.
+    pub fn parse(days: &[String]) -> Result<Self, TimetableError> {
+        let mut holidays = Self::default();
+        for day in days.iter().map(|day| day.trim()) {
+            // The year 2000 has a 29 February.
+            match (day.len(), day.parse::<Date>(), format!("2000-{day}").parse::<Date>()) {
+                (10, Ok(date), _) => holidays.dates.insert(date),
+                (5, _, Ok(date)) => holidays.yearly.insert((date.month(), date.day())),
+                _ => return Err(TimetableError::InvalidHoliday(day.to_owned())),
+            };
+        }
+        Ok(holidays)
+    }
+
+    pub(crate) fn contains(&self, date: Date) -> bool {
+        self.dates.contains(&date) || self.yearly.contains(&(date.month(), date.day()))
+    }
+}
