@@ -18,8 +18,8 @@ use crate::PgpError;
 
 /// The allowance of the innermost layer, for session keys and signatures: enough for hundreds of recipients.
 const PACKETS_BYTES_MAX: usize = 256 << 10;
-/// The allowance of outer layers, which are read in blocks: an armoured AEAD chunk of 4 MiB is the largest.
-const BLOCK_BYTES_MAX: usize = 8 << 20;
+/// The allowance of outer layers, which are read in blocks: at most two AEAD chunks of 4 MiB, armoured.
+const BLOCK_BYTES_MAX: usize = 12 << 20;
 /// The file, its encryption, and two compressions.
 const LAYERS_MAX: usize = 4;
 /// Each signature costs a pass over the contents.

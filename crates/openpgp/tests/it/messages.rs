@@ -68,7 +68,7 @@ fn options_of_senders_are_understood() {
         "-z0",
         "--compress-algo bzip2",
         "--compress-algo zip",
-        "--cipher-algo CAST5",
+        "--cipher-algo AES128",
         "--throw-keyids -r other",
         "-u other",
     ] {
@@ -161,4 +161,15 @@ fn memory_does_not_grow_with_the_message() {
     });
     assert!(large < small + 3000, "from {small} to {large} KiB");
     gpg.run("-o contents -d message", b"");
+}
+
+/// From version 2.3 on, GnuPG encrypts for its own keys in AEAD chunks of 4 MiB, which the limits must permit.
+#[test]
+fn a_large_armored_message_for_a_key_of_gnupg_is_read() {
+    let gpg = Gnupg::new();
+    gpg.generate("ed25519 sign never", &["cv25519 encr never"]);
+    let (contents, mut output) = (vec![7; 9 << 20], Vec::new());
+    let message = gpg.run("-z0 -ae -r partner", &contents);
+    decrypt(&mut &message[..], &mut output, &[gpg.private()], &[], u64::MAX).unwrap();
+    assert!(output == contents);
 }
