@@ -1,0 +1,27 @@
+//! Notifications by SMTP. Each mail has one recipient, since a server may accept some recipients and refuse others.
+
+mod mailer;
+mod settings;
+
+pub use mailer::Mailer;
+pub use settings::{check_address, check_mail};
+
+/// A field of the integration, and its problem.
+pub type Invalid = (&'static str, String);
+
+#[derive(Debug, thiserror::Error)]
+pub enum MailError {
+    #[error("{0}")]
+    Invalid(String),
+    #[error("mail server {server} is unavailable during {stage}: {reason}")]
+    Unavailable { server: String, stage: &'static str, reason: String },
+    #[error("mail server {server} refused {stage}: {reason}")]
+    Refused { server: String, stage: &'static str, reason: String },
+}
+
+impl MailError {
+    /// The mail may have been delivered nevertheless; repeat it with the same id.
+    pub fn is_retryable(&self) -> bool {
+        matches!(self, Self::Unavailable { .. })
+    }
+}

@@ -1,0 +1,70 @@
+//! Checks of settings and addresses, without I/O.
+
+use flotilla_config::MailSettings;
+use lettre::message::Mailbox;
+use url::Url;
+
+use crate::Invalid;
+
+pub fn check_mail(urls: &[String], settings: &MailSettings) -> Result<(), Invalid> {
+    if urls.is_empty() {
+        return Err(("urls", "name a server, such as smtp://mail.example.org:587".to_owned()));
+    }
+    for url in urls {
+        Relay::parse(url, settings.without_tls).map_err(|problem| ("urls", problem))?;
+    }
+    check_address(&settings.from).map_err(|problem| ("from", problem))?;
+    if settings.without_tls && settings.user.is_some() {
+        return Err(("user", "a login requires TLS; remove user or without_tls".to_owned()));
+    }
+    if settings.timeout.as_ref().is_some_and(|timeout| timeout.duration().is_zero()) {
+        return Err(("timeout", "the timeout must be longer than zero".to_owned()));
+    }
+    Ok(())
+}
+
+/// Accepts one address, as `ops@example.org` or `Operations <ops@example.org>`.
+pub fn check_address(address: &str) -> Result<(), String> {
+    mailbox(address).map(drop)
+}
+
+pub(crate) fn mailbox(address: &str) -> Result<Mailbox, String> {
+    let plain = address.len() <= 512 && !address.contains(char::is_control);
+    let parsed = plain.then(|| address.parse().ok()).flatten();
+    parsed.ok_or_else(|| format!("{address:?} is not a mail address such as ops@example.org"))
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Encryption {
+    None,
+    StartTls,
+    Implicit,
+}
+
+pub(crate) struct Relay {
+    pub(crate) host: String,
+    pub(crate) port: u16,
+    pub(crate) encryption: Encryption,
+}
+
+impl Relay {
+    /// Errors do not repeat the address, which may contain a password.
+    pub(crate) fn parse(text: &str, without_tls: bool) -> Result<Self, String> {
+        let url = Url::parse(text).map_err(|error| format!("the address is not a URL: {error}"))?;
+        if url.password().is_some() || !url.username().is_empty() {
+            return Err("the address must not contain a user or a password; set user and the secret".to_owned());
+        }
+        let (encryption, default_port) = match (url.scheme(), without_tls) {
+            ("smtp", true) => (Encryption::None, 25),
+            ("smtp", false) => (Encryption::StartTls, 587),
+            ("smtps", false) => (Encryption::Implicit, 465),
+            ("smtps", true) => return Err("smtps:// always uses TLS; remove without_tls".to_owned()),
+            _ => return Err("the address must begin with smtp:// or smtps://".to_owned()),
+        };
+        if url.path().len() > 1 || url.query().is_some() || url.fragment().is_some() {
+            return Err("the address must end after the host and port".to_owned());
+        }
+        let host = url.host_str().ok_or("the address has no host")?.trim_matches(['[', ']']).to_owned();
+        Ok(Self { host, port: url.port().unwrap_or(default_port), encryption })
+    }
+}

@@ -1,0 +1,69 @@
+//! Clients of virus scanners. A file is clean only if the scanner answers after it has received the last byte.
+//!
+//! The caller decides what happens to a file that is not scanned.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `scanner` | the order of servers, and the acceptance test |
+//! | `server` | addresses, checks of settings, connections |
+//! | `source` | the contents of a file, counted and repeatable |
+//! | `exchange` | sending and receiving at the same time |
+//! | `icap` | RFC 3507 |
+//! | `clamd` | `INSTREAM` of ClamAV |
+//! | `samples` | the files of the acceptance test |
+
+mod clamd;
+mod exchange;
+mod icap;
+mod samples;
+mod scanner;
+mod server;
+mod source;
+
+use std::io;
+
+pub use scanner::Scanner;
+pub use server::check_scanner;
+
+/// The contents of a file.
+pub type Chunks = futures::stream::BoxStream<'static, io::Result<bytes::Bytes>>;
+
+/// A field of the integration, and its problem.
+pub type Invalid = (&'static str, String);
+
+/// The result of a scan.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Verdict {
+    Clean { detail: String },
+    Infected { threat: String },
+    NotScanned { reason: String },
+}
+
+impl Verdict {
+    /// ClamAV reports its own limits as if they were viruses.
+    fn of_threat(threat: &str) -> Self {
+        let threat = printable(threat);
+        if threat.starts_with("Heuristics.Limits.Exceeded") {
+            return Self::NotScanned { reason: format!("the file exceeds a limit of the scanner ({threat})") };
+        }
+        Self::Infected { threat }
+    }
+}
+
+/// A scan without a verdict. All variants but `Contents` mean that the scanner is down.
+#[derive(Debug, thiserror::Error)]
+pub enum ScanError {
+    #[error("cannot read the file: {0}")]
+    Contents(io::Error),
+    #[error("{0}")]
+    Settings(String),
+    #[error("scanner {server} failed: {cause}")]
+    Server { server: String, cause: io::Error },
+    #[error("the scanner failed the test: {0}")]
+    Unreliable(String),
+}
+
+/// Makes a text from a server fit for one line of a log.
+fn printable(text: &str) -> String {
+    text.trim().chars().filter(|character| !character.is_control()).take(200).collect()
+}

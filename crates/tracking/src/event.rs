@@ -1,0 +1,149 @@
+//! Entries of the feed as CloudEvents 1.0. The fields of their data are also the columns of the database.
+
+use std::ops::RangeInclusive;
+
+use flotilla_model::{Activity, AuditRecord, FeedEntry, FeedFact, StepReport, StepResult, Transfer, TransferChange};
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use serde_json::{Value, json};
+
+pub(crate) const TYPE_PREFIX: &str = "org.flotilla.";
+const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'.').remove(b'-').remove(b'_');
+
+/// The event of an entry. Its `id` is the position, by which receivers drop repetitions.
+pub fn cloud_event(cluster: &str, position: u64, entry: &FeedEntry) -> Value {
+    let (subject, data) = match &entry.fact {
+        FeedFact::Transfer { change, row } => {
+            let mut data = transfer_fields(row);
+            if let TransferChange::StepEnded(report) = change {
+                data["step"] = step_fields(report);
+            }
+            (row.id.to_string(), data)
+        }
+        FeedFact::Activity { number, row } => (row.account.to_string(), activity_fields(*number, row)),
+        FeedFact::Audit(row) => (row.operation.clone(), audit_fields(row)),
+    };
+    let mut event = envelope(cluster, position, &short_type(entry), entry.at_ms, data);
+    event["subject"] = subject.into();
+    event
+}
+
+/// The event for positions that left the feed unread. Its `sequence` is the last of them.
+pub fn gap_event(cluster: &str, lost: RangeInclusive<u64>, at_ms: u64) -> Value {
+    let mut event = envelope(cluster, *lost.end(), "gap", at_ms, gap_fields(&lost));
+    // An earlier attempt may have delivered the entry of that position, so the gap needs an id of its own.
+    event["id"] = format!("gap-{}-{}", lost.start(), lost.end()).into();
+    event
+}
+
+fn envelope(cluster: &str, position: u64, short_type: &str, at_ms: u64, data: Value) -> Value {
+    let mut event = json!({
+        "specversion": "1.0",
+        "id": position.to_string(),
+        "sequence": format!("{position:020}"),
+        "source": format!("/flotilla/{}", utf8_percent_encode(cluster, ESCAPED)),
+        "type": format!("{TYPE_PREFIX}{short_type}"),
+        "time": time(at_ms),
+        "datacontenttype": "application/json",
+    });
+    event["data"] = data;
+    event
+}
+
+pub(crate) fn short_type(entry: &FeedEntry) -> String {
+    match &entry.fact {
+        FeedFact::Transfer { change, .. } => format!("transfer.{}", change.name()),
+        FeedFact::Activity { row, .. } => format!("activity.{}", row.kind.name()),
+        FeedFact::Audit(_) => "audit".to_owned(),
+    }
+}
+
+fn time(at_ms: u64) -> String {
+    let instant = i64::try_from(at_ms).ok().and_then(|at_ms| jiff::Timestamp::from_millisecond(at_ms).ok());
+    format!("{:.3}", instant.unwrap_or(jiff::Timestamp::MAX))
+}
+
+pub(crate) fn gap_fields(lost: &RangeInclusive<u64>) -> Value {
+    json!({ "first_position": lost.start(), "last_position": lost.end() })
+}
+
+pub(crate) fn transfer_fields(row: &Transfer) -> Value {
+    json!({
+        "id": row.id.0,
+        "account": row.account.to_string(),
+        "path": row.path.to_string(),
+        "protocol": row.protocol.name(),
+        "remote": row.remote,
+        "bytes": row.length,
+        "sha256": row.sha256.to_string(),
+        "content_id": row.blob.to_string(),
+        "node": row.node.0,
+        "state": row.state.name(),
+        "started_at": time(row.started_ms),
+        "stored_at": time(row.stored_ms),
+        "ended_at": row.ended_ms.map(time),
+        "event": row.event.map(|event| event.0),
+        "failure": row.failure,
+    })
+}
+
+pub(crate) fn step_fields(report: &StepReport) -> Value {
+    let (succeeded, detail) = match &report.result {
+        StepResult::Succeeded { detail } => (true, detail),
+        StepResult::Failed { message } => (false, message),
+    };
+    json!({
+        "step": report.step,
+        "kind": report.kind,
+        "attempt": report.attempt,
+        "node": report.node.0,
+        "worker": report.worker.0,
+        "started_at": time(report.started_ms),
+        "duration_us": report.duration_us,
+        "succeeded": succeeded,
+        "detail": detail,
+    })
+}
+
+pub(crate) fn activity_fields(number: u64, row: &Activity) -> Value {
+    json!({
+        "id": number,
+        "at": time(row.at_ms),
+        "account": row.account.to_string(),
+        "kind": row.kind.name(),
+        "protocol": row.protocol.name(),
+        "remote": row.remote,
+        "path": row.path,
+        "target": row.target,
+        "bytes": row.bytes,
+        "content_id": row.fetched.map(|blob| blob.to_string()),
+        "failure": row.failure,
+    })
+}
+
+pub(crate) fn audit_fields(row: &AuditRecord) -> Value {
+    json!({
+        "id": row.id.0,
+        "at": time(row.at_ms),
+        "administrator": row.origin.who,
+        "remote": row.origin.remote,
+        "credential": row.credential,
+        "operation": row.operation,
+        "subject": row.subject,
+        "before": row.before,
+        "after": row.after,
+        "hash": row.hash().to_string(),
+        "previous_hash": row.previous.map(|hash| hash.to_string()),
+    })
+}
+
+/// JSON with escapes for everything but ASCII, which is safe in every encoding.
+pub(crate) fn ascii_json(value: &Value) -> String {
+    let mut text = String::new();
+    for unit in value.to_string().encode_utf16() {
+        match u8::try_from(unit) {
+            Ok(byte) if byte < 0x7f => text.push(byte.into()),
+            _ => text.push_str(&format!("\\u{unit:04x}")),
+        }
+    }
+    text
+}

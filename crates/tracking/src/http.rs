@@ -1,0 +1,47 @@
+//! The batched mode of CloudEvents over HTTP. Only a status of 2xx counts as delivery.
+
+use reqwest::Client;
+use reqwest::redirect::Policy;
+use serde_json::Value;
+
+use crate::settings::ReaderAddress;
+use crate::tracker::ReaderAccess;
+use crate::{Cause, within};
+
+pub(crate) fn client(tls: rustls::ClientConfig) -> reqwest::Result<Client> {
+    Client::builder().tls_backend_preconfigured(tls).redirect(Policy::none()).no_proxy().user_agent("Flotilla").build()
+}
+
+pub(crate) async fn send(access: &ReaderAccess, address: &ReaderAddress, mut events: &[Value]) -> Result<(), Cause> {
+    let mut limit = events.len();
+    loop {
+        let (part, rest) = events.split_at(limit.min(events.len()));
+        match post(access, address, part).await? {
+            200..300 if rest.is_empty() => return Ok(()),
+            200..300 => events = rest,
+            413 if part.len() > 1 => limit = part.len() / 2,
+            status => return Err(format!("the answer is HTTP {status}; {}", fix(status)).into()),
+        }
+    }
+}
+
+fn fix(status: u16) -> &'static str {
+    match status {
+        300..400 => "redirections are not followed, so set the final address",
+        401 | 403 => "check the token",
+        404 | 405 => "check the path of the address",
+        400 | 415 => "the receiver must accept application/cloudevents-batch+json",
+        413 => "raise the receiver's size limit",
+        _ => "see the receiver's log",
+    }
+}
+
+async fn post(access: &ReaderAccess, address: &ReaderAddress, events: &[Value]) -> Result<u16, Cause> {
+    let mut request = access.http.post(address.url.clone()).body(serde_json::to_vec(events)?);
+    request = request.header("content-type", "application/cloudevents-batch+json; charset=utf-8");
+    if !access.secret.is_empty() {
+        request = request.bearer_auth(access.secret.as_str());
+    }
+    let response = within(access.timeout, async { request.send().await.map_err(reqwest::Error::without_url) }).await?;
+    Ok(response.status().as_u16())
+}

@@ -1,0 +1,48 @@
+//! Readers of the tracking feed. The caller stores their positions and decides which node sends.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `tracker` | one reader, and the order of its servers |
+//! | `settings` | addresses, filters and their checks |
+//! | `batch` | the next entries of the feed, and gaps |
+//! | `event` | entries as CloudEvents |
+//! | `http` | batches of CloudEvents |
+//! | `syslog` | RFC 5424 over TLS |
+//! | `postgres` | the export to a database |
+
+mod batch;
+mod event;
+mod http;
+mod postgres;
+mod settings;
+mod syslog;
+mod tracker;
+
+use std::error::Error;
+use std::time::Duration;
+
+pub use batch::Feed;
+pub use event::{cloud_event, gap_event};
+pub use postgres::SCHEMA;
+pub use settings::check_tracker;
+pub use tracker::Tracker;
+
+/// A field of the integration, and its problem.
+pub type Invalid = (&'static str, String);
+
+/// After any error, repeat the call with the same position.
+#[derive(Debug, thiserror::Error)]
+pub enum TrackingError {
+    #[error("{0}")]
+    Settings(String),
+    /// Names each server with the reason of its failure.
+    #[error("{0}")]
+    Unavailable(String),
+}
+
+/// The failure of one server.
+type Cause = Box<dyn Error + Send + Sync>;
+
+async fn within<T, E: Into<Cause>>(timeout: Duration, work: impl Future<Output = Result<T, E>>) -> Result<T, Cause> {
+    tokio::time::timeout(timeout, work).await.map_err(|_| format!("no answer within {timeout:?}"))?.map_err(Into::into)
+}

@@ -1,0 +1,143 @@
+//! The export to PostgreSQL, exactly once: the position is a row that is locked and moved in the transaction of the batch.
+
+mod rows;
+mod session;
+
+use flotilla_model::State;
+
+use self::rows::ExportRows;
+pub(crate) use self::session::DatabaseSession;
+use crate::batch::{BATCH_MAX_ENTRIES, FeedBatch};
+use crate::settings::ReaderAddress;
+use crate::tracker::ReaderAccess;
+use crate::{Cause, Feed};
+
+/// Tables and views, as SQL that may be run repeatedly.
+pub const SCHEMA: &str = include_str!("schema.sql");
+
+const TABLE_COUNT: usize = 8;
+const TABLES: &str = "select relname::text,
+        has_table_privilege(oid, 'select') and has_table_privilege(oid, 'insert')
+        and (has_table_privilege(oid, 'update') or relname not in ('flotilla_position', 'flotilla_transfers'))
+    from pg_class where pg_table_is_visible(oid) and relname in ('flotilla_position', 'flotilla_transfers',
+        'flotilla_steps', 'flotilla_activity', 'flotilla_audit', 'flotilla_events', 'flotilla_gaps', 'flotilla_refused')";
+const POSITION: &str = "select position, filled_position from flotilla_position where cluster = $1";
+
+/// The session leaves `kept` while in use. An error or a dropped future closes it, which rolls the transaction back.
+pub(crate) async fn advance(
+    access: &ReaderAccess,
+    address: &ReaderAddress,
+    kept: &mut Option<DatabaseSession>,
+    feed: &dyn Feed,
+) -> Result<u64, Cause> {
+    let session = match kept.take().filter(DatabaseSession::is_open) {
+        Some(session) => session,
+        None => {
+            let session = DatabaseSession::connect(access, address).await?;
+            create_schema_if_missing(&session).await?;
+            session
+        }
+    };
+    let position = export(&session, &access.cluster, feed).await?;
+    *kept = Some(session);
+    Ok(position.min(feed.last_position()))
+}
+
+pub(crate) async fn test(access: &ReaderAccess, address: &ReaderAddress) -> Result<String, Cause> {
+    let session = DatabaseSession::connect(access, address).await?;
+    let report = if has_schema(&session).await? {
+        let (position, _) = read_position(&session, POSITION, &access.cluster).await?;
+        format!("logged in; the database is at position {position}")
+    } else {
+        "logged in; the first export creates the tables".to_owned()
+    };
+    session.close().await;
+    Ok(report)
+}
+
+/// Fails if the role lacks the rights to use the tables, or to create missing ones.
+async fn has_schema(session: &DatabaseSession) -> Result<bool, Cause> {
+    let tables = session.query(TABLES, &[]).await?;
+    for table in &tables {
+        if !table.try_get::<_, bool>(1)? {
+            let name: &str = table.try_get(0)?;
+            return Err(format!("the role lacks rights on {name}; `flotilla tracking schema` lists the grants").into());
+        }
+    }
+    let complete = tables.len() == TABLE_COUNT;
+    if !complete
+        && session.query("select where has_schema_privilege(current_schema(), 'create')", &[]).await?.is_empty()
+    {
+        return Err(
+            "tables are missing and the role may not create them; run the SQL of `flotilla tracking schema`".into()
+        );
+    }
+    Ok(complete)
+}
+
+async fn create_schema_if_missing(session: &DatabaseSession) -> Result<(), Cause> {
+    if has_schema(session).await? {
+        return Ok(());
+    }
+    session.begin().await?;
+    // Concurrent `create table if not exists` fails. The key is "flotilla" in ASCII.
+    session.run("select pg_advisory_xact_lock(x'666c6f74696c6c61'::bigint)").await?;
+    if !has_schema(session).await? {
+        session.run(SCHEMA).await?;
+    }
+    session.run("commit").await
+}
+
+/// Returns the position, and the position of the last back-fill.
+async fn read_position(session: &DatabaseSession, query: &str, cluster: &str) -> Result<(u64, Option<u64>), Cause> {
+    let Some(row) = session.query(query, &[cluster]).await?.pop() else { return Ok((0, None)) };
+    let (position, filled): (i64, Option<i64>) = (row.try_get(0)?, row.try_get(1)?);
+    Ok((position.try_into()?, filled.map(u64::try_from).transpose()?))
+}
+
+async fn export(session: &DatabaseSession, cluster: &str, feed: &dyn Feed) -> Result<u64, Cause> {
+    let last = feed.last_position();
+    let is_current = |position: u64, filled: Option<u64>| position > last || (position == last && filled.is_some());
+    let (position, filled) = read_position(session, POSITION, cluster).await?;
+    if is_current(position, filled) {
+        return Ok(position);
+    }
+    session.begin().await?;
+    session.query("insert into flotilla_position (cluster) values ($1) on conflict do nothing", &[cluster]).await?;
+    let (position, filled) = read_position(session, &format!("{POSITION} for update"), cluster).await?;
+    if is_current(position, filled) {
+        session.run("rollback").await?;
+        return Ok(position);
+    }
+    let batch = FeedBatch::after(position, feed);
+    let mut rows = ExportRows::new(session, cluster);
+    // A full feed loses further entries during a back-fill. That back-fill covers them, so they cause no second one.
+    let filled = match filled {
+        Some(filled) if batch.lost.as_ref().is_none_or(|lost| *lost.end() <= filled) => filled,
+        _ => back_fill(&mut rows, feed.state(), last).await.map(|()| last)?,
+    };
+    rows.add_batch(&batch);
+    rows.flush().await?;
+    let update = "update flotilla_position set position = $2::bigint, filled_position = $3::bigint, updated_at = now()
+        where cluster = $1";
+    session.query(update, &[cluster, &batch.end.to_string(), &filled.to_string()]).await?;
+    session.run("commit").await?;
+    Ok(batch.end)
+}
+
+/// Transfers get the position of the state, so that older entries of the feed do not overwrite them.
+async fn back_fill(rows: &mut ExportRows<'_>, state: &State, position: u64) -> Result<(), Cause> {
+    for (_, transfer) in state.transfers.iter() {
+        rows.add_transfer(position, transfer);
+        rows.flush_at(BATCH_MAX_ENTRIES).await?;
+    }
+    for (number, activity) in state.activity.iter() {
+        rows.add_activity(*number, activity);
+        rows.flush_at(BATCH_MAX_ENTRIES).await?;
+    }
+    for (_, record) in state.audit.iter() {
+        rows.add_audit(record);
+        rows.flush_at(BATCH_MAX_ENTRIES).await?;
+    }
+    rows.flush().await
+}

@@ -1,0 +1,145 @@
+//! Rows on their way to the database: one statement for each table. Refused rows are set aside, so they block nothing.
+
+use std::collections::BTreeMap;
+
+use flotilla_model::{Activity, AuditRecord, FeedFact, StepReport, Transfer, TransferChange};
+use serde_json::{Value, json};
+
+use super::DatabaseSession;
+use crate::batch::FeedBatch;
+use crate::event::{activity_fields, ascii_json, audit_fields, gap_fields, step_fields, transfer_fields};
+use crate::{Cause, cloud_event};
+
+const TRANSFERS: &str = "flotilla_transfers";
+
+pub(super) struct ExportRows<'a> {
+    session: &'a DatabaseSession,
+    cluster: &'a str,
+    /// Rows by table and key. A later version replaces an earlier one, since a statement may change a row only once.
+    tables: BTreeMap<&'static str, BTreeMap<Vec<u64>, Value>>,
+}
+
+impl<'a> ExportRows<'a> {
+    pub(super) fn new(session: &'a DatabaseSession, cluster: &'a str) -> Self {
+        Self { session, cluster, tables: BTreeMap::new() }
+    }
+
+    pub(super) fn add_batch(&mut self, batch: &FeedBatch) {
+        if let Some(lost) = &batch.lost {
+            self.add("flotilla_gaps", &[*lost.start()], gap_fields(lost));
+        }
+        for (position, entry) in &batch.entries {
+            let mut event = cloud_event(self.cluster, *position, entry);
+            let mut row = json!({ "position": position, "at": event["time"], "type": event["type"], "subject": event["subject"] });
+            row["data"] = event["data"].take();
+            self.add("flotilla_events", &[*position], row);
+            match &entry.fact {
+                FeedFact::Transfer { change, row } => {
+                    self.add_transfer(*position, row);
+                    if let TransferChange::StepEnded(report) = change {
+                        self.add_step(row, report);
+                    }
+                }
+                FeedFact::Activity { number, row } => self.add_activity(*number, row),
+                FeedFact::Audit(record) => self.add_audit(record),
+            }
+        }
+    }
+
+    pub(super) fn add_transfer(&mut self, position: u64, transfer: &Transfer) {
+        let mut row = transfer_fields(transfer);
+        row["position"] = position.into();
+        self.add(TRANSFERS, &[transfer.id.0], row);
+        transfer.steps.iter().for_each(|report| self.add_step(transfer, report));
+    }
+
+    fn add_step(&mut self, transfer: &Transfer, report: &StepReport) {
+        let mut row = step_fields(report);
+        row["transfer"] = transfer.id.0.into();
+        self.add("flotilla_steps", &[transfer.id.0, report.started_ms, report.attempt.into(), report.step.into()], row);
+    }
+
+    pub(super) fn add_activity(&mut self, number: u64, activity: &Activity) {
+        self.add("flotilla_activity", &[number], activity_fields(number, activity));
+    }
+
+    pub(super) fn add_audit(&mut self, record: &AuditRecord) {
+        self.add("flotilla_audit", &[record.id.0], audit_fields(record));
+    }
+
+    fn add(&mut self, table: &'static str, key: &[u64], mut row: Value) {
+        row["cluster"] = self.cluster.into();
+        replace_nul(&mut row);
+        self.tables.entry(table).or_default().insert(key.to_vec(), row);
+    }
+
+    pub(super) async fn flush_at(&mut self, count: usize) -> Result<(), Cause> {
+        if self.tables.values().any(|rows| rows.len() >= count) { self.flush().await } else { Ok(()) }
+    }
+
+    pub(super) async fn flush(&mut self) -> Result<(), Cause> {
+        // The reverse order of names writes transfers before their steps.
+        while let Some((table, rows)) = self.tables.pop_last() {
+            self.write(table, &Vec::from_iter(rows.into_values())).await?;
+        }
+        Ok(())
+    }
+
+    /// Finds refused rows by halving.
+    async fn write(&self, table: &str, rows: &[Value]) -> Result<(), Cause> {
+        let Some(first) = rows.first() else { return Ok(()) };
+        let statement = insertion(table, first);
+        let mut parts = vec![rows];
+        while let Some(part) = parts.pop() {
+            self.session.run("savepoint part").await?;
+            let Err(cause) = self.session.query(&statement, &[&serde_json::to_string(part)?]).await else {
+                self.session.run("release part").await?;
+                continue;
+            };
+            let reason = refusal(&cause).ok_or(cause)?;
+            self.session.run("rollback to part; release part").await?;
+            if let [row] = part {
+                let set_aside = "insert into flotilla_refused (cluster, table_name, data, reason, digest)
+                    values ($1, $2, $3, $4, sha256(convert_to($3, 'UTF8'))) on conflict do nothing";
+                self.session.query(set_aside, &[self.cluster, table, &ascii_json(row), &reason]).await?;
+            } else {
+                let (earlier, later) = part.split_at(part.len() / 2);
+                parts.extend([later, earlier]);
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Names the columns, so that columns added by a DBA get their defaults.
+fn insertion(table: &str, row: &Value) -> String {
+    let names = || row.as_object().into_iter().flat_map(|fields| fields.keys());
+    let list = |prefix: &str| names().map(|name| format!("{prefix}\"{name}\"")).collect::<Vec<_>>().join(", ");
+    let (columns, new) = (list(""), list("excluded."));
+    let conflict = match table {
+        TRANSFERS => {
+            format!("(cluster, id) do update set ({columns}) = ({new}) where {table}.position < excluded.position")
+        }
+        _ => "do nothing".to_owned(),
+    };
+    format!(
+        "insert into {table} ({columns}) select {columns} from jsonb_populate_recordset(null::{table}, $1::jsonb)
+         on conflict {conflict}"
+    )
+}
+
+/// Returns the reason if the row is at fault: its data, a constraint, a limit, or the exception of a trigger.
+fn refusal(cause: &Cause) -> Option<String> {
+    let error = cause.downcast_ref::<tokio_postgres::Error>()?.as_db_error()?;
+    let code = error.code().code();
+    ["22", "23", "54", "P0"].iter().any(|class| code.starts_with(class)).then(|| format!("{code}: {}", error.message()))
+}
+
+/// Neither `text` nor `jsonb` can hold NUL.
+fn replace_nul(value: &mut Value) {
+    match value {
+        Value::String(text) if text.contains('\0') => *text = text.replace('\0', "\u{fffd}"),
+        Value::Object(fields) => fields.values_mut().for_each(replace_nul),
+        _ => {}
+    }
+}

@@ -1,0 +1,187 @@
+-- Tables and views of Flotilla's export. This script may be run repeatedly.
+-- If the exporter's role does not own the tables, it needs these rights:
+--
+--   grant select, insert on flotilla_position, flotilla_transfers, flotilla_steps, flotilla_activity,
+--       flotilla_audit, flotilla_events, flotilla_gaps, flotilla_refused to ROLE;
+--   grant update on flotilla_position, flotilla_transfers to ROLE;
+
+-- The last exported position of the feed, and the position of the last back-fill.
+create table if not exists flotilla_position (
+    cluster text not null,
+    position bigint not null default 0,
+    filled_position bigint,
+    updated_at timestamptz not null default now(),
+    primary key (cluster)
+);
+
+-- Each received file, in its latest state.
+create table if not exists flotilla_transfers (
+    cluster text not null,
+    id bigint not null,
+    position bigint not null,
+    account text not null,
+    path text not null,
+    protocol text not null,
+    remote text not null,
+    bytes bigint not null,
+    sha256 text not null,
+    content_id text not null,
+    node bigint not null,
+    state text not null,
+    started_at timestamptz not null,
+    stored_at timestamptz not null,
+    ended_at timestamptz,
+    event bigint,
+    failure text,
+    primary key (cluster, id)
+);
+
+-- Each run of a step.
+create table if not exists flotilla_steps (
+    cluster text not null,
+    transfer bigint not null,
+    step bigint not null,
+    attempt bigint not null,
+    kind text not null,
+    node bigint not null,
+    worker bigint not null,
+    started_at timestamptz not null,
+    duration_us bigint not null,
+    succeeded boolean not null,
+    detail text not null,
+    primary key (cluster, transfer, started_at, attempt, step)
+);
+
+-- Logins, downloads and other actions of partners.
+create table if not exists flotilla_activity (
+    cluster text not null,
+    id bigint not null,
+    at timestamptz not null,
+    account text not null,
+    kind text not null,
+    protocol text not null,
+    remote text not null,
+    path text not null,
+    target text,
+    bytes bigint not null,
+    content_id text,
+    failure text,
+    primary key (cluster, id)
+);
+
+-- Changes by administrators.
+create table if not exists flotilla_audit (
+    cluster text not null,
+    id bigint not null,
+    at timestamptz not null,
+    administrator text not null,
+    remote text not null,
+    credential text,
+    operation text not null,
+    subject text not null,
+    before text,
+    after text,
+    hash text not null,
+    previous_hash text,
+    primary key (cluster, id)
+);
+
+-- Each entry of the feed.
+create table if not exists flotilla_events (
+    cluster text not null,
+    position bigint not null,
+    at timestamptz not null,
+    type text not null,
+    subject text not null,
+    data jsonb not null,
+    primary key (cluster, position)
+);
+
+-- Positions that left the feed before they were exported.
+create table if not exists flotilla_gaps (
+    cluster text not null,
+    first_position bigint not null,
+    last_position bigint not null,
+    noticed_at timestamptz not null default now(),
+    primary key (cluster, first_position)
+);
+
+-- Rows that the database refused, as JSON.
+create table if not exists flotilla_refused (
+    cluster text not null,
+    table_name text not null,
+    digest bytea not null,
+    data text not null,
+    reason text not null,
+    refused_at timestamptz not null default now(),
+    primary key (cluster, table_name, digest)
+);
+
+create index if not exists flotilla_transfers_by_time on flotilla_transfers (stored_at);
+create index if not exists flotilla_transfers_by_account on flotilla_transfers (account, stored_at);
+create index if not exists flotilla_transfers_by_content on flotilla_transfers (content_id);
+create index if not exists flotilla_activity_by_time on flotilla_activity (at);
+create index if not exists flotilla_activity_by_content on flotilla_activity (content_id);
+create index if not exists flotilla_events_by_time on flotilla_events (at);
+create index if not exists flotilla_events_by_subject on flotilla_events (subject);
+
+-- How many files and bytes did each account send per day (UTC)?
+create or replace view flotilla_daily_volume as
+select cluster, (stored_at at time zone 'UTC')::date as day, account, protocol, count(*) as files, sum(bytes) as bytes,
+    count(*) filter (where state like 'Failed%') as failed
+from flotilla_transfers group by 1, 2, 3, 4;
+
+-- Which transfers have failed, and why?
+create or replace view flotilla_failed_transfers as
+select cluster, id, account, path, state, stored_at, ended_at, failure
+from flotilla_transfers where state like 'Failed%';
+
+-- Which transfers are unfinished, and for how long?
+create or replace view flotilla_open_transfers as
+select cluster, id, account, path, state, stored_at, now() - stored_at as age, failure
+from flotilla_transfers where state in ('In progress', 'Paused');
+
+-- What happened to a file?
+create or replace view flotilla_transfer_history as
+select cluster, (data->>'id')::bigint as transfer, position, at, replace(type, 'org.flotilla.transfer.', '') as change,
+    data->>'account' as account, data->>'path' as path, data->'step'->>'kind' as step,
+    coalesce(data->'step'->>'detail', data->>'failure') as detail
+from flotilla_events where type like 'org.flotilla.transfer.%';
+
+-- Who has downloaded a file completely? Without a download, `fetched_at` is null.
+create or replace view flotilla_deliveries as
+select t.cluster, t.id as transfer, t.account, t.path, t.stored_at, a.account as fetched_by, a.at as fetched_at, a.remote
+from flotilla_transfers t
+left join flotilla_activity a on a.cluster = t.cluster and a.content_id = t.content_id and a.kind = 'download';
+
+-- How long does processing take per account and day?
+create or replace view flotilla_processing_times as
+select cluster, (stored_at at time zone 'UTC')::date as day, account, count(*) as files,
+    percentile_cont(0.5) within group (order by ended_at - stored_at) as median,
+    percentile_cont(0.95) within group (order by ended_at - stored_at) as p95, max(ended_at - stored_at) as longest
+from flotilla_transfers where state = 'Processed' group by 1, 2, 3;
+
+-- Which kinds of steps are slow or fail?
+create or replace view flotilla_step_statistics as
+select cluster, (started_at at time zone 'UTC')::date as day, kind, count(*) as runs,
+    count(*) filter (where not succeeded) as failed, round(avg(duration_us)) as mean_us, max(duration_us) as longest_us
+from flotilla_steps group by 1, 2, 3;
+
+-- When did each account last log in, upload and download?
+create or replace view flotilla_last_seen as
+select cluster, account, max(at) filter (where kind = 'login') as login_at,
+    max(at) filter (where kind = 'upload') as upload_at, max(at) filter (where kind = 'download') as download_at
+from (select cluster, account, kind, at from flotilla_activity where failure is null
+    union all select cluster, account, 'upload', stored_at from flotilla_transfers) actions
+group by 1, 2;
+
+-- Which logins failed, and from where?
+create or replace view flotilla_failed_logins as
+select cluster, (at at time zone 'UTC')::date as day, account, remote, protocol, failure, count(*) as failures, max(at) as last_at
+from flotilla_activity where kind = 'login' and failure is not null group by 1, 2, 3, 4, 5, 6;
+
+-- Who changed what? `linked` is true if the row names the hash of the row before it.
+create or replace view flotilla_changes as
+select cluster, id, at, administrator, remote, operation, subject, before, after,
+    previous_hash = lag(hash) over (partition by cluster order by id) as linked
+from flotilla_audit;

@@ -1,0 +1,151 @@
+//! A feed beside a real state.
+
+use std::sync::Arc;
+
+use flotilla_model::{
+    AccountName, Activity, ActivityKind, Authority, BlobId, Command, EncodedCommand, FeedEntry, FeedFact, FilePath,
+    MemberRole, NodeId, Origin, Protocol, PutCondition, Release, SessionId, Sha256, State, StepReport, StepResult,
+    Transfer, TransferChange, TransferState, WorkerId,
+};
+use flotilla_tracking::Feed;
+
+const NOW_MS: u64 = 1_800_000_000_000;
+
+#[derive(Clone, Default)]
+pub(crate) struct TestFeed {
+    state: State,
+    entries: Vec<Arc<FeedEntry>>,
+    /// The last position that has left the feed.
+    pub(crate) dropped: u64,
+}
+
+impl Feed for TestFeed {
+    fn last_position(&self) -> u64 {
+        self.entries.len() as u64
+    }
+
+    fn after(&self, position: u64, limit: usize) -> Vec<(u64, Arc<FeedEntry>)> {
+        (1..).zip(self.entries.iter().cloned()).skip(position.max(self.dropped) as usize).take(limit).collect()
+    }
+
+    fn state(&self) -> &State {
+        &self.state
+    }
+}
+
+fn account() -> AccountName {
+    AccountName::parse("acme").unwrap()
+}
+
+impl TestFeed {
+    /// Has one audit record, and the entries of `files` files.
+    pub(crate) fn with_files(files: usize) -> Self {
+        let (mut feed, now_ms) = (Self::default(), NOW_MS);
+        let authority =
+            Authority { fingerprint: "ca".into(), certificate_pem: "PEM".into(), node: None, added_ms: now_ms };
+        let account = Command::PutAccount {
+            name: account(),
+            password_hash: Some("$argon2id$".into()),
+            enabled: None,
+            quota_bytes: None,
+            quota_files: None,
+            expected_version: None,
+            now_ms,
+        };
+        let origin = Origin { who: "admin".into(), remote: "192.0.2.1".into() };
+        for command in [
+            Command::CreateCluster { id: 7, name: "test".into(), parameters: vec![], now_ms },
+            Command::AdmitMember {
+                token: None,
+                name: "node1".into(),
+                role: MemberRole::Full,
+                mesh_address: "node1:44431".into(),
+                admin_url: "https://node1:8444".into(),
+                transfer_url: "https://node1:8443".into(),
+                authority,
+                now_ms,
+            },
+            Command::NodeStarted {
+                node: NodeId(1),
+                session: SessionId(1),
+                version: format!("{}.0", Release::newest()),
+                mesh_address: "node1:44431".into(),
+                admin_url: "https://node1:8444".into(),
+                transfer_url: "https://node1:8443".into(),
+                now_ms,
+            },
+            feed.state.use_formats(Release::newest(), "test", now_ms),
+            Command::Attributed {
+                origin,
+                credential: "password".into(),
+                command: EncodedCommand::new(&account),
+                now_ms,
+            },
+        ] {
+            feed.state.apply(&command).unwrap();
+        }
+        feed.push(FeedFact::Audit(feed.state.audit.last().unwrap().1.clone().into()));
+        feed.add_files(files);
+        feed
+    }
+
+    /// Adds four entries for each file: received, step ended, processed, downloaded.
+    pub(crate) fn add_files(&mut self, files: usize) {
+        for _ in 0..files {
+            let (number, node, protocol) = (self.state.transfers.len() + 1, NodeId(1), Protocol::Sftp);
+            let (path, blob) = (format!("{number}.csv"), BlobId(number as u128));
+            let stored = Command::FileStored {
+                account: account(),
+                path: FilePath::parse(&path).unwrap(),
+                blob,
+                length: 10,
+                sha256: Sha256([1; 32]),
+                holders: vec![node],
+                node,
+                protocol,
+                remote: "192.0.2.7".into(),
+                condition: PutCondition::Any,
+                started_ms: NOW_MS,
+                now_ms: NOW_MS,
+            };
+            self.state.apply(&stored).unwrap();
+            let ended = self.state.transfers.last().unwrap().1.clone();
+            let open = Arc::new(Transfer { state: TransferState::InProgress, ended_ms: None, ..ended.clone() });
+            let result = StepResult::Succeeded { detail: "it's\0\n😀".into() };
+            let step = StepReport {
+                step: 0,
+                kind: "scan".into(),
+                attempt: 1,
+                node,
+                worker: WorkerId(1),
+                started_ms: NOW_MS,
+                duration_us: 5,
+                result,
+            };
+            self.push(FeedFact::Transfer { change: TransferChange::Received, row: open.clone() });
+            self.push(FeedFact::Transfer { change: TransferChange::StepEnded(step.clone().into()), row: open });
+            self.push(FeedFact::Transfer {
+                change: TransferChange::Processed,
+                row: Transfer { steps: vec![step], ..ended }.into(),
+            });
+            let row = Activity {
+                account: account(),
+                kind: ActivityKind::Download,
+                protocol,
+                remote: "192.0.2.8".into(),
+                path,
+                target: None,
+                bytes: 10,
+                fetched: Some(blob),
+                failure: None,
+                at_ms: NOW_MS,
+            };
+            self.state.apply(&Command::RecordActivity { rows: vec![row.clone()], now_ms: NOW_MS }).unwrap();
+            self.push(FeedFact::Activity { number: *self.state.activity.last().unwrap().0, row: row.into() });
+        }
+    }
+
+    fn push(&mut self, fact: FeedFact) {
+        self.entries.push(FeedEntry { at_ms: NOW_MS, fact }.into());
+    }
+}
