@@ -1,0 +1,108 @@
+//! URLs and settings, checked without I/O. Messages never repeat a URL, which may contain a password.
+
+use std::net::IpAddr;
+use std::path::PathBuf;
+
+use flotilla_config::SiteSettings;
+use percent_encoding::percent_decode_str;
+use reqwest::Url;
+
+use crate::names::is_plain;
+use crate::pinning::parse_fingerprint;
+use crate::sftp::TrustedHostKeys;
+
+/// The field that is wrong, and why.
+type Mistake = (&'static str, String);
+
+#[derive(Clone)]
+pub(crate) enum SiteAddress {
+    Sftp { host: String, port: u16, base: String },
+    WebDav(Url),
+    S3 { bucket: String, prefix: String },
+    Folder(PathBuf),
+}
+
+impl SiteAddress {
+    pub(crate) fn parse(text: &str) -> Result<Self, String> {
+        let url = parse_url(text)?;
+        let path = percent_decode_str(url.path()).decode_utf8().map_err(|_| "the path must be UTF-8")?;
+        let inner = path.trim_matches('/');
+        if !inner.is_empty() && !inner.split('/').all(is_plain) {
+            return Err("the path must not contain empty names, \"..\", backslashes or control characters".into());
+        }
+        let host = host_of(&url).to_owned();
+        match (url.scheme(), host.is_empty()) {
+            ("sftp", false) => {
+                let base = match inner.strip_prefix("~/") {
+                    Some(relative) => relative.to_owned(),
+                    None if path.is_empty() || inner == "~" => String::new(),
+                    None => format!("/{inner}"),
+                };
+                Ok(Self::Sftp { host, port: url.port().unwrap_or(22), base })
+            }
+            ("https" | "http", false) => Ok(Self::WebDav(url)),
+            ("s3", _) if is_label(&host) && url.port().is_none() => Ok(Self::S3 { bucket: host, prefix: inner.into() }),
+            ("file", true) => Ok(Self::Folder(format!("/{inner}").into())),
+            _ => Err("write sftp://host/folder, https://host/folder, s3://bucket/prefix or file:///folder".into()),
+        }
+    }
+}
+
+pub(crate) fn parse_url(text: &str) -> Result<Url, String> {
+    let url = Url::parse(text).map_err(|error| format!("not a URL such as scheme://host/folder: {error}"))?;
+    if !url.username().is_empty() || url.password().is_some() {
+        return Err("the URL must not contain a user or password, since it is not stored as a secret".into());
+    }
+    if url.query().is_some() || url.fragment().is_some() {
+        return Err("the URL must not contain ? or #; in a name, write %3F or %23".into());
+    }
+    Ok(url)
+}
+
+/// Returns the host without the brackets of an IPv6 address.
+pub(crate) fn host_of(url: &Url) -> &str {
+    url.host_str().unwrap_or_default().trim_matches(['[', ']'])
+}
+
+fn is_loopback(url: &Url) -> bool {
+    host_of(url) == "localhost" || host_of(url).parse::<IpAddr>().is_ok_and(|address| address.is_loopback())
+}
+
+fn is_label(text: &str) -> bool {
+    is_plain(text) && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-._".contains(&byte))
+}
+
+fn require(holds: bool, field: &'static str, message: &str) -> Result<(), Mistake> {
+    if holds { Ok(()) } else { Err((field, message.into())) }
+}
+
+/// Checks the addresses and settings of a site. An error names the field.
+pub fn check_site(urls: &[String], settings: &SiteSettings) -> Result<(), (&'static str, String)> {
+    require(!urls.is_empty(), "urls", "a site needs an address")?;
+    let proxy = settings.proxy.as_deref().map(parse_url).transpose().map_err(|why| ("proxy", why))?;
+    require(proxy.iter().all(|url| url.scheme() == "http"), "proxy", "write the proxy as http://host:port")?;
+    let require_private = |url: &Url, field| {
+        let is_local = url.scheme() == "http" && is_loopback(url) && proxy.iter().all(is_loopback);
+        require(url.scheme() == "https" || is_local, field, "use https://; http:// is accepted only over loopback")
+    };
+    let user = settings.user.as_deref().unwrap_or_default();
+    require(!user.contains(char::is_control), "user", "the user must not contain control characters")?;
+    for url in urls {
+        match SiteAddress::parse(url).map_err(|why| ("urls", why))? {
+            SiteAddress::Sftp { .. } => require(!user.is_empty(), "user", "SFTP needs a login name")?,
+            SiteAddress::S3 { .. } => require(!user.is_empty(), "user", "S3 needs the id of an access key")?,
+            SiteAddress::WebDav(url) => require_private(&url, "urls")?,
+            SiteAddress::Folder(_) => {}
+        }
+    }
+    if let Some(endpoint) = &settings.endpoint {
+        require_private(&parse_url(endpoint).map_err(|why| ("endpoint", why))?, "endpoint")?;
+    }
+    TrustedHostKeys::parse(&settings.host_keys).map_err(|why| ("host_keys", why))?;
+    let are_fingerprints = settings.certificates.iter().all(|text| parse_fingerprint(text).is_some());
+    require(are_fingerprints, "certificates", "write each SHA-256 fingerprint as 64 hexadecimal digits")?;
+    require(settings.region.as_deref().is_none_or(is_label), "region", "write a region such as eu-central-1")?;
+    require(settings.max_connections != Some(0), "max_connections", "allow at least one connection")?;
+    require(settings.max_rate.iter().all(|rate| rate.bytes() > 0), "max_rate", "the rate must be above zero")?;
+    require(settings.timeout.iter().all(|span| span.milliseconds() > 0), "timeout", "the time must be above zero")
+}

@@ -1,0 +1,78 @@
+//! Failures, and which are worth another try.
+
+pub(crate) type Result<T, E = SiteError> = std::result::Result<T, E>;
+
+/// A failed operation on a site.
+#[derive(Debug, Clone, thiserror::Error)]
+pub enum SiteError {
+    /// A setting, the secret or a path cannot be used.
+    #[error("{0}")]
+    Invalid(String),
+    /// No request was sent.
+    #[error("cannot connect to the site: {0}")]
+    Unreachable(String),
+    /// A request has no usable answer, and may have been carried out.
+    #[error("the exchange with the site was interrupted: {0}")]
+    Interrupted(String),
+    /// The site reported a failure that may pass, such as a full disk.
+    #[error("{0}")]
+    Failed(String),
+    /// A login, an identity or an operation was rejected.
+    #[error("{0}")]
+    Refused(String),
+    #[error("{0:?} does not exist on the site; check the path")]
+    Missing(String),
+    #[error("{0:?} already exists on the site; choose another name or allow replacing")]
+    Exists(String),
+    #[error("{0:?} changed on the site while it was being read")]
+    Changed(String),
+    #[error("{0:?} on the site does not have the expected size or checksum")]
+    Damaged(String),
+    #[error("cannot read the file to send: {0}")]
+    Source(String),
+}
+
+impl SiteError {
+    /// Tells whether a later try may succeed without an administrator's help.
+    pub fn is_retryable(&self) -> bool {
+        !matches!(self, Self::Invalid(_) | Self::Refused(_) | Self::Missing(_) | Self::Exists(_))
+    }
+
+    /// Keeps a failure in the middle of a file from being taken for a refusal that wrote nothing.
+    pub(crate) fn after_opening(self) -> Self {
+        if self.is_retryable() { self } else { Self::Failed(self.to_string()) }
+    }
+
+    /// Adds advice to a refusal.
+    pub(crate) fn advising(self, advice: &str) -> Self {
+        if let Self::Refused(why) = self { Self::Refused(format!("{why}; {advice}")) } else { self }
+    }
+
+    pub(crate) fn malformed(protocol: &str) -> Self {
+        Self::Interrupted(format!("the answer is not valid {protocol}; check the address"))
+    }
+}
+
+/// A failed commit.
+#[derive(Debug, thiserror::Error)]
+pub enum CommitError {
+    /// The partner certainly has not received the file.
+    #[error(transparent)]
+    NotDone(SiteError),
+    /// The partner may have received the file, or a part of it.
+    #[error("the outcome is unknown: {0}")]
+    Unknown(SiteError),
+}
+
+/// Turns a missing file into `None`.
+pub(crate) fn found<T>(result: Result<T>) -> Result<Option<T>> {
+    match result {
+        Err(SiteError::Missing(_)) => Ok(None),
+        other => other.map(Some),
+    }
+}
+
+/// Shortens a server's text to one line for a message.
+pub(crate) fn printable(text: &str) -> String {
+    text.chars().filter(|character| !character.is_control()).take(200).collect()
+}

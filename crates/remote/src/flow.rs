@@ -1,0 +1,123 @@
+//! The rate limit, progress, and the bytes of a source.
+
+use std::io;
+use std::pin::pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+use async_trait::async_trait;
+use bytes::Bytes;
+use futures::stream::{self, BoxStream};
+use futures::{StreamExt, TryStreamExt};
+use parking_lot::Mutex;
+use ring::digest::{Context, SHA256};
+use tokio::sync::Notify;
+use tokio::time::{Instant, sleep_until};
+
+use crate::Delivery;
+use crate::error::{Result, SiteError};
+
+/// The contents of a file.
+pub type Chunks = BoxStream<'static, io::Result<Bytes>>;
+pub(crate) type Pieces = BoxStream<'static, Result<Bytes>>;
+
+pub(crate) const PIECE_BYTES_MAX: u64 = 256 * 1024;
+/// Unused time that a transfer may make up for, so that coarse timers do not lower the rate.
+const BURST: Duration = Duration::from_millis(50);
+
+/// A file to send.
+#[async_trait]
+pub trait Source: Send + Sync {
+    /// Returns the contents from the offset to the end.
+    async fn read_from(&self, offset: u64) -> io::Result<Chunks>;
+    /// Notes any progress, also while verifying.
+    fn advanced(&self);
+}
+
+/// The rate limit of a site, shared by all transfers in both directions.
+#[derive(Clone)]
+pub(crate) struct Pacer {
+    bytes_per_second: Option<u64>,
+    busy_until: Arc<Mutex<Instant>>,
+}
+
+impl Pacer {
+    pub(crate) fn new(bytes_per_second: Option<u64>) -> Self {
+        Self { bytes_per_second, busy_until: Arc::new(Mutex::new(Instant::now())) }
+    }
+
+    /// Delays the bytes, in pieces so small that no delay looks like a stalled transfer.
+    pub(crate) fn pace(&self, pieces: Pieces) -> Pieces {
+        let most = self.bytes_per_second.map_or(PIECE_BYTES_MAX, |rate| (rate / 32).clamp(1, PIECE_BYTES_MAX));
+        stream::try_unfold((self.clone(), pieces, Bytes::new()), move |(pacer, mut pieces, mut rest)| async move {
+            while rest.is_empty() {
+                let Some(next) = pieces.try_next().await? else { return Ok(None) };
+                rest = next;
+            }
+            let piece = rest.split_to(rest.len().min(most as usize));
+            if let Some(due) = pacer.reserve(piece.len()) {
+                sleep_until(due).await;
+            }
+            Ok(Some((piece, (pacer, pieces, rest))))
+        })
+        .boxed()
+    }
+
+    fn reserve(&self, bytes: usize) -> Option<Instant> {
+        let cost = Duration::from_secs_f64(bytes as f64 / self.bytes_per_second? as f64);
+        let now = Instant::now();
+        let mut busy_until = self.busy_until.lock();
+        *busy_until = (*busy_until).max(now.checked_sub(BURST).unwrap_or(now)) + cost;
+        (*busy_until > now).then_some(*busy_until)
+    }
+}
+
+pub(crate) async fn within<T>(limit: Duration, work: impl Future<Output = T>) -> Result<T> {
+    tokio::time::timeout(limit, work).await.map_err(|_| {
+        SiteError::Interrupted(format!("no progress for {limit:?}; if the site is slow, raise its `timeout`"))
+    })
+}
+
+/// Makes a stream signal each piece that is taken from it.
+pub(crate) fn signalling(pieces: Pieces) -> (Pieces, Arc<Notify>) {
+    let signal = Arc::new(Notify::new());
+    let sender = signal.clone();
+    (pieces.inspect(move |_| sender.notify_one()).boxed(), signal)
+}
+
+/// Runs the work, and passes each signal on to the source.
+pub(crate) async fn reporting<T>(source: &dyn Source, signal: &Notify, work: impl Future<Output = T>) -> T {
+    let mut work = pin!(work);
+    loop {
+        tokio::select! {
+            biased;
+            () = signal.notified() => source.advanced(),
+            result = &mut work => return result,
+        }
+    }
+}
+
+/// Reads a source. If the length or, from offset 0, the checksum is wrong, an error takes the place of the last piece.
+pub(crate) async fn contents(source: &dyn Source, delivery: &Delivery, offset: u64) -> Result<Pieces> {
+    let unreadable = |error: io::Error| SiteError::Source(error.to_string());
+    let different = || SiteError::Source("the contents do not have the recorded size and checksum".into());
+    if offset == delivery.length {
+        return Ok(stream::empty().boxed());
+    }
+    let sha256 = delivery.sha256;
+    let chunks = source.read_from(offset).await.map_err(unreadable)?;
+    let start = (chunks, delivery.length - offset, Context::new(&SHA256));
+    let pieces = stream::try_unfold(start, move |(mut chunks, left, mut hash)| async move {
+        if left == 0 {
+            return Ok(None);
+        }
+        let chunk = chunks.try_next().await.map_err(unreadable)?.ok_or_else(different)?;
+        let left = left.checked_sub(chunk.len() as u64).ok_or_else(different)?;
+        hash.update(&chunk);
+        if left == 0 && offset == 0 && hash.clone().finish().as_ref() != sha256 {
+            return Err(different());
+        }
+        Ok(Some((chunk, (chunks, left, hash))))
+    });
+    Ok(pieces.boxed())
+}

@@ -1,0 +1,217 @@
+//! Folders on the node. Each name below the root is opened relative to its parent, and symbolic links are never followed.
+
+use std::fs::File;
+use std::io::{self, ErrorKind};
+use std::ops::Range;
+use std::os::fd::OwnedFd;
+use std::os::unix::fs::FileExt;
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use async_trait::async_trait;
+use bytes::Bytes;
+use futures::{StreamExt, TryStreamExt, stream};
+use rustix::fs::{self, AtFlags, Dir, FileType, Mode, OFlags, RenameFlags, Stat};
+use rustix::io::Errno;
+
+use crate::RemoteFile;
+use crate::error::{Result, SiteError};
+use crate::flow::{PIECE_BYTES_MAX, Pieces, within};
+use crate::names::split;
+use crate::protocol::{FileTree, FolderEntries, Incoming, SiteProtocol, WriteMode, check_count};
+use crate::site::SiteContext;
+
+const FOLDER_FLAGS: OFlags = OFlags::DIRECTORY.union(OFlags::CLOEXEC);
+/// Bytes between two syncs, so that no sync outlasts the timeout.
+const SYNC_BYTES: u64 = 64 * 1024 * 1024;
+
+pub(crate) struct NodeFolder {
+    base: Arc<OwnedFd>,
+    timeout: Duration,
+}
+
+impl NodeFolder {
+    pub(crate) async fn new(site: &SiteContext, path: &Path) -> Result<Self> {
+        let mut roots = site.config.local_roots.iter().filter(|root| root.is_absolute());
+        let Some((root, below)) = roots.find_map(|root| Some((root.clone(), path.strip_prefix(root).ok()?.to_owned())))
+        else {
+            return Err(SiteError::Refused(format!(
+                "{path:?} is outside the folders that this node allows for sites; set `node.sites_dir` in the node file"
+            )));
+        };
+        let open = move || descend(&fs::open(root, FOLDER_FLAGS, Mode::empty())?, &below);
+        let base = blocking(site.timeout, &path.to_string_lossy(), open).await?;
+        Ok(Self { base: Arc::new(base), timeout: site.timeout })
+    }
+
+    /// Runs the work with the open parent folder and the last name of a path.
+    async fn at<T: Send + 'static>(
+        &self,
+        path: &str,
+        work: impl FnOnce(&OwnedFd, &str) -> io::Result<T> + Send + 'static,
+    ) -> Result<T> {
+        let (base, owned) = (self.base.clone(), path.to_owned());
+        blocking(self.timeout, path, move || {
+            let (folder, name) = split(&owned);
+            work(&descend(&base, Path::new(folder))?, name)
+        })
+        .await
+    }
+
+    async fn open_file(&self, path: &str, flags: OFlags) -> Result<Arc<File>> {
+        // Opening a named pipe would wait without NONBLOCK.
+        let flags = flags | OFlags::NOFOLLOW | OFlags::NONBLOCK | OFlags::CLOEXEC;
+        self.at(path, move |parent, name| {
+            let file = File::from(fs::openat(parent, name, flags, Mode::from_raw_mode(0o666))?);
+            if file.metadata()?.is_file() { Ok(Arc::new(file)) } else { Err(io::Error::other("not a regular file")) }
+        })
+        .await
+    }
+
+    async fn fill(&self, path: &str, file: Arc<File>, mut offset: u64, mut pieces: Pieces) -> Result<()> {
+        while let Some(piece) = pieces.try_next().await? {
+            let (file, end) = (file.clone(), offset + piece.len() as u64);
+            blocking(self.timeout, path, move || {
+                file.write_all_at(&piece, offset)?;
+                if end / SYNC_BYTES > offset / SYNC_BYTES { file.sync_data() } else { Ok(()) }
+            })
+            .await?;
+            offset = end;
+        }
+        self.at(path, move |parent, _| file.sync_all().and_then(|()| Ok(fs::fsync(parent)?))).await
+    }
+}
+
+fn descend(start: &OwnedFd, path: &Path) -> io::Result<OwnedFd> {
+    path.iter().try_fold(start.try_clone()?, |parent, name| {
+        Ok(fs::openat(parent, name, FOLDER_FLAGS | OFlags::NOFOLLOW, Mode::empty())?)
+    })
+}
+
+async fn blocking<T: Send + 'static>(
+    limit: Duration,
+    path: &str,
+    work: impl FnOnce() -> io::Result<T> + Send + 'static,
+) -> Result<T> {
+    let joined = within(limit, tokio::task::spawn_blocking(work)).await?;
+    joined.map_err(|error| SiteError::Interrupted(error.to_string()))?.map_err(|error| explain(path, &error))
+}
+
+fn explain(path: &str, error: &io::Error) -> SiteError {
+    match error.kind() {
+        ErrorKind::NotFound => SiteError::Missing(path.into()),
+        ErrorKind::AlreadyExists => SiteError::Exists(path.into()),
+        _ if matches!(Errno::from_io_error(error), Some(Errno::LOOP | Errno::NOTDIR)) => {
+            SiteError::Refused(format!("{path:?} leads through a symbolic link or a file; use real folders"))
+        }
+        ErrorKind::PermissionDenied | ErrorKind::IsADirectory | ErrorKind::InvalidFilename => {
+            SiteError::Refused(format!("the node cannot use {path:?}: {error}"))
+        }
+        ErrorKind::StorageFull | ErrorKind::QuotaExceeded => SiteError::Failed(format!("{path:?}: {error}")),
+        _ => SiteError::Interrupted(format!("{path:?}: {error}")),
+    }
+}
+
+fn describe(path: &str, stat: &Stat) -> Option<RemoteFile> {
+    FileType::from_raw_mode(stat.st_mode).is_file().then(|| RemoteFile {
+        path: path.into(),
+        length: stat.st_size as u64,
+        modified_ms: u64::try_from(i128::from(stat.st_mtime) * 1000 + i128::from(stat.st_mtime_nsec) / 1_000_000).ok(),
+        version: format!("{}-{}.{:09}", stat.st_size, stat.st_mtime, stat.st_mtime_nsec),
+    })
+}
+
+#[async_trait]
+impl SiteProtocol for NodeFolder {
+    async fn probe(&self) -> Result<String> {
+        let may_write =
+            |base: &OwnedFd, _: &str| Ok(fs::accessat(base, ".", fs::Access::WRITE_OK, AtFlags::empty()).is_ok());
+        let rights = if self.at("", may_write).await? { "read and write" } else { "only read" };
+        Ok(format!("the folder exists, and the node may {rights} it"))
+    }
+
+    async fn entries(&self, folder: &str) -> Result<FolderEntries> {
+        self.at(folder, |parent, name| {
+            let folder = descend(parent, Path::new(name))?;
+            let mut entries = FolderEntries::default();
+            for (count, entry) in Dir::read_from(&folder)?.enumerate() {
+                if let Err(error) = check_count(count) {
+                    return Ok(Err(error));
+                }
+                let entry = entry?;
+                let Ok(name) = entry.file_name().to_str() else { continue };
+                match fs::statat(&folder, name, AtFlags::SYMLINK_NOFOLLOW) {
+                    Err(Errno::NOENT) => {}
+                    Ok(stat) if FileType::from_raw_mode(stat.st_mode).is_dir() => entries.folders.push(name.into()),
+                    stat => entries.files.extend(describe(name, &stat?)),
+                }
+            }
+            Ok(Ok(entries))
+        })
+        .await?
+    }
+
+    async fn stat(&self, path: &str) -> Result<Option<RemoteFile>> {
+        let stat = self.at(path, |parent, name| Ok(fs::statat(parent, name, AtFlags::SYMLINK_NOFOLLOW)?)).await?;
+        Ok(describe(path, &stat))
+    }
+
+    async fn open(&self, file: &RemoteFile, range: Range<u64>) -> Result<Incoming> {
+        let (limit, end) = (self.timeout, range.end);
+        let start = (self.open_file(&file.path, OFlags::RDONLY).await?, file.path.clone(), range.start);
+        let pieces = stream::try_unfold(start, move |(file, path, offset)| async move {
+            let reader = file.clone();
+            let piece = blocking(limit, &path, move || {
+                let mut buffer = vec![0; (end - offset).min(PIECE_BYTES_MAX) as usize];
+                let count = reader.read_at(&mut buffer, offset)?;
+                Ok(Bytes::from(buffer).slice(..count))
+            })
+            .await?;
+            let next = offset + piece.len() as u64;
+            Ok((next > offset).then_some((piece, (file, path, next))))
+        });
+        Ok(Incoming { pieces: pieces.boxed(), sha256: None })
+    }
+
+    async fn remove(&self, path: &str) -> Result<()> {
+        self.at(path, |parent, name| Ok(fs::unlinkat(parent, name, AtFlags::empty()).and_then(|()| fs::fsync(parent))?))
+            .await
+    }
+}
+
+#[async_trait]
+impl FileTree for NodeFolder {
+    async fn make_folder(&self, path: &str) -> Result<()> {
+        self.at(path, |parent, name| match fs::mkdirat(parent, name, Mode::from_raw_mode(0o777)) {
+            Err(Errno::EXIST) => Ok(()),
+            made => Ok(made.and_then(|()| fs::fsync(parent))?),
+        })
+        .await
+    }
+
+    async fn write(&self, path: &str, mode: WriteMode, _: u64, pieces: Pieces) -> Result<()> {
+        let (flags, offset) = match mode {
+            WriteMode::Create => (OFlags::CREATE | OFlags::EXCL, 0),
+            WriteMode::Replace => (OFlags::CREATE | OFlags::TRUNC, 0),
+            WriteMode::ResumeAt(offset) => (OFlags::empty(), offset),
+        };
+        let file = self.open_file(path, flags | OFlags::WRONLY).await?;
+        self.fill(path, file, offset, pieces).await.map_err(SiteError::after_opening)
+    }
+
+    async fn rename(&self, from: &str, to: &str, replaces: bool) -> Result<()> {
+        let from = split(from).1.to_owned();
+        self.at(to, move |parent, to| {
+            let flags = if replaces { RenameFlags::empty() } else { RenameFlags::NOREPLACE };
+            match fs::renameat_with(parent, &from, parent, to, flags) {
+                // NFS has no flags for renaming; the caller has just seen that the name is free.
+                Err(Errno::INVAL | Errno::NOSYS) => fs::renameat(parent, &from, parent, to)?,
+                renamed => renamed?,
+            }
+            // The file is visible now, so a failure must not look like a refusal.
+            fs::fsync(parent).map_err(io::Error::other)
+        })
+        .await
+    }
+}

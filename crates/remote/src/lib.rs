@@ -1,0 +1,45 @@
+//! Clients for sites: partners' servers, buckets, and folders on the nodes.
+//!
+//! A delivery has two halves. `stage` does all that the partner cannot see and may be repeated; `commit` is the one visible act.
+//! Paths are relative to the base of the site, with `/` between names; the empty path is the base.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `site` | a site, its slots and its connection test |
+//! | `address` | URLs and settings, checked without I/O |
+//! | `session` | listing, examining and removing files |
+//! | `download` | reading that resumes and notices changes |
+//! | `delivery` | staging, committing, and finding out what happened |
+//! | `flow` | the rate limit, progress, and the bytes of a source |
+//! | `names` | acceptable paths and temporary names |
+//! | `error` | failures, and which are worth another try |
+//! | `protocol` | the operations that each kind of site provides |
+//! | `sftp` | SFTP |
+//! | `webdav` | WebDAV and plain HTTPS |
+//! | `s3` | S3 |
+//! | `folder` | folders on the node |
+//! | `http` | the HTTP client of WebDAV and S3 |
+//! | `pinning` | certificates accepted by fingerprint |
+
+mod address;
+mod delivery;
+mod download;
+mod error;
+mod flow;
+mod folder;
+mod http;
+mod names;
+mod pinning;
+mod protocol;
+mod s3;
+mod session;
+mod sftp;
+mod site;
+mod webdav;
+
+pub use address::check_site;
+pub use delivery::{Delivery, Finding, Staged};
+pub use error::{CommitError, SiteError};
+pub use flow::{Chunks, Source};
+pub use session::{RemoteFile, Session};
+pub use site::{Site, SiteConfig};

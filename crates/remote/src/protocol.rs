@@ -1,0 +1,84 @@
+//! The operations that each kind of site provides. Callers have checked the paths; implementations apply the timeout.
+
+use std::ops::Range;
+use std::sync::Arc;
+
+use async_trait::async_trait;
+
+use crate::RemoteFile;
+use crate::error::{Result, SiteError};
+use crate::flow::Pieces;
+use crate::s3::S3Client;
+
+/// Most entries of one listing. A longer one fails, since a part of it would hide files for ever.
+const ENTRIES_MAX: usize = 100_000;
+
+/// The entries of one folder, by name.
+#[derive(Default)]
+pub(crate) struct FolderEntries {
+    pub files: Vec<RemoteFile>,
+    pub folders: Vec<String>,
+}
+
+pub(crate) fn check_count(entries: usize) -> Result<()> {
+    if entries <= ENTRIES_MAX {
+        return Ok(());
+    }
+    Err(SiteError::Refused(format!("the folder has more than {ENTRIES_MAX} entries; move old files out of it")))
+}
+
+pub(crate) struct Incoming {
+    pub pieces: Pieces,
+    /// Checksum of the whole file, if the server offers one.
+    pub sha256: Option<[u8; 32]>,
+}
+
+#[derive(Clone, Copy, PartialEq)]
+pub(crate) enum WriteMode {
+    Create,
+    Replace,
+    ResumeAt(u64),
+}
+
+#[async_trait]
+pub(crate) trait SiteProtocol: Send + Sync {
+    /// Examines the base and describes the result.
+    async fn probe(&self) -> Result<String>;
+    async fn entries(&self, folder: &str) -> Result<FolderEntries>;
+    /// Returns `None` unless the path is a regular file.
+    async fn stat(&self, path: &str) -> Result<Option<RemoteFile>>;
+    /// Starts to read a range that is not empty.
+    async fn open(&self, file: &RemoteFile, range: Range<u64>) -> Result<Incoming>;
+    async fn remove(&self, path: &str) -> Result<()>;
+    fn is_closed(&self) -> bool {
+        false
+    }
+}
+
+/// A site with real folders, on which files can be renamed.
+#[async_trait]
+pub(crate) trait FileTree: SiteProtocol {
+    /// Creates one folder unless it exists.
+    async fn make_folder(&self, path: &str) -> Result<()>;
+    /// Writes a file. `Refused`, `Missing`, `Exists` and `Unreachable` mean that nothing was written.
+    async fn write(&self, path: &str, mode: WriteMode, length: u64, pieces: Pieces) -> Result<()>;
+    async fn rename(&self, from: &str, to: &str, replaces: bool) -> Result<()>;
+    fn can_resume(&self) -> bool {
+        true
+    }
+}
+
+#[derive(Clone)]
+pub(crate) enum SiteLink {
+    Tree(Arc<dyn FileTree>),
+    Bucket(Arc<S3Client>),
+}
+
+impl SiteLink {
+    pub(crate) fn protocol(&self) -> &dyn SiteProtocol {
+        match self {
+            Self::Tree(tree) => &**tree,
+            Self::Bucket(bucket) => &**bucket,
+        }
+    }
+}

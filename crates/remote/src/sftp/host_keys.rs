@@ -1,0 +1,55 @@
+//! The decision whether a server is the partner's.
+
+use russh::keys::ssh_key::Fingerprint;
+use russh::keys::{HashAlg, PublicKey, PublicKeyOrCertificate};
+
+#[derive(Clone, Default)]
+pub(crate) struct TrustedHostKeys {
+    pub pinned: Vec<Fingerprint>,
+    pub authorities: Vec<Fingerprint>,
+}
+
+impl TrustedHostKeys {
+    pub(crate) fn parse(lines: &[String]) -> Result<Self, String> {
+        let mut keys = Self::default();
+        for (number, line) in (1..).zip(lines) {
+            let (list, text) = match line.trim().strip_prefix("@cert-authority") {
+                Some(rest) => (&mut keys.authorities, rest.trim()),
+                None => (&mut keys.pinned, line.trim()),
+            };
+            list.push(parse_key(text).ok_or_else(|| {
+                format!(
+                    "entry {number} is no host key; write SHA256:…, a public key, or @cert-authority and a public key"
+                )
+            })?);
+        }
+        Ok(keys)
+    }
+
+    pub(super) fn accepts(&self, host: &str, shown: &PublicKeyOrCertificate, now_seconds: u64) -> bool {
+        if self.pinned.contains(&fingerprint(shown)) {
+            return true;
+        }
+        let PublicKeyOrCertificate::Certificate(certificate) = shown else { return false };
+        certificate.cert_type().is_host()
+            && certificate.critical_options().is_empty()
+            && certificate.valid_principals().iter().any(|name| name.eq_ignore_ascii_case(host))
+            && certificate.validate_at(now_seconds, &self.authorities).is_ok()
+    }
+}
+
+/// Reads a fingerprint or a public key, also after the host column of `known_hosts`.
+fn parse_key(text: &str) -> Option<Fingerprint> {
+    if text.starts_with("SHA256:") {
+        return text.trim_end_matches('=').parse().ok();
+    }
+    let after_host = || PublicKey::from_openssh(text.split_once(' ').filter(|_| !text.starts_with('@'))?.1).ok();
+    Some(PublicKey::from_openssh(text).ok().or_else(after_host)?.fingerprint(HashAlg::Sha256))
+}
+
+pub(super) fn fingerprint(shown: &PublicKeyOrCertificate) -> Fingerprint {
+    match shown {
+        PublicKeyOrCertificate::PublicKey { key, .. } => key.fingerprint(HashAlg::Sha256),
+        PublicKeyOrCertificate::Certificate(certificate) => certificate.public_key().fingerprint(HashAlg::Sha256),
+    }
+}

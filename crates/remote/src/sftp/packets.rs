@@ -1,0 +1,248 @@
+//! Requests and answers of SFTP version 3 (draft-ietf-secsh-filexfer-02), many at a time on one channel.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::{Buf, BufMut, Bytes};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
+use tokio::sync::{mpsc, oneshot};
+use tokio::task::JoinHandle;
+
+use super::ssh::SshConnection;
+use crate::error::{Result, SiteError, printable};
+use crate::flow::within;
+
+pub(super) mod kind {
+    pub(crate) const INIT: u8 = 1;
+    pub(crate) const VERSION: u8 = 2;
+    pub(crate) const OPEN: u8 = 3;
+    pub(crate) const CLOSE: u8 = 4;
+    pub(crate) const READ: u8 = 5;
+    pub(crate) const WRITE: u8 = 6;
+    pub(crate) const LSTAT: u8 = 7;
+    pub(crate) const OPENDIR: u8 = 11;
+    pub(crate) const READDIR: u8 = 12;
+    pub(crate) const REMOVE: u8 = 13;
+    pub(crate) const MKDIR: u8 = 14;
+    pub(crate) const STAT: u8 = 17;
+    pub(crate) const RENAME: u8 = 18;
+    pub(crate) const STATUS: u8 = 101;
+    pub(crate) const HANDLE: u8 = 102;
+    pub(crate) const DATA: u8 = 103;
+    pub(crate) const NAME: u8 = 104;
+    pub(crate) const ATTRS: u8 = 105;
+    pub(crate) const EXTENDED: u8 = 200;
+}
+
+mod status {
+    pub(super) const OK: u32 = 0;
+    pub(super) const EOF: u32 = 1;
+    pub(super) const NO_SUCH_FILE: u32 = 2;
+    pub(super) const PERMISSION_DENIED: u32 = 3;
+    pub(super) const NO_CONNECTION: u32 = 6;
+    pub(super) const CONNECTION_LOST: u32 = 7;
+    pub(super) const UNSUPPORTED: u32 = 8;
+    pub(super) const NO_SUCH_PATH: u32 = 10;
+}
+
+/// The limit of OpenSSH.
+const PACKET_BYTES_MAX: u32 = 256 * 1024;
+
+fn malformed<E>(_: E) -> SiteError {
+    SiteError::malformed("SFTP")
+}
+
+fn lost<E>(_: E) -> SiteError {
+    SiteError::Interrupted("the connection was lost".into())
+}
+
+/// A request, with room for its length and id.
+pub(super) struct SftpRequest(Vec<u8>);
+
+impl SftpRequest {
+    /// Begins a request with its path, handle or name of an extension.
+    pub(super) fn new(kind: u8, subject: impl AsRef<[u8]>) -> Self {
+        Self(vec![0, 0, 0, 0, kind, 0, 0, 0, 0]).string(subject)
+    }
+
+    pub(super) fn string(mut self, bytes: impl AsRef<[u8]>) -> Self {
+        self.0.put_u32(bytes.as_ref().len() as u32);
+        self.0.put_slice(bytes.as_ref());
+        self
+    }
+
+    pub(super) fn u32(mut self, number: u32) -> Self {
+        self.0.put_u32(number);
+        self
+    }
+
+    pub(super) fn u64(mut self, number: u64) -> Self {
+        self.0.put_u64(number);
+        self
+    }
+}
+
+pub(super) struct SftpAnswer {
+    kind: u8,
+    rest: Bytes,
+}
+
+pub(super) struct SftpAttributes {
+    pub length: Option<u64>,
+    pub mode: Option<u32>,
+    pub modified_seconds: Option<u32>,
+}
+
+impl SftpAnswer {
+    async fn read(stream: &mut (impl AsyncRead + Unpin)) -> Result<Self> {
+        let length = stream.read_u32().await.map_err(lost)?;
+        if length > PACKET_BYTES_MAX {
+            return Err(malformed(()));
+        }
+        let mut packet = vec![0; length as usize];
+        stream.read_exact(&mut packet).await.map_err(lost)?;
+        let mut rest = Bytes::from(packet);
+        Ok(Self { kind: rest.try_get_u8().map_err(malformed)?, rest })
+    }
+
+    pub(super) fn u32(&mut self) -> Result<u32> {
+        self.rest.try_get_u32().map_err(malformed)
+    }
+
+    pub(super) fn string(&mut self) -> Result<Bytes> {
+        let length = self.u32()? as usize;
+        if length <= self.rest.len() { Ok(self.rest.split_to(length)) } else { Err(malformed(())) }
+    }
+
+    pub(super) fn attributes(&mut self) -> Result<SftpAttributes> {
+        let flags = self.u32()?;
+        let has = |bit: u32| flags & (1 << bit) != 0;
+        let length = has(0).then(|| self.rest.try_get_u64().map_err(malformed)).transpose()?;
+        let _owner_and_group = has(1).then(|| self.u32().and_then(|_| self.u32())).transpose()?;
+        let mode = has(2).then(|| self.u32()).transpose()?;
+        let modified_seconds = has(3).then(|| self.u32().and_then(|_accessed| self.u32())).transpose()?;
+        let extensions = if has(31) { self.u32()? } else { 0 };
+        for _ in 0..extensions {
+            self.string().and_then(|_| self.string())?;
+        }
+        Ok(SftpAttributes { length, mode, modified_seconds })
+    }
+
+    pub(super) fn is_end(&self) -> bool {
+        self.kind == kind::STATUS && self.rest.starts_with(&status::EOF.to_be_bytes())
+    }
+
+    /// Requires a kind of answer, and turns a reported failure into an error about the path.
+    pub(super) fn require(mut self, wanted: u8, path: &str) -> Result<Self> {
+        let code = if self.kind == kind::STATUS { self.u32()? } else { status::OK };
+        if code == status::OK {
+            return if self.kind == wanted { Ok(self) } else { Err(malformed(())) };
+        }
+        let message = printable(&String::from_utf8_lossy(&self.string().unwrap_or_default()));
+        let text = format!("the server answered {message:?} (SFTP status {code}) for {path:?}");
+        Err(match code {
+            status::NO_SUCH_FILE | status::NO_SUCH_PATH => SiteError::Missing(path.into()),
+            status::PERMISSION_DENIED | status::UNSUPPORTED => SiteError::Refused(text),
+            status::NO_CONNECTION | status::CONNECTION_LOST => SiteError::Interrupted(text),
+            _ => SiteError::Failed(text),
+        })
+    }
+}
+
+pub(super) type AwaitedAnswer = oneshot::Receiver<SftpAnswer>;
+type Queued = (SftpRequest, oneshot::Sender<SftpAnswer>);
+
+pub(super) struct SftpChannel {
+    /// Bounded by the callers, each of which has a limited number of open requests.
+    requests: mpsc::UnboundedSender<Queued>,
+    /// The owner of the connection; ends with an error, a timeout or this value.
+    task: JoinHandle<()>,
+    extensions: Vec<Bytes>,
+    timeout: Duration,
+}
+
+impl Drop for SftpChannel {
+    fn drop(&mut self) {
+        self.task.abort();
+    }
+}
+
+impl SftpChannel {
+    pub(super) async fn start(mut ssh: SshConnection, timeout: Duration) -> Result<Arc<Self>> {
+        let mut stream = ssh.start_sftp().await?;
+        stream.write_all(&[0, 0, 0, 5, kind::INIT, 0, 0, 0, 3]).await.map_err(lost)?;
+        let mut answer = SftpAnswer::read(&mut stream).await?.require(kind::VERSION, "")?;
+        if answer.u32()? != 3 {
+            return Err(SiteError::Refused("the server does not support version 3 of SFTP".into()));
+        }
+        let mut extensions = Vec::new();
+        while let (Ok(name), Ok(_)) = (answer.string(), answer.string()) {
+            extensions.push(name);
+        }
+        let (requests, queue) = mpsc::unbounded_channel();
+        let task = tokio::spawn(async move {
+            exchange(stream, queue).await;
+            drop(ssh);
+        });
+        Ok(Arc::new(Self { requests, task, extensions, timeout }))
+    }
+
+    pub(super) fn offers(&self, extension: &str) -> bool {
+        self.extensions.iter().any(|name| name == extension.as_bytes())
+    }
+
+    pub(super) fn is_closed(&self) -> bool {
+        self.requests.is_closed()
+    }
+
+    pub(super) fn send(&self, request: SftpRequest) -> AwaitedAnswer {
+        let (sender, awaited) = oneshot::channel();
+        // A closed queue drops the sender, which `receive` reports.
+        let _ = self.requests.send((request, sender));
+        awaited
+    }
+
+    /// Waits for an answer. After an error the channel is closed.
+    pub(super) async fn receive(&self, awaited: AwaitedAnswer) -> Result<SftpAnswer> {
+        let answer = within(self.timeout, awaited).await.and_then(|answer| answer.map_err(lost));
+        if answer.is_err() {
+            self.task.abort();
+            self.requests.closed().await;
+        }
+        answer
+    }
+
+    pub(super) async fn call(&self, request: SftpRequest, wanted: u8, path: &str) -> Result<SftpAnswer> {
+        self.receive(self.send(request)).await?.require(wanted, path)
+    }
+}
+
+/// Sends and receives independently: a full window in one direction must not stop the other.
+async fn exchange(stream: impl AsyncRead + AsyncWrite, mut queue: mpsc::UnboundedReceiver<Queued>) {
+    let (mut reader, mut writer) = tokio::io::split(stream);
+    let open = parking_lot::Mutex::new(HashMap::new());
+    let send = async {
+        let mut id = 0_u32;
+        while let Some((SftpRequest(mut packet), sender)) = queue.recv().await {
+            id = id.wrapping_add(1);
+            let length = packet.len() as u32 - 4;
+            packet[..4].copy_from_slice(&length.to_be_bytes());
+            packet[5..9].copy_from_slice(&id.to_be_bytes());
+            open.lock().insert(id, sender);
+            if writer.write_all(&packet).await.is_err() {
+                break;
+            }
+        }
+    };
+    let receive = async {
+        while let Ok(mut answer) = SftpAnswer::read(&mut reader).await {
+            let Some(sender) = answer.u32().ok().and_then(|id| open.lock().remove(&id)) else { break };
+            let _ = sender.send(answer);
+        }
+    };
+    tokio::select! {
+        () = send => {}
+        () = receive => {}
+    }
+}

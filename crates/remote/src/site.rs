@@ -1,0 +1,129 @@
+//! A site, its slots and its connection test.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use flotilla_config::{SiteSettings, Size, TimeSpan};
+use flotilla_tcp::Dialler;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use zeroize::Zeroizing;
+
+use crate::Session;
+use crate::address::{SiteAddress, check_site};
+use crate::error::{Result, SiteError};
+use crate::flow::{Pacer, within};
+use crate::folder::NodeFolder;
+use crate::http::Http;
+use crate::protocol::SiteLink;
+use crate::s3::{S3Client, UnfinishedUploads};
+use crate::sftp::SftpClient;
+use crate::webdav::WebDavClient;
+
+const CONNECTIONS_DEFAULT: u32 = 4;
+const TIMEOUT_DEFAULT: Duration = Duration::from_secs(30);
+
+/// Everything needed to reach a site.
+pub struct SiteConfig {
+    /// Addresses of the same files, tried in order when connecting.
+    pub urls: Vec<String>,
+    pub settings: SiteSettings,
+    /// Password, private key, secret access key, or for HTTPS without a user a bearer token.
+    pub secret: Zeroizing<String>,
+    pub tls: rustls::ClientConfig,
+    /// The only folders in which `file://` addresses may lie.
+    pub local_roots: Vec<PathBuf>,
+}
+
+/// The client of one site on one node, with the limits that its sessions share.
+pub struct Site {
+    context: Arc<SiteContext>,
+    slots: Arc<Semaphore>,
+}
+
+pub(crate) struct SiteContext {
+    pub config: SiteConfig,
+    pub timeout: Duration,
+    pub pacer: Pacer,
+    pub dialler: Dialler,
+    pub http: Http,
+    pub uploads: UnfinishedUploads,
+}
+
+fn check(urls: &[String], settings: &SiteSettings) -> Result<()> {
+    check_site(urls, settings).map_err(|(field, why)| SiteError::Invalid(format!("{field}: {why}")))
+}
+
+impl Site {
+    /// Checks the configuration; no connection is made.
+    pub fn new(config: SiteConfig) -> Result<Self> {
+        let settings = &config.settings;
+        check(&config.urls, settings)?;
+        let timeout = settings.timeout.as_ref().map_or(TIMEOUT_DEFAULT, TimeSpan::duration);
+        let connections = settings.max_connections.unwrap_or(CONNECTIONS_DEFAULT) as usize;
+        let context = SiteContext {
+            timeout,
+            pacer: Pacer::new(settings.max_rate.as_ref().map(Size::bytes)),
+            dialler: Dialler::default(),
+            http: Http::new(&config, timeout, connections)?,
+            uploads: UnfinishedUploads::default(),
+            config,
+        };
+        Ok(Self { context: Arc::new(context), slots: Arc::new(Semaphore::new(connections)) })
+    }
+
+    /// Waits for a free slot and connects. The next address is tried after a retryable failure, never after a refusal.
+    pub async fn connect(&self) -> Result<Session> {
+        let slot = self.slot().await?;
+        let mut urls = self.context.config.urls.iter().peekable();
+        while let Some(url) = urls.next() {
+            let address = SiteAddress::parse(url).map_err(SiteError::Invalid)?;
+            let has_next = urls.peek().is_some();
+            let attempt = async {
+                let link = self.context.open(&address).await?;
+                // HTTP has no login: only a request shows whether an address works.
+                if has_next {
+                    link.protocol().probe().await?;
+                }
+                Ok::<_, SiteError>(link)
+            };
+            match attempt.await {
+                Err(error) if has_next && error.is_retryable() => {}
+                link => return Ok(Session::new(self.context.clone(), address, link?, slot)),
+            }
+        }
+        Err(SiteError::Invalid("a site needs an address".into()))
+    }
+
+    /// Logs in at one address and examines the base, without changing anything.
+    pub async fn test(&self, url: &str) -> Result<String> {
+        check(&[url.to_owned()], &self.context.config.settings)?;
+        let busy = |_| SiteError::Failed("all connections are in use; try later or raise `max_connections`".into());
+        let _slot = within(self.context.timeout, self.slot()).await.map_err(busy)??;
+        let address = SiteAddress::parse(url).map_err(SiteError::Invalid)?;
+        self.context.open(&address).await?.protocol().probe().await
+    }
+
+    async fn slot(&self) -> Result<OwnedSemaphorePermit> {
+        self.slots.clone().acquire_owned().await.map_err(|error| SiteError::Unreachable(error.to_string()))
+    }
+}
+
+impl SiteContext {
+    pub(crate) async fn open(self: &Arc<Self>, address: &SiteAddress) -> Result<SiteLink> {
+        Ok(match address {
+            SiteAddress::Sftp { host, port, base } => {
+                SiteLink::Tree(Arc::new(Box::pin(SftpClient::connect(self, host, *port, base)).await?))
+            }
+            SiteAddress::WebDav(url) => SiteLink::Tree(Arc::new(WebDavClient::new(self.clone(), url))),
+            SiteAddress::S3 { bucket, prefix } => {
+                SiteLink::Bucket(Arc::new(S3Client::new(self.clone(), bucket, prefix)?))
+            }
+            SiteAddress::Folder(path) => SiteLink::Tree(Arc::new(NodeFolder::new(self, path).await?)),
+        })
+    }
+
+    pub(crate) fn user(&self) -> &str {
+        self.config.settings.user.as_deref().unwrap_or_default()
+    }
+}

@@ -1,0 +1,85 @@
+//! OpenSSH's server. Its user exists only in a mount namespace of its own, which needs root.
+
+use std::net::TcpListener;
+use std::path::PathBuf;
+use std::process::Stdio;
+use std::time::Duration;
+
+use anyhow::{Context, Result, bail};
+use tempfile::TempDir;
+use tokio::process::{Child, Command};
+
+const PREPARE: &str = r#"set -e
+mkdir -p /run/sshd home pam.d
+chmod 755 .; chmod 777 home
+for name in host ca client; do ssh-keygen -q -t ed25519 -N '' -f $name; done
+ssh-keygen -q -t ecdsa -N '' -f second
+ssh-keygen -q -s ca -h -I host -n 127.0.0.1 -V -1h:+1d host.pub
+ssh-keygen -l -f host.pub | cut -d' ' -f2 > fingerprint
+{ grep -E '^(root|sshd):' /etc/passwd; echo "partner:$1:54321:54321::$PWD/home:/bin/sh"; } > passwd
+printf 'auth required pam_unix.so nodelay\naccount required pam_permit.so\nsession required pam_permit.so\n' > pam.d/sshd
+mount --bind passwd /etc/passwd
+mount --bind pam.d /etc/pam.d
+exec /usr/sbin/sshd -D -e -f "$PWD/config"
+"#;
+const PASSWORD_HASH: &str = "$5$flotilla$1rPhsp4XAwLZX3iz1WFYiFM2eONqRWaNhPMBavLiVU0";
+
+pub(crate) struct Sshd {
+    pub port: u16,
+    /// The user's home folder.
+    pub root: PathBuf,
+    pub fingerprint: String,
+    _process: Child,
+    /// Contains the keys `client`, `ca`, `host` and `second` (another host key), each also as `.pub`.
+    pub folder: TempDir,
+    _reservation: TcpListener,
+}
+
+impl Sshd {
+    pub(crate) const USER: &str = "partner";
+    pub(crate) const PASSWORD: &str = "correct horse";
+
+    /// Starts a server; `options` are further lines of `sshd_config`.
+    pub(crate) async fn start(options: &str) -> Result<Self> {
+        let (folder, (port, _reservation)) = (tempfile::tempdir()?, reserve_port()?);
+        let (path, at) = (folder.path(), folder.path().display());
+        let config = format!(
+            "{options}\nListenAddress 127.0.0.1:{port}\nHostKey {at}/host\nHostKey {at}/second\n\
+             HostCertificate {at}/host-cert.pub\nAuthorizedKeysFile {at}/client.pub\nPidFile none\nStrictModes no\n\
+             UsePAM yes\nMaxStartups 200\nDisableForwarding yes\nSubsystem sftp internal-sftp\nForceCommand internal-sftp\n"
+        );
+        std::fs::write(path.join("config"), config)?;
+        let mut command = Command::new("unshare");
+        command.args(["--mount", "sh", "-c", PREPARE, "sh", PASSWORD_HASH]).current_dir(path);
+        let _process = launch(&mut command, port, path.join("log")).await?;
+        let fingerprint = std::fs::read_to_string(path.join("fingerprint"))?.trim().to_owned();
+        Ok(Self { port, root: path.join("home"), fingerprint, _process, folder, _reservation })
+    }
+}
+
+/// Reserves a port below the ephemeral range by listening on the next one.
+fn reserve_port() -> Result<(u16, TcpListener)> {
+    let bind = |port| TcpListener::bind(("127.0.0.1", port)).ok();
+    (0..100)
+        .map(|step| 17_200 + ((std::process::id() + step) % 100) as u16 * 2)
+        .find_map(|port| bind(port + 1).filter(|_| bind(port).is_some()).map(|mark| (port, mark)))
+        .context("no free port")
+}
+
+/// Starts the server and waits until it listens.
+async fn launch(command: &mut Command, port: u16, log: PathBuf) -> Result<Child> {
+    let output = std::fs::File::create(&log)?;
+    command.stdin(Stdio::null()).stdout(output.try_clone()?).stderr(output).kill_on_drop(true);
+    let mut child = command.spawn().context("cannot start sshd")?;
+    let mut poll = tokio::time::interval(Duration::from_millis(20));
+    for _ in 0..3000 {
+        poll.tick().await;
+        if child.try_wait()?.is_some() {
+            break;
+        }
+        if tokio::net::TcpStream::connect(("127.0.0.1", port)).await.is_ok() {
+            return Ok(child);
+        }
+    }
+    bail!("sshd does not listen: {}", std::fs::read_to_string(log)?)
+}
