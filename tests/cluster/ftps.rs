@@ -4,7 +4,7 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use flotilla_local::wait_until;
+use flotilla_local::{free_base_port, wait_until};
 use reqwest::StatusCode;
 use tempfile::TempDir;
 use tokio::io::AsyncWriteExt;
@@ -30,7 +30,11 @@ struct Ended {
 
 impl Desk {
     async fn start(nodes: u16) -> Result<Self> {
-        let scene = Scene::start(nodes).await?;
+        Self::start_with(nodes, &[]).await
+    }
+
+    async fn start_with(nodes: u16, environment: &[(String, String)]) -> Result<Self> {
+        let scene = Scene::start_with(nodes, environment).await?;
         scene.partner(ACCOUNT, &["checksum"]).await?;
         Ok(Self { scene, folder: tempfile::tempdir()? })
     }
@@ -148,6 +152,28 @@ async fn passwords_do_not_travel_in_the_clear_unless_the_account_allows_it() -> 
     assert!(desk.curl(0, "report", &["-o", "back"]).await?.text.contains("530"));
     command(&["account", "set", ACCOUNT, "--protocol", "all"]).await?;
     assert!(desk.curl(0, "report", &["-o", "back"]).await?.is_success && !plain().await?.is_success);
+    Ok(())
+}
+
+#[tokio::test]
+async fn implicit_tls_works_with_a_port_range_and_a_public_address() -> Result<()> {
+    let base = free_base_port(1)?;
+    let (implicit, passive) = (format!("127.0.0.1:{}", base + 1), base + 2..=base + 5);
+    let settings = [
+        ("IMPLICIT_LISTEN", implicit.clone()),
+        ("PASSIVE_PORTS", format!("{}-{}", passive.start(), passive.end())),
+        ("PUBLIC_ADDRESS", "127.0.0.7".to_owned()),
+    ];
+    let desk = Desk::start_with(1, &settings.map(|(key, value)| (format!("FLOTILLA_FTPS__{key}"), value))).await?;
+    let sent = desk.file("report", 700_000)?;
+    let (url, user) = (format!("ftps://{implicit}/"), format!("{ACCOUNT}:{PASSWORD}"));
+    let arguments = ["-sSkv", "--disable-epsv", "--ftp-skip-pasv-ip", "-u", &user, "-T", "report", &url];
+    let log = desk.succeed("curl", &arguments, "").await?;
+    assert!(
+        passive.into_iter().any(|port| log.contains(&format!("(127,0,0,7,{},{})", port >> 8, port & 0xff))),
+        "{log}"
+    );
+    assert!(desk.stored(0, "report").await? == sent);
     Ok(())
 }
 

@@ -78,12 +78,18 @@ impl Session {
     async fn request(&mut self, partner: &Arc<Partner>, command: &Command) -> Result<Reply, Reply> {
         let argument = command.argument.as_slice();
         match command.verb.as_str() {
+            // An empty path would mean the current folder.
+            "APPE" | "DELE" | "MDTM" | "MKD" | "RETR" | "RMD" | "RNFR" | "RNTO" | "SIZE" | "STOR" | "XMKD" | "XRMD"
+                if argument.is_empty() =>
+            {
+                refused(501, "this command needs a path")
+            }
             "PWD" | "XPWD" => Ok(Reply::new(257, format!("{} is the current folder", quoted(&self.folder)))),
             "CWD" | "XCWD" => self.enter_folder(partner, argument).await,
             "CDUP" | "XCUP" => self.enter_folder(partner, b"..").await,
             "TYPE" => match command.text().to_ascii_uppercase().as_str() {
-                "I" | "L 8" => Ok(Reply::new(200, "files are sent as they are")),
-                "A" | "A N" => Ok(Reply::new(200, "listings are text, and files are sent as they are")),
+                "I" | "L 8" | "L8" => Ok(Reply::new(200, "files are sent as they are")),
+                "A" | "A N" | "L 7" | "L7" => Ok(Reply::new(200, "listings are text, and files are sent as they are")),
                 _ => refused(504, "there are TYPE I and TYPE A"),
             },
             "STRU" | "MODE" => {
@@ -148,7 +154,10 @@ impl Session {
                 Ok(Reply::new(250, "the new name is in place"))
             }
             "SITE" => refused(502, "there are no SITE commands"),
-            "ABOR" => Ok(Reply::new(226, "no transfer is under way")),
+            "ABOR" => {
+                self.passive = None;
+                Ok(Reply::new(225, "no transfer is under way"))
+            }
             _ => refused(502, "this server does not have that command"),
         }
     }
