@@ -1,12 +1,20 @@
 //! Settings of an Edge: a relay in the DMZ through which partners reach the nodes.
 
 use std::fmt;
+use std::net::IpAddr;
 use std::str::FromStr;
 
+use ipnet::IpNet;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::problem::Mismatch;
+
+/// Allowed and banned networks together. The settings of an integration have to fit 64 KiB.
+const NETWORKS_MAX: usize = 1000;
+const PORTS_MAX: usize = 64;
+/// All nodes need time to follow one renewal before the next.
+const RENEW_EVERY_SECONDS_MIN: u32 = 10;
 
 /// A protocol that an Edge passes on. TLS and SSH end on the nodes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
@@ -24,13 +32,112 @@ pub struct EdgePort {
     pub service: EdgeService,
 }
 
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
+/// An address or a network, such as `192.0.2.7` or `2001:db8::/32`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(try_from = "String", into = "String")]
+pub struct EdgeNetwork(IpNet);
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
 pub struct EdgeSettings {
     pub ports: Vec<EdgePort>,
-    /// SHA-256 of its certificate. Found out when the Edge is added.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
+    /// Addresses and networks from which partners may connect. Empty: all.
+    #[schema(value_type = Vec<String>)]
+    pub allowed: Vec<EdgeNetwork>,
+    /// Addresses and networks that are refused, even inside an allowed network.
+    #[schema(value_type = Vec<String>)]
+    pub banned: Vec<EdgeNetwork>,
+    /// Open connections of all partners.
+    pub connections_max: u32,
+    /// Open connections of one IPv4 address or one IPv6 /64.
+    pub connections_per_address_max: u32,
+    /// Age at which the keys between the nodes and the Edge are replaced.
+    pub renew_every_seconds: u32,
+    /// When those keys were made. Set by the cluster.
+    pub renewed_at_ms: u64,
+    /// SHA-256 of the Edge's certificate. Set by the cluster.
+    #[serde(skip_serializing_if = "String::is_empty")]
     pub fingerprint: String,
+}
+
+impl Default for EdgeSettings {
+    fn default() -> Self {
+        Self {
+            ports: Vec::new(),
+            allowed: Vec::new(),
+            banned: Vec::new(),
+            connections_max: 20_000,
+            connections_per_address_max: 256,
+            renew_every_seconds: 90 * 24 * 3600,
+            renewed_at_ms: 0,
+            fingerprint: String::new(),
+        }
+    }
+}
+
+impl EdgeSettings {
+    pub fn allows(&self, address: IpAddr) -> bool {
+        let is_in = |networks: &[EdgeNetwork]| networks.iter().any(|network| network.0.contains(&address));
+        !is_in(&self.banned) && (self.allowed.is_empty() || is_in(&self.allowed))
+    }
+
+    /// The first wrong field, with its name.
+    pub fn check(&self) -> Result<(), (&'static str, Mismatch)> {
+        let wrong = |field, message: &str, fix: &str| Err((field, Mismatch::new(message.to_owned(), fix.to_owned())));
+        if !(1..=PORTS_MAX).contains(&self.ports.len()) || self.ports.iter().any(|port| port.port == 0) {
+            return wrong("ports", &format!("an Edge needs 1 to {PORTS_MAX} ports"), "write something like 443=https");
+        }
+        let mut numbers = std::collections::BTreeSet::new();
+        if !self.ports.iter().all(|port| numbers.insert(port.port)) {
+            return wrong("ports", "a port can have only one service", "name each port once");
+        }
+        if self.allowed.len() + self.banned.len() > NETWORKS_MAX {
+            let message = format!("an Edge can have {NETWORKS_MAX} allowed and banned networks");
+            return wrong("banned", &message, "combine addresses into networks");
+        }
+        if self.connections_max == 0 || self.connections_per_address_max == 0 {
+            let field = if self.connections_max == 0 { "connections_max" } else { "connections_per_address_max" };
+            return wrong(field, "a limit of 0 refuses every partner", "write 1 or more");
+        }
+        if self.renew_every_seconds < RENEW_EVERY_SECONDS_MIN {
+            let fix = format!("write {RENEW_EVERY_SECONDS_MIN} seconds or more");
+            return wrong("renew_every_seconds", "the keys cannot be renewed that often", &fix);
+        }
+        Ok(())
+    }
+}
+
+impl fmt::Display for EdgeNetwork {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let is_address = self.0.prefix_len() == self.0.max_prefix_len();
+        if is_address { write!(formatter, "{}", self.0.addr()) } else { write!(formatter, "{}", self.0) }
+    }
+}
+
+impl FromStr for EdgeNetwork {
+    type Err = Mismatch;
+
+    fn from_str(text: &str) -> Result<Self, Mismatch> {
+        let address = || text.parse::<IpAddr>().ok().map(|address| IpNet::from(address.to_canonical()));
+        text.parse::<IpNet>().ok().or_else(address).map(|network| Self(network.trunc())).ok_or_else(|| {
+            let message = format!("\"{text}\" is neither an IP address nor a network");
+            Mismatch::new(message, "write something like 192.0.2.7 or 10.0.0.0/8")
+        })
+    }
+}
+
+impl TryFrom<String> for EdgeNetwork {
+    type Error = Mismatch;
+
+    fn try_from(text: String) -> Result<Self, Mismatch> {
+        text.parse()
+    }
+}
+
+impl From<EdgeNetwork> for String {
+    fn from(network: EdgeNetwork) -> Self {
+        network.to_string()
+    }
 }
 
 impl fmt::Display for EdgePort {

@@ -29,7 +29,7 @@ pub use directory::{
     DirectoryKind, DirectoryServer, DirectorySettings, PartnerMapping, RoleMapping, SignOnSettings, check_dn,
 };
 pub use duration::{parse_duration, parse_milliseconds, parse_seconds};
-pub use edge::{EdgePort, EdgeService, EdgeSettings};
+pub use edge::{EdgeNetwork, EdgePort, EdgeService, EdgeSettings};
 pub use host::{HostPort, check_host, check_https_url};
 pub use log_settings::LogFormat;
 pub use node_config::{

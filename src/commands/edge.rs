@@ -4,10 +4,12 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use clap::{Args, Subcommand};
 use flotilla_client::api::{IntegrationRequest, Password};
-use flotilla_config::{EdgePort, EdgeSettings, HostPort, LogFormat, Mismatch};
+use flotilla_config::{
+    EdgeNetwork, EdgePort, EdgeService, EdgeSettings, HostPort, LogFormat, Mismatch, parse_duration,
+};
 use flotilla_edge::{Folder, Relay};
 use flotilla_loops::Loops;
 use serde_json::json;
@@ -18,6 +20,9 @@ use crate::cli::ConnectionArguments;
 use crate::connection::connect;
 use crate::output::{Format, answer};
 use crate::{descriptors, logging};
+
+const USUAL_PORTS: [EdgePort; 2] =
+    [EdgePort { port: 8443, service: EdgeService::Https }, EdgePort { port: 8022, service: EdgeService::Sftp }];
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum EdgeCommand {
@@ -40,15 +45,33 @@ pub(crate) enum EdgeCommand {
     },
     /// Add an Edge to the cluster, with the address and the code that `flotilla edge init` has printed.
     Add(Box<AddArguments>),
-    /// Set the ports on which an Edge accepts partners.
-    Ports {
-        #[command(flatten)]
-        connection: ConnectionArguments,
-        name: String,
-        /// Such as 443=https or 22=sftp.
-        #[arg(required = true, value_parser = parsed::<EdgePort>)]
-        ports: Vec<EdgePort>,
-    },
+    /// Change the ports, allowed networks or limits of an Edge. Other settings stay as they are.
+    Set(Box<EdgeSetArguments>),
+    /// Refuse addresses or networks at an Edge, and close their connections.
+    Ban(Box<BanArguments>),
+    /// Lift bans.
+    Unban(Box<BanArguments>),
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct EdgeSetArguments {
+    #[command(flatten)]
+    connection: ConnectionArguments,
+    /// Name of the Edge.
+    name: String,
+    #[command(flatten)]
+    options: EdgeOptions,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct BanArguments {
+    #[command(flatten)]
+    connection: ConnectionArguments,
+    /// Name of the Edge.
+    name: String,
+    /// Such as 192.0.2.7 or 2001:db8::/32.
+    #[arg(required = true, value_parser = parsed::<EdgeNetwork>)]
+    networks: Vec<EdgeNetwork>,
 }
 
 #[derive(Debug, Args)]
@@ -60,24 +83,65 @@ pub(crate) struct AddArguments {
     /// Host and port where it listens for the nodes.
     #[arg(value_parser = parsed::<HostPort>)]
     address: HostPort,
+    /// The code that `flotilla edge init` has printed.
+    #[arg(allow_hyphen_values = true)]
     code: String,
-    /// Port for partners, such as 443=https; may be repeated.
-    #[arg(long = "port", value_name = "PORT=SERVICE", default_values = ["8443=https", "8022=sftp"], value_parser = parsed::<EdgePort>)]
+    #[command(flatten)]
+    options: EdgeOptions,
+}
+
+#[derive(Debug, Args)]
+struct EdgeOptions {
+    /// Port for partners, such as 443=https; may be repeated. A new Edge has 8443=https and 8022=sftp.
+    #[arg(long = "port", value_name = "PORT=SERVICE", value_parser = parsed::<EdgePort>)]
     ports: Vec<EdgePort>,
+    /// Accept partners only from this address or network; may be repeated.
+    #[arg(long, value_name = "NETWORK", value_parser = parsed::<EdgeNetwork>)]
+    allow: Vec<EdgeNetwork>,
+    /// Accept partners from every address that is not banned, as a new Edge does.
+    #[arg(long, conflicts_with = "allow")]
+    allow_all: bool,
+    /// Limit on the open connections of all partners. A new Edge has 20000.
+    #[arg(long, value_name = "NUMBER")]
+    connections: Option<u32>,
+    /// Limit on the open connections of one address. A new Edge has 256.
+    #[arg(long, value_name = "NUMBER")]
+    connections_per_address: Option<u32>,
+    /// Age at which the keys between the nodes and the Edge are replaced. A new Edge has 90d.
+    #[arg(long, value_name = "DURATION", value_parser = seconds)]
+    renew_every: Option<u32>,
+}
+
+impl EdgeOptions {
+    fn apply(self, former: EdgeSettings) -> EdgeSettings {
+        EdgeSettings {
+            ports: if self.ports.is_empty() { former.ports } else { self.ports },
+            allowed: if self.allow.is_empty() && !self.allow_all { former.allowed } else { self.allow },
+            connections_max: self.connections.unwrap_or(former.connections_max),
+            connections_per_address_max: self.connections_per_address.unwrap_or(former.connections_per_address_max),
+            renew_every_seconds: self.renew_every.unwrap_or(former.renew_every_seconds),
+            ..former
+        }
+    }
+}
+
+fn seconds(text: &str) -> Result<u32, String> {
+    let duration = parse_duration(text).map_err(|error| error.to_string())?;
+    Ok(duration.as_secs().try_into().unwrap_or(u32::MAX))
 }
 
 fn parsed<T: FromStr<Err = Mismatch>>(text: &str) -> Result<T, String> {
     text.parse().map_err(|error: Mismatch| error.to_string())
 }
 
-fn request(urls: Vec<String>, code: Option<String>, ports: Vec<EdgePort>) -> IntegrationRequest {
+fn request(urls: Vec<String>, code: Option<String>, settings: EdgeSettings) -> IntegrationRequest {
     IntegrationRequest {
         urls,
         authorities_pem: String::new(),
         password: code.map(|code| Password::new(code.trim())),
         directory: None,
         sign_on: None,
-        edge: Some(EdgeSettings { ports, fingerprint: String::new() }),
+        edge: Some(settings),
     }
 }
 
@@ -95,18 +159,65 @@ pub(super) async fn run(command: EdgeCommand, format: Format) -> Result<()> {
         // Has a runtime of its own.
         EdgeCommand::Run { .. } => Ok(()),
         EdgeCommand::Add(arguments) => {
-            let AddArguments { connection, name, address, code, ports } = *arguments;
-            let request = request(vec![format!("edge://{address}")], Some(code), ports);
-            let done = call(connect(&connection)?.put_integration(&name, &request).await)?;
+            let AddArguments { connection, name, address, code, options } = *arguments;
+            let client = connect(&connection)?;
+            // An Edge that is added again keeps its bans and limits.
+            let former = call(client.integrations().await)?.into_iter().find(|row| row.name == name);
+            let new = || EdgeSettings { ports: USUAL_PORTS.into(), ..EdgeSettings::default() };
+            let former = former.map_or_else(|| Some(new()), |row| row.edge);
+            let former = former.with_context(|| format!("{name} is another integration: choose another name"))?;
+            let request = request(vec![format!("edge://{address}")], Some(code), options.apply(former));
+            let done = call(client.put_integration(&name, &request).await)?;
             answer(format, &done, |_| format!("{name} is added; check it with 'flotilla integration test {name}'"))
         }
-        EdgeCommand::Ports { connection, name, ports } => {
-            let client = connect(&connection)?;
-            let row = call(client.integration(&name).await)?;
-            let done = call(client.put_integration(&name, &request(row.urls, None, ports)).await)?;
-            answer(format, &done, |_| format!("the ports of {name} are set"))
+        EdgeCommand::Set(arguments) => {
+            let EdgeSetArguments { connection, name, options } = *arguments;
+            change(&connection, &name, format, |former| Ok(options.apply(former))).await
+        }
+        EdgeCommand::Ban(ban) => {
+            let add = |mut settings: EdgeSettings| {
+                settings.banned.extend(&ban.networks);
+                settings.banned.sort_unstable();
+                settings.banned.dedup();
+                Ok(settings)
+            };
+            change(&ban.connection, &ban.name, format, add).await
+        }
+        EdgeCommand::Unban(ban) => {
+            let lift = |mut settings: EdgeSettings| {
+                for network in &ban.networks {
+                    let is_listed = settings.banned.contains(network);
+                    ensure!(is_listed, "{network} is not among the bans: see 'flotilla integration show {}'", ban.name);
+                }
+                settings.banned.retain(|network| !ban.networks.contains(network));
+                Ok(settings)
+            };
+            change(&ban.connection, &ban.name, format, lift).await
         }
     }
+}
+
+async fn change(
+    connection: &ConnectionArguments,
+    name: &str,
+    format: Format,
+    edit: impl FnOnce(EdgeSettings) -> Result<EdgeSettings>,
+) -> Result<()> {
+    let client = connect(connection)?;
+    let row = call(client.integration(name).await)?;
+    let settings = edit(row.edge.with_context(|| format!("{name} is not an Edge: see 'flotilla integration list'"))?)?;
+    let done = call(client.replace_integration(name, &request(row.urls, None, settings), row.version).await)?;
+    answer(format, &done, |_| format!("{name} is changed"))
+}
+
+/// Lines of `flotilla integration show`.
+pub(super) fn describe(edge: &EdgeSettings) -> Vec<(&'static str, String)> {
+    let mut lines: Vec<_> = edge.ports.iter().map(|port| ("port", port.to_string())).collect();
+    lines.extend(edge.allowed.iter().map(|network| ("allowed", network.to_string())));
+    lines.extend(edge.banned.iter().map(|network| ("banned", network.to_string())));
+    let (all, each) = (edge.connections_max, edge.connections_per_address_max);
+    lines.push(("limits", format!("{all} connections, {each} per address")));
+    lines
 }
 
 /// Serves until a signal comes. Partners' connections end with the process.

@@ -251,7 +251,7 @@ fn one(row: &IntegrationView) -> String {
         lines.extend(sign_on.roles.iter().map(|mapping| ("role", mapping.to_string())));
     }
     if let Some(edge) = &row.edge {
-        lines.extend(edge.ports.iter().map(|port| ("port", port.to_string())));
+        lines.extend(super::edge::describe(edge));
     }
     lines.push(("state", row.failure.clone().unwrap_or_else(|| "answers".to_owned())));
     lines.iter().map(|(name, text)| format!("{name:<10}{text}")).collect::<Vec<_>>().join("\n")

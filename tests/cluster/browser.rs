@@ -61,13 +61,17 @@ fn wishes() -> Value {
 
 impl Browser {
     pub(crate) async fn start() -> Result<Self> {
+        Self::start_by(Command::new("chromedriver"), "127.0.0.1").await
+    }
+
+    /// With a command that runs chromedriver on this host.
+    pub(crate) async fn start_by(mut command: Command, host: &str) -> Result<Self> {
         let port = free_port()?;
-        let mut command = Command::new("chromedriver");
         command.arg(format!("--port={port}")).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
         command.process_group(0);
         let driver = Driver(command.spawn().context("cannot start chromedriver (Debian: chromium-driver)")?);
         let Value::Object(wishes) = wishes() else { unreachable!("an object was written") };
-        let address = format!("http://127.0.0.1:{port}");
+        let address = format!("http://{host}:{port}");
         let client = wait_until("chromedriver takes a session", DEADLINE, async || {
             let mut builder = ClientBuilder::new(HttpConnector::new());
             builder.capabilities(wishes.clone());

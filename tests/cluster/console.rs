@@ -32,7 +32,7 @@ async fn log_in(browser: &Browser, password: &str) -> Result<()> {
 }
 
 /// A browser that is logged in and shows this page of a node.
-async fn at(scene: &Scene, index: usize, page: &str) -> Result<Browser> {
+pub(crate) async fn at(scene: &Scene, index: usize, page: &str) -> Result<Browser> {
     let browser = Browser::start().await?;
     browser.open(&console(scene, index, page)).await?;
     log_in(&browser, ADAS_PASSWORD).await?;

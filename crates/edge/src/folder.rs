@@ -6,11 +6,13 @@ use std::path::{Path, PathBuf};
 use flotilla_pki::{Fingerprint, constant_time_eq, write_private};
 use serde::{Deserialize, Serialize};
 
-use crate::identity::{Code, Identity, IdentityError};
+use crate::identity::{Code, Identity, IdentityError, server_name};
 
 const KEY: &str = "key.pem";
 const SETTINGS: &str = "edge.json";
 const VERSION: u32 = 1;
+/// Each node may begin a renewal at the same time. Beyond this number the oldest is forgotten.
+const RENEWALS_MAX: usize = 64;
 
 #[derive(Debug, thiserror::Error)]
 pub enum FolderError {
@@ -25,7 +27,7 @@ pub enum FolderError {
 }
 
 /// Contents of `edge.json`.
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize)]
 struct Saved {
     version: u32,
     /// Where nodes connect to.
@@ -34,12 +36,22 @@ struct Saved {
     pairing: Option<String>,
     /// Fingerprint of the certificate that the cluster's nodes show.
     owner: Option<Fingerprint>,
+    #[serde(default)]
+    renewals: Vec<NextKeys>,
+}
+
+/// Keys that replace the present ones when a node first uses them.
+#[derive(Clone, Serialize, Deserialize)]
+struct NextKeys {
+    owner: Fingerprint,
+    certificate: Fingerprint,
+    key_pem: String,
 }
 
 pub struct Folder {
     path: PathBuf,
     saved: Saved,
-    pub(crate) identity: Identity,
+    identity: Identity,
 }
 
 impl Folder {
@@ -53,8 +65,9 @@ impl Folder {
         }
         let identity = Identity::read(&std::fs::read(&key).map_err(at(key.clone()))?)?;
         let code = Code::draw(identity.fingerprint())?;
-        let saved = Saved { version: VERSION, listen, pairing: Some(code.secret_text()), owner: None };
-        Self { path: path.to_owned(), saved, identity }.save()?;
+        let saved =
+            Saved { version: VERSION, listen, pairing: Some(code.secret_text()), owner: None, renewals: Vec::new() };
+        Self { path: path.to_owned(), saved: saved.clone(), identity }.save(saved)?;
         Ok(code)
     }
 
@@ -72,21 +85,56 @@ impl Folder {
         Ok(Self { path: path.to_owned(), saved, identity: Identity::read(&read(KEY)?)? })
     }
 
-    fn save(&self) -> Result<(), FolderError> {
+    /// A change takes effect only if the disk has it.
+    fn save(&mut self, saved: Saved) -> Result<(), FolderError> {
         let path = self.path.join(SETTINGS);
-        let text = serde_json::to_vec_pretty(&self.saved);
+        let text = serde_json::to_vec_pretty(&saved);
         let text = text.map_err(|error| FolderError::Form { path: path.clone(), error })?;
-        write_private(&path, &text).map_err(|error| FolderError::File { path, error })
+        write_private(&path, &text).map_err(|error| FolderError::File { path, error })?;
+        self.saved = saved;
+        Ok(())
     }
 
     pub(crate) fn listen(&self) -> SocketAddr {
         self.saved.listen
     }
 
+    /// The key that a node asks for by this name.
+    pub(crate) fn identity(&self, name: &str) -> Result<Identity, IdentityError> {
+        let next = self.saved.renewals.iter().find(|next| server_name(next.certificate) == name);
+        next.map_or_else(|| Ok(self.identity.clone()), |next| Identity::read(next.key_pem.as_bytes()))
+    }
+
+    pub(crate) fn is_owner(&self, certificate: Fingerprint) -> bool {
+        self.saved.owner == Some(certificate)
+    }
+
+    /// Makes the key that belongs to the cluster's next certificate.
+    pub(crate) fn begin_renewal(&mut self, owner: Fingerprint) -> Result<Fingerprint, FolderError> {
+        let key_pem = Identity::generate()?;
+        let certificate = Identity::read(key_pem.as_bytes())?.fingerprint();
+        let mut saved = self.saved.clone();
+        saved.renewals.insert(0, NextKeys { owner, certificate, key_pem });
+        saved.renewals.truncate(RENEWALS_MAX);
+        self.save(saved)?;
+        Ok(certificate)
+    }
+
+    /// After a crash between the two files, the next connection repeats both steps.
+    fn finish_renewal(&mut self, next: &NextKeys) -> Result<(), FolderError> {
+        let path = self.path.join(KEY);
+        write_private(&path, next.key_pem.as_bytes()).map_err(|error| FolderError::File { path, error })?;
+        self.identity = Identity::read(next.key_pem.as_bytes())?;
+        self.save(Saved { owner: Some(next.owner), renewals: Vec::new(), ..self.saved.clone() })
+    }
+
     /// Whether a node with this certificate may serve partners here. The right secret makes its cluster the owner, once.
     pub(crate) fn admit(&mut self, certificate: Fingerprint, pairing: Option<&str>) -> Result<(), String> {
-        if self.saved.owner == Some(certificate) {
+        if self.is_owner(certificate) {
             return Ok(());
+        }
+        if let Some(next) = self.saved.renewals.iter().find(|next| next.owner == certificate).cloned() {
+            return self.finish_renewal(&next).map_err(|error| error.to_string());
         }
         let is_right =
             |secret: &String| pairing.is_some_and(|shown| constant_time_eq(shown.as_bytes(), secret.as_bytes()));
@@ -94,8 +142,8 @@ impl Folder {
             let mend = "run 'flotilla edge init' there, and add it with the new code";
             return Err(format!("this Edge belongs to another cluster, or its code was used: {mend}"));
         }
-        (self.saved.owner, self.saved.pairing) = (Some(certificate), None);
-        self.save().map_err(|error| error.to_string())
+        self.save(Saved { owner: Some(certificate), pairing: None, ..self.saved.clone() })
+            .map_err(|error| error.to_string())
     }
 }
 
@@ -119,6 +167,22 @@ mod tests {
         let again = Folder::init(folder.path(), listen).unwrap();
         assert_eq!((again.fingerprint, again == code), (code.fingerprint, false));
         assert!(Folder::open(folder.path()).unwrap().admit(first, None).is_err());
+    }
+
+    #[test]
+    fn old_keys_work_until_new_ones_are_used_across_restarts() {
+        let folder = tempfile::tempdir().unwrap();
+        let code = Folder::init(folder.path(), "127.0.0.1:1".parse().unwrap()).unwrap();
+        let [old, committed, lost] = [b"1", b"2", b"3"].map(|der| Fingerprint::of(der));
+        let edge = || Folder::open(folder.path()).unwrap();
+        let shows = |wanted| edge().identity(&server_name(wanted)).unwrap().fingerprint() == wanted;
+        edge().admit(old, Some(&code.secret_text())).unwrap();
+        let first = Fingerprint::from_bytes(code.fingerprint);
+        let [next, unused] = [committed, lost].map(|owner| edge().begin_renewal(owner).unwrap());
+        assert!(edge().admit(old, None).is_ok() && shows(first) && shows(next));
+        edge().admit(committed, None).unwrap();
+        assert_eq!([old, committed, lost].map(|owner| edge().admit(owner, None).is_ok()), [false, true, false]);
+        assert_eq!([first, next, unused].map(shows), [false, true, false]);
     }
 
     #[test]

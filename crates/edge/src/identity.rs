@@ -61,7 +61,10 @@ impl Identity {
         let builder = ServerConfig::builder_with_provider(crypto_provider());
         let builder = builder.with_protocol_versions(&[&rustls::version::TLS13])?;
         let builder = builder.with_client_cert_verifier(Arc::new(AnyCertificate));
-        Ok(builder.with_cert_resolver(Arc::new(SingleCertAndKey::from(self.0.clone()))))
+        let mut config = builder.with_cert_resolver(Arc::new(SingleCertAndKey::from(self.0.clone())));
+        // Nodes do not resume sessions.
+        config.send_tls13_tickets = 0;
+        Ok(config)
     }
 
     /// For a node: trusts one relay alone.
@@ -70,6 +73,11 @@ impl Identity {
         config.client_auth_cert_resolver = Arc::new(SingleCertAndKey::from(self.0.clone()));
         Ok(config)
     }
+}
+
+/// The name by which a node asks for a certificate. A relay has several during a renewal.
+pub(crate) fn server_name(certificate: Fingerprint) -> String {
+    format!("{:.32}.flotilla-edge", certificate.to_string())
 }
 
 /// Code that `flotilla edge init` prints: both sides recognise each other by it the first time.

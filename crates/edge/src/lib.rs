@@ -7,18 +7,27 @@
 //! |---|---|
 //! | `relay` | the process in the DMZ |
 //! | `ports` | its ports for partners |
+//! | `admission` | bans, allowed networks and connection limits |
+//! | `ready` | the nodes' waiting connections, and how a partner gets one |
+//! | `splice` | a partner's bytes |
 //! | `folder` | what it keeps on disk: its own key, and whom it belongs to |
 //! | `tunnels` | the nodes' connections to all Edges |
+//! | `control` | how a node pairs with an Edge, sends its settings and renews the keys |
 //! | `identity` | keys and certificates of both sides, which know each other by them |
 //! | `wire` | what both sides say before a partner's bytes |
 
+mod admission;
+mod control;
 mod folder;
 mod identity;
 mod ports;
+mod ready;
 mod relay;
+mod splice;
 mod tunnels;
 mod wire;
 
+pub use admission::EdgeCounts;
 pub use folder::{Folder, FolderError};
 pub use identity::{Code, Identity, IdentityError};
 pub use relay::{Relay, RelayError};

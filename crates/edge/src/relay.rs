@@ -1,75 +1,65 @@
 //! The process in the DMZ: nodes connect to it and wait, and each partner takes one of their connections.
 
-use std::collections::VecDeque;
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use flotilla_config::{EdgePort, EdgeService};
+use flotilla_config::EdgeSettings;
 use flotilla_loops::Loops;
 use flotilla_pki::Fingerprint;
 use parking_lot::Mutex;
-use tokio::io::copy_bidirectional_with_sizes;
+use rustls::server::Acceptor;
+use serde_json::Value;
 use tokio::net::{TcpListener, TcpStream};
-use tokio::sync::{Notify, Semaphore, oneshot, watch};
-use tokio::time::{Instant, interval, timeout};
-use tokio_rustls::TlsAcceptor;
-use tokio_rustls::server::TlsStream;
+use tokio::sync::{Semaphore, watch};
+use tokio::time::{Instant, timeout};
+use tokio_rustls::LazyConfigAcceptor;
 
+use crate::admission::Admissions;
 use crate::folder::Folder;
 use crate::ports;
-use crate::wire::{Assignment, Hello, PARTNER, PING, TAKEN, VERSION, Welcome, receive, receive_byte, send, send_byte};
+use crate::ready::{NodeStream, ReadyConnections, SILENCE};
+use crate::splice::{PIPES_MAX, Pipes};
+use crate::wire::{EdgeReport, Hello, Intent, PING, VERSION, Welcome, receive, receive_byte, send};
 
 const BACKLOG: i32 = 1024;
 /// Handshake and first word of a node.
 const HELLO_TIMEOUT: Duration = Duration::from_secs(10);
 /// Connections that have not shown yet that they are nodes.
-const STRANGERS_MAX: usize = 64;
-const PING_EVERY: Duration = Duration::from_secs(2);
-/// A node that has said nothing for so long is gone.
-const SILENCE: Duration = Duration::from_secs(6);
-/// A living node takes a partner within a round trip. The partner goes to another node then.
-const TAKING: Duration = Duration::from_secs(2);
-/// A partner waits this long for a node.
-const WAITING: Duration = Duration::from_secs(10);
-pub(crate) const COPY_BYTES: usize = 64 << 10;
+const STRANGERS_MAX: usize = 256;
+/// Settings that no node has confirmed for so long yield to a lower version, such as that of a restored cluster.
+const SETTINGS_LIFETIME: Duration = Duration::from_secs(60);
 
 #[derive(Debug, thiserror::Error)]
 pub enum RelayError {
     #[error("cannot listen on {address}: {error}")]
     Listen { address: SocketAddr, error: io::Error },
-    #[error("the key cannot be used: {0}")]
-    Tls(#[from] rustls::Error),
 }
-
-/// A partner's connection.
-pub(crate) struct Partner {
-    pub(crate) stream: TcpStream,
-    pub(crate) service: EdgeService,
-    pub(crate) client: SocketAddr,
-    /// Counts among the partners of its address.
-    pub(crate) _counted: Box<dyn Send>,
-}
-
-/// A node's connection that waits for a partner.
-type Ready = oneshot::Sender<Partner>;
 
 pub(crate) struct Shared {
     folder: Mutex<Folder>,
-    ready: Mutex<VecDeque<Ready>>,
-    came: Notify,
-    /// Whether a node can take partners.
-    pub(crate) is_served: watch::Sender<bool>,
-    /// The newest ports that a node has named, with their version.
-    pub(crate) ports: watch::Sender<(u64, Vec<EdgePort>)>,
+    pub(crate) ready: ReadyConnections,
+    pub(crate) admissions: Admissions,
+    pub(crate) pipes: Pipes,
+    /// The newest settings that a node has sent. Ports and bans arrive together, so no port is ever open without its bans.
+    pub(crate) settings: watch::Sender<EdgeSettings>,
+    /// Version of the settings, and when a node last confirmed it.
+    confirmed: Mutex<(u64, Instant)>,
     pub(crate) problems: Mutex<Vec<String>>,
+}
+
+/// A connection of one of the owner's nodes.
+struct NodeConnection {
+    stream: NodeStream,
+    certificate: Fingerprint,
+    node: String,
+    intent: Intent,
 }
 
 pub struct Relay {
     shared: Arc<Shared>,
     listener: TcpListener,
-    tls: TlsAcceptor,
 }
 
 impl Relay {
@@ -78,8 +68,7 @@ impl Relay {
         let address = folder.listen();
         let listener = flotilla_tcp::listen(address, BACKLOG).and_then(TcpListener::from_std);
         let listener = listener.map_err(|error| RelayError::Listen { address, error })?;
-        let tls = TlsAcceptor::from(Arc::new(folder.identity.server_config()?));
-        Ok(Self { shared: Arc::new(Shared::new(folder)), listener, tls })
+        Ok(Self { shared: Arc::new(Shared::new(folder)), listener })
     }
 
     /// Never ends.
@@ -97,15 +86,14 @@ impl Relay {
                 }
             };
             let Ok(stranger) = Arc::clone(&strangers).try_acquire_owned() else { continue };
-            let (shared, tls) = (Arc::clone(&self.shared), self.tls.clone());
+            let shared = Arc::clone(&self.shared);
             // Ends with the connection.
             tokio::spawn(async move {
                 let _ = flotilla_tcp::prepare(&stream);
-                let met = timeout(HELLO_TIMEOUT, shared.meet(&tls, stream)).await;
+                let met = timeout(HELLO_TIMEOUT, shared.meet(stream)).await;
                 drop(stranger);
                 match met {
-                    Ok(Ok(Some(stream))) => shared.wait(stream).await,
-                    Ok(Ok(None)) => {}
+                    Ok(Ok(connection)) => shared.serve(connection).await,
                     Ok(Err(error)) => tracing::info!(%peer, %error, "a connection is not one of a node"),
                     Err(_) => tracing::info!(%peer, "a connection said nothing"),
                 }
@@ -118,164 +106,100 @@ impl Shared {
     fn new(folder: Folder) -> Self {
         Self {
             folder: Mutex::new(folder),
-            ready: Mutex::default(),
-            came: Notify::new(),
-            is_served: watch::Sender::new(false),
-            ports: watch::Sender::default(),
+            ready: ReadyConnections::default(),
+            admissions: Admissions::default(),
+            pipes: Pipes::new(PIPES_MAX),
+            settings: watch::Sender::default(),
+            confirmed: Mutex::new((0, Instant::now())),
             problems: Mutex::default(),
         }
     }
 
-    /// The connection, if it is one of the owner's nodes and waits for partners.
-    async fn meet(&self, tls: &TlsAcceptor, stream: TcpStream) -> io::Result<Option<TlsStream<TcpStream>>> {
-        let mut stream = tls.accept(stream).await?;
+    async fn meet(&self, stream: TcpStream) -> io::Result<NodeConnection> {
+        let handshake = LazyConfigAcceptor::new(Acceptor::default(), stream).await?;
+        let identity = self.folder.lock().identity(handshake.client_hello().server_name().unwrap_or_default());
+        let config = identity.map_err(io::Error::other)?.server_config().map_err(io::Error::other)?;
+        let mut stream = handshake.into_stream(Arc::new(config)).await?;
         let certificate = stream.get_ref().1.peer_certificates().and_then(|chain| chain.first());
         let certificate = certificate.map(|certificate| Fingerprint::of(certificate));
         let certificate = certificate.ok_or_else(|| io::Error::other("it has no certificate"))?;
-        let hello: Hello = receive(&mut stream).await?;
-        let admitted = if hello.version == VERSION {
-            self.folder.lock().admit(certificate, hello.pairing.as_deref())
-        } else {
-            Err(format!("the node speaks version {}, this Edge {VERSION}: upgrade the older one", hello.version))
-        };
-        if let Err(refusal) = admitted {
-            send(&mut stream, &Welcome { refusal: Some(refusal.clone()), ..Welcome::default() }).await?;
-            return Err(io::Error::other(refusal));
-        }
-        if hello.pairing.is_some() {
-            // The ports of a former cluster.
-            self.ports.send_replace((0, Vec::new()));
-        }
-        self.ports.send_if_modified(|(version, ports)| {
-            let is_newer = hello.settings_version > *version;
-            if is_newer {
-                (*version, *ports) = (hello.settings_version, hello.ports);
+        let Hello::<Value> { version, node, intent } = receive(&mut stream).await?;
+        match self.admit(certificate, version, intent) {
+            Ok((intent, renewed)) => {
+                send(&mut stream, &Welcome { refusal: None, renewed }).await?;
+                Ok(NodeConnection { stream, certificate, node, intent })
             }
-            is_newer
-        });
-        let problems = self.problems.lock().clone();
-        send(&mut stream, &Welcome { refusal: None, problems }).await?;
-        if hello.pairing.is_some() {
-            tracing::info!(node = hello.node, "a cluster has added this Edge");
-            return Ok(None);
+            Err(refusal) => {
+                send(&mut stream, &Welcome { refusal: Some(refusal.clone()), renewed: None }).await?;
+                Err(io::Error::other(refusal))
+            }
         }
-        Ok(Some(stream))
     }
 
-    /// Keeps a node's connection until a partner takes it.
-    async fn wait(self: Arc<Self>, mut stream: TlsStream<TcpStream>) {
-        let (ready, mut coming) = oneshot::channel();
-        self.join_ready(ready);
-        self.came.notify_one();
-        let (mut pings, mut heard) = (interval(PING_EVERY), Instant::now());
-        let partner = loop {
-            tokio::select! {
-                partner = &mut coming => break partner.ok(),
-                _ = pings.tick() => {
-                    if heard.elapsed() > SILENCE || send_byte(&mut stream, PING).await.is_err() {
-                        break None;
+    /// Returns what the node wants, and the relay's next certificate if that is a renewal.
+    fn admit(
+        &self,
+        certificate: Fingerprint,
+        version: u32,
+        intent: Value,
+    ) -> Result<(Intent, Option<Fingerprint>), String> {
+        if version != VERSION {
+            return Err(format!("the node speaks version {version}, this Edge {VERSION}: upgrade the older one"));
+        }
+        let intent: Intent = serde_json::from_value(intent).map_err(|_| "the request is unknown: upgrade the Edge")?;
+        let pairing = if let Intent::Pair { secret } = &intent { Some(secret.as_str()) } else { None };
+        let mut folder = self.folder.lock();
+        folder.admit(certificate, pairing)?;
+        let renewed = if let Intent::Renew { owner } = &intent { Some(folder.begin_renewal(*owner)) } else { None };
+        drop(folder);
+        Ok((intent, renewed.transpose().map_err(|error| error.to_string())?))
+    }
+
+    async fn serve(&self, connection: NodeConnection) {
+        let NodeConnection { mut stream, certificate, node, intent } = connection;
+        let is_owner = || self.folder.lock().is_owner(certificate);
+        match intent {
+            Intent::Pair { .. } => tracing::info!(node, "a cluster has added this Edge"),
+            Intent::Renew { .. } => tracing::info!(node, "a node has asked for new keys"),
+            Intent::Serve { services } => self.ready.keep(stream, node, services, is_owner).await,
+            Intent::Control { version, settings } => {
+                while matches!(timeout(SILENCE, receive_byte(&mut stream)).await, Ok(Ok(PING))) && is_owner() {
+                    self.confirm(version, &settings, Instant::now());
+                    let report =
+                        EdgeReport { problems: self.problems.lock().clone(), counts: self.admissions.counts() };
+                    if send(&mut stream, &report).await.is_err() {
+                        break;
                     }
                 }
-                byte = receive_byte(&mut stream) => match byte {
-                    Ok(PING) => heard = Instant::now(),
-                    _ => break None,
-                },
-            }
-        };
-        // A partner may have been given to a connection that has just ended.
-        coming.close();
-        let partner = partner.or_else(|| coming.try_recv().ok());
-        self.forget_gone();
-        let Some(mut partner) = partner else { return };
-        let assignment = Assignment { service: partner.service, client: partner.client };
-        let taking = async {
-            send_byte(&mut stream, PARTNER).await?;
-            send(&mut stream, &assignment).await?;
-            loop {
-                match receive_byte(&mut stream).await? {
-                    // An answer to the last ping.
-                    PING => {}
-                    TAKEN => return Ok(()),
-                    _ => return Err(io::Error::other("the node does not take the partner")),
-                }
-            }
-        };
-        if !matches!(timeout(TAKING, taking).await, Ok(Ok::<(), io::Error>(()))) {
-            drop(stream);
-            return self.give(partner).await;
-        }
-        let _ = copy_bidirectional_with_sizes(&mut partner.stream, &mut stream, COPY_BYTES, COPY_BYTES).await;
-    }
-
-    /// `is_served` changes only under the lock of `ready`: otherwise an older value could overwrite a newer one, and the ports would stay closed.
-    fn join_ready(&self, one: Ready) {
-        let mut ready = self.ready.lock();
-        ready.push_back(one);
-        self.is_served.send_replace(true);
-    }
-
-    fn forget_gone(&self) {
-        let mut ready = self.ready.lock();
-        ready.retain(|ready| !ready.is_closed());
-        let is_served = !ready.is_empty();
-        self.is_served.send_if_modified(|served| std::mem::replace(served, is_served) != is_served);
-    }
-
-    fn take_ready(&self) -> Option<Ready> {
-        self.ready.lock().pop_front()
-    }
-
-    /// Gives a partner to a node that waits. Without one, the partner waits for a while.
-    pub(crate) async fn give(&self, mut partner: Partner) {
-        let until = Instant::now() + WAITING;
-        loop {
-            let came = self.came.notified();
-            while let Some(ready) = self.take_ready() {
-                match ready.send(partner) {
-                    Ok(()) => return,
-                    Err(back) => partner = back,
-                }
-            }
-            if tokio::time::timeout_at(until, came).await.is_err() {
-                return tracing::info!(client = %partner.client, "no node took a partner");
             }
         }
+    }
+
+    fn confirm(&self, version: u64, settings: &EdgeSettings, now: Instant) {
+        let mut confirmed = self.confirmed.lock();
+        if version < confirmed.0 && now.duration_since(confirmed.1) < SETTINGS_LIFETIME {
+            return;
+        }
+        if *self.settings.borrow() != *settings {
+            self.settings.send_replace(settings.clone());
+        }
+        *confirmed = (version, now);
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use std::sync::Barrier;
-
     use super::*;
 
-    /// One connection ends while another comes, many times.
     #[test]
-    fn a_ready_connection_is_never_overlooked() {
+    fn older_settings_apply_only_when_no_node_has_newer_ones() {
         let folder = tempfile::tempdir().unwrap();
         Folder::init(folder.path(), "127.0.0.1:1".parse().unwrap()).unwrap();
-        let shared = Shared::new(Folder::open(folder.path()).unwrap());
-        let (begin, end) = (Barrier::new(2), Barrier::new(2));
-        let rounds = 0..50_000;
-        let overlooked = std::thread::scope(|scope| {
-            scope.spawn(|| {
-                for _ in rounds.clone() {
-                    begin.wait();
-                    shared.forget_gone();
-                    end.wait();
-                }
-            });
-            let mut overlooked = 0;
-            for _ in rounds.clone() {
-                begin.wait();
-                let (ready, coming) = oneshot::channel();
-                shared.join_ready(ready);
-                end.wait();
-                overlooked += usize::from(!*shared.is_served.borrow());
-                drop(coming);
-            }
-            overlooked
-        });
-        assert_eq!(overlooked, 0);
+        let (shared, start) = (Shared::new(Folder::open(folder.path()).unwrap()), Instant::now());
+        for (second, version, in_force) in [(0, 5, 5), (1, 7, 7), (2, 5, 7), (50, 7, 7), (100, 5, 7), (111, 5, 5)] {
+            let settings = EdgeSettings { connections_max: version, ..EdgeSettings::default() };
+            shared.confirm(version.into(), &settings, start + Duration::from_secs(second));
+            assert_eq!(shared.settings.borrow().connections_max, in_force, "at {second} s");
+        }
     }
 }

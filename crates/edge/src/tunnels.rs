@@ -14,18 +14,19 @@ use flotilla_pki::{Fingerprint, Purpose, SecretHandle};
 use flotilla_tcp::{Dialler, dial_own_port};
 use parking_lot::Mutex;
 use rustls::pki_types::ServerName;
-use tokio::io::copy_bidirectional_with_sizes;
 use tokio::net::TcpStream;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio::sync::Semaphore;
 use tokio::task::JoinHandle;
 use tokio::time::{sleep, timeout};
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 use tokio_util::sync::CancellationToken;
 
-use crate::identity::{Code, Identity};
-use crate::relay::COPY_BYTES;
-use crate::wire::{Assignment, Hello, PARTNER, PING, TAKEN, VERSION, Welcome, receive, receive_byte, send, send_byte};
+use crate::admission::EdgeCounts;
+use crate::identity::{Identity, server_name};
+use crate::wire::{
+    Assignment, Hello, Intent, JOINED, PARTNER, PING, TAKEN, VERSION, Welcome, receive, receive_byte, send, send_byte,
+};
 
 /// The kind of such integrations.
 pub const KIND: &str = "edge";
@@ -33,8 +34,8 @@ pub const KIND: &str = "edge";
 const READY: usize = 8;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// The Edge pings every two seconds.
-const SILENCE: Duration = Duration::from_secs(10);
-const RETRY_PAUSE: Duration = Duration::from_secs(2);
+pub(crate) const SILENCE: Duration = Duration::from_secs(10);
+pub(crate) const RETRY_PAUSE: Duration = Duration::from_secs(1);
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -56,13 +57,45 @@ pub struct OwnPorts {
     pub sftp: Option<SocketAddr>,
 }
 
-/// An Edge as this node reaches it.
-struct Edge {
-    name: AccountName,
+impl OwnPorts {
+    fn of(&self, service: EdgeService) -> Option<SocketAddr> {
+        match service {
+            EdgeService::Https => self.https,
+            EdgeService::Sftp => self.sftp,
+        }
+    }
+}
+
+pub(crate) fn unusable(reason: impl std::fmt::Display) -> EdgeError {
+    EdgeError::Settings(reason.to_string())
+}
+
+pub(crate) type Tunnel = TlsStream<TcpStream>;
+
+/// The address of a relay, and the keys for it.
+pub(crate) struct Endpoint {
     address: HostPort,
     tls: TlsConnector,
-    settings: EdgeSettings,
-    version: u64,
+    name: ServerName<'static>,
+}
+
+impl Endpoint {
+    pub(crate) fn new(address: HostPort, own: &Identity, relay: Fingerprint) -> Result<Self, EdgeError> {
+        let tls = TlsConnector::from(Arc::new(own.client_config(relay).map_err(unusable)?));
+        Ok(Self { address, tls, name: ServerName::try_from(server_name(relay)).map_err(unusable)? })
+    }
+
+    pub(crate) fn unreachable(&self, reason: impl std::fmt::Display) -> EdgeError {
+        EdgeError::Unreachable { address: self.address.to_string(), reason: reason.to_string() }
+    }
+}
+
+/// An Edge as this node reaches it.
+pub(crate) struct Edge {
+    pub(crate) name: AccountName,
+    pub(crate) endpoint: Endpoint,
+    pub(crate) settings: EdgeSettings,
+    pub(crate) version: u64,
 }
 
 /// Connections to an Edge that are being kept.
@@ -74,15 +107,16 @@ struct Running {
 
 /// One per process.
 pub struct Edges {
-    log: Arc<dyn ReplicatedLog>,
-    secrets: SecretHandle,
+    pub(crate) log: Arc<dyn ReplicatedLog>,
+    pub(crate) secrets: SecretHandle,
     dialler: Dialler,
     node: String,
     ports: OwnPorts,
     /// Whether this node serves partners now.
     is_serving: Arc<dyn Fn() -> bool + Send + Sync>,
     running: Mutex<BTreeMap<AccountName, Running>>,
-    health: HealthOfAll,
+    pub(crate) health: HealthOfAll,
+    pub(crate) counts: Mutex<BTreeMap<AccountName, EdgeCounts>>,
 }
 
 impl Edges {
@@ -95,7 +129,7 @@ impl Edges {
         is_serving: Arc<dyn Fn() -> bool + Send + Sync>,
     ) -> Self {
         let (running, health) = (Mutex::default(), HealthOfAll::default());
-        Self { log, secrets, dialler, node, ports, is_serving, running, health }
+        Self { log, secrets, dialler, node, ports, is_serving, running, health, counts: Mutex::default() }
     }
 
     /// How each Edge fares on this node.
@@ -103,82 +137,39 @@ impl Edges {
         self.health.all()
     }
 
-    fn edge(&self, name: &AccountName, row: &Integration) -> Result<Edge, EdgeError> {
-        let wrong = |reason: String| EdgeError::Settings(reason);
-        let settings: EdgeSettings = serde_json::from_str(&row.settings).map_err(|error| wrong(error.to_string()))?;
-        let address = row.urls.first().ok_or_else(|| wrong("it has no address".to_owned()))?;
-        let address = address.trim_start_matches("edge://").parse::<HostPort>();
-        let sealed = row.secret.as_ref().ok_or_else(|| wrong("it has no key".to_owned()))?;
-        let keys = self.secrets.current().keys(Purpose::SealedValues);
-        let opened = keys.iter().find_map(|key| key.open(&secret_context(name), &sealed.0).ok());
-        let opened = opened.ok_or_else(|| wrong("its key cannot be opened: add the Edge again".to_owned()))?;
-        let identity = Identity::read(&opened).map_err(|error| wrong(error.to_string()))?;
-        let fingerprint: Fingerprint =
-            settings.fingerprint.parse().map_err(|_| wrong("it has no fingerprint".to_owned()))?;
-        let tls = identity.client_config(fingerprint).map_err(|error| wrong(error.to_string()))?;
-        Ok(Edge {
-            name: name.clone(),
-            address: address.map_err(|error| wrong(error.to_string()))?,
-            tls: TlsConnector::from(Arc::new(tls)),
-            settings,
-            version: row.version,
-        })
+    /// The last report of each connected Edge.
+    pub fn counts(&self) -> BTreeMap<AccountName, EdgeCounts> {
+        self.counts.lock().clone()
     }
 
-    async fn connect(
-        &self,
-        address: &HostPort,
-        tls: &TlsConnector,
-        hello: &Hello,
-    ) -> Result<(TlsStream<TcpStream>, Welcome), EdgeError> {
-        let unreachable =
-            |error: io::Error| EdgeError::Unreachable { address: address.to_string(), reason: error.to_string() };
+    pub(crate) fn edge(&self, name: &AccountName, row: &Integration) -> Result<Edge, EdgeError> {
+        let settings: EdgeSettings = serde_json::from_str(&row.settings).map_err(unusable)?;
+        let address = row.urls.first().ok_or_else(|| unusable("it has no address"))?;
+        let address = address.trim_start_matches("edge://").parse::<HostPort>().map_err(unusable)?;
+        let sealed = row.secret.as_ref().ok_or_else(|| unusable("it has no key"))?;
+        let keys = self.secrets.current().keys(Purpose::SealedValues);
+        let opened = keys.iter().find_map(|key| key.open(&secret_context(name), &sealed.0).ok());
+        let opened = opened.ok_or_else(|| unusable("its key cannot be opened: add the Edge again"))?;
+        let fingerprint: Fingerprint = settings.fingerprint.parse().map_err(|_| unusable("it has no fingerprint"))?;
+        let endpoint = Endpoint::new(address, &Identity::read(&opened).map_err(unusable)?, fingerprint)?;
+        Ok(Edge { name: name.clone(), endpoint, settings, version: row.version })
+    }
+
+    pub(crate) async fn connect(&self, to: &Endpoint, intent: Intent) -> Result<(Tunnel, Welcome), EdgeError> {
         let connecting = async {
-            let stream = self.dialler.dial(&address.host, address.port, CONNECT_TIMEOUT).await?;
+            let stream = self.dialler.dial(&to.address.host, to.address.port, CONNECT_TIMEOUT).await?;
             flotilla_tcp::prepare(&stream)?;
-            // The certificate is known by its fingerprint, whatever it is called.
-            let name = ServerName::try_from("flotilla-edge").map_err(io::Error::other)?;
-            let mut stream = tls.connect(name, stream).await?;
-            send(&mut stream, hello).await?;
+            let mut stream = to.tls.connect(to.name.clone(), stream).await?;
+            send(&mut stream, &Hello { version: VERSION, node: self.node.clone(), intent }).await?;
             let welcome: Welcome = receive(&mut stream).await?;
-            Ok((stream, welcome))
+            Ok::<_, io::Error>((stream, welcome))
         };
-        let late = |_| unreachable(io::Error::new(io::ErrorKind::TimedOut, "no answer in time"));
-        let (stream, welcome) = timeout(CONNECT_TIMEOUT, connecting).await.map_err(late)?.map_err(unreachable)?;
+        let connected = timeout(CONNECT_TIMEOUT, connecting).await.map_err(|_| to.unreachable("no answer in time"))?;
+        let (stream, welcome) = connected.map_err(|error| to.unreachable(error))?;
         match welcome.refusal {
             Some(refusal) => Err(EdgeError::Refused(refusal)),
             None => Ok((stream, welcome)),
         }
-    }
-
-    fn hello(&self, edge: &Edge) -> Hello {
-        let (settings_version, ports) = (edge.version, edge.settings.ports.clone());
-        Hello { version: VERSION, node: self.node.clone(), pairing: None, settings_version, ports }
-    }
-
-    /// Lets an Edge know this cluster by a new key, which is returned as PEM.
-    pub async fn pair(&self, address: &HostPort, code: &Code) -> Result<String, EdgeError> {
-        let wrong = |error: &dyn std::fmt::Display| EdgeError::Settings(error.to_string());
-        let pem = Identity::generate().map_err(|error| wrong(&error))?;
-        let identity = Identity::read(pem.as_bytes()).map_err(|error| wrong(&error))?;
-        let fingerprint = Fingerprint::from_bytes(code.fingerprint);
-        let tls = identity.client_config(fingerprint).map_err(|error| wrong(&error))?;
-        let pairing = Some(code.secret_text());
-        let hello =
-            Hello { version: VERSION, node: self.node.clone(), pairing, settings_version: 0, ports: Vec::new() };
-        self.connect(address, &TlsConnector::from(Arc::new(tls)), &hello).await?;
-        Ok(pem)
-    }
-
-    /// Connects once. Gives what the Edge says of its ports.
-    pub async fn test(&self, name: &AccountName) -> Result<String, String> {
-        let state = self.log.view().state;
-        let row = state.integrations.get(name).filter(|row| row.kind == KIND).ok_or(EdgeError::Unknown);
-        let edge = row.and_then(|row| self.edge(name, row)).map_err(|error| error.to_string())?;
-        let connected = self.connect(&edge.address, &edge.tls, &self.hello(&edge)).await;
-        self.health.note(name, &connected);
-        let (_, welcome) = connected.map_err(|error| error.to_string())?;
-        if welcome.problems.is_empty() { Ok("connected".to_owned()) } else { Err(welcome.problems.join("; ")) }
     }
 
     /// Keeps connections to all Edges that the cluster has. Never ends.
@@ -195,6 +186,7 @@ impl Edges {
         let rows = state.integrations.iter().filter(|(_, row)| row.kind == KIND && (self.is_serving)());
         let rows: BTreeMap<&AccountName, &Integration> = rows.collect();
         self.health.keep(|name| rows.contains_key(name));
+        self.counts.lock().retain(|name, _| rows.contains_key(name));
         let mut running = self.running.lock();
         running.retain(|name, one| {
             let stays = rows.get(name).is_some_and(|row| row.version == one.version) && !one.task.is_finished();
@@ -219,51 +211,59 @@ impl Edges {
         }
     }
 
-    /// Keeps some connections of one Edge ready.
     async fn serve(self: Arc<Self>, edge: Arc<Edge>, stop: CancellationToken) {
+        tokio::select! {
+            () = stop.cancelled() => {}
+            () = self.control(&edge) => {}
+            () = self.keep_keys_fresh(&edge) => {}
+            () = self.keep_ready(&edge, &stop) => {}
+        }
+    }
+
+    /// Keeps some connections of one Edge ready. Never ends.
+    async fn keep_ready(self: &Arc<Self>, edge: &Arc<Edge>, stop: &CancellationToken) {
         let places = Arc::new(Semaphore::new(READY));
-        while let Some(Ok(place)) = stop.run_until_cancelled(Arc::clone(&places).acquire_owned()).await {
-            let (edges, edge, stop) = (Arc::clone(&self), Arc::clone(&edge), stop.clone());
-            // Ends with the partner's connection.
+        while let Ok(place) = Arc::clone(&places).acquire_owned().await {
+            let (edges, edge, stop) = (Arc::clone(self), Arc::clone(edge), stop.clone());
+            // Ends when one of this node's ports has the partner.
             tokio::spawn(async move {
-                let connected = edges.connect(&edge.address, &edge.tls, &edges.hello(&edge)).await;
-                edges.health.note(&edge.name, &connected);
-                match connected {
-                    Ok((stream, _)) => edges.wait(stream, place, &stop).await,
-                    Err(error) => {
-                        tracing::debug!(edge = %edge.name, %error, "an Edge is not connected");
-                        stop.run_until_cancelled(sleep(RETRY_PAUSE)).await;
-                    }
+                if let Err(error) = edges.take_partner(&edge, &stop).await {
+                    tracing::debug!(edge = %edge.name, %error, "a connection to an Edge has ended without a partner");
+                    stop.run_until_cancelled(sleep(RETRY_PAUSE)).await;
                 }
+                drop(place);
             });
         }
     }
 
-    /// Waits for a partner, and serves them. `place` is free for the next connection from then on.
-    async fn wait(&self, mut stream: TlsStream<TcpStream>, place: OwnedSemaphorePermit, stop: &CancellationToken) {
-        let waiting = async {
-            loop {
-                match timeout(SILENCE, receive_byte(&mut stream)).await?? {
-                    PING => send_byte(&mut stream, PING).await?,
-                    PARTNER => return receive::<Assignment>(&mut stream).await,
-                    other => return Err(io::Error::other(format!("the Edge says {other}"))),
-                }
+    /// Connects, waits for a partner, and hands the socket to this node's own port.
+    async fn take_partner(&self, edge: &Edge, stop: &CancellationToken) -> io::Result<()> {
+        let mut services = vec![EdgeService::Https, EdgeService::Sftp];
+        services.retain(|service| self.ports.of(*service).is_some());
+        let (mut stream, _) =
+            self.connect(&edge.endpoint, Intent::Serve { services }).await.map_err(io::Error::other)?;
+        let Some(assignment) = stop.run_until_cancelled(next_assignment(&mut stream)).await else { return Ok(()) };
+        let Assignment { service, client } = assignment?;
+        let taking = async {
+            // If the port is closed, the Edge gets no answer and gives the partner to another node.
+            let own = dial_own_port(self.ports.of(service).ok_or(io::ErrorKind::Unsupported)?).await?;
+            send_byte(&mut stream, TAKEN).await?;
+            let (mut socket, _) = stream.into_inner();
+            match receive_byte(&mut socket).await? {
+                JOINED => own.hand_over(socket, client).await,
+                _ => Err(io::ErrorKind::InvalidData.into()),
             }
         };
-        let Some(Ok(Assignment { service, client })) = stop.run_until_cancelled(waiting).await else { return };
-        drop(place);
-        let port = match service {
-            EdgeService::Https => self.ports.https,
-            EdgeService::Sftp => self.ports.sftp,
-        };
-        // Without an answer the Edge gives the partner to another node.
-        let Some(port) = port else { return };
-        let mut own = match dial_own_port(port, client).await {
-            Ok(own) => own,
-            Err(error) => return tracing::warn!(%port, %error, "a partner of an Edge cannot be served"),
-        };
-        if send_byte(&mut stream, TAKEN).await.is_ok() {
-            let _ = copy_bidirectional_with_sizes(&mut own.stream, &mut stream, COPY_BYTES, COPY_BYTES).await;
+        timeout(SILENCE, taking).await?
+    }
+}
+
+async fn next_assignment(stream: &mut Tunnel) -> io::Result<Assignment> {
+    loop {
+        match timeout(SILENCE, receive_byte(stream)).await?? {
+            PING => send_byte(stream, PING).await?,
+            PARTNER => return timeout(SILENCE, receive(stream)).await?,
+            _ => return Err(io::ErrorKind::InvalidData.into()),
         }
     }
 }

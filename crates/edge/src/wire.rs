@@ -3,42 +3,63 @@
 use std::io;
 use std::net::SocketAddr;
 
-use flotilla_config::{EdgePort, EdgeService};
+use flotilla_config::{EdgeService, EdgeSettings};
+use flotilla_pki::Fingerprint;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
+use crate::admission::EdgeCounts;
+
 /// The form of this conversation.
 pub(crate) const VERSION: u32 = 1;
-/// Hundreds of ports are shorter.
+/// The longest settings are shorter.
 const DOCUMENT_BYTES_MAX: u32 = 64 << 10;
 
-/// Both sides send it while a connection waits.
+/// Both sides send it while a connection waits. On a control connection it asks for an [`EdgeReport`].
 pub(crate) const PING: u8 = 0;
 /// From the relay: a partner has come, and an [`Assignment`] follows.
 pub(crate) const PARTNER: u8 = 1;
-/// From the node: the partner's bytes may come.
+/// From the node: the partner's bytes may come. The last byte inside TLS.
 pub(crate) const TAKEN: u8 = 2;
+/// From the relay, the first byte outside TLS. The node sends nothing before it, so that no TLS buffer can swallow bytes for the partner.
+pub(crate) const JOINED: u8 = 3;
 
-/// The first word of a node.
-#[derive(Debug, Serialize, Deserialize)]
-pub(crate) struct Hello {
+/// The first document of a node. The relay reads the intent only after it has compared the version.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Hello<I> {
     pub(crate) version: u32,
     pub(crate) node: String,
-    /// The secret of the code, the first time.
-    #[serde(default)]
-    pub(crate) pairing: Option<String>,
-    /// Rises with each change of the ports.
-    pub(crate) settings_version: u64,
-    pub(crate) ports: Vec<EdgePort>,
+    pub(crate) intent: I,
+}
+
+/// The purpose of a connection.
+#[derive(Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Intent {
+    /// Makes the cluster the owner, by the secret of the code.
+    Pair { secret: String },
+    /// Brings the settings, whose version rises with each change, and asks for reports.
+    Control { version: u64, settings: Box<EdgeSettings> },
+    /// Waits for a partner of one of these services.
+    Serve { services: Vec<EdgeService> },
+    /// Announces the cluster's next certificate, and asks for the relay's.
+    Renew { owner: Fingerprint },
 }
 
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Welcome {
     /// Why the node is not let in.
     pub(crate) refusal: Option<String>,
+    /// The relay's next certificate, in answer to [`Intent::Renew`].
+    pub(crate) renewed: Option<Fingerprint>,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct EdgeReport {
     /// Ports that cannot be opened, with the reason.
     pub(crate) problems: Vec<String>,
+    pub(crate) counts: EdgeCounts,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -49,8 +70,7 @@ pub(crate) struct Assignment {
 
 pub(crate) async fn send(stream: &mut (impl AsyncWrite + Unpin), document: &impl Serialize) -> io::Result<()> {
     let bytes = serde_json::to_vec(document)?;
-    stream.write_all(&(bytes.len() as u32).to_be_bytes()).await?;
-    stream.write_all(&bytes).await?;
+    stream.write_all(&[&(bytes.len() as u32).to_be_bytes()[..], &bytes[..]].concat()).await?;
     stream.flush().await
 }
 

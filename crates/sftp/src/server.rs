@@ -267,11 +267,13 @@ impl Shared {
 
 async fn serve(shared: Arc<Shared>, stream: TcpStream, peer: SocketAddr) {
     let config = &shared.config;
+    let Ok((stream, through_edge)) = flotilla_tcp::take_over(stream, Some(peer)).await else { return };
+    let peer = through_edge.unwrap_or(peer);
     if let Err(error) = flotilla_tcp::prepare(&stream) {
         tracing::debug!(%peer, %error, "a connection keeps the system's defaults");
     }
     let is_balancer =
-        flotilla_tcp::is_own(&peer) || config.proxy_protocol.iter().any(|network| network.contains(&peer.ip()));
+        through_edge.is_none() && config.proxy_protocol.iter().any(|network| network.contains(&peer.ip()));
     let mut stream = BufReader::with_capacity(READ_BYTES, stream);
     let client = if is_balancer {
         match timeout(config.login_timeout, flotilla_tcp::proxied_client(&mut stream)).await {

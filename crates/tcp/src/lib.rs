@@ -26,5 +26,5 @@ pub use client_socket::prepare;
 pub use dialler::{Dialler, connect, look_up};
 pub use listener::{canonical, listen};
 pub use names::LookupError;
-pub use own_port::{OwnConnection, dial_own_port, is_own};
+pub use own_port::{OwnConnection, dial_own_port, take_over};
 pub use proxy_protocol::proxied_client;

@@ -1,60 +1,72 @@
-//! Connections of this process to its own ports, on behalf of a client that an Edge has passed on.
+//! Hands a socket that an Edge has passed on to one of this process's listeners.
 //!
-//! They begin with the PROXY protocol. The listeners know them by their address: no other process can name a client this way.
+//! A listener only serves what it has accepted. So the process connects to its own port, and the listener exchanges that connection for the
+//! client's socket. Limits and the ordered stop apply as to every client, and no byte is copied. The listener recognises such a connection by
+//! its address: no other process can name a client this way.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use parking_lot::Mutex;
-use tokio::io::AsyncWriteExt;
+use tokio::io::AsyncReadExt;
 use tokio::net::{TcpSocket, TcpStream};
+use tokio::sync::oneshot;
 
-/// Near ends of such connections.
-static OWN: Mutex<BTreeSet<SocketAddr>> = Mutex::new(BTreeSet::new());
+/// A socket that belongs to no runtime, and its client.
+type Passed = (std::net::TcpStream, SocketAddr);
 
-/// Whether a listener's peer is this process, and begins with the PROXY protocol.
-pub fn is_own(peer: &SocketAddr) -> bool {
-    OWN.lock().contains(peer)
-}
+/// Sockets that listeners can expect, by the near end of the connection that announces each.
+static EXPECTED: Mutex<BTreeMap<SocketAddr, oneshot::Receiver<Passed>>> = Mutex::new(BTreeMap::new());
 
-pub struct OwnConnection {
-    pub stream: TcpStream,
-    near: SocketAddr,
-}
+/// An entry of [`EXPECTED`], removed on drop.
+struct Expected(SocketAddr);
 
-impl Drop for OwnConnection {
+impl Drop for Expected {
     fn drop(&mut self) {
-        OWN.lock().remove(&self.near);
+        EXPECTED.lock().remove(&self.0);
     }
 }
 
-/// Connects to a port on which this process listens, as `client`.
-pub async fn dial_own_port(listen: SocketAddr, client: SocketAddr) -> io::Result<OwnConnection> {
+/// A connection to an own port, whose listener waits for a client's socket.
+pub struct OwnConnection {
+    /// Dropped before `stream` frees the address.
+    _expected: Expected,
+    stream: TcpStream,
+    listener: oneshot::Sender<Passed>,
+}
+
+impl OwnConnection {
+    /// Returns when the listener has taken or refused the socket.
+    pub async fn hand_over(mut self, socket: TcpStream, client: SocketAddr) -> io::Result<()> {
+        let passed = (socket.into_std()?, crate::canonical(client));
+        self.listener.send(passed).map_err(|_| io::ErrorKind::ConnectionAborted)?;
+        self.stream.read(&mut [0]).await.map(drop)
+    }
+}
+
+/// Connects to a port on which this process listens.
+pub async fn dial_own_port(listen: SocketAddr) -> io::Result<OwnConnection> {
     let address = match listen.ip() {
-        IpAddr::V4(ip) if ip.is_unspecified() => Ipv4Addr::LOCALHOST.into(),
-        IpAddr::V6(ip) if ip.is_unspecified() => Ipv6Addr::LOCALHOST.into(),
+        // `[::]` accepts IPv4 too, and the host may have no IPv6.
+        IpAddr::V4(Ipv4Addr::UNSPECIFIED) | IpAddr::V6(Ipv6Addr::UNSPECIFIED) => Ipv4Addr::LOCALHOST.into(),
         ip => ip,
     };
     let socket = if address.is_ipv4() { TcpSocket::new_v4()? } else { TcpSocket::new_v6()? };
     socket.bind(SocketAddr::new(address, 0))?;
-    let near = crate::canonical(socket.local_addr()?);
+    let expected = Expected(crate::canonical(socket.local_addr()?));
+    let (listener, coming) = oneshot::channel();
     // Before the listener sees the connection.
-    OWN.lock().insert(near);
-    let connected = socket.connect(SocketAddr::new(address, listen.port())).await;
-    let mut own = match connected {
-        Ok(stream) => OwnConnection { stream, near },
-        Err(error) => {
-            OWN.lock().remove(&near);
-            return Err(error);
-        }
-    };
-    crate::prepare(&own.stream)?;
-    let client = crate::canonical(client);
-    let (family, nowhere) = if client.is_ipv4() { ("TCP4", "127.0.0.1") } else { ("TCP6", "::1") };
-    let header = format!("PROXY {family} {} {nowhere} {} {}\r\n", client.ip(), client.port(), listen.port());
-    own.stream.write_all(header.as_bytes()).await?;
-    Ok(own)
+    EXPECTED.lock().insert(expected.0, coming);
+    let stream = socket.connect(SocketAddr::new(address, listen.port())).await?;
+    Ok(OwnConnection { _expected: expected, stream, listener })
+}
+
+/// The socket to serve for an accepted connection, with the client's address if an Edge has passed it on.
+pub async fn take_over(accepted: TcpStream, peer: Option<SocketAddr>) -> io::Result<(TcpStream, Option<SocketAddr>)> {
+    let Some(coming) = peer.and_then(|peer| EXPECTED.lock().remove(&peer)) else { return Ok((accepted, None)) };
+    let (socket, client) = coming.await.map_err(|_| io::ErrorKind::ConnectionAborted)?;
+    Ok((TcpStream::from_std(socket)?, Some(client)))
 }
 
 #[cfg(test)]
@@ -64,17 +76,25 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn the_listener_knows_the_client() {
+    async fn the_listener_gets_the_socket_and_its_client() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let listen = SocketAddr::new(Ipv4Addr::UNSPECIFIED.into(), listener.local_addr().unwrap().port());
-        for client in ["192.0.2.7:4711", "[2001:db8::7]:4711"] {
-            let client: SocketAddr = client.parse().unwrap();
-            let own = dial_own_port(listen, client).await.unwrap();
-            let (mut accepted, peer) = listener.accept().await.unwrap();
-            assert!(is_own(&peer));
-            assert_eq!(crate::proxied_client(&mut accepted).await.unwrap(), Some(client));
-            drop(own);
-            assert!(!is_own(&peer));
-        }
+        let listen = listener.local_addr().unwrap();
+        let accept = async || {
+            let (accepted, peer) = listener.accept().await.unwrap();
+            take_over(accepted, Some(peer)).await
+        };
+        let far = TcpStream::connect(listen).await.unwrap();
+        let (socket, named) = accept().await.unwrap();
+        assert_eq!(named, None);
+
+        let client: SocketAddr = "[2001:db8::7]:4711".parse().unwrap();
+        let own = dial_own_port(SocketAddr::new(Ipv6Addr::UNSPECIFIED.into(), listen.port())).await.unwrap();
+        let (handed, taken) = tokio::join!(own.hand_over(socket, client), accept());
+        handed.unwrap();
+        let (socket, named) = taken.unwrap();
+        assert_eq!((socket.peer_addr().unwrap(), named), (far.local_addr().unwrap(), Some(client)));
+
+        drop(dial_own_port(listen).await.unwrap());
+        assert!(EXPECTED.lock().is_empty());
     }
 }

@@ -67,7 +67,7 @@ pub(crate) async fn change(
     admin: web::Data<Admin>,
     Administer(caller): Administer,
     name: web::Path<String>,
-    Precondition(expected_version): Precondition,
+    Precondition(mut expected_version): Precondition,
     Body(request): Body<IntegrationRequest>,
 ) -> Result<Versioned<Done>, ApiError> {
     let name = name_in_path(&name)?;
@@ -78,7 +78,7 @@ pub(crate) async fn change(
         }
         (None, Some(sign_on), None) => (SIGN_ON, check_sign_on(&sign_on, &urls)?, serde_json::to_string(&sign_on)),
         (None, None, Some(edge)) => {
-            let (edge, key) = pair(&admin, &name, edge, &urls, password.take()).await?;
+            let (edge, key) = pair(&admin, &name, edge, &urls, password.take(), &mut expected_version).await?;
             password = key;
             (EDGE, urls, serde_json::to_string(&edge))
         }
@@ -121,6 +121,7 @@ async fn pair(
     mut edge: EdgeSettings,
     urls: &[String],
     code: Option<Password>,
+    expected_version: &mut Option<u64>,
 ) -> Result<(EdgeSettings, Option<Password>), ApiError> {
     let address = match urls {
         [url] => url.strip_prefix("edge://").and_then(|address| address.parse::<HostPort>().ok()),
@@ -129,18 +130,16 @@ async fn pair(
     let address = address.ok_or_else(|| {
         ApiError::invalid("urls", "an Edge has one address").mend("write something like edge://edge.example.org:44432")
     })?;
-    if edge.ports.is_empty() {
-        return Err(ApiError::invalid("ports", "partners need a port").mend("write something like 443=https"));
-    }
-    let mut numbers: Vec<u16> = edge.ports.iter().map(|port| port.port).collect();
-    numbers.sort_unstable();
-    if numbers.windows(2).any(|two| two[0] == two[1]) {
-        return Err(ApiError::invalid("ports", "a port can have one service"));
-    }
+    edge.check().map_err(|(field, wrong)| ApiError::invalid(field, wrong.message).mend(wrong.mend))?;
     let Some(code) = code else {
-        let former = admin.fresh_view().await?.state.integrations.get(name).map(|row| row.settings.clone());
-        let former: Option<EdgeSettings> = former.and_then(|settings| serde_json::from_str(&settings).ok());
-        edge.fingerprint = former.map(|former| former.fingerprint).unwrap_or_default();
+        let state = admin.fresh_view().await?.state;
+        let row = state.integrations.get(name).filter(|row| row.kind == EDGE);
+        let row =
+            row.ok_or_else(|| ApiError::invalid("password", "a new Edge needs the code of 'flotilla edge init'"))?;
+        let former: EdgeSettings = serde_json::from_str(&row.settings).unwrap_or_default();
+        (edge.fingerprint, edge.renewed_at_ms) = (former.fingerprint, former.renewed_at_ms);
+        // Overwriting a renewal would bring back keys that the Edge no longer accepts.
+        expected_version.get_or_insert(row.version);
         return Ok((edge, None));
     };
     let code: EdgeCode =
@@ -149,6 +148,7 @@ async fn pair(
     let key = edges.pair(&address, &code).await;
     let key = key.map_err(|error| ApiError::new(Code::WrongState, error.to_string()))?;
     edge.fingerprint = Fingerprint::from_bytes(code.fingerprint).to_string();
+    edge.renewed_at_ms = now_ms();
     Ok((edge, Some(Password::new(&key))))
 }
 

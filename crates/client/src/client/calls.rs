@@ -174,6 +174,16 @@ impl Client {
         self.send(Method::PUT, &format!("integrations/{}", segment(name)), request, None).await
     }
 
+    /// Fails if the integration no longer has this version.
+    pub async fn replace_integration(
+        &self,
+        name: &str,
+        request: &IntegrationRequest,
+        version: u64,
+    ) -> Result<Done, ClientError> {
+        self.send(Method::PUT, &format!("integrations/{}", segment(name)), request, Some(version)).await
+    }
+
     pub async fn delete_integration(&self, name: &str) -> Result<Done, ClientError> {
         self.read(self.request(Method::DELETE, &format!("integrations/{}", segment(name)))).await
     }

@@ -92,10 +92,12 @@ impl Accepting {
         let open = self.connections.open().ok_or(())?;
         let config = &self.context.config;
         let peer = stream.peer_addr().ok().map(flotilla_tcp::canonical);
+        let (stream, through_edge) = flotilla_tcp::take_over(stream, peer).await.map_err(drop)?;
+        let peer = through_edge.or(peer);
         flotilla_tcp::prepare(&stream)
             .unwrap_or_else(|error| tracing::debug!(?peer, %error, "a connection keeps the system's defaults"));
         let is_balancer = |peer: &SocketAddr| {
-            flotilla_tcp::is_own(peer) || config.proxy_protocol.iter().any(|network| network.contains(&peer.ip()))
+            through_edge.is_none() && config.proxy_protocol.iter().any(|network| network.contains(&peer.ip()))
         };
         let mut stream = BufReader::with_capacity(READ_BYTES, stream);
         let handshake = async {

@@ -38,5 +38,6 @@ impl IntegrationMetrics {
         }
         registry.register("integration_up", "Whether the service answered this node last", up);
         registry.register("integration_requests", "Questions to the service", requests);
+        super::edges::register(&self.2, registry);
     }
 }

@@ -4,10 +4,12 @@
 //! |---|---|
 //! | `gateway`, `sftp`, `ftps` | partners' requests |
 //! | `work` | steps of routes |
+//! | `edges` | partners' connections to the Edges |
 //! | `mesh` | links to the other nodes |
 //! | `integrations` | the company's services |
 //! | `traces` | spans that were sent |
 
+mod edges;
 mod ftps;
 mod gateway;
 mod integrations;

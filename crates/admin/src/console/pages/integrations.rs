@@ -105,13 +105,17 @@ struct EdgePage {
     version: u64,
     address: String,
     ports: String,
+    allowed: String,
+    banned: String,
+    settings: EdgeSettings,
     checks: Vec<IntegrationCheck>,
 }
 
 fn edge(frame: Frame, view: &IntegrationView, settings: &EdgeSettings, checks: Vec<IntegrationCheck>) -> Answer {
     let address = view.urls.concat().trim_start_matches("edge://").to_owned();
     let (name, version, ports) = (view.name.clone(), view.version, lines(&settings.ports));
-    Ok(page(&EdgePage { frame, name, version, address, ports, checks }))
+    let (allowed, banned, settings) = (lines(&settings.allowed), lines(&settings.banned), settings.clone());
+    Ok(page(&EdgePage { frame, name, version, address, ports, allowed, banned, settings, checks }))
 }
 
 async fn shown(visitor: Visitor, name: String, checks: Vec<IntegrationCheck>) -> Answer {
@@ -270,11 +274,24 @@ struct EdgeFields {
     address: String,
     code: String,
     ports: String,
+    allowed: String,
+    banned: String,
+    connections_max: u32,
+    connections_per_address_max: u32,
+    renew_every_seconds: u32,
 }
 
 async fn save_edge(Form { visitor, fields }: Form<EdgeFields>) -> Answer {
     let mut checks = Checks::default();
-    let ports = checks.take(read_lines("ports", &fields.ports)).unwrap_or_default();
+    let settings = EdgeSettings {
+        ports: checks.take(read_lines("ports", &fields.ports)).unwrap_or_default(),
+        allowed: checks.take(read_lines("allowed", &fields.allowed)).unwrap_or_default(),
+        banned: checks.take(read_lines("banned", &fields.banned)).unwrap_or_default(),
+        connections_max: fields.connections_max,
+        connections_per_address_max: fields.connections_per_address_max,
+        renew_every_seconds: fields.renew_every_seconds,
+        ..EdgeSettings::default()
+    };
     checks.end()?;
     let request = IntegrationRequest {
         urls: vec![format!("edge://{}", fields.address.trim())],
@@ -282,7 +299,7 @@ async fn save_edge(Form { visitor, fields }: Form<EdgeFields>) -> Answer {
         password: filled(&fields.code).map(Password::new),
         directory: None,
         sign_on: None,
-        edge: Some(EdgeSettings { ports, fingerprint: String::new() }),
+        edge: Some(settings),
     };
     put(visitor, fields.name.trim().to_owned(), fields.version, request).await
 }

@@ -1,0 +1,149 @@
+//! Moves bytes between a partner and a node inside the kernel. An idle connection has neither a pipe nor a buffer.
+
+use std::io;
+use std::os::fd::OwnedFd;
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use rustix::net::{Shutdown, shutdown};
+use rustix::pipe::{PipeFlags, SpliceFlags, fcntl_setpipe_size, pipe_with, splice};
+use tokio::io::Interest;
+use tokio::net::TcpStream;
+use tokio::sync::Semaphore;
+use tokio::time::timeout;
+
+const PIPE_BYTES: usize = 1 << 20;
+/// Linux grants a user 64 MiB for pipes. Slow receivers can hold all pipes; further bytes then pass through a buffer.
+pub(crate) const PIPES_MAX: usize = 48;
+const BUFFER_BYTES: usize = 64 << 10;
+/// Time for the last bytes of one direction after the other has ended.
+const LINGER: Duration = Duration::from_secs(10);
+
+/// The ends for reading and for writing.
+type Pipe = (OwnedFd, OwnedFd);
+
+pub(crate) struct Pipes {
+    /// Only empty pipes: bytes left in one would reach another partner.
+    empty: Mutex<Vec<Pipe>>,
+    permits: Semaphore,
+}
+
+impl Pipes {
+    pub(crate) fn new(pipes_max: usize) -> Self {
+        Self { empty: Mutex::default(), permits: Semaphore::new(pipes_max) }
+    }
+
+    /// Relays both directions. The node decides when a connection is over, so a partner cannot keep half of one open.
+    pub(crate) async fn join(&self, partner: &TcpStream, node: &TcpStream) {
+        let (inwards, outwards) = (self.forward(partner, node), self.forward(node, partner));
+        tokio::pin!(inwards, outwards);
+        tokio::select! {
+            ended = &mut inwards => {
+                if ended.is_ok() {
+                    let _ = outwards.await;
+                } else {
+                    // A node that refuses an upload has sent its reason before it closed.
+                    let _ = timeout(LINGER, outwards).await;
+                }
+            }
+            _ = &mut outwards => {
+                let _ = timeout(LINGER, inwards).await;
+            }
+        }
+    }
+
+    async fn forward(&self, from: &TcpStream, to: &TcpStream) -> io::Result<()> {
+        let ended = loop {
+            match self.forward_some(from, to).await {
+                Ok(0) => break Ok(()),
+                Err(error) if error.kind() != io::ErrorKind::WouldBlock => break Err(error),
+                _ => tokio::task::coop::consume_budget().await,
+            }
+        };
+        let _ = shutdown(to, Shutdown::Write);
+        ended
+    }
+
+    /// Returns the number of bytes, which is 0 at the end.
+    async fn forward_some(&self, from: &TcpStream, to: &TcpStream) -> io::Result<usize> {
+        from.readable().await?;
+        let taken = self.permits.try_acquire().ok().and_then(|permit| Some((permit, self.take()?)));
+        let Some((_permit, pipe)) = taken else { return copy_some(from, to).await };
+        let flags = SpliceFlags::MOVE | SpliceFlags::NONBLOCK;
+        let read = from.try_io(Interest::READABLE, || Ok(splice(from, None, &pipe.1, None, PIPE_BYTES, flags)?));
+        let mut left = *read.as_ref().unwrap_or(&0);
+        while left > 0 {
+            left -= to.async_io(Interest::WRITABLE, || Ok(splice(&pipe.0, None, to, None, left, flags)?)).await?;
+        }
+        self.empty.lock().push(pipe);
+        match read {
+            // `splice` stops before urgent data, which `read` skips. Only `read` can report the end.
+            Ok(0) => copy_some(from, to).await,
+            read => read,
+        }
+    }
+
+    fn take(&self) -> Option<Pipe> {
+        let used = self.empty.lock().pop();
+        used.or_else(|| {
+            let pipe = pipe_with(PipeFlags::CLOEXEC | PipeFlags::NONBLOCK).ok()?;
+            // A smaller pipe is only slower.
+            let _ = fcntl_setpipe_size(&pipe.1, PIPE_BYTES);
+            Some(pipe)
+        })
+    }
+}
+
+async fn copy_some(from: &TcpStream, to: &TcpStream) -> io::Result<usize> {
+    let mut buffer = Vec::with_capacity(BUFFER_BYTES);
+    let (length, mut sent) = (from.try_read_buf(&mut buffer)?, 0);
+    while sent < length {
+        sent += to.async_io(Interest::WRITABLE, || Ok(rustix::io::write(to, &buffer[sent..])?)).await?;
+    }
+    Ok(length)
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::io::{AsyncReadExt, AsyncWriteExt};
+    use tokio::net::TcpListener;
+
+    use super::*;
+
+    async fn pair() -> (TcpStream, TcpStream) {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let near = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
+        (near, listener.accept().await.unwrap().0)
+    }
+
+    #[tokio::test]
+    async fn an_answer_follows_the_end_of_a_request_with_and_without_pipes() {
+        let sent: Vec<u8> = (0..5_000_000_u32).map(|at| (at % 251) as u8).collect();
+        for pipes in [Pipes::new(0), Pipes::new(1)] {
+            let ((mut partner, outer), (inner, mut node)) = (pair().await, pair().await);
+            let (mut request, mut answer) = (Vec::new(), Vec::new());
+            let asking = async {
+                partner.write_all(&sent).await.unwrap();
+                partner.shutdown().await.unwrap();
+                partner.read_to_end(&mut answer).await.unwrap();
+            };
+            let answering = async {
+                node.read_to_end(&mut request).await.unwrap();
+                node.write_all(&request).await.unwrap();
+                node.shutdown().await.unwrap();
+            };
+            tokio::join!(asking, answering, pipes.join(&outer, &inner));
+            assert!(answer == sent);
+        }
+    }
+
+    #[tokio::test]
+    async fn a_pipe_with_bytes_left_is_not_used_again() {
+        let ((mut partner, outer), (mut inner, _node)) = (pair().await, pair().await);
+        partner.write_all(b"private").await.unwrap();
+        inner.shutdown().await.unwrap();
+        let pipes = Pipes::new(1);
+        assert!(pipes.forward(&outer, &inner).await.is_err());
+        assert_eq!((pipes.empty.lock().len(), pipes.permits.available_permits()), (0, 1));
+    }
+}

@@ -1,0 +1,24 @@
+//! Partners' connections to each Edge, as the Edge has reported them to this node.
+
+use flotilla_edge::Edges;
+use prometheus_client::metrics::counter::Counter;
+use prometheus_client::metrics::family::Family;
+use prometheus_client::metrics::gauge::Gauge;
+use prometheus_client::registry::Registry;
+
+type EdgeLabels = Vec<(&'static str, String)>;
+
+pub(super) fn register(edges: &Edges, registry: &mut Registry) {
+    let (open, all) = (Family::<EdgeLabels, Gauge>::default(), Family::<EdgeLabels, Counter>::default());
+    for (name, counts) in edges.counts() {
+        let edge = ("edge", name.to_string());
+        let results =
+            [("accepted", counts.accepted), ("forbidden", counts.forbidden), ("over_limit", counts.over_limit)];
+        for (result, count) in results {
+            all.get_or_create(&vec![edge.clone(), ("result", result.to_owned())]).inc_by(count);
+        }
+        open.get_or_create(&vec![edge]).set(i64::from(counts.open));
+    }
+    registry.register("edge_connections_open", "Open connections of partners to the Edge", open);
+    registry.register("edge_connections", "Connections of partners to the Edge", all);
+}
