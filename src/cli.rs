@@ -32,10 +32,13 @@ use crate::commands::manual::{CompletionsArguments, ManArguments};
 use crate::commands::metrics::MetricsArguments;
 use crate::commands::node::{InitArguments, JoinArguments, RunArguments};
 use crate::commands::parameter::arguments::ParameterCommand;
+use crate::commands::pgp::PgpCommand;
 use crate::commands::primary::PrimaryCommand;
 use crate::commands::profile::ProfileCommand;
+use crate::commands::quarantine::QuarantineCommand;
 use crate::commands::queue::arguments::QueueCommand;
 use crate::commands::route::arguments::RouteCommand;
+use crate::commands::schedule::ScheduleCommand;
 use crate::commands::servers::ServersCommand;
 use crate::commands::session::SessionCommand;
 use crate::commands::ssh_keys::HostKeyCommand;
@@ -44,6 +47,7 @@ use crate::commands::status::StatusArguments;
 use crate::commands::sync::SyncCommand;
 use crate::commands::taeh::TaehCommand;
 use crate::commands::token::TokenCommand;
+use crate::commands::tracking::TrackingCommand;
 use crate::commands::transfers::TransfersCommand;
 use crate::commands::upgrade::UpgradeCommand;
 use crate::demo::DemoArguments;
@@ -111,9 +115,21 @@ pub(crate) enum Command {
     /// Groups of partners, with settings that they share.
     #[command(subcommand)]
     Group(GroupCommand),
-    /// Services of the company, such as a directory of people.
+    /// Other systems: directories, partners' sites, virus scanners, mail, event monitors, databases, object stores.
     #[command(subcommand)]
     Integration(IntegrationCommand),
+    /// Routes that run at fixed times: transfers, folder monitors, retention.
+    #[command(subcommand)]
+    Schedule(ScheduleCommand),
+    /// OpenPGP keys for the steps of routes.
+    #[command(subcommand)]
+    Pgp(PgpCommand),
+    /// Files that a virus scanner has refused.
+    #[command(subcommand)]
+    Quarantine(QuarantineCommand),
+    /// The feed of all changes of transfers, for event monitors and databases.
+    #[command(subcommand)]
+    Tracking(TrackingCommand),
     /// Administrators of the cluster.
     #[command(subcommand, alias = "administrator")]
     Admin(AdministratorCommand),

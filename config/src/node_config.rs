@@ -38,6 +38,8 @@ pub struct NodeSection {
     pub data_dir: PathBuf,
     /// Where the programs of command steps are. Absolute when the path of the file was.
     pub commands_dir: Option<PathBuf>,
+    /// The folder below which `file://` sites may lie.
+    pub sites_dir: Option<PathBuf>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -191,6 +193,7 @@ impl Reader {
         let name = self.read(NODE_NAME, |text| check_host(text).map(|()| text.to_owned()));
         let data_dir = self.read(NODE_DATA_DIR, parse_path);
         let commands_dir = self.read(NODE_COMMANDS_DIR, parse_path);
+        let sites_dir = self.read(NODE_SITES_DIR, parse_path);
         let cluster_listen = self.read(CLUSTER_LISTEN, parse_socket);
         let admin_listen = self.read(ADMIN_LISTEN, parse_socket);
         let gateway_listen = self.read(GATEWAY_LISTEN, parse_socket);
@@ -233,6 +236,7 @@ impl Reader {
                 name: name?,
                 data_dir: folder.join(data_dir?),
                 commands_dir: commands_dir.map(|path| folder.join(path)),
+                sites_dir: sites_dir.map(|path| folder.join(path)),
             },
             cluster: ClusterSection { listen: cluster_listen?, advertise: advertise? },
             admin: AdminSection { listen: admin_listen?, url: admin_url? },

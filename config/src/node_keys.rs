@@ -36,6 +36,7 @@ const fn number(name: &'static str, default: &'static str, help: &'static str) -
 pub(crate) const NODE_NAME: &str = "node.name";
 pub(crate) const NODE_DATA_DIR: &str = "node.data_dir";
 pub(crate) const NODE_COMMANDS_DIR: &str = "node.commands_dir";
+pub(crate) const NODE_SITES_DIR: &str = "node.sites_dir";
 pub(crate) const CLUSTER_LISTEN: &str = "cluster.listen";
 pub(crate) const CLUSTER_ADVERTISE: &str = "cluster.advertise";
 pub(crate) const ADMIN_LISTEN: &str = "admin.listen";
@@ -81,6 +82,12 @@ pub(crate) const KEYS: &[Key] = &[
         Absent::Unset("this node runs no commands"),
         "/etc/flotilla/commands",
         "The programs that command steps of routes may run here. Only who may run anything as this node should write there.",
+    ),
+    text(
+        NODE_SITES_DIR,
+        Absent::Unset("this node uses no local folders as sites"),
+        "/mnt/exchange",
+        "The folder below which file:// sites may lie. Every node must see the same files there.",
     ),
     text(
         CLUSTER_LISTEN,

@@ -406,5 +406,5 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.integration }} does not answer {{ $labels.instance }} of {{ $labels.job }}"
-          description: People of the directory cannot log in there, unless they have an open session.
+          description: Logins, steps or exports that need it wait or fail there.
           runbook_url: docs/runbooks/integration-down.md

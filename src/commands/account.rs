@@ -125,6 +125,7 @@ fn change(name: &str, arguments: &AccountArguments) -> Result<AccountChange> {
         protocols: access.protocols,
         rights: access.rights,
         sessions_max: access.sessions_max,
+        hold_until_scanned: access.hold_until_scanned,
         bytes_per_second: access.bytes_per_second,
         code_protocols: access.code_protocols,
     })

@@ -140,6 +140,7 @@ fn request(urls: Vec<String>, code: Option<String>, settings: EdgeSettings) -> I
         authorities_pem: String::new(),
         password: code.map(|code| Password::new(code.trim())),
         directory: None,
+        service: None,
         sign_on: None,
         edge: Some(settings),
     }

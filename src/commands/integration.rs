@@ -8,7 +8,7 @@ use clap::{Args, Subcommand, ValueEnum};
 use flotilla_client::api::{IntegrationCheck, IntegrationRequest, IntegrationView, Password};
 use flotilla_config::{DirectoryKind, DirectorySettings, Mismatch, SignOnSettings};
 
-use super::call;
+use super::{call, service, settings};
 use crate::cli::ConnectionArguments;
 use crate::connection::connect;
 use crate::output::{Format, answer, table};
@@ -30,6 +30,12 @@ pub(crate) enum IntegrationCommand {
         connection: ConnectionArguments,
         name: String,
     },
+    /// Set a site, a virus scanner, a mail server, a reader of the tracking feed, an object store or a calendar.
+    Set(Box<service::ServiceArguments>),
+    /// Change only the password or key of an integration.
+    SetSecret(service::ServiceSecretArguments),
+    /// Show the kinds for `set`, or the settings of one kind.
+    Settings { kind: Option<String> },
     /// Let people of a directory log in: LDAP or Active Directory.
     SetDirectory(Box<DirectoryArguments>),
     /// Let people log in with their browser at an OpenID provider, such as Entra ID, Okta or Keycloak.
@@ -136,6 +142,7 @@ impl SignOnArguments {
             password: read_secret(self.client_secret_stdin, "the client secret")?,
             directory: None,
             edge: None,
+            service: None,
             sign_on: Some(SignOnSettings {
                 client_id: self.client_id.clone(),
                 scopes: self.scopes.clone(),
@@ -148,7 +155,7 @@ impl SignOnArguments {
     }
 }
 
-fn read_authorities(file: Option<&Path>) -> Result<String> {
+pub(super) fn read_authorities(file: Option<&Path>) -> Result<String> {
     file.map_or_else(|| Ok(String::new()), |file| Ok(read_text(file, PEM_MAX_BYTES)?.to_string()))
 }
 
@@ -162,6 +169,7 @@ impl DirectoryArguments {
             urls: self.servers.clone(),
             authorities_pem: read_authorities(self.server_ca.as_deref())?,
             password: read_secret(self.password_stdin, "the password")?,
+            service: None,
             sign_on: None,
             edge: None,
             directory: Some(DirectorySettings {
@@ -194,6 +202,11 @@ pub(super) async fn run(command: IntegrationCommand, format: Format) -> Result<(
             let row = call(connect(&connection)?.integration(&name).await)?;
             answer(format, &row, one)
         }
+        IntegrationCommand::Set(arguments) => service::set(*arguments, format).await,
+        IntegrationCommand::SetSecret(arguments) => service::set_secret(&arguments, format).await,
+        IntegrationCommand::Settings { kind } => {
+            settings::explain(&flotilla_model::Integration::SERVICES, kind.as_deref(), format)
+        }
         IntegrationCommand::SetDirectory(arguments) => {
             let client = connect(&arguments.connection)?;
             let done = call(client.put_integration(&arguments.name, &arguments.request()?).await)?;
@@ -222,7 +235,7 @@ pub(super) async fn run(command: IntegrationCommand, format: Format) -> Result<(
 
 fn list(rows: &[IntegrationView]) -> String {
     let line = |row: &IntegrationView| {
-        let state = row.failure.clone().unwrap_or_else(|| "answers".to_owned());
+        let state = row.state().to_owned();
         [row.name.clone(), row.kind.clone(), row.urls.join(" "), state]
     };
     table(["integration", "kind", "servers", "state"], rows.iter().map(line))
@@ -245,6 +258,10 @@ fn one(row: &IntegrationView) -> String {
         lines.extend(directory.partners.iter().map(|mapping| ("partners", mapping.to_string())));
         lines.extend(directory.roles.iter().map(|mapping| ("role", mapping.to_string())));
     }
+    if let Some(service) = &row.service {
+        lines.extend(service.pairs().into_iter().map(|(name, value)| ("setting", format!("{name}={value}"))));
+        lines.push(("secret", if row.has_secret { "stored" } else { "none" }.to_owned()));
+    }
     if let Some(sign_on) = &row.sign_on {
         lines.push(("client", sign_on.client_id.clone()));
         lines.extend(sign_on.partners.iter().map(|mapping| ("partners", mapping.to_string())));
@@ -253,6 +270,6 @@ fn one(row: &IntegrationView) -> String {
     if let Some(edge) = &row.edge {
         lines.extend(super::edge::describe(edge));
     }
-    lines.push(("state", row.failure.clone().unwrap_or_else(|| "answers".to_owned())));
+    lines.push(("state", row.state().to_owned()));
     lines.iter().map(|(name, text)| format!("{name:<10}{text}")).collect::<Vec<_>>().join("\n")
 }

@@ -28,20 +28,26 @@ pub(crate) mod metrics;
 pub(crate) mod node;
 pub(crate) mod parameter;
 pub(crate) mod partner_access;
+pub(crate) mod pgp;
 pub(crate) mod primary;
 pub(crate) mod profile;
+pub(crate) mod quarantine;
 pub(crate) mod queue;
 mod restore;
 pub(crate) mod route;
+pub(crate) mod schedule;
 mod second_factor;
 pub(crate) mod servers;
+mod service;
 pub(crate) mod session;
+mod settings;
 pub(crate) mod ssh_keys;
 pub(crate) mod statistics;
 pub(crate) mod status;
 pub(crate) mod sync;
 pub(crate) mod taeh;
 pub(crate) mod token;
+pub(crate) mod tracking;
 pub(crate) mod transfers;
 pub(crate) mod upgrade;
 
@@ -93,6 +99,10 @@ async fn dispatch(command: Command, format: Format) -> Result<()> {
         Command::ApiToken(command) => api_token::run(command, format).await,
         Command::Session(command) => session::run(command, format).await,
         Command::Route(command) => route::run(command, format).await,
+        Command::Schedule(command) => schedule::run(command, format).await,
+        Command::Pgp(command) => pgp::run(command, format).await,
+        Command::Quarantine(command) => quarantine::run(command, format).await,
+        Command::Tracking(command) => tracking::run(command, format).await,
         Command::Files(command) => files::run(command, format).await,
         Command::Transfers(command) => transfers::run(command, format).await,
         Command::Statistics(arguments) => statistics::run(arguments, format).await,

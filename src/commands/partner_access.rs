@@ -37,6 +37,9 @@ pub(crate) struct AccessArguments {
     /// Protocol that asks for a one-time code: `https` or `sftp`; may be repeated. `default`: SFTP, if the account has a second factor.
     #[arg(long = "code-for", value_name = "PROTOCOL")]
     code_protocols: Vec<String>,
+    /// Hide each upload until this scanner has released it; `none` ends that.
+    #[arg(long, value_name = "SCANNER")]
+    hold_until_scanned: Option<String>,
 }
 
 /// Changes by the arguments; `None` keeps the former value.
@@ -46,6 +49,7 @@ pub(crate) struct AccessChange {
     pub(crate) protocols: Option<Vec<Protocol>>,
     pub(crate) rights: Option<Vec<FolderRightsView>>,
     pub(crate) sessions_max: Option<Option<u32>>,
+    pub(crate) hold_until_scanned: Option<Option<String>>,
     pub(crate) bytes_per_second: Option<Option<u64>>,
     pub(crate) code_protocols: Option<Vec<Protocol>>,
 }
@@ -58,6 +62,7 @@ impl AccessArguments {
             protocols: list("--protocol", "all", &self.protocols, protocol)?,
             rights: list("--rights", "all", &self.rights, |text| text.parse().map_err(anyhow::Error::msg))?,
             sessions_max: self.sessions.map(|most| (most > 0).then_some(most)),
+            hold_until_scanned: self.hold_until_scanned.clone().map(|name| (name != "none").then_some(name)),
             bytes_per_second: self.bandwidth.map(|most| (most > 0).then_some(most)),
             code_protocols: list("--code-for", "default", &self.code_protocols, protocol)?,
         })
@@ -131,6 +136,7 @@ pub(crate) fn describe(access: &AccessView) -> Vec<(&'static str, String)> {
         line("shared", Some(row.to_string()));
     }
     line("sessions", access.sessions_max.map(|most| most.to_string()));
+    line("scanner", access.hold_until_scanned.clone());
     line("bandwidth", access.bytes_per_second.map(|most| format!("{}/s", bytes(most))));
     line("quota", access.quota_files.map(|files| format!("{files} files")));
     line("quota", access.quota_bytes.map(bytes));

@@ -1,6 +1,7 @@
 //! The web console, used as an operator does: in a browser, against three real nodes.
 
 mod accounts;
+mod automation;
 mod certificates;
 mod configuration;
 mod members;

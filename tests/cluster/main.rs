@@ -3,6 +3,7 @@
 mod access;
 mod acme;
 mod administration;
+mod automation;
 mod backup;
 mod balancers;
 mod browser;

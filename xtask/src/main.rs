@@ -14,6 +14,7 @@ mod docs;
 mod oidc_provider;
 mod packages;
 mod parts;
+mod services;
 mod sftp_clients;
 mod simulation;
 mod step;

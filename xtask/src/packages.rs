@@ -8,7 +8,7 @@ use anyhow::{Context, Result};
 use crate::step::{run, works};
 
 /// Program, or file, and the Debian package that brings it.
-const PROGRAMS: [(&str, &str); 30] = [
+const PROGRAMS: &[(&str, &str)] = &[
     // Uploads and downloads as partners do them.
     ("curl", "curl"),
     // Second opinion on keys, certificates and TLS.
@@ -54,6 +54,22 @@ const PROGRAMS: [(&str, &str); 30] = [
     ("nft", "nftables"),
     // Nodes whose clock is wrong.
     ("faketime", "faketime"),
+    // Partners' servers, and a proxy on the way to them.
+    ("/usr/sbin/sshd", "openssh-server"),
+    ("/usr/lib/nginx/modules/ngx_http_dav_ext_module.so", "libnginx-mod-http-dav-ext"),
+    ("/usr/bin/tinyproxy", "tinyproxy-bin"),
+    // Virus scanners.
+    ("/usr/bin/c-icap", "c-icap"),
+    ("/etc/c-icap/virus_scan.conf", "libc-icap-mod-virus-scan"),
+    ("/usr/sbin/clamd", "clamav-daemon"),
+    // Readers of the tracking feed.
+    ("/var/lib/dpkg/info/postgresql.list", "postgresql"),
+    ("/var/lib/dpkg/info/rsyslog-gnutls.list", "rsyslog-gnutls"),
+    // OpenPGP and archives as partners' programs write and read them.
+    ("/usr/bin/gpg-agent", "gnupg"),
+    ("/usr/bin/zip", "zip"),
+    ("/usr/bin/unzip", "unzip"),
+    ("/usr/bin/zstd", "zstd"),
     // Manual pages as they will be read.
     ("groff", "groff-base"),
 ];
@@ -71,7 +87,7 @@ const PACKAGERS: [(&str, &str); 4] = [
 ];
 
 pub(crate) fn install_missing() -> Result<()> {
-    install_of(&PROGRAMS)
+    install_of(PROGRAMS)
 }
 
 pub(crate) fn install_packagers() -> Result<()> {

@@ -4,7 +4,7 @@ use anyhow::Result;
 
 use crate::build::{build, checked_cargo};
 use crate::step::{add_component, cargo, run, run_last, works};
-use crate::{axe, demo, deny, distribution, docs, oidc_provider, packages, parts, sftp_clients, tidy};
+use crate::{axe, demo, deny, distribution, docs, oidc_provider, packages, parts, services, sftp_clients, tidy};
 
 /// The clients of the rivals that Flotilla is compared with.
 const PEERS: &str = "loadtest/peers/Cargo.toml";
@@ -21,8 +21,9 @@ pub(crate) enum Tests {
 pub(crate) fn test(tests: Tests) -> Result<()> {
     format(true)?;
     tidy::check(&tidy::Options::default())?;
+    packages::install_missing()?;
+    services::install_missing()?;
     if tests == Tests::All {
-        packages::install_missing()?;
         axe::install_missing()?;
         oidc_provider::install_missing()?;
         sftp_clients::install_missing()?;

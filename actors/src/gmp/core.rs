@@ -240,7 +240,7 @@ impl PoolCore {
                 &mut totals.failed
             }
             (WorkEnd::OutcomeUnknown { .. }, _) => &mut totals.outcome_unknown,
-            (WorkEnd::Returned, _) => &mut totals.returned,
+            (WorkEnd::Returned | WorkEnd::Waiting { .. }, _) => &mut totals.returned,
         };
         *counter += 1;
     }

@@ -248,6 +248,7 @@ fn weight_bytes(result: &WorkResult) -> usize {
         WorkEnd::Failed { reason, .. }
         | WorkEnd::OutcomeUnknown { reason, .. }
         | WorkEnd::FailedInternally { reason }
+        | WorkEnd::Waiting { reason, .. }
         | WorkEnd::Postponed { reason, .. } => reason.len(),
         WorkEnd::Done | WorkEnd::Returned => 0,
     };

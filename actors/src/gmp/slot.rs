@@ -246,6 +246,7 @@ fn shorten(outcome: &mut WorkOutcome) {
     if let WorkEnd::Failed { reason, .. }
     | WorkEnd::OutcomeUnknown { reason, .. }
     | WorkEnd::FailedInternally { reason }
+    | WorkEnd::Waiting { reason, .. }
     | WorkEnd::Postponed { reason, .. } = &mut outcome.end
     {
         cut(reason);

@@ -475,6 +475,13 @@ pub const CATALOGUE: &[Parameter] = &[
         "How many of these a new password has: lower-case letters, capitals, digits, other characters.",
     ),
     integer(PASSWORD_LENGTH, (8, 24), "8", Unit::None, "Characters that a new password has at least."),
+    integer(
+        "Quarantine.retention",
+        (3600, 3650 * DAY_S),
+        "2592000",
+        Unit::Seconds,
+        "How long files stay in the quarantine.",
+    ),
     Parameter {
         name: SFTP_AUTHORITIES,
         kind: Kind::PublicKeys { length_max: 8000 },
@@ -488,6 +495,20 @@ pub const CATALOGUE: &[Parameter] = &[
         Kind::Boolean,
         "true",
         "Whether SFTP offers the NIST curves. Clients from before 2018 need them; some auditors object.",
+    ),
+    integer(
+        "Tracking.keptEntries",
+        (1, 10_000_000),
+        "10000",
+        Unit::None,
+        "Entries of the tracking feed that are kept although all integrations have them.",
+    ),
+    integer(
+        "Tracking.maxEntries",
+        (100, 100_000_000),
+        "1000000",
+        Unit::None,
+        "Entries of the tracking feed that are kept for an integration that is behind.",
     ),
     integer(
         TM_SHUTDOWN,

@@ -122,6 +122,7 @@ fn code_of(rejection: &Rejection) -> Code {
         | R::LastSshHostKey
         | R::CodeUsed
         | R::GroupInUse { .. }
+        | R::IntegrationInUse { .. }
         | R::TooManyIntegrations { .. } => Code::WrongState,
         R::SecondFactorExists { .. } => Code::WrongState,
         R::NoSuchLoginSession { .. } => Code::NotFound,
@@ -157,6 +158,12 @@ fn code_of(rejection: &Rejection) -> Code {
     }
 }
 
+impl From<flotilla_client::settings::SettingError> for ApiError {
+    fn from(error: flotilla_client::settings::SettingError) -> Self {
+        Self::invalid(error.field, error.message)
+    }
+}
+
 impl From<Rejection> for ApiError {
     fn from(rejection: Rejection) -> Self {
         use Rejection as R;
@@ -165,6 +172,7 @@ impl From<Rejection> for ApiError {
             R::OnlyHolder { .. } => {
                 error.mend("if it does not come back: 'flotilla files list --unavailable' shows what it took with it")
             }
+            R::NoSuchScanner { .. } => error.at("hold_until_scanned"),
             R::PasswordMissing => error.at("password"),
             R::RequestKeyReused => error.at("Idempotency-Key"),
             R::TooManySteps { .. } => error.at("steps"),

@@ -1,10 +1,12 @@
 //! Alerts of a cluster, derived from its status. The console and `flotilla top` show the same ones.
 
 use std::cmp::Reverse;
+use std::collections::BTreeMap;
 
+use flotilla_model::Integration;
 use jiff::Timestamp;
 
-use crate::api::{ClusterNode, ClusterStatus, FindingLevel, NodeRole, NodeStatus, to_ms};
+use crate::api::{ClusterNode, ClusterStatus, FindingLevel, IntegrationProblem, NodeRole, NodeStatus, to_ms};
 
 /// Entries of the log that a node may be behind before it is mentioned.
 const LAG_ENTRIES_MAX: u64 = 10_000;
@@ -44,6 +46,7 @@ pub fn of(cluster: &ClusterStatus, nodes: &[&NodeStatus], now: Timestamp) -> Vec
     alerts.extend(of_managers(cluster));
     alerts.extend(nodes.iter().flat_map(|node| of_status(cluster, node, now)));
     alerts.extend(of_copies(nodes));
+    alerts.extend(of_integrations(nodes));
     alerts.extend(of_queue(cluster));
     alerts.extend(of_public_certificates(cluster));
     alerts.sort_by_key(|alert| Reverse(alert.level));
@@ -145,6 +148,25 @@ fn of_status(cluster: &ClusterStatus, status: &NodeStatus, now: Timestamp) -> Ve
         alerts.push(alert(if has_ended { Failed } else { Warning }, text, effect, "certificates"));
     }
     alerts
+}
+
+/// One alert for each integration, whichever nodes report it.
+fn of_integrations(nodes: &[&NodeStatus]) -> Vec<Alert> {
+    let problems: BTreeMap<_, _> =
+        nodes.iter().flat_map(|node| &node.integration_problems).map(|row| (&row.name, row)).collect();
+    let of_problem = |row: &IntegrationProblem| {
+        let effect = match row.kind.as_str() {
+            Integration::SCANNER => "Files are not scanned until it answers.",
+            Integration::SITE | Integration::MAIL => "Steps that use it fail.",
+            Integration::TRACKING => "Transfers continue; their records are sent later.",
+            Integration::STORE => "Files that have moved there cannot be downloaded.",
+            Integration::PGP_KEY => "An expired key neither encrypts nor signs.",
+            _ => "",
+        };
+        let text = format!("The integration {} has a problem: {}.", row.name, row.problem);
+        alert(Warning, text, effect, format!("integrations/{}", row.name))
+    };
+    problems.into_values().map(of_problem).collect()
 }
 
 /// Every node counts them in the same state: the highest number is the newest.

@@ -11,6 +11,7 @@
 //! | `local_token` | [`LocalToken`]: the login of programs that can read a node's folder |
 //! | `member_login` | [`MemberLogin`]: the same at the other nodes, while that node is down |
 //! | `parameter_file` | parameters as a file: export, comparison, import |
+//! | `settings` | settings of steps and services as people type them |
 //! | `json_text` | indented JSON with the original digits and order of keys |
 
 pub mod alerts;
@@ -20,6 +21,7 @@ pub mod json_text;
 mod local_token;
 mod member_login;
 pub mod parameter_file;
+pub mod settings;
 
 pub use client::{AnswerReader, Client, ClientError, Endpoints, Login};
 pub use local_token::{LocalToken, LocalTokenError};

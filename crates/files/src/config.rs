@@ -64,6 +64,8 @@ pub struct FilesConfig {
     pub replica_queue_chunks: usize,
     /// Gives a small content that the log carries and its holders have not written to disk yet.
     pub carried: Arc<dyn Fn(BlobId) -> Option<Payload> + Send + Sync>,
+    /// Asked when no node gives a blob.
+    pub objects: Option<Arc<dyn crate::ObjectSource>>,
     /// Bytes per second of repair and scrub together on this node. Read for each chunk, so that a change holds immediately.
     pub background_bytes_per_second: Arc<dyn Fn() -> u64 + Send + Sync>,
 }
@@ -76,6 +78,7 @@ impl Default for FilesConfig {
             replica_patience: Duration::from_millis(750),
             replica_queue_chunks: 2,
             carried: Arc::new(|_| None),
+            objects: None,
             background_bytes_per_second: Arc::new(|| 64 << 20),
         }
     }

@@ -1,6 +1,6 @@
 //! Reads a part of a blob from wherever it is, and goes on elsewhere when a source fails in the middle.
 
-use std::{collections::VecDeque, ops::Range};
+use std::{collections::VecDeque, ops::Range, time::Duration};
 
 use bytes::Bytes;
 use flotilla_model::{BlobId, NodeId, Payload};
@@ -31,6 +31,7 @@ pub struct Download {
 enum Origin {
     Local,
     Node(NodeId),
+    ObjectStore,
 }
 
 struct State {
@@ -63,6 +64,9 @@ pub(crate) async fn read(files: &Files, request: ReadRequest) -> Result<Download
         untried.push_back(Origin::Local);
     }
     untried.extend(request.holders.iter().filter(|node| **node != files.node).map(|node| Origin::Node(*node)));
+    if files.config.objects.as_ref().is_some_and(|objects| objects.has(request.blob)) {
+        untried.push_back(Origin::ObjectStore);
+    }
     let tried = untried.len();
     let Some((current, origin)) = open_next(files, request.blob, range.clone(), &mut untried).await else {
         return Err(ReadError::NoHolder { tried });
@@ -115,7 +119,12 @@ async fn next_chunk(mut state: State) -> Option<(Result<Bytes, StreamError>, Sta
 impl State {
     async fn advance(&mut self) -> Result<Bytes, StreamError> {
         loop {
-            let error = match timeout(self.files.config.replica_stall_timeout, self.current.next()).await {
+            let limit = if self.origin == Origin::ObjectStore {
+                Duration::MAX
+            } else {
+                self.files.config.replica_stall_timeout
+            };
+            let error = match timeout(limit, self.current.next()).await {
                 Ok(Some(Ok(chunk))) if chunk.is_empty() => continue,
                 Ok(Some(Ok(chunk))) => return self.take(chunk),
                 Ok(Some(Err(error))) => error,
@@ -161,7 +170,7 @@ async fn open_next(
     untried: &mut VecDeque<Origin>,
 ) -> Option<(ChunkStream, Origin)> {
     while let Some(origin) = untried.pop_front() {
-        match open(files, blob, ByteRange::new(range.clone()), origin).await {
+        match open(files, blob, range.clone(), origin).await {
             Ok(chunks) => return Some((chunks, origin)),
             Err(error) => tracing::warn!(%blob, ?origin, %error, "a source could not give a blob"),
         }
@@ -169,11 +178,12 @@ async fn open_next(
     None
 }
 
-async fn open(files: &Files, blob: BlobId, range: ByteRange, origin: Origin) -> Result<ChunkStream, StreamError> {
+async fn open(files: &Files, blob: BlobId, range: Range<u64>, origin: Origin) -> Result<ChunkStream, StreamError> {
     match origin {
-        Origin::Local => Ok(files.store.reader(blob).await?.stream(range)?),
+        Origin::Local => Ok(files.store.reader(blob).await?.stream(ByteRange::new(range))?),
+        Origin::ObjectStore => files.config.objects.as_ref().ok_or(ReplicaError::Stalled)?.get(blob, range).await,
         Origin::Node(node) => {
-            let opening = files.replicator.get(node, blob, range);
+            let opening = files.replicator.get(node, blob, ByteRange::new(range));
             Ok(timeout(files.config.replica_stall_timeout, opening).await.map_err(|_| ReplicaError::Stalled)??)
         }
     }

@@ -112,6 +112,8 @@ pub enum ReadError {
     InvalidRange { length: u64 },
     #[error("none of the {tried} holders could give the file")]
     NoHolder { tried: usize },
+    #[error("the file waits for the virus scanner")]
+    Held,
 }
 
 /// A lost or damaged copy could not be made good.

@@ -41,7 +41,7 @@ pub use flotilla_model::{BlobId, NodeId, Sha256};
 pub use probe::DiskProbe;
 pub use rate::{Pace, RateLimiter};
 pub use repair::Repaired;
-pub use replicator::Replicator;
+pub use replicator::{ObjectSource, Replicator};
 pub use scrub::{ScrubReport, SweepReport};
 pub use service::FileService;
 pub use store::{BlobReader, BlobStat, BlobStore, BlobWriter, CompactionReport};

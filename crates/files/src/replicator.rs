@@ -28,3 +28,12 @@ pub trait Replicator: Send + Sync + 'static {
     /// Removes a blob on a node; done too when it has none.
     async fn remove(&self, node: NodeId, blob: BlobId) -> Result<(), ReplicaError>;
 }
+
+/// The port to copies in object stores.
+#[async_trait]
+pub trait ObjectSource: Send + Sync + 'static {
+    fn has(&self, blob: BlobId) -> bool;
+
+    /// The source has deadlines of its own.
+    async fn get(&self, blob: BlobId, range: std::ops::Range<u64>) -> Result<ChunkStream, crate::StreamError>;
+}

@@ -139,7 +139,7 @@ impl Upload {
         let condition = Mode::default().condition();
         let mut incoming = IncomingFile::new(partners, &partner.sender(), target, condition, started_ms, None);
         let mut source = Source {
-            before: beginning.open(partners, &state).await?,
+            before: beginning.open(partners, &state, &partner.account).await?,
             data,
             abort,
             held: None,

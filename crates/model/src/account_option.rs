@@ -37,6 +37,8 @@ pub enum AccountOption {
     BytesPerSecond(Option<u64>),
     /// Protocols that ask for a one-time code. Empty: see [`State::asks_for_code`].
     CodeProtocols(Vec<Protocol>),
+    /// The scanner for which uploads are held.
+    HoldUntilScanned(Option<AccountName>),
 }
 
 /// Options and quotas that several accounts share.
@@ -97,6 +99,7 @@ impl AccountOption {
             Self::Groups(groups) => !groups.is_empty(),
             Self::SharedFolders(folders) => !folders.is_empty(),
             Self::SessionsMax(most) => most.is_some(),
+            Self::HoldUntilScanned(scanner) => scanner.is_some(),
             Self::BytesPerSecond(most) => most.is_some(),
             Self::CodeProtocols(protocols) => !protocols.is_empty(),
         }
@@ -105,7 +108,7 @@ impl AccountOption {
     fn text_bytes(&self) -> usize {
         match self {
             Self::Contact(text) | Self::Notes(text) => text.len(),
-            Self::ExpiresMs(_) | Self::SessionsMax(_) | Self::BytesPerSecond(_) => 0,
+            Self::ExpiresMs(_) | Self::SessionsMax(_) | Self::BytesPerSecond(_) | Self::HoldUntilScanned(_) => 0,
             Self::Networks(networks) => networks.iter().map(String::len).sum(),
             Self::Protocols(protocols) | Self::CodeProtocols(protocols) => protocols.len(),
             Self::Rights(folders) => folders.iter().map(|row| row.folder.len() + row.rights.len()).sum(),
@@ -128,6 +131,7 @@ impl AccountOption {
             Self::Protocols(protocols) if protocols.iter().any(|one| matches!(one, Protocol::Ftps | Protocol::Ftp)) => {
                 Feature::Ftps
             }
+            Self::HoldUntilScanned(_) => Feature::Automation,
             _ => Feature::AccountOptions,
         }
     }
@@ -229,6 +233,10 @@ impl<'a> AccountOptions<'a> {
         self.find(|option| if let AccountOption::BytesPerSecond(most) = option { *most } else { None })
     }
 
+    pub fn hold_until_scanned(self) -> Option<&'a AccountName> {
+        self.find(|option| if let AccountOption::HoldUntilScanned(scanner) = option { scanner.as_ref() } else { None })
+    }
+
     pub fn code_protocols(self) -> &'a [Protocol] {
         let own = self.find(|option| if let AccountOption::CodeProtocols(all) = option { Some(&**all) } else { None });
         own.unwrap_or_default()
@@ -262,6 +270,9 @@ impl<'a> AccountOptions<'a> {
                     let SharedFolder { name, owner, folder, rights } = row;
                     write!(words, ", /{name} is /{folder} of {owner}: {}", in_words(rights))
                 }),
+                AccountOption::HoldUntilScanned(scanner) => {
+                    write!(words, ", held until scanned by {}", scanner.as_ref().map_or("", AccountName::as_str))
+                }
                 AccountOption::SessionsMax(most) => write!(words, ", {} sessions", most.unwrap_or_default()),
                 AccountOption::BytesPerSecond(most) => write!(words, ", {} bytes/s", most.unwrap_or_default()),
                 AccountOption::CodeProtocols(protocols) => {

@@ -42,6 +42,7 @@ impl Command {
             | Self::FinishUpload { file: command, .. }
             | Self::FileStoredFor { file: command, .. }
             | Self::StoreFile { file: command, .. }
+            | Self::ChangeRun { change: crate::RunChange::Fetched { file: command, .. }, .. }
             | Self::WithContents { command, .. } => Some(command),
             _ => None,
         }

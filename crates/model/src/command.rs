@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::account_option::AccountOption;
 use crate::acme::AcmeChange;
 use crate::activity::Activity;
+use crate::apply::{Firing, ObjectChange};
 use crate::audit::{EncodedCommand, Origin};
 use crate::ids::{BlobId, EventId, NodeId, SessionId, Sha256, TransferId};
 use crate::integration::Integration;
@@ -19,6 +20,7 @@ use crate::new_event::NewEvent;
 use crate::party::{AdministratorRole, Sealed, Step};
 use crate::payload::Payload;
 use crate::priority::Priority;
+use crate::route_run::RunChange;
 use crate::ssh::{SshAccessChange, SshHostKeyChange};
 use crate::transfer::Protocol;
 use crate::trust::CertificateRecord;
@@ -680,6 +682,39 @@ pub enum Command {
     DirectoryAnswered {
         name: AccountName,
         was_right: bool,
+        now_ms: u64,
+    },
+    /// A step of a leased event changes files, or records how far it has come.
+    ChangeRun {
+        event: EventId,
+        attempt: u32,
+        node: NodeId,
+        session: SessionId,
+        step: u32,
+        change: RunChange,
+        now_ms: u64,
+    },
+    /// Starts a run of a schedule's route. `node` has the first go.
+    FireSchedule {
+        account: AccountName,
+        kind: KindPattern,
+        firing: Firing,
+        node: NodeId,
+        now_ms: u64,
+    },
+    /// A file leaves the quarantine: it returns to its folder and its route continues, or it is deleted.
+    EndQuarantine {
+        blob: BlobId,
+        releases: bool,
+    },
+    /// A reader has the tracking feed up to this position.
+    FeedRead {
+        reader: AccountName,
+        position: u64,
+    },
+    ChangeObject {
+        blob: BlobId,
+        change: ObjectChange,
         now_ms: u64,
     },
 }

@@ -26,6 +26,8 @@ pub struct Contents {
     by_holders: OrderedMap<Vec<NodeId>, u64>,
     carried: Table<BlobId, CarriedContent>,
     carried_bytes: u64,
+    /// Contents that partners do not get, with the scanner that has to release them.
+    pub(crate) held: Table<BlobId, crate::AccountName>,
 }
 
 /// A small content with too few copies on disks.
@@ -60,6 +62,7 @@ impl Contents {
             && let Some(row) = self.rows.remove(&id)
         {
             self.count_out(&row.holders);
+            self.held.remove(&id);
             self.carry_no_more(id);
         }
     }
@@ -192,7 +195,8 @@ impl Wanted {
     /// Whether a further copy is to be made: one is missing, and there is a node that could hold it.
     fn is_short(&self, holders: &[NodeId]) -> bool {
         let copies = holders.iter().filter(|node| self.running.contains(node)).count();
-        copies < self.needed.min(self.running.len())
+        // Contents without holders are in an object store.
+        !holders.is_empty() && copies < self.needed.min(self.running.len())
     }
 }
 

@@ -23,9 +23,15 @@ pub struct FeedEntry {
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum FeedFact {
     /// `row` is the transfer after the change.
-    Transfer { change: TransferChange, row: Arc<Transfer> },
+    Transfer {
+        change: TransferChange,
+        row: Arc<Transfer>,
+    },
     /// `number` is the key in [`crate::State::activity`].
-    Activity { number: u64, row: Arc<Activity> },
+    Activity {
+        number: u64,
+        row: Arc<Activity>,
+    },
     Audit(Arc<AuditRecord>),
 }
 

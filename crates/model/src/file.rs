@@ -29,6 +29,11 @@ impl FileRecord {
     pub fn modified_ms(&self) -> u64 {
         self.client_modified_ms.unwrap_or(self.arrived_ms)
     }
+
+    /// The file as steps work on it.
+    pub fn subject(&self, path: crate::FilePath) -> crate::FileSubject {
+        crate::FileSubject { path, blob: self.blob, length: self.length, sha256: self.sha256, transfer: self.transfer }
+    }
 }
 
 /// What clients have noted on a file or a folder, by name. The state does not look into it. `None` and an empty map are the same, and only the

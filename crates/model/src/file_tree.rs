@@ -182,7 +182,7 @@ impl State {
         path.is_empty() || self.folder(account, path).is_some()
     }
 
-    /// The entries of a folder in the order of their names, those behind the one named `after`.
+    /// The entries of a folder in the order of their names, those behind the one named `after`. Held files are left out.
     pub fn list_folder<'a>(
         &'a self,
         account: &'a AccountName,
@@ -192,7 +192,12 @@ impl State {
         let mut shared = if path.is_empty() { self.shared_entries(account) } else { Vec::new() };
         shared.retain(|(name, _)| after.is_none_or(|after| *name > after));
         let mut shared = shared.into_iter().peekable();
-        let mut own = self.folder(account, path).into_iter().flat_map(move |folder| folder.entries(after)).peekable();
+        let own = self.folder(account, path).into_iter().flat_map(move |folder| folder.entries(after));
+        // A file with a temporary name is scanned only after its renaming, and its sender must be able to find it.
+        let is_hidden =
+            |name: &str, file: &FileRecord| self.is_held(file.blob) && !self.temporary_names().contain(name);
+        let mut own =
+            own.filter(move |(name, entry)| !entry.file().is_some_and(|file| is_hidden(name, file))).peekable();
         std::iter::from_fn(move || {
             let mut is_next = |name: &str| own.peek().is_none_or(|(own, _)| name < *own);
             if shared.peek().is_some_and(|(name, _)| is_next(name)) { shared.next() } else { own.next() }

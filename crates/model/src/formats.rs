@@ -12,6 +12,7 @@ use std::fmt;
 use crate::account_option::AccountOption;
 use crate::activity::ActivityKind;
 use crate::command::{Command, EventAction, PutCondition};
+use crate::integration::Integration;
 use crate::member::Member;
 use crate::outcome::Rejection;
 use crate::party::Step;
@@ -53,6 +54,8 @@ pub enum Feature {
     SharedFolders,
     /// [`Protocol::Ftps`](crate::Protocol::Ftps) and plain FTP in the log.
     Ftps,
+    /// Sites, schedules, further routes and steps, the quarantine, the tracking feed, object stores.
+    Automation,
 }
 
 /// A feature, the release that brought it, and its name for people.
@@ -69,6 +72,7 @@ const FEATURES: &[(Feature, Release, &str)] = &[
     (Feature::AccountOptions, Release::new(0, 6), "groups, expiry, networks, protocols and rights of partners"),
     (Feature::SharedFolders, Release::new(0, 7), "shared folders, and limits on sessions and bandwidth"),
     (Feature::Ftps, Release::new(0, 7), "FTPS"),
+    (Feature::Automation, Release::new(0, 8), "sites, schedules, steps that change files, scanning and tracking"),
 ];
 
 /// The form of snapshots from each release on.
@@ -80,6 +84,7 @@ const SNAPSHOTS: &[(Release, u32)] = &[
     (Release::new(0, 5), 13),
     (Release::new(0, 6), 14),
     (Release::new(0, 7), 15),
+    (Release::new(0, 8), 16),
 ];
 
 impl Release {
@@ -176,12 +181,34 @@ impl Command {
         )
     }
 
+    pub(crate) fn needs_automation(&self) -> bool {
+        match self {
+            Self::ChangeRun { .. }
+            | Self::FireSchedule { .. }
+            | Self::EndQuarantine { .. }
+            | Self::FeedRead { .. }
+            | Self::ChangeObject { .. } => true,
+            Self::PutKindRoute { kind, .. } if kind.route_name().or(kind.schedule_name()).is_some() => true,
+            Self::PutRoute { steps, .. }
+            | Self::PutKindRoute { steps, .. }
+            | Self::ChangeEvents { action: EventAction::Retry { steps: Some(steps) }, .. } => {
+                steps.iter().any(Step::is_automation)
+            }
+            Self::PutIntegration { integration, .. } => Integration::SERVICES.contains(&integration.kind.as_str()),
+            Self::PutAccountWith { options, .. } | Self::PutPartnerGroup { options, .. } => {
+                options.iter().any(|option| option.feature() == Feature::Automation)
+            }
+            _ => false,
+        }
+    }
+
     /// The feature that the cluster must have for it.
     pub fn feature(&self) -> Option<Feature> {
         let has_options = |steps: &[Step]| steps.iter().any(|step| matches!(step, Step::WebhookWith { .. }));
         let replaces = |steps: &[Step]| steps.iter().any(|step| matches!(step, Step::PublishWith { .. }));
         let reads_again = |steps: &[Step]| steps.contains(&Step::ChecksumOfFile);
         match self {
+            command if command.needs_automation() => Some(Feature::Automation),
             Self::ChangeAcmeCertificate { .. } => Some(Feature::AcmeCertificates),
             Self::ChangeSshAccess { .. } | Self::ChangeSshHostKeys { .. } => Some(Feature::Ssh),
             Self::WithContents { .. } | Self::ContentsWritten { .. } => Some(Feature::CarriedContents),

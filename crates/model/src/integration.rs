@@ -8,8 +8,10 @@ use crate::state::State;
 
 /// Longest settings of one integration, with addresses and CAs.
 pub(crate) const INTEGRATION_MAX_BYTES: usize = 64 << 10;
-/// Most integrations. Each node looks after all of them.
+/// Most integrations that each node looks after all the time.
 pub(crate) const INTEGRATIONS_MAX: usize = 50;
+/// Most sites, keys and calendars: a company has some for each partner.
+pub(crate) const OF_PARTNERS_MAX: usize = 10_000;
 
 /// A service, as every node reaches it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -29,6 +31,21 @@ pub struct Integration {
 }
 
 impl Integration {
+    pub const SITE: &str = "site";
+    pub const SCANNER: &str = "scanner";
+    pub const MAIL: &str = "mail";
+    pub const TRACKING: &str = "tracking";
+    pub const STORE: &str = "store";
+    pub const PGP_KEY: &str = "pgp-key";
+    pub const CALENDAR: &str = "calendar";
+    /// The kinds that routes and the tracking feed work with.
+    pub const SERVICES: [&str; 7] =
+        [Self::SITE, Self::SCANNER, Self::MAIL, Self::TRACKING, Self::STORE, Self::PGP_KEY, Self::CALENDAR];
+
+    pub(crate) fn is_of_partners(&self) -> bool {
+        [Self::SITE, Self::PGP_KEY, Self::CALENDAR].contains(&self.kind.as_str())
+    }
+
     pub(crate) fn text_bytes(&self) -> usize {
         let urls: usize = self.urls.iter().map(String::len).sum();
         self.kind.len() + urls + self.authorities_pem.len() + self.settings.len()

@@ -29,6 +29,7 @@ impl State {
         self.check_keys()?;
         self.check_access()?;
         self.check_uploads()?;
+        self.check_runs()?;
         self.check_transfers()
     }
 
@@ -81,7 +82,17 @@ impl State {
             account_options,
             partner_groups,
             integrations,
-            directory_refusals
+            directory_refusals,
+            runs,
+            run_files,
+            run_results,
+            counters,
+            fetched,
+            schedules,
+            quarantine,
+            feed,
+            feed_readers,
+            objects
         );
         let passes = self.queue.lines.passes();
         ensure(passes.digest() == passes.recomputed_digest(), || {
@@ -194,6 +205,10 @@ impl State {
         for part in self.uploads.values().flat_map(|upload| &upload.parts) {
             *references.entry(part.blob).or_default() += 1;
         }
+        let in_quarantine = self.quarantine.values().map(|row| &row.original);
+        for one in self.run_files.values().flatten().chain(self.run_results.values()).chain(in_quarantine) {
+            *references.entry(one.file.blob).or_default() += 1;
+        }
         let rows: BTreeMap<_, _> = self.blobs.iter().map(|(id, blob)| (*id, i64::from(blob.references))).collect();
         ensure(rows == references, || format!("blobs are referred to by {references:?}, their rows say {rows:?}"))?;
         ensure(self.blobs.are_counted(), || "contents are miscounted by their holders".to_owned())?;
@@ -261,6 +276,24 @@ impl State {
             ensure(row.is_some_and(|row| row.event == *event), || format!("the key of event {event} is lost"))?;
         }
         ensure(self.keys_by_age.len() == self.idempotency_keys.len(), || "keys would never be forgotten".to_owned())
+    }
+
+    fn check_runs(&self) -> Result<(), Violation> {
+        ensure(self.runs.iter().all(|(id, _)| self.events.contains(id)), || "a run has no event".to_owned())?;
+        ensure(self.run_files.iter().all(|(id, _)| self.runs.contains(id)), || "files belong to no run".to_owned())?;
+        for ((id, _), _) in self.run_results.iter() {
+            let is_leased = self.events.get(id).is_some_and(|event| matches!(event.state, EventState::Leased(_)));
+            ensure(is_leased, || format!("results of event {id} have outlived their attempt"))?;
+        }
+        ensure(self.schedules.iter().all(|(key, _)| self.kind_routes.contains(key)), || {
+            "a schedule has no route".to_owned()
+        })?;
+        ensure(self.quarantine.iter().all(|(blob, _)| self.is_held(*blob)), || "the quarantine is open".to_owned())?;
+        ensure(self.blobs.held.iter().all(|(blob, _)| self.blobs.contains(blob)), || {
+            "missing contents are held".to_owned()
+        })?;
+        let first = self.feed.first().map_or(1, |(position, _)| *position);
+        ensure(first + self.feed.len() as u64 == self.feed_position() + 1, || "the feed has a hole".to_owned())
     }
 
     fn check_transfers(&self) -> Result<(), Violation> {

@@ -5,6 +5,7 @@
 
 mod account_option;
 mod acme;
+mod action;
 mod activity;
 mod administrator_certificate;
 mod api_token;
@@ -44,6 +45,8 @@ mod priority;
 mod queue;
 mod recount;
 mod request;
+mod route_run;
+mod selector;
 mod shared;
 mod shared_folder;
 mod snapshot;
@@ -61,10 +64,13 @@ pub use account_option::{AccountOption, AccountOptions, FolderRights, PartnerGro
 pub use acme::{
     AcmeAnswer, AcmeCertificate, AcmeChallenge, AcmeChange, AcmeExternalAccount, AcmeFailure, AcmeIssue, AcmeSettings,
 };
+pub use action::ActionKind;
 pub use activity::{Activity, ActivityKind};
 pub use administrator_certificate::AdministratorCertificate;
 pub use api_token::ApiToken;
-pub use apply::{CLOCK_TOLERANCE_MS, NewHome, REST_MS};
+pub use apply::{
+    CLOCK_TOLERANCE_MS, Firing, NewHome, ObjectChange, QuarantinedFile, REST_MS, Schedule, ScheduleRun, StoredObject,
+};
 pub use audit::{AuditId, AuditRecord, EncodedCommand, Origin};
 pub use audit_chain::{ChainCheck, ChainError};
 pub use command::{
@@ -101,6 +107,8 @@ pub use planted::PlantedBug;
 pub use priority::Priority;
 pub use queue::{QueueBounds, QueueStatistics, Room};
 pub use request::RememberedRequest;
+pub use route_run::{FetchedFile, Inputs, RUN_FILES_MAX, RunChange, RunFailure, StepProgress, WorkFile};
+pub use selector::{Arrival, Selector, TimeWindow, matches_pattern};
 pub use shared_folder::SharedFolder;
 pub use snapshot::{PlacePayload, SnapshotError};
 pub use ssh::{PartnerFactor, SshAccessChange, SshHostKey, SshHostKeyChange, SshKey};

@@ -42,7 +42,7 @@ pub enum Outcome {
         changed: u64,
         refused: Vec<(EventId, Rejection)>,
     },
-    /// The event that does a transfer's work again.
+    /// The event that does a transfer's work again, or the run of a schedule.
     Resubmitted {
         event: EventId,
     },
@@ -295,6 +295,14 @@ pub enum Rejection {
     GroupInUse { name: AccountName, account: AccountName },
     #[error("the group {group} shares the folder {folder:?}: it cannot be moved or removed")]
     FolderShared { folder: FilePath, group: AccountName },
+    #[error("a run of a route works on at most {limit} files")]
+    TooManyFiles { limit: u64 },
+    #[error("{path:?} waits for the virus scanner")]
+    FileHeld { path: FilePath },
+    #[error("{name} is in use: {by}")]
+    IntegrationInUse { name: AccountName, by: String },
+    #[error("there is no scanner {name}: add it under integrations first")]
+    NoSuchScanner { name: AccountName },
 }
 
 fn how_to_finish(older: &[String]) -> String {

@@ -4,9 +4,11 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+use crate::action::ActionKind;
 use crate::ids::NodeId;
 use crate::names::{AccountName, LaneName};
 use crate::priority::Priority;
+use crate::selector::Selector;
 use crate::state::State;
 use crate::webhook::WebhookOption;
 
@@ -179,6 +181,16 @@ pub enum Step {
     PublishWith { account: AccountName, folder: String, replaces: bool },
     /// Reads the whole file and compares its SHA-256 with that of the upload.
     ChecksumOfFile,
+    /// A step of which the state needs only the kind. `settings` is the step in the JSON of REST.
+    Action { kind: ActionKind, settings: String },
+    /// As the first step: the files that take this route. `settings` is the step as it was written.
+    When { selector: Box<Selector>, settings: String },
+    /// Lets a virus scanner read the files.
+    Scan { scanner: AccountName },
+    /// Ends the route. The steps behind it run when a step before it has failed for good.
+    OnFailure,
+    /// As `Command`; the files that the program writes are the step's results. A doubtful run is repeated.
+    CommandWithFiles { program: String, arguments: Vec<String>, timeout_ms: u64 },
 }
 
 impl Step {
@@ -193,18 +205,43 @@ impl Step {
             Self::Checksum | Self::ChecksumOfFile => "checksum",
             Self::Publish { .. } | Self::PublishWith { .. } => "publish",
             Self::Webhook { .. } | Self::WebhookWith { .. } => "webhook",
-            Self::Command { .. } => "command",
+            Self::Command { .. } | Self::CommandWithFiles { .. } => "command",
+            Self::Action { kind, .. } => kind.name(),
+            Self::When { .. } => "when",
+            Self::Scan { .. } => "scan",
+            Self::OnFailure => "on-failure",
             Self::Log { .. } => "log",
         }
     }
 
-    /// Whether a second run does no harm.
+    pub(crate) fn scanner(&self) -> Option<&AccountName> {
+        if let Self::Scan { scanner } = self { Some(scanner) } else { None }
+    }
+
+    /// Whether the step came with [`crate::Feature::Automation`].
+    pub fn is_automation(&self) -> bool {
+        matches!(
+            self,
+            Self::Action { .. }
+                | Self::When { .. }
+                | Self::Scan { .. }
+                | Self::OnFailure
+                | Self::CommandWithFiles { .. }
+        )
+    }
+
+    /// Whether a second run does no harm. `send` counts as such: it records each delivery, and examines a doubtful one itself.
     pub fn is_idempotent(&self) -> bool {
         match self {
             Self::Checksum
             | Self::ChecksumOfFile
             | Self::Publish { .. }
             | Self::PublishWith { .. }
+            | Self::Action { .. }
+            | Self::When { .. }
+            | Self::Scan { .. }
+            | Self::OnFailure
+            | Self::CommandWithFiles { .. }
             | Self::Log { .. } => true,
             Self::Webhook { idempotent, .. }
             | Self::WebhookWith { idempotent, .. }

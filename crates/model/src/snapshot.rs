@@ -24,7 +24,7 @@ use crate::table::Table;
 use crate::transfer::Transfer;
 
 /// Raised when the form changes; the forms from the oldest version on stay readable.
-const VERSION: u32 = 15;
+const VERSION: u32 = 16;
 const OLDEST_VERSION: u32 = 9;
 const MAGIC: &[u8; 8] = b"FLOTSNAP";
 /// No row comes near this; a longer one is a damaged snapshot.
@@ -263,6 +263,9 @@ impl State {
             self.write_carried(writer, &mut buffer, place)?;
         }
         self.write_tables_of_people(version, writer, &mut buffer)?;
+        if version >= 16 {
+            self.write_tables_of_automation(writer, &mut buffer)?;
+        }
         writer.write_all(&self.digest().to_le_bytes())?;
         Ok(())
     }
@@ -319,6 +322,35 @@ impl State {
         self.partner_groups = read_table(reader, buffer)?;
         self.integrations = read_table(reader, buffer)?;
         self.directory_refusals = read_table(reader, buffer)?;
+        Ok(())
+    }
+
+    fn write_tables_of_automation(&self, writer: &mut dyn Write, buffer: &mut Vec<u8>) -> Result<(), SnapshotError> {
+        write_table(writer, buffer, &self.runs)?;
+        write_table(writer, buffer, &self.run_files)?;
+        write_table(writer, buffer, &self.run_results)?;
+        write_table(writer, buffer, &self.counters)?;
+        write_table(writer, buffer, &self.fetched)?;
+        write_table(writer, buffer, &self.schedules)?;
+        write_table(writer, buffer, &self.quarantine)?;
+        write_table(writer, buffer, &self.feed)?;
+        write_table(writer, buffer, &self.feed_readers)?;
+        write_table(writer, buffer, &self.objects)?;
+        write_table(writer, buffer, &self.blobs.held)
+    }
+
+    fn read_tables_of_automation(&mut self, reader: &mut dyn Read, buffer: &mut Vec<u8>) -> Result<(), SnapshotError> {
+        self.runs = read_table(reader, buffer)?;
+        self.run_files = read_table(reader, buffer)?;
+        self.run_results = read_table(reader, buffer)?;
+        self.counters = read_table(reader, buffer)?;
+        self.fetched = read_table(reader, buffer)?;
+        self.schedules = read_table(reader, buffer)?;
+        self.quarantine = read_table(reader, buffer)?;
+        self.feed = read_table(reader, buffer)?;
+        self.feed_readers = read_table(reader, buffer)?;
+        self.objects = read_table(reader, buffer)?;
+        self.blobs.held = read_table(reader, buffer)?;
         Ok(())
     }
 
@@ -451,6 +483,9 @@ impl State {
             state.read_carried(reader, buffer, place)?;
         }
         state.read_tables_of_people(version, reader, buffer)?;
+        if version >= 16 {
+            state.read_tables_of_automation(reader, buffer)?;
+        }
         let (expected, actual) = (read_u64(reader)?, state.digest());
         // Version 9 may come from a release that counted other tables; the file has a checksum of its own.
         if version >= 10 && expected != actual {

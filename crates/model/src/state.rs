@@ -7,11 +7,13 @@ use crate::acme::AcmeCertificate;
 use crate::activity::Activity;
 use crate::administrator_certificate::AdministratorCertificate;
 use crate::api_token::ApiToken;
+use crate::apply::{QuarantinedFile, Schedule, StoredObject};
 use crate::audit::{AuditId, AuditRecord};
 use crate::contents::Contents;
 use crate::deduplication::RememberedKey;
 use crate::delegation::Delegation;
 use crate::event::{EventRecord, EventTable};
+use crate::feed::FeedEntry;
 use crate::file_tree::FileTree;
 use crate::ids::{BlobId, EventId, LaneId, NodeId, Sha256, TransferId};
 use crate::integration::{DirectoryRefusals, Integration};
@@ -27,6 +29,7 @@ use crate::party::{Account, Administrator, Parameter, ParameterVersion, Route};
 use crate::queue::Queue;
 use crate::recount::Recount;
 use crate::request::RememberedRequest;
+use crate::route_run::{FetchedFile, RouteRun, WorkFile};
 use crate::ssh::{PartnerFactor, SshHostKey, SshKey};
 use crate::table::Table;
 use crate::transfer::Transfer;
@@ -75,6 +78,10 @@ pub mod parameter_names {
     pub const MAX_ACTIVITY: &str = "Activity.maxRecords";
     /// Seconds.
     pub const ACTIVITY_RETENTION: &str = "Activity.retention";
+    pub const FEED_KEPT: &str = "Tracking.keptEntries";
+    pub const FEED_MAX: &str = "Tracking.maxEntries";
+    /// Seconds.
+    pub const QUARANTINE_RETENTION: &str = "Quarantine.retention";
     pub const MAX_AUDIT_RECORDS: &str = "Audit.maxRecords";
     /// 0: names are never locked.
     pub const MAX_LOGIN_FAILURES: &str = "Access.maxLoginFailures";
@@ -201,6 +208,21 @@ pub struct State {
     pub partner_groups: Table<AccountName, PartnerGroup>,
     pub integrations: Table<AccountName, Integration>,
     pub(crate) directory_refusals: Table<AccountName, DirectoryRefusals>,
+    pub(crate) runs: Table<EventId, RouteRun>,
+    /// Of runs whose files are others than the one that came in.
+    pub run_files: Table<EventId, Vec<WorkFile>>,
+    /// Results of steps that have not ended, in their order.
+    pub(crate) run_results: Table<(EventId, u32), WorkFile>,
+    /// The last value of `{counter}`, by account and pattern of names.
+    pub counters: Table<(AccountName, String), u64>,
+    pub(crate) fetched: Table<(Sha256, Sha256), FetchedFile>,
+    /// By the key of their route.
+    pub schedules: Table<(AccountName, KindPattern), Schedule>,
+    pub quarantine: Table<BlobId, QuarantinedFile>,
+    pub feed: Table<u64, FeedEntry>,
+    /// The position up to which each integration has the feed.
+    pub feed_readers: Table<AccountName, u64>,
+    pub objects: Table<BlobId, StoredObject>,
     /// References to contents that are still to be counted.
     pub(crate) recounts: Table<u64, Recount>,
     /// Counted during a command, empty between two.
@@ -321,6 +343,17 @@ impl State {
             self.partner_groups.digest(),
             self.integrations.digest(),
             self.directory_refusals.digest(),
+            self.runs.digest(),
+            self.run_files.digest(),
+            self.run_results.digest(),
+            self.counters.digest(),
+            self.fetched.digest(),
+            self.schedules.digest(),
+            self.quarantine.digest(),
+            self.feed.digest(),
+            self.feed_readers.digest(),
+            self.objects.digest(),
+            self.blobs.held.digest(),
         ];
         for table in newer.into_iter().filter(|digest| *digest != 0) {
             hasher.write_u64(table);

@@ -16,6 +16,8 @@ pub enum Protocol {
     Ftps,
     /// Without TLS. Accounts must allow it by name.
     Ftp,
+    /// The cluster has fetched the file from a site.
+    Fetch,
 }
 
 impl Protocol {
@@ -27,6 +29,7 @@ impl Protocol {
             Self::Sftp => "sftp",
             Self::Ftps => "ftps",
             Self::Ftp => "ftp",
+            Self::Fetch => "fetch",
         }
     }
 }
@@ -88,4 +91,12 @@ pub struct Transfer {
     pub steps: Vec<StepReport>,
     /// Why it failed, as far as it did.
     pub failure: Option<String>,
+}
+
+impl Transfer {
+    /// The transfer's file as routes select it.
+    pub fn arrival(&self) -> crate::Arrival<'_> {
+        let Self { path, length, protocol, remote, stored_ms, .. } = self;
+        crate::Arrival { path, length: *length, protocol: *protocol, remote, properties: &None, at_ms: *stored_ms }
+    }
 }

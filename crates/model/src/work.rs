@@ -51,6 +51,8 @@ pub enum WorkEnd {
     /// A step was refused for now, and its receiver named a time to wait. It is tried again after that time, or after the usual
     /// delay if that is longer. Nodes of earlier versions cannot read this: it is used only when there are none.
     Postponed { reason: String, delay_ms: u64 },
+    /// A step waits for a scanner or for other files. It runs again after the delay, and no failure is counted.
+    Waiting { reason: String, delay_ms: u64 },
 }
 
 /// The result of one lease.

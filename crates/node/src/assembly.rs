@@ -46,6 +46,7 @@ use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
 use crate::addresses;
+use crate::automation::{Automation, ObjectReader};
 use crate::background::Background;
 use crate::bootstrap::make_cluster;
 use crate::cpu_load::ProcStat;
@@ -178,6 +179,7 @@ struct Core {
     log: Arc<dyn ReplicatedLog>,
     /// To the receivers of webhooks.
     http: Arc<HttpClients>,
+    services: Arc<flotilla_services::Services>,
 }
 
 impl Core {
@@ -205,7 +207,10 @@ impl Core {
         let _ = handler.consensus.set(consensus.clone());
         let log = Arc::new(consensus.clone());
         let http = Arc::new(HttpClients::new(ground.receivers.clone()));
-        Ok(Self { handler, mesh, consensus, log, http })
+        let (secrets, trust, sites_dir) =
+            (ground.secrets.clone(), ground.receivers.clone(), ground.config.node.sites_dir.clone());
+        let services = Arc::new(flotilla_services::Services::new(log.clone(), secrets, trust, sites_dir));
+        Ok(Self { handler, mesh, consensus, log, http, services })
     }
 }
 
@@ -228,7 +233,9 @@ impl Node {
         let replicas = Arc::new(Replicas(core.mesh.clone()));
         let background_bytes_per_second = repair_rate(core.consensus.clone(), id);
         let carried = carried(core.consensus.clone());
-        let files_config = FilesConfig { background_bytes_per_second, carried, ..FilesConfig::default() };
+        let objects = Arc::new(ObjectReader { log: Arc::clone(&core.log), services: Arc::clone(&core.services) });
+        let files_config =
+            FilesConfig { background_bytes_per_second, carried, objects: Some(objects), ..FilesConfig::default() };
         let files = Files::new(id, store.clone(), replicas, files_config, runtime.clone());
         let _ = core.handler.files.set(FileService::new(store.clone()));
 
@@ -295,7 +302,13 @@ impl Node {
                 (&metrics, &sftp_metrics, &ftps_metrics),
                 core.mesh.clone(),
                 &telemetry,
-                IntegrationMetrics(Arc::clone(&directories), Arc::clone(&sign_ons), Arc::clone(&edges)),
+                IntegrationMetrics {
+                    log: Arc::clone(&core.log),
+                    directories: Arc::clone(&directories),
+                    sign_ons: Arc::clone(&sign_ons),
+                    edges: Arc::clone(&edges),
+                    services: Arc::clone(&core.services),
+                },
             ),
         });
         let history = History::open(ground.dir.clone());
@@ -309,6 +322,8 @@ impl Node {
             dialler,
         };
         let mut background = background.start(&loops);
+        let (consensus, log, services) = (core.consensus.clone(), Arc::clone(&core.log), Arc::clone(&core.services));
+        background.extend(Automation { node: id, consensus, log, files: files.clone(), services }.start(&loops));
         let consensus = core.consensus.clone();
         let mesh = core.mesh.clone();
         let (asked, providers, of) = (Arc::clone(&directories), Arc::clone(&sign_ons), core.consensus.clone());
@@ -342,6 +357,7 @@ impl Node {
             directories: Arc::clone(&directories),
             sign_ons: Arc::clone(&sign_ons),
             edges: Arc::clone(&edges),
+            services: Arc::clone(&core.services),
             partner_ports: {
                 let (sftp, ftps) = (&ground.config.sftp, &ground.config.ftps);
                 let ports = [sftp.listen, ftps.listen, ftps.implicit_listen.filter(|_| ftps.listen.is_some())];
@@ -598,6 +614,8 @@ fn start_actors(
         cpu: CpuPool::for_this_machine().context("the threads that compute cannot be started")?,
         commands_dir: ground.config.node.commands_dir.clone(),
         guard: Guard::default(),
+        scratch_dir: ground.dir.fresh_scratch(),
+        services: Arc::clone(&core.services),
     };
     let pool = GmpPorts {
         log: Arc::clone(&log),

@@ -99,6 +99,14 @@ impl DataDir {
         self.root.join("blobs")
     }
 
+    /// The folder for files that programs return, without what a killed process has left there.
+    pub(crate) fn fresh_scratch(&self) -> PathBuf {
+        let folder = self.root().join("scratch");
+        // Usually there is none; leftovers only take space.
+        let _ = std::fs::remove_dir_all(&folder);
+        folder
+    }
+
     pub fn identity_file(&self) -> PathBuf {
         self.root.join("identity.json")
     }

@@ -263,6 +263,7 @@ impl NodeFacts for Facts {
             gateway: self.gateway_status(),
             certificate: self.certificate_status(),
             actors: self.actor_statuses(),
+            integration_problems: self.measured.integrations.problems(),
             process: process_usage(),
         }
     }

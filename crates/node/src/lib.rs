@@ -2,8 +2,10 @@
 
 mod addresses;
 mod assembly;
+mod automation;
 mod background;
 mod bootstrap;
+mod content_source;
 mod cpu_load;
 mod credentials;
 mod damage;

@@ -89,6 +89,10 @@ fn keepers(state: &State, present: &BTreeSet<NodeId>) -> BTreeSet<NodeId> {
 
 /// The nodes that should make copies of a content: as many as are missing, spread by its id.
 fn helpers(blob: BlobId, record: &BlobRecord, keepers: &BTreeSet<NodeId>, needed: usize) -> Vec<NodeId> {
+    // Contents without holders are in an object store.
+    if record.holders.is_empty() {
+        return Vec::new();
+    }
     let copies = record.holders.iter().filter(|node| keepers.contains(node)).count();
     let mut others: Vec<NodeId> = keepers.iter().copied().filter(|node| !record.holders.contains(node)).collect();
     if !others.is_empty() {
@@ -292,7 +296,7 @@ impl Replication {
     async fn sweep(&self) {
         // Only a view that is known to be current may say that nothing names a content.
         let Ok(view) = self.consensus.linearizable_view().await else { return };
-        let known = |blob: BlobId| view.state.blobs.contains(&blob);
+        let known = |blob: BlobId| view.state.blobs.get(&blob).is_some_and(|row| !row.holders.is_empty());
         match self.files.sweep(known, SWEEP_GRACE_MS, now_ms()).await {
             Ok(report) if report.removed_blobs > 0 => {
                 tracing::info!(

@@ -90,6 +90,7 @@ codes! {
     DIRECTORY_UNAVAILABLE = SERVICE_UNAVAILABLE, "directory-unavailable", "The company's directory does not answer", "try again later; the password was not checked";
     PASSWORDS_BUSY = SERVICE_UNAVAILABLE, "passwords-busy", "Too many passwords are being checked", "try again; nothing was done";
     STORAGE_FAILED = SERVICE_UNAVAILABLE, "storage-failed", "This node cannot store the file", "use another node; nothing was stored";
+    FILE_HELD = SERVICE_UNAVAILABLE, "file-held", "The file has not been scanned yet", "try again later";
     NO_HOLDER = SERVICE_UNAVAILABLE, "no-holder", "No node that holds the file can be reached", "try again later";
     OUTCOME_UNKNOWN = GATEWAY_TIMEOUT, "outcome-unknown", "The change may or may not have happened", "look with HEAD, or repeat the request";
     TOO_MANY_UPLOADS = INSUFFICIENT_STORAGE, "too-many-uploads", "The account has too many unfinished uploads", "finish or cancel some, or ask the administrator to raise Files.maxOpenUploads";

@@ -14,6 +14,18 @@ pub async fn open(
     record: &FileRecord,
     range: Range<u64>,
 ) -> Result<Download, ReadError> {
+    if state.is_held(record.blob) {
+        return Err(ReadError::Held);
+    }
+    open_even_if_held(partners, state, record, range).await
+}
+
+pub(crate) async fn open_even_if_held(
+    partners: &Partners,
+    state: &State,
+    record: &FileRecord,
+    range: Range<u64>,
+) -> Result<Download, ReadError> {
     let request = ReadRequest {
         blob: record.blob,
         digest: BlobDigest { sha256: record.sha256, length: record.length },

@@ -38,7 +38,8 @@ impl Pressure {
 
     /// For an upload: only those that start an event fill the queue.
     fn of_upload(state: &State, account: &AccountName) -> Self {
-        if state.routes.contains(account) { Self::of(state) } else { Self::None }
+        let is_held = state.options_of(account).hold_until_scanned().is_some();
+        if is_held || state.file_routes(account).next().is_some() { Self::of(state) } else { Self::None }
     }
 }
 

@@ -29,6 +29,7 @@ impl From<Rejection> for Problem {
         let code: &'static Code = match &rejection {
             Rejection::NoSuchFile { .. } | Rejection::NoSuchFolder { .. } => &codes::NOT_FOUND,
             Rejection::FolderShared { .. } => &codes::NO_RIGHT,
+            Rejection::FileHeld { .. } => &codes::FILE_HELD,
             Rejection::NameTaken { .. } => &codes::FOLDER_EXISTS,
             Rejection::IntoItself => &codes::INTO_ITSELF,
             Rejection::Locked { .. } => &codes::LOCKED,
@@ -102,6 +103,7 @@ impl From<ReadError> for Problem {
     fn from(error: ReadError) -> Self {
         match error {
             ReadError::InvalidRange { .. } => Self::new(&codes::RANGE_NOT_SATISFIABLE, error),
+            ReadError::Held => Self::new(&codes::FILE_HELD, error).retry_after_s(RETRY_AFTER_S),
             ReadError::NoHolder { .. } => Self::new(&codes::NO_HOLDER, error).retryable(),
         }
     }

@@ -31,6 +31,9 @@ pub(crate) enum RouteCommand {
         /// Of which events: `file.received`, a kind of the applications' own, or those with a beginning: 'order.*'.
         #[arg(long, default_value = "file.received")]
         kind: String,
+        /// A further route for files. Named routes are tried in the order of their names, before the one without a name.
+        #[arg(long, conflicts_with = "kind")]
+        name: Option<String>,
         /// Lane in which its events queue. [default: the account's]
         #[arg(long)]
         lane: Option<String>,
@@ -55,6 +58,9 @@ pub(crate) enum RouteCommand {
         /// The name of a made-up file, with its folder.
         #[arg(long)]
         file: Option<String>,
+        /// The size of the made-up file. [default: 1kB]
+        #[arg(long, requires = "file", value_parser = units::bytes)]
+        size: Option<u64>,
         /// With --step: instead of the steps that are set.
         #[command(flatten)]
         steps: StepArguments,
@@ -67,13 +73,26 @@ pub(crate) enum RouteCommand {
         /// The kind for which it was set.
         #[arg(long, default_value = "file.received")]
         kind: String,
+        /// A further route for files. Named routes are tried in the order of their names, before the one without a name.
+        #[arg(long, conflicts_with = "kind")]
+        name: Option<String>,
     },
+    /// Show the kinds of steps with settings, or the settings of one kind.
+    Steps { kind: Option<String> },
+    /// Print routes, schedules, sites, calendars and public keys as TOML, or with --json as JSON. Secrets are left out.
+    Export {
+        #[command(flatten)]
+        connection: ConnectionArguments,
+    },
+    /// Set everything that an exported file contains. Stored secrets are kept.
+    Import(super::exchange::ImportArguments),
 }
 
 /// Steps, in order.
 #[derive(Debug, Args)]
 pub(crate) struct StepArguments {
-    /// A step: `checksum`, `publish=ACCOUNT:FOLDER`, `webhook=URL`, `command=PROGRAM` or `log=TEXT`.
+    /// A step: `checksum`, `publish=ACCOUNT:FOLDER`, `webhook=URL`, `command=PROGRAM`, `log=TEXT`, or a kind with its settings, such as
+    /// `'send site=bank folder=in'`: see `flotilla route steps`.
     #[arg(long = "step")]
     pub(crate) steps: Vec<String>,
     /// `checksum` reads the stored file again and compares. Otherwise it reports the SHA-256 of the upload.
@@ -113,4 +132,7 @@ pub(crate) struct CommandArguments {
     /// Running the commands twice does no harm, so they are repeated if the outcome is unknown.
     #[arg(long, requires = "steps")]
     pub(crate) command_idempotent: bool,
+    /// The files that the commands write to the folder `$FLOTILLA_OUTPUT` are their results. Implies --command-idempotent.
+    #[arg(long, requires = "steps")]
+    pub(crate) command_returns_files: bool,
 }

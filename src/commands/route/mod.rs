@@ -1,17 +1,18 @@
 //! `flotilla route`
 
 pub(crate) mod arguments;
+mod exchange;
 
 use std::path::Path;
 
 use anyhow::{Context, Result, bail, ensure};
 use flotilla_client::Client;
-use flotilla_client::api::{DryRun, DryRunRequest, RouteChange, RouteView, StepChange, StepView};
-use flotilla_model::{EventId, TransferId};
+use flotilla_client::api::{Action, DryRun, DryRunRequest, RouteChange, RouteView, StepChange, StepView};
+use flotilla_model::{EventId, KindPattern, TransferId};
 use flotilla_pki::ReceiverAuthorities;
 
-use super::call;
 use super::certificate::read_file;
+use super::{call, settings};
 use crate::commands::route::arguments::{RouteCommand, StepArguments};
 use crate::connection::connect;
 use crate::output::{Format, answer, remark, table};
@@ -32,46 +33,65 @@ pub(super) async fn run(command: RouteCommand, format: Format) -> Result<()> {
             let route = call(connect(&connection)?.route(&account, kind.as_deref()).await)?;
             answer(format, &route, text)
         }
-        RouteCommand::Set { connection, account, kind, lane, priority, steps } => {
-            let mut steps = read_steps(&steps)?;
-            let client = connect(&connection)?;
-            let former = former_steps(&client, &account, &kind, &steps).await?;
-            keep_known_keys(&former, &mut steps);
-            let forgotten = no_longer_signed(&former, &steps);
-            let distrusted = no_longer_trusted(&former, &steps);
-            let change = RouteChange { steps, lane, priority };
-            let done = call(client.put_route(&account, Some(&kind), &change, None).await)?;
-            for url in forgotten {
-                remark(&format!(
-                    "the key that signed webhooks to {url} is gone: it was neither given again (--webhook-key-stdin) nor \
-                     kept (--webhook-keep-key)"
-                ));
-            }
-            for url in distrusted {
-                remark(&format!(
-                    "the CA that {url} was trusted by is gone from the route: give it again with --webhook-ca"
-                ));
-            }
+        RouteCommand::Set { connection, account, kind, name, lane, priority, steps } => {
+            let kind = named(kind, name);
+            let change = RouteChange { steps: read_steps(&steps)?, lane, priority };
+            let done = set(&connect(&connection)?, &account, &kind, change).await?;
             answer(format, &done, |_| format!("the route of {account} for {kind} is set"))
         }
-        RouteCommand::DryRun { connection, account, transfer, event, file, steps } => {
+        RouteCommand::DryRun { connection, account, transfer, event, file, size, steps } => {
             let steps = read_steps(&steps)?;
             let steps = Some(steps).filter(|steps| !steps.is_empty());
             let request = DryRunRequest {
                 transfer: transfer.map(TransferId),
                 event: event.map(EventId),
                 path: file,
-                size_bytes: None,
+                size_bytes: size,
+                schedule: None,
                 steps,
             };
             let found = call(connect(&connection)?.dry_run_route(&account, &request).await)?;
             answer(format, &found, rehearsal)
         }
-        RouteCommand::Remove { connection, account, kind } => {
+        RouteCommand::Steps { kind } => settings::explain(Action::KINDS, kind.as_deref(), format),
+        RouteCommand::Export { connection } => exchange::export(&connect(&connection)?, format).await,
+        RouteCommand::Import(arguments) => exchange::import(&arguments, format).await,
+        RouteCommand::Remove { connection, account, kind, name } => {
+            let kind = named(kind, name);
             let done = call(connect(&connection)?.delete_route(&account, Some(&kind)).await)?;
             answer(format, &done, |_| format!("{account} has no route for {kind} now"))
         }
     }
+}
+
+fn named(kind: String, name: Option<String>) -> String {
+    name.map_or(kind, |name| format!("{}{name}", KindPattern::NAMED_ROUTE))
+}
+
+/// Sets a route, and reports the keys and CAs that its webhooks lose.
+pub(super) async fn set(
+    client: &Client,
+    account: &str,
+    kind: &str,
+    change: RouteChange,
+) -> Result<flotilla_client::api::Done> {
+    let RouteChange { mut steps, lane, priority } = change;
+    let former = former_steps(client, account, kind, &steps).await?;
+    keep_known_keys(&former, &mut steps);
+    let forgotten = no_longer_signed(&former, &steps);
+    let distrusted = no_longer_trusted(&former, &steps);
+    let change = RouteChange { steps, lane, priority };
+    let done = call(client.put_route(account, Some(kind), &change, None).await)?;
+    for url in forgotten {
+        remark(&format!(
+            "the key that signed webhooks to {url} is gone: it was neither given again (--webhook-key-stdin) nor \
+                     kept (--webhook-keep-key)"
+        ));
+    }
+    for url in distrusted {
+        remark(&format!("the CA that {url} was trusted by is gone from the route: give it again with --webhook-ca"));
+    }
+    Ok(done)
 }
 
 /// The steps that the route has now, if webhooks among the new ones could lack what those have.
@@ -160,6 +180,11 @@ struct Options<'a> {
 
 /// `checksum`, `publish=ACCOUNT:FOLDER`, `webhook=URL`, `command=PROGRAM` or `log=TEXT`.
 fn parse(step: &str, options: &Options<'_>) -> Result<StepChange> {
+    if let Some(kind) = step.split_whitespace().next().filter(|kind| Action::KINDS.contains(kind)) {
+        let words = shlex::split(step).with_context(|| format!("--step {step:?}: a quotation mark is not closed"))?;
+        let action = settings::pairs(kind, &words[1..]).and_then(|pairs| Ok(Action::from_pairs(kind, &pairs)?));
+        return Ok(StepChange::Action(Box::new(action.with_context(|| format!("--step {kind}"))?)));
+    }
     let (kind, rest) = step.split_once('=').unwrap_or((step, ""));
     match (kind, rest) {
         ("checksum", "") => Ok(StepChange::Checksum { reads_file: options.arguments.checksum_reads_file }),
@@ -184,11 +209,12 @@ fn parse(step: &str, options: &Options<'_>) -> Result<StepChange> {
             arguments: options.arguments.command.command_arguments.clone(),
             timeout_ms: options.arguments.command.command_timeout,
             idempotent: options.arguments.command.command_idempotent,
+            returns_files: options.arguments.command.command_returns_files,
         }),
         ("log", message) if !message.is_empty() => Ok(StepChange::Log { message: message.to_owned() }),
         _ => bail!(
             "--step {step:?} is not understood: write checksum, publish=ACCOUNT:FOLDER, webhook=URL, command=PROGRAM or \
-             log=TEXT"
+             log=TEXT, or a kind with settings such as 'send site=bank' (see 'flotilla route steps')"
         ),
     }
 }
@@ -197,13 +223,20 @@ fn is_https(url: &str) -> bool {
     url.get(..6).is_some_and(|scheme| scheme.eq_ignore_ascii_case("https:"))
 }
 
-fn rehearsal(found: &DryRun) -> String {
+pub(super) fn rehearsal(found: &DryRun) -> String {
     let subject = found.path.as_deref().unwrap_or(&found.kind);
     let mut text = format!("{subject} of {}, {} bytes, in lane {}", found.account, found.size_bytes, found.lane);
+    if let Some(name) = found.kind.strip_prefix(KindPattern::NAMED_ROUTE) {
+        text += &format!(", by the route {name}");
+    }
     for step in &found.steps {
         text += &format!("\n{}. {}: {}", step.step + 1, step.kind, step.does);
         if let Some(sends) = &step.sends {
-            text += &format!("\n   sends {sends}");
+            text += &if step.kind == "webhook" {
+                format!("\n   sends {sends}")
+            } else {
+                format!("\n   {}", sends.replace('\n', "\n   "))
+            };
         }
         if let Some(problem) = &step.problem {
             text += &format!("\n   would fail: {problem}");
@@ -241,11 +274,13 @@ pub(super) fn steps_table(steps: &[StepView]) -> String {
                 let trust = if ca_pem.is_some() { ", with a CA of its own" } else { "" };
                 ("webhook", format!("{url}, {signed}, {timeout_ms} ms, {}{trust}", repeat(*idempotent)))
             }
-            StepView::Command { program, arguments, timeout_ms, idempotent } => {
+            StepView::Command { program, arguments, timeout_ms, idempotent, returns_files } => {
+                let results = if *returns_files { ", returns files" } else { "" };
                 let words = arguments.iter().fold(program.clone(), |words, argument| format!("{words} {argument:?}"));
-                ("command", format!("{words}, {timeout_ms} ms, {}", repeat(*idempotent)))
+                ("command", format!("{words}, {timeout_ms} ms, {}{results}", repeat(*idempotent)))
             }
             StepView::Log { message } => ("log", message.clone()),
+            StepView::Action(_) => step.summary(),
         };
         [(index + 1).to_string(), kind.to_owned(), detail]
     };
@@ -274,7 +309,7 @@ mod tests {
         let publish = StepChange::Publish { account: "bob".to_owned(), folder: "in/a".to_owned(), replaces: false };
         assert_eq!(parse("publish=bob:in/a").unwrap(), publish);
         let (program, arguments) = ("scan.sh".to_owned(), vec!["--deep".to_owned()]);
-        let command = StepChange::Command { program, arguments, timeout_ms: 2, idempotent: true };
+        let command = StepChange::Command { program, arguments, timeout_ms: 2, idempotent: true, returns_files: false };
         assert_eq!(parse("command=scan.sh").unwrap(), command);
         assert_eq!(parse("log=a=b").unwrap(), StepChange::Log { message: "a=b".to_owned() });
         for wrong in ["", "publish", "publish=", "webhook", "checksum=1", "copy=x", "command=", "log="] {

@@ -100,6 +100,7 @@ fn lane(name: &str, ready: u64) -> LaneView {
 
 fn status(queue: QueueStatus) -> NodeStatus {
     NodeStatus {
+        integration_problems: Vec::new(),
         node: NodeId(1),
         name: "ft1".to_owned(),
         version: "0.1.0".to_owned(),

@@ -1,6 +1,11 @@
 //! The parts of the book that the program itself knows: written by `cargo xtask docs`, compared by `cargo xtask test`.
 //!
 //! A page that is written by hand is checked for what it must name, and every page for links that lead nowhere.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `command_line`, `node_file`, `parameters`, `rest`, `settings` | written pages |
+//! | `links`, `terms`, `observability` | checks of the other pages |
 
 mod command_line;
 mod links;
@@ -8,6 +13,7 @@ mod node_file;
 mod observability;
 mod parameters;
 mod rest;
+mod settings;
 mod terms;
 
 use std::path::Path;
@@ -27,6 +33,8 @@ pub(crate) fn docs(check: bool) -> Result<()> {
         ("docs/reference/parameters.md", marked(&parameters::page())),
         ("docs/reference/node-file.md", marked(&node_file::page())),
         ("docs/reference/problems.md", marked(&rest::problems()?)),
+        ("docs/reference/steps.md", marked(&settings::steps()?)),
+        ("docs/reference/services.md", marked(&settings::services()?)),
         // JSON has no place for the mark.
         ("docs/reference/openapi.json", rest::openapi()?),
     ];

@@ -8,7 +8,7 @@ use super::{File, Finding};
 const LINES_MAX: usize = 70;
 
 /// Code that exists for tests: a cluster of real processes, a simulated disk and network.
-const FOR_TESTS: [&str; 2] = ["crates/local/", "crates/consensus/src/sim/"];
+const FOR_TESTS: [&str; 3] = ["crates/test-servers", "crates/local/", "crates/consensus/src/sim/"];
 
 /// The words in the comment of a function that other crates need for their tests.
 const MARK: &str = "For tests";

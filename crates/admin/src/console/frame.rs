@@ -20,6 +20,8 @@ pub(super) enum Section {
     Statistics,
     Accounts,
     Routes,
+    Schedules,
+    Quarantine,
     Nodes,
     Certificates,
     Parameters,
@@ -42,6 +44,7 @@ pub(super) const MENU: [(&str, &[Entry]); 6] = [
         &[
             Entry(Section::Files, "/console/files", "File tracking"),
             Entry(Section::Attention, "/console/attention", "Needs attention"),
+            Entry(Section::Quarantine, "/console/quarantine", "Quarantine"),
             Entry(Section::Queue, QUEUE_PATH, "Event queue"),
             Entry(Section::Activity, "/console/activity", "Partner activity"),
             Entry(Section::Statistics, "/console/statistics", "Statistics"),
@@ -52,6 +55,7 @@ pub(super) const MENU: [(&str, &[Entry]); 6] = [
         &[
             Entry(Section::Accounts, "/console/accounts", "Accounts"),
             Entry(Section::Routes, "/console/routes", "Routes"),
+            Entry(Section::Schedules, "/console/schedules", "Schedules"),
         ],
     ),
     (
@@ -98,6 +102,7 @@ const MENU_OF_DELEGATES: [(&str, &[Entry]); 2] = [
         &[
             Entry(Section::Accounts, "/console/accounts", "Accounts"),
             Entry(Section::Routes, "/console/routes", "Routes"),
+            Entry(Section::Schedules, "/console/schedules", "Schedules"),
         ],
     ),
 ];
@@ -139,7 +144,11 @@ impl Frame {
 
     /// Whether the visitor may open the page of this entry.
     pub(super) fn offers(&self, entry: &Entry) -> bool {
-        entry.0 != Section::Doctor || self.may_operate
+        match entry.0 {
+            Section::Doctor => self.may_operate,
+            Section::Quarantine => self.may_administer,
+            _ => true,
+        }
     }
 
     /// Where the name of the product leads.

@@ -15,6 +15,7 @@ mod listed;
 mod notice;
 mod pages;
 mod refusal;
+mod settings_form;
 mod shown_once;
 mod tone;
 mod units;

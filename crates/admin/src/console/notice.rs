@@ -24,6 +24,8 @@ const NOTICES: &[(&str, &str)] = &[
     ("client-certificate-added", "The client certificate was added."),
     ("client-certificate-removed", "The client certificate was removed. All nodes refuse it."),
     ("file-deleted", "The file was deleted."),
+    ("file-released", "The file is back in its folder, and its route continues."),
+    ("schedule-started", "The run has started."),
     ("handed-over", "The primary was changed."),
     ("key-added", "The SSH key was added."),
     ("key-removed", "The SSH key was removed."),

@@ -107,8 +107,11 @@ fn unreached(node: NodeId, target: &TargetFacts, name: &str, reason: &str) -> Fi
                 "start the receiver, let the proxy pass it on, or name its host in NO_PROXY of the node's environment";
             failed(node, "ports", detail, Some(mend))
         }
-        TargetKind::Integration => {
-            failed(node, "ports", detail, Some("start the receiver, or correct its route: flotilla route list"))
-        }
+        TargetKind::Integration => failed(
+            node,
+            "ports",
+            detail,
+            Some("start the server, or correct its address: flotilla route list, flotilla integration list"),
+        ),
     }
 }

@@ -47,6 +47,7 @@ pub(crate) fn document() -> &'static Document {
     DOCUMENT.get_or_init(|| {
         // By way of a tree, whose keys are in order: the same program writes the same text.
         let mut tree = serde_json::to_value(describe(operations())).unwrap_or_default();
+        add_actions(&mut tree);
         tell_unsigned(&mut tree);
         let json = serde_json::to_string_pretty(&tree).unwrap_or_default() + "\n";
         Document { tree, json: json.into() }
@@ -57,6 +58,21 @@ fn operations() -> Vec<Operation> {
     let mut routes = Routes::to_describe();
     resources::add(&mut routes);
     routes.into_operations()
+}
+
+/// Actions are further alternatives of a step; the derived schemas do not know them.
+fn add_actions(tree: &mut Value) {
+    use flotilla_client::api::Action;
+    for kind in Action::KINDS {
+        let mut schema = serde_json::json!(Action::schema(kind));
+        schema["properties"]["type"] = serde_json::json!({"type": "string", "enum": [kind]});
+        schema["required"] = serde_json::json!(["type"]);
+        for step in ["StepChange", "StepView"] {
+            if let Some(alternatives) = tree["components"]["schemas"][step]["oneOf"].as_array_mut() {
+                alternatives.push(schema.clone());
+            }
+        }
+    }
 }
 
 /// The formats that are given to numbers without a sign have one; by them the upper half would be refused.

@@ -150,7 +150,7 @@ fn require(scope: &Scope, name: &AccountName, change: &AccountChange) -> Result<
 
 impl Patch for AccountChange {
     const REMOVABLE: &'static [&'static str] =
-        &["quota_bytes", "quota_files", "expires_at", "sessions_max", "bytes_per_second"];
+        &["quota_bytes", "quota_files", "expires_at", "sessions_max", "bytes_per_second", "hold_until_scanned"];
 }
 
 async fn hash(admin: &Admin, change: &AccountChange) -> Result<Option<String>, ApiError> {
@@ -173,6 +173,7 @@ fn read_options(change: &AccountChange) -> Result<Vec<AccountOption>, ApiError> 
         protocols: change.protocols.clone(),
         rights: change.rights.clone(),
         sessions_max: change.sessions_max,
+        hold_until_scanned: change.hold_until_scanned.clone(),
         bytes_per_second: change.bytes_per_second,
         code_protocols: change.code_protocols.clone(),
     };
@@ -246,6 +247,7 @@ fn describe(account: &Account, state: &State) -> AccountView {
         protocols: options.protocols().to_vec(),
         rights: show_rights(options),
         sessions_max: options.sessions_max(),
+        hold_until_scanned: options.hold_until_scanned().map(ToString::to_string),
         bytes_per_second: options.bytes_per_second(),
         code_protocols: options.code_protocols().to_vec(),
         in_force: in_force(state, &account.name),

@@ -1,12 +1,15 @@
 //! `routes/ACCOUNT/operations/dry-run`: what a route would do with a transfer or an event, worked out of the state alone. Nothing is
 //! called, so that what only a receiver or a node's disk knows (a program that is missing, a server that refuses) stays open.
 
+use std::sync::Arc;
+
 use actix_web::web;
 use flotilla_client::api::{DryRun, DryRunRequest, DryStep};
 use flotilla_model::{
-    AccountName, BlobId, EventId, EventKind, FilePath, FileSubject, LaneName, Payload, Route, Sha256, State, Step,
-    TransferId,
+    AccountName, Arrival, BlobId, EventId, EventKind, FilePath, FileSubject, KindPattern, LaneName, Payload, Protocol,
+    Route, Sha256, State, Step, TransferId,
 };
+use flotilla_routes::{Plan, action_of};
 
 use super::{name_in_path, steps};
 use crate::error::ApiError;
@@ -27,12 +30,8 @@ pub(crate) async fn dry_run(
 ) -> Result<web::Json<DryRun>, ApiError> {
     let account = name_in_path(&account)?;
     let state = admin.view().state;
-    let subject = Subject::find(&state, &account, &request)?;
-    let kind = subject.kind.clone();
-    let route = match kind.as_str() {
-        EventKind::FILE_RECEIVED => state.routes.get(&account).cloned(),
-        kind => state.kind_route(&account, kind).cloned(),
-    };
+    let mut subject = Subject::find(&state, &account, &request)?;
+    let (kind, route) = subject.route(&state);
     let former = route.as_ref().map_or(&[][..], |route| &route.steps);
     let own = request.steps.map(|given| steps::read_all(given, former, &admin.parts().secrets)).transpose()?;
     let steps = match (&own, &route) {
@@ -43,12 +42,27 @@ pub(crate) async fn dry_run(
                 .mend("set one, or send the steps that it is to have"));
         }
     };
+    let (path, size_bytes) = (subject.file.as_ref().map(|file| file.path.to_string()), subject.length());
+    let mut plan = Plan::new(&state, &account, subject.file.clone(), (subject.event, subject.received_ms));
+    let rehearse = |(step, index): (&Step, u32)| {
+        subject.file = plan.files.first().map(|one| one.file.clone());
+        let (does, sends, problem) = match action_of(step) {
+            Some(action) => {
+                let (does, files, problem) = plan.advance(&action);
+                let missing = steps::check_references(&state, step).err().map(|error| error.message);
+                (does, files, missing.or(problem).or_else(|| subject.mismatch(&state, step)))
+            }
+            None => subject.rehearse(&state, step),
+        };
+        let is_repeatable = step.is_idempotent() && step.kind() != "send";
+        DryStep { step: index, kind: step.kind().to_owned(), does, sends, is_repeatable, problem }
+    };
     Ok(web::Json(DryRun {
         account: account.to_string(),
-        path: subject.file.as_ref().map(|file| file.path.to_string()),
-        size_bytes: subject.length(),
+        path,
+        size_bytes,
         lane: lane(route.as_deref(), &account),
-        steps: steps.iter().zip(0..).map(|(step, index)| subject.rehearse(&state, step, index)).collect(),
+        steps: steps.iter().zip(0..).map(rehearse).collect(),
         kind,
     }))
 }
@@ -70,12 +84,52 @@ struct Subject {
 
 impl Subject {
     fn find(state: &State, account: &AccountName, request: &DryRunRequest) -> Result<Self, ApiError> {
-        match (request.transfer, request.event, &request.path) {
-            (Some(transfer), None, None) => Self::of_transfer(state, account, transfer),
-            (None, Some(event), None) => Self::of_event(state, account, event),
-            (None, None, Some(path)) => Self::made_up(account, path, request.size_bytes.unwrap_or(SIZE_MADE_UP_BYTES)),
-            _ => Err(ApiError::invalid("transfer", "name a transfer, an event or a file, and only one of them")),
+        match (request.transfer, request.event, &request.path, &request.schedule) {
+            (Some(transfer), None, None, None) => Self::of_transfer(state, account, transfer),
+            (None, Some(event), None, None) => Self::of_event(state, account, event),
+            (None, None, Some(path), None) => {
+                Self::made_up(account, path, request.size_bytes.unwrap_or(SIZE_MADE_UP_BYTES))
+            }
+            (None, None, None, Some(name)) => {
+                let kind = format!("{}{name}", KindPattern::SCHEDULE);
+                Ok(Self { account: account.clone(), kind, event: 0, received_ms: now_ms(), file: None, data: None })
+            }
+            _ => Err(ApiError::invalid(
+                "transfer",
+                "name a transfer, an event, a file or a schedule, and only one of them",
+            )),
         }
+    }
+
+    /// A made-up file comes over HTTPS.
+    fn arrival<'a>(&'a self, state: &'a State) -> Option<Arrival<'a>> {
+        let FileSubject { path, length, transfer, .. } = self.file.as_ref()?;
+        let (protocol, remote) =
+            state.transfers.get(transfer).map_or((Protocol::Https, ""), |row| (row.protocol, &row.remote));
+        let properties = state.file(&self.account, path).map_or(&None, |file| &file.properties);
+        Some(Arrival { path, length: *length, protocol, remote, properties, at_ms: self.received_ms })
+    }
+
+    /// The route that the subject takes, and its kind.
+    fn route(&self, state: &State) -> (String, Option<Arc<Route>>) {
+        let Some(arrival) = self.arrival(state) else {
+            // A route for all kinds is no schedule.
+            let route = match KindPattern::parse(&self.kind).ok().filter(|kind| kind.schedule_name().is_some()) {
+                Some(kind) => state.kind_routes.get(&(self.account.clone(), kind)),
+                None => state.kind_route(&self.account, &self.kind),
+            };
+            return (self.kind.clone(), route.cloned());
+        };
+        let kind = state.matching_route(&self.account, &arrival).map_or(self.kind.as_str(), |(kind, _)| kind);
+        (
+            kind.to_owned(),
+            state.route_for(&self.account, &arrival, state.options_of(&self.account).hold_until_scanned()),
+        )
+    }
+
+    fn mismatch(&self, state: &State, step: &Step) -> Option<String> {
+        let Step::When { selector, .. } = step else { return None };
+        (!selector.matches(&self.arrival(state)?)).then(|| "this file would not take the route".to_owned())
     }
 
     /// A file that nobody has sent yet.
@@ -130,8 +184,8 @@ impl Subject {
         self.file.as_ref().map_or(of_data, |file| file.length)
     }
 
-    fn rehearse(&self, state: &State, step: &Step, index: u32) -> DryStep {
-        let (does, sends, problem) = match step {
+    fn rehearse(&self, state: &State, step: &Step) -> Rehearsed {
+        match step {
             Step::Checksum => self.known_checksum(),
             Step::ChecksumOfFile => self.checksum_of_file(state),
             Step::Publish { account, folder } | Step::PublishWith { account, folder, .. } => {
@@ -141,7 +195,8 @@ impl Subject {
                 let signed = if key.is_some() { "signed" } else { "not signed" };
                 (format!("POST {url}, {signed}, with at most {timeout_ms} ms for the answer"), self.body(), None)
             }
-            Step::Command { program, arguments, timeout_ms, .. } => {
+            Step::Command { program, arguments, timeout_ms, .. }
+            | Step::CommandWithFiles { program, arguments, timeout_ms } => {
                 let words = arguments.iter().fold(program.clone(), |words, argument| format!("{words} {argument:?}"));
                 let what = if self.file.is_some() { "the file" } else { "the event's data" };
                 let does = format!(
@@ -151,8 +206,8 @@ impl Subject {
                 (does, None, self.missing_contents(state))
             }
             Step::Log { message } => (format!("writes {message:?} to the log of the node that runs it"), None, None),
-        };
-        DryStep { step: index, kind: step.kind().to_owned(), does, sends, is_repeatable: step.is_idempotent(), problem }
+            _ => (step.kind().to_owned(), None, Some("this node cannot read its settings".to_owned())),
+        }
     }
 
     fn known_checksum(&self) -> Rehearsed {

@@ -59,6 +59,7 @@ pub(crate) async fn change(
         protocols: change.protocols,
         rights: change.rights,
         sessions_max: change.sessions_max,
+        hold_until_scanned: change.hold_until_scanned,
         bytes_per_second: change.bytes_per_second,
         code_protocols: change.code_protocols,
     };
@@ -92,6 +93,7 @@ fn describe(state: &State, name: &AccountName, group: &PartnerGroup) -> GroupVie
         protocols: options.protocols().to_vec(),
         rights: show_rights(options),
         sessions_max: options.sessions_max(),
+        hold_until_scanned: options.hold_until_scanned().map(ToString::to_string),
         bytes_per_second: options.bytes_per_second(),
         code_protocols: options.code_protocols().to_vec(),
         shared_folders: options.own_shared_folders().iter().map(show_shared_folder).collect(),

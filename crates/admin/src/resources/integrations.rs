@@ -1,7 +1,9 @@
 //! `integrations`: services of the company that the cluster works with.
 
 use actix_web::web;
-use flotilla_client::api::{Done, IntegrationCheck, IntegrationRequest, IntegrationView, Page, Password};
+use flotilla_client::api::{
+    Done, IntegrationCheck, IntegrationProblem, IntegrationRequest, IntegrationView, Page, Password, Service,
+};
 use flotilla_config::{
     DirectoryServer, DirectorySettings, EdgeSettings, HostPort, Mismatch, PartnerMapping, RoleMapping, SignOnSettings,
     check_dn,
@@ -26,13 +28,15 @@ const DIRECTORY: &str = "directory";
 
 pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Integrations);
-    routes.get("/integrations", list).named("listIntegrations", "Directories of people, OpenID providers, and Edges");
+    routes
+        .get("/integrations", list)
+        .named("listIntegrations", "Directories, providers, Edges, sites, scanners and other services");
     routes.get("/integrations/{name}", show).named("getIntegration", "One integration");
     routes
         .put("/integrations/{name}", change)
         .named("putIntegration", "Makes or replaces an integration")
         .refuses(&[Code::WrongState])
-        .explained("A new one needs a password. `POST …/test` tells whether the nodes get in.");
+        .explained("A new directory or provider needs a password. `POST …/test` tells whether the nodes get in.");
     routes
         .delete("/integrations/{name}", remove)
         .named("deleteIntegration", "Removes an integration")
@@ -45,7 +49,8 @@ pub(super) fn add(routes: &mut Routes) {
 
 pub(crate) async fn list(admin: web::Data<Admin>, _: Read) -> Result<web::Json<Page<IntegrationView>>, ApiError> {
     let state = admin.view().state;
-    let items = state.integrations.iter().map(|(name, row)| describe(&admin, name, row)).collect();
+    let problems = admin.parts().facts.status().integration_problems;
+    let items = state.integrations.iter().map(|(name, row)| describe(&state, &problems, name, row)).collect();
     Ok(web::Json(Page { items, next_cursor: None }))
 }
 
@@ -60,7 +65,8 @@ pub(crate) async fn show(
 ) -> Result<Tagged<IntegrationView>, ApiError> {
     let (name, state) = (name_in_path(&name)?, admin.view().state);
     let row = find(&state, &name)?;
-    Ok(Tagged { version: row.version, document: describe(&admin, &name, row) })
+    let problems = admin.parts().facts.status().integration_problems;
+    Ok(Tagged { version: row.version, document: describe(&state, &problems, &name, row) })
 }
 
 pub(crate) async fn change(
@@ -71,19 +77,46 @@ pub(crate) async fn change(
     Body(request): Body<IntegrationRequest>,
 ) -> Result<Versioned<Done>, ApiError> {
     let name = name_in_path(&name)?;
-    let IntegrationRequest { urls, authorities_pem, mut password, directory, sign_on, edge } = request;
-    let (kind, urls, settings) = match (directory, sign_on, edge) {
-        (Some(directory), None, None) => {
+    let IntegrationRequest { urls, authorities_pem, mut password, directory, sign_on, edge, service } = request;
+    let state = admin.fresh_view().await?.state;
+    let former = state.integrations.get(&name);
+    let (kind, urls, settings) = match (directory, sign_on, edge, service) {
+        (Some(directory), None, None, None) => {
             (DIRECTORY, check_directory(&directory, &urls)?, serde_json::to_string(&directory))
         }
-        (None, Some(sign_on), None) => (SIGN_ON, check_sign_on(&sign_on, &urls)?, serde_json::to_string(&sign_on)),
-        (None, None, Some(edge)) => {
-            let (edge, key) = pair(&admin, &name, edge, &urls, password.take(), &mut expected_version).await?;
+        (None, Some(sign_on), None, None) => {
+            (SIGN_ON, check_sign_on(&sign_on, &urls)?, serde_json::to_string(&sign_on))
+        }
+        (None, None, Some(edge), None) => {
+            let (edge, key) = pair(&admin, former, edge, &urls, password.take(), &mut expected_version).await?;
             password = key;
             (EDGE, urls, serde_json::to_string(&edge))
         }
-        _ => return Err(ApiError::invalid("directory", "give the settings of a directory, a sign-on or an Edge")),
+        (None, None, None, Some(mut service)) => {
+            flotilla_services::check_service(
+                &state,
+                &mut service,
+                &urls,
+                password.as_ref().map(Password::as_str),
+                former,
+            )?;
+            (service.kind(), urls, serde_json::to_string(&flotilla_client::settings::without_defaults(&service)))
+        }
+        _ => {
+            return Err(ApiError::invalid(
+                "directory",
+                "give the settings of a directory, a sign-on, an Edge or a service",
+            ));
+        }
     };
+    // A secret must not go to a server of another kind.
+    let is_service = |kind: &str| Integration::SERVICES.contains(&kind);
+    if let Some(former) = former.filter(|former| former.kind != kind && (is_service(kind) || is_service(&former.kind)))
+    {
+        return Err(
+            ApiError::invalid("name", format!("{name} is a {} already", former.kind)).mend("choose another name")
+        );
+    }
     let authorities_pem = match authorities_pem.trim() {
         "" => String::new(),
         text => {
@@ -95,18 +128,18 @@ pub(crate) async fn change(
         Some(password) => {
             let key = admin.parts().secrets.current().current().derive(Purpose::SealedValues);
             let sealed = key.seal(&secret_context(&name), password.as_str().as_bytes());
-            Sealed(sealed.map_err(|error| ApiError::internal(error.to_string()))?)
+            Some(Sealed(sealed.map_err(|error| ApiError::internal(error.to_string()))?))
         }
-        None => {
-            let former = admin.fresh_view().await?.state.integrations.get(&name).and_then(|row| row.secret.clone());
-            former.ok_or_else(|| ApiError::invalid("password", "a new integration needs a password"))?
-        }
+        None => former.and_then(|row| row.secret.clone()),
     };
+    if secret.is_none() && !is_service(kind) {
+        return Err(ApiError::invalid("password", "a new integration needs a password"));
+    }
     let integration = Integration {
         kind: kind.to_owned(),
         urls,
         authorities_pem,
-        secret: Some(secret),
+        secret,
         settings: settings.map_err(|error| ApiError::internal(error.to_string()))?,
         version: 0,
     };
@@ -117,7 +150,7 @@ pub(crate) async fn change(
 /// Lets a new Edge know this cluster. Gives its settings, and the key by which it knows the nodes.
 async fn pair(
     admin: &Admin,
-    name: &AccountName,
+    former: Option<&Integration>,
     mut edge: EdgeSettings,
     urls: &[String],
     code: Option<Password>,
@@ -132,8 +165,7 @@ async fn pair(
     })?;
     edge.check().map_err(|(field, wrong)| ApiError::invalid(field, wrong.message).mend(wrong.mend))?;
     let Some(code) = code else {
-        let state = admin.fresh_view().await?.state;
-        let row = state.integrations.get(name).filter(|row| row.kind == EDGE);
+        let row = former.filter(|row| row.kind == EDGE);
         let row =
             row.ok_or_else(|| ApiError::invalid("password", "a new Edge needs the code of 'flotilla edge init'"))?;
         let former: EdgeSettings = serde_json::from_str(&row.settings).unwrap_or_default();
@@ -209,8 +241,32 @@ pub(crate) async fn remove(
     name: web::Path<String>,
     IfMatch(expected_version): IfMatch,
 ) -> Result<web::Json<Done>, ApiError> {
-    let command = Command::RemoveIntegration { name: name_in_path(&name)?, expected_version };
-    Ok(done(&admin.change(&caller, command).await?))
+    let name = name_in_path(&name)?;
+    if let Some(by) = user_of(&admin.fresh_view().await?.state, &name) {
+        return Err(flotilla_model::Rejection::IntegrationInUse { name, by }.into());
+    }
+    Ok(done(&admin.change(&caller, Command::RemoveIntegration { name, expected_version }).await?))
+}
+
+/// A route, an account or a store that would stop working without the integration.
+fn user_of(state: &State, name: &AccountName) -> Option<String> {
+    let mut routes = state.routes.iter().chain(state.kind_routes.iter().map(|((account, _), route)| (account, route)));
+    let is_meant =
+        |reference: &flotilla_routes::Reference<'_>| reference.kind.is_some() && reference.name == name.as_str();
+    let names_it = |action| flotilla_routes::references(&action).iter().any(is_meant);
+    if let Some((account, _)) =
+        routes.find(|(_, route)| route.steps.iter().filter_map(flotilla_routes::action_of).any(names_it))
+    {
+        return Some(format!("a route or schedule of {account} names it"));
+    }
+    let groups = state.partner_groups.iter().map(|(group, row)| (group, state.options_of_group(row)));
+    let mut holders = groups.chain(state.accounts.iter().map(|(account, _)| (account, state.options_of(account))));
+    if let Some((holder, _)) = holders.find(|(_, options)| options.hold_until_scanned() == Some(name)) {
+        return Some(format!("uploads of {holder} are held for it"));
+    }
+    let is_store =
+        |row: &Integration| matches!(Service::of(row), Some(Service::Store(store)) if store.site == name.as_str());
+    state.integrations.iter().find(|(_, row)| is_store(row)).map(|(store, _)| format!("the store {store} names it"))
 }
 
 pub(crate) async fn test(
@@ -235,11 +291,7 @@ pub(crate) async fn test(
     Ok(web::Json(Page { items, next_cursor: None }))
 }
 
-fn describe(admin: &Admin, name: &AccountName, row: &Integration) -> IntegrationView {
-    let parts = admin.parts();
-    let of_directory = parts.directories.as_ref().and_then(|directories| directories.health().remove(name));
-    let health = of_directory.or_else(|| parts.sign_ons.as_ref()?.health().remove(name));
-    let health = health.or_else(|| parts.edges.as_ref()?.health().remove(name));
+fn describe(state: &State, problems: &[IntegrationProblem], name: &AccountName, row: &Integration) -> IntegrationView {
     IntegrationView {
         name: name.to_string(),
         kind: row.kind.clone(),
@@ -248,7 +300,10 @@ fn describe(admin: &Admin, name: &AccountName, row: &Integration) -> Integration
         directory: (row.kind == DIRECTORY).then(|| serde_json::from_str(&row.settings).ok()).flatten(),
         sign_on: (row.kind == SIGN_ON).then(|| serde_json::from_str(&row.settings).ok()).flatten(),
         edge: (row.kind == EDGE).then(|| serde_json::from_str(&row.settings).ok()).flatten(),
-        failure: health.and_then(|health| health.failure),
+        service: Service::of(row),
+        has_secret: row.secret.is_some(),
+        detail: flotilla_services::detail(state, name, row),
+        failure: problems.iter().find(|problem| problem.name == name.as_str()).map(|problem| problem.problem.clone()),
         version: row.version,
     }
 }

@@ -21,6 +21,7 @@ pub(super) struct AccessChange {
     pub(super) protocols: Option<Vec<Protocol>>,
     pub(super) rights: Option<Vec<FolderRightsView>>,
     pub(super) sessions_max: Option<Option<u32>>,
+    pub(super) hold_until_scanned: Option<Option<String>>,
     pub(super) bytes_per_second: Option<Option<u64>>,
     pub(super) code_protocols: Option<Vec<Protocol>>,
 }
@@ -48,7 +49,11 @@ impl AccessChange {
         }
         let code = self.code_protocols.map(|protocols| read_protocols("code_protocols", protocols)).transpose()?;
         let code = code.map(AccountOption::CodeProtocols);
-        Ok([expires, networks, protocols, rights, sessions, pace, code].into_iter().flatten().collect())
+        let scanner =
+            self.hold_until_scanned.map(|name| name.as_deref().map(AccountName::parse).transpose()).transpose();
+        let scanner = scanner.map_err(|error| ApiError::invalid("hold_until_scanned", error.to_string()))?;
+        let hold = scanner.map(AccountOption::HoldUntilScanned);
+        Ok([expires, networks, protocols, rights, sessions, pace, code, hold].into_iter().flatten().collect())
     }
 }
 
@@ -64,6 +69,9 @@ fn read_networks(networks: &[String]) -> Result<AccountOption, ApiError> {
 fn read_protocols(field: &str, mut protocols: Vec<Protocol>) -> Result<Vec<Protocol>, ApiError> {
     if protocols.contains(&Protocol::Webdav) {
         return Err(ApiError::invalid(field, "WebDAV is a part of https").mend("write https"));
+    }
+    if protocols.contains(&Protocol::Fetch) {
+        return Err(ApiError::invalid(field, "partners do not connect by fetch"));
     }
     protocols.sort_by_key(|protocol| protocol.name());
     protocols.dedup();
@@ -132,6 +140,7 @@ pub(super) fn in_force(state: &State, account: &AccountName) -> AccessView {
         quota_bytes: state.quota_bytes(account),
         quota_files: state.quota_files(account),
         sessions_max: options.sessions_max(),
+        hold_until_scanned: options.hold_until_scanned().map(ToString::to_string),
         bytes_per_second: options.bytes_per_second(),
         code_protocols: options.code_protocols().to_vec(),
         shared_folders: options.shared_folders().map(show_shared_folder).collect(),

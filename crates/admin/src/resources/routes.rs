@@ -87,7 +87,7 @@ pub(crate) async fn change(
     let priority = change.priority.map(priority).transpose()?;
     let former = keys_kept(&admin, &change.steps, (&account, &kind), expected_version).await?;
     let steps = steps::read_all(change.steps, &former, &admin.parts().secrets)?;
-    check_steps(&kind, &steps)?;
+    check_steps(&admin, &kind, &steps).await?;
     let count = steps.len();
     let command =
         Command::PutKindRoute { account: account.clone(), kind: kind.clone(), steps, lane, priority, expected_version };
@@ -111,7 +111,7 @@ async fn patch(
     let former = keys_kept(&admin, given, (&account, &kind), expected_version).await?;
     let steps = patch.steps.map(|steps| steps::read_all(steps, &former, &admin.parts().secrets)).transpose()?;
     if let Some(steps) = &steps {
-        check_steps(&kind, steps)?;
+        check_steps(&admin, &kind, steps).await?;
         if steps.is_empty() {
             return Err(ApiError::invalid("steps", "a route needs at least one step").mend("DELETE the route"));
         }
@@ -171,9 +171,12 @@ pub(crate) async fn remove(
 fn kind_of(query: &RouteQuery) -> Result<KindPattern, ApiError> {
     let text = query.kind.as_deref().unwrap_or(EventKind::FILE_RECEIVED);
     let kind = KindPattern::parse(text).map_err(|error| ApiError::invalid("kind", error.to_string()))?;
-    if text.starts_with("file.") && text != EventKind::FILE_RECEIVED {
-        return Err(ApiError::invalid("kind", "the cluster has no events of this kind")
-            .mend(format!("write {}, or a kind that does not begin with 'file.'", EventKind::FILE_RECEIVED)));
+    if let Some(name) = kind.route_name().or(kind.schedule_name()) {
+        AccountName::parse(name).map_err(|error| ApiError::invalid("kind", error.to_string()))?;
+    } else if text.starts_with("file.") && text != EventKind::FILE_RECEIVED {
+        return Err(ApiError::invalid("kind", "the cluster has no events of this kind").mend(
+            "write file.received, file.received.NAME, file.scheduled.NAME, or a kind that does not begin with 'file.'",
+        ));
     }
     Ok(kind)
 }
@@ -183,21 +186,16 @@ fn priority(value: u8) -> Result<Priority, ApiError> {
         .ok_or_else(|| ApiError::invalid("priority", format!("a priority is 0 to {}, {0} goes first", Priority::MAX)))
 }
 
-/// An application's event is about no file.
-fn check_steps(kind: &KindPattern, steps: &[Step]) -> Result<(), ApiError> {
-    if kind.as_str() == EventKind::FILE_RECEIVED {
-        return Ok(());
-    }
-    let needs_file = |step: &Step| {
-        matches!(step, Step::Checksum | Step::ChecksumOfFile | Step::Publish { .. } | Step::PublishWith { .. })
-    };
-    match steps.iter().position(needs_file) {
-        Some(position) => {
-            let detail = format!("{} needs a file, and events of this kind have none", steps[position].kind());
-            Err(ApiError::invalid(format!("steps[{position}].type"), detail))
+async fn check_steps(admin: &Admin, kind: &KindPattern, steps: &[Step]) -> Result<(), ApiError> {
+    let order = flotilla_routes::check_order(kind, steps);
+    order.map_err(|(position, detail)| ApiError::invalid(format!("steps[{position}].type"), detail))?;
+    if steps.iter().any(Step::is_automation) {
+        let state = admin.fresh_view().await?.state;
+        for (position, step) in steps.iter().enumerate() {
+            steps::check_references(&state, step).map_err(|error| steps::at_step(position, error))?;
         }
-        None => Ok(()),
     }
+    Ok(())
 }
 
 fn find<'a>(state: &'a State, account: &AccountName, kind: &KindPattern) -> Result<&'a Route, ApiError> {

@@ -1,8 +1,10 @@
 //! Steps of a route, from what a person writes to what the state holds, and back without the secrets.
 
-use flotilla_client::api::{StepChange, StepView};
-use flotilla_model::{AccountName, Sealed, Step, Webhook};
+use flotilla_client::api::{Action, StepChange, StepView};
+use flotilla_client::settings::SettingError;
+use flotilla_model::{AccountName, Sealed, State, Step, Webhook};
 use flotilla_pki::{Purpose, ReceiverAuthorities, SecretHandle};
+use flotilla_routes::{action_of, references, step_of};
 
 use crate::WEBHOOK_KEY_CONTEXT;
 use crate::error::ApiError;
@@ -69,24 +71,15 @@ fn read(change: StepChange, position: usize, former: &[Step], secrets: &SecretHa
                 Webhook { url: &url, key: key.as_ref(), timeout_ms, idempotent, authorities_pem: ca_pem.as_deref() };
             Ok(webhook.into())
         }
-        StepChange::Command { program, arguments, timeout_ms, idempotent } => {
-            if !Step::is_program_name(&program) {
-                return Err(ApiError::invalid(field("program"), "a program is the plain name of a file")
-                    .mend("write the name of a file in the folder for commands, without a path"));
-            }
-            if arguments.len() > ARGUMENTS_MAX {
-                return Err(ApiError::invalid(field("arguments"), format!("a command has at most {ARGUMENTS_MAX}")));
-            }
-            if let Some(wrong) =
-                arguments.iter().position(|text| text.len() > ARGUMENT_BYTES_MAX || text.contains('\0'))
-            {
-                let detail = format!("an argument has at most {ARGUMENT_BYTES_MAX} bytes, none of them zero");
-                return Err(ApiError::invalid(field(&format!("arguments[{wrong}]")), detail));
-            }
-            check_timeout(timeout_ms, COMMAND_TIMEOUT_MS_MAX)
-                .map_err(|detail| ApiError::invalid(field("timeout_ms"), detail))?;
-            Ok(Step::Command { program, arguments, timeout_ms, idempotent })
+        StepChange::Command { program, arguments, timeout_ms, idempotent, returns_files } => {
+            check_command(&program, &arguments, timeout_ms, position)?;
+            Ok(if returns_files {
+                Step::CommandWithFiles { program, arguments, timeout_ms }
+            } else {
+                Step::Command { program, arguments, timeout_ms, idempotent }
+            })
         }
+        StepChange::Action(action) => read_action(&action).map_err(|error| at_step(position, error)),
         StepChange::Log { message } => {
             // A line break would make several lines of it, one of which could look like another's.
             if message.is_empty() || message.len() > MESSAGE_BYTES_MAX || message.contains(char::is_control) {
@@ -96,6 +89,39 @@ fn read(change: StepChange, position: usize, former: &[Step], secrets: &SecretHa
             Ok(Step::Log { message })
         }
     }
+}
+
+fn check_command(program: &str, arguments: &[String], timeout_ms: u64, position: usize) -> Result<(), ApiError> {
+    let field = |name: &str| format!("steps[{position}].{name}");
+    if !Step::is_program_name(program) {
+        return Err(ApiError::invalid(field("program"), "a program is the plain name of a file")
+            .mend("write the name of a file in the folder for commands, without a path"));
+    }
+    if arguments.len() > ARGUMENTS_MAX {
+        return Err(ApiError::invalid(field("arguments"), format!("a command has at most {ARGUMENTS_MAX}")));
+    }
+    if let Some(wrong) = arguments.iter().position(|text| text.len() > ARGUMENT_BYTES_MAX || text.contains('\0')) {
+        let detail = format!("an argument has at most {ARGUMENT_BYTES_MAX} bytes, none of them zero");
+        return Err(ApiError::invalid(field(&format!("arguments[{wrong}]")), detail));
+    }
+    check_timeout(timeout_ms, COMMAND_TIMEOUT_MS_MAX).map_err(|detail| ApiError::invalid(field("timeout_ms"), detail))
+}
+
+fn read_action(action: &Action) -> Result<Step, SettingError> {
+    if let Action::Notify(step) = action {
+        let checked = step.to.iter().try_for_each(|address| flotilla_services::check_address(address));
+        checked.map_err(|message| SettingError::new("to", message))?;
+    }
+    step_of(action)
+}
+
+pub(crate) fn at_step(position: usize, error: SettingError) -> ApiError {
+    ApiError::invalid(format!("steps[{position}].{}", error.field), error.message)
+}
+
+/// Whether the accounts and integrations exist that a step names.
+pub(super) fn check_references(state: &State, step: &Step) -> Result<(), SettingError> {
+    action_of(step).iter().flat_map(references).try_for_each(|reference| reference.check(state))
 }
 
 pub(super) fn describe(step: &Step) -> StepView {
@@ -122,6 +148,20 @@ pub(super) fn describe(step: &Step) -> StepView {
             arguments: arguments.clone(),
             timeout_ms: *timeout_ms,
             idempotent: *idempotent,
+            returns_files: false,
+        },
+        Step::CommandWithFiles { program, arguments, timeout_ms } => StepView::Command {
+            program: program.clone(),
+            arguments: arguments.clone(),
+            timeout_ms: *timeout_ms,
+            idempotent: true,
+            returns_files: true,
+        },
+        Step::Action { .. } | Step::When { .. } | Step::Scan { .. } | Step::OnFailure => match action_of(step) {
+            Some(action) => StepView::Action(Box::new(action)),
+            None => {
+                StepView::Log { message: format!("this node cannot read the settings of the step {}", step.kind()) }
+            }
         },
         Step::Log { message } => StepView::Log { message: message.clone() },
         Step::Webhook { .. } | Step::WebhookWith { .. } => unreachable!("described above"),
@@ -256,7 +296,13 @@ AQH/BAUwAwEB/zAFBgMrZXADQQBTeOotrvKf3ygyJUSf27SRo43PSkxGe6V9iOGl
 
     fn command(program: &str, arguments: &[&str], timeout_ms: u64) -> StepChange {
         let arguments = arguments.iter().map(|argument| (*argument).to_owned()).collect();
-        StepChange::Command { program: program.to_owned(), arguments, timeout_ms, idempotent: false }
+        StepChange::Command {
+            program: program.to_owned(),
+            arguments,
+            timeout_ms,
+            idempotent: false,
+            returns_files: false,
+        }
     }
 
     fn log(message: &str) -> StepChange {

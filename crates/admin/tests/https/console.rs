@@ -205,7 +205,13 @@ async fn a_route_that_is_set_as_it_was_shown_stays_the_same() {
     let harness = Harness::start().await;
     add_account(&harness.log, "ann");
     let arguments = ["", "--deep", "two\nlines", "\"quoted\" & <plain>"].map(str::to_owned).to_vec();
-    let step = StepChange::Command { program: "scan.sh".to_owned(), arguments, timeout_ms: 5, idempotent: false };
+    let step = StepChange::Command {
+        program: "scan.sh".to_owned(),
+        arguments,
+        timeout_ms: 5,
+        idempotent: false,
+        returns_files: false,
+    };
     let route = RouteChange { steps: vec![step], lane: None, priority: None };
     harness.local().put_route("ann", None, &route, None).await.unwrap();
     let steps = || harness.log.state().routes.get(&AccountName::parse("ann").unwrap()).unwrap().steps.clone();

@@ -72,6 +72,7 @@ struct FixedFacts;
 impl NodeFacts for FixedFacts {
     fn status(&self) -> NodeStatus {
         NodeStatus {
+            integration_problems: Vec::new(),
             node: NodeId(1),
             name: "node-1".to_owned(),
             version: "0.1.0".to_owned(),

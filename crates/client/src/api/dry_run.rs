@@ -22,6 +22,9 @@ pub struct DryRunRequest {
     /// Size of the invented file; 1 kB if absent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub size_bytes: Option<u64>,
+    /// Name of a schedule: shows the files that a run would take now.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub schedule: Option<String>,
     /// Instead of those of the route that is set.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub steps: Option<Vec<StepChange>>,
@@ -50,7 +53,7 @@ pub struct DryStep {
     pub kind: String,
     /// In words.
     pub does: String,
-    /// What its receiver would be sent, where that is text.
+    /// The text that its receiver would get, or the files that it would work on.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sends: Option<String>,
     /// A doubtful run is repeated by itself; of the others a person is asked.

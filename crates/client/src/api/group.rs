@@ -25,6 +25,9 @@ pub struct GroupView {
     /// Most SFTP connections and HTTPS transfers together at a time, on each node.
     #[serde(default)]
     pub sessions_max: Option<u32>,
+    /// The scanner that must release each upload before anybody gets it.
+    #[serde(default)]
+    pub hold_until_scanned: Option<String>,
     /// Most bytes per second in each direction, on each node.
     #[serde(default)]
     pub bytes_per_second: Option<u64>,
@@ -73,6 +76,10 @@ pub struct GroupChange {
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "super::present")]
     #[schema(value_type = Option<u32>)]
     pub sessions_max: Option<Option<u32>>,
+    /// The scanner that must release each upload before anybody gets it. `null`: none.
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "super::present")]
+    #[schema(value_type = Option<String>)]
+    pub hold_until_scanned: Option<Option<String>>,
     /// Most bytes per second in each direction, on each node. `null` lifts the limit.
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "super::present")]
     #[schema(value_type = Option<u64>)]

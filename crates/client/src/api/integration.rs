@@ -1,9 +1,13 @@
 //! Services of the company that the cluster works with.
 
-use flotilla_config::{DirectorySettings, EdgeSettings, SignOnSettings};
-use flotilla_model::NodeId;
+use flotilla_config::{
+    CalendarSettings, DirectorySettings, EdgeSettings, MailSettings, PgpKeySettings, ScannerSettings, SignOnSettings,
+    SiteSettings, StoreSettings, TrackingSettings,
+};
+use flotilla_model::{Integration, NodeId};
 use serde::{Deserialize, Serialize};
-use utoipa::ToSchema;
+use utoipa::openapi::{RefOr, Schema};
+use utoipa::{PartialSchema, ToSchema};
 
 use super::Password;
 
@@ -11,7 +15,7 @@ use super::Password;
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct IntegrationView {
     pub name: String,
-    /// `directory`, `sign-on` or `edge`.
+    /// `directory`, `sign-on`, `edge`, or the key of `service`.
     pub kind: String,
     /// In the order in which they are tried.
     pub urls: Vec<String>,
@@ -23,6 +27,14 @@ pub struct IntegrationView {
     pub sign_on: Option<SignOnSettings>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub edge: Option<EdgeSettings>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub service: Option<Service>,
+    /// Whether a password or a private key is stored.
+    #[serde(default)]
+    pub has_secret: bool,
+    /// Further facts: fingerprint and expiry of a key, the backlog of a reader, the contents of a store.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub detail: Option<String>,
     /// Why the node that was asked had no answer from it last; absent if it answered.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failure: Option<String>,
@@ -30,26 +42,38 @@ pub struct IntegrationView {
     pub version: u64,
 }
 
+impl IntegrationView {
+    /// In a few words. A site is contacted only when a step or a test needs it.
+    pub fn state(&self) -> &str {
+        let usual = if self.kind == Integration::SITE { "no recent failure" } else { "answers" };
+        self.failure.as_deref().or(self.detail.as_deref()).unwrap_or(usual)
+    }
+}
+
 /// Body of `PUT integrations/NAME`: all settings. The password may be left out to keep the one that is there.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct IntegrationRequest {
     /// Such as `ldaps://dc1.example.org`, in the order in which they are tried; of an OpenID provider, its issuer; of an Edge,
     /// `edge://` with its host and port.
+    #[serde(default)]
     pub urls: Vec<String>,
     /// CAs of its certificates in PEM, besides those that the nodes trust anyway.
     #[serde(default)]
     pub authorities_pem: String,
-    /// The password of the account with which the cluster logs in, the client secret of a provider, or the code of a new Edge.
+    /// The password of the account with which the cluster logs in, the client secret of a provider, the code of a new Edge, or the secret of a
+    /// service: a password, a token, or a private key without a passphrase.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub password: Option<Password>,
-    /// One of `directory`, `sign_on` and `edge` is needed.
+    /// One of `directory`, `sign_on`, `edge` and `service` is needed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub directory: Option<DirectorySettings>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sign_on: Option<SignOnSettings>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub edge: Option<EdgeSettings>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub service: Option<Service>,
 }
 
 /// A real login of one node at one server of an integration.
@@ -63,4 +87,57 @@ pub struct IntegrationCheck {
     /// The result, or the reason of the failure.
     pub detail: String,
     pub took_ms: u64,
+}
+
+/// An integration that has not answered a node, or a key that expires.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct IntegrationProblem {
+    pub name: String,
+    pub kind: String,
+    pub problem: String,
+}
+
+/// The settings of an integration that routes or the tracking feed work with.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum Service {
+    Site(SiteSettings),
+    Scanner(ScannerSettings),
+    Mail(MailSettings),
+    Tracking(TrackingSettings),
+    Store(StoreSettings),
+    PgpKey(PgpKeySettings),
+    Calendar(CalendarSettings),
+}
+
+impl Service {
+    /// `None` for an integration of another kind.
+    pub fn of(row: &Integration) -> Option<Self> {
+        serde_json::from_str(&row.settings).ok().filter(|service: &Self| service.kind() == row.kind)
+    }
+
+    pub fn kind(&self) -> &'static str {
+        match self {
+            Self::Site(_) => Integration::SITE,
+            Self::Scanner(_) => Integration::SCANNER,
+            Self::Mail(_) => Integration::MAIL,
+            Self::Tracking(_) => Integration::TRACKING,
+            Self::Store(_) => Integration::STORE,
+            Self::PgpKey(_) => Integration::PGP_KEY,
+            Self::Calendar(_) => Integration::CALENDAR,
+        }
+    }
+
+    pub(crate) fn settings_schema(kind: &str) -> Option<RefOr<Schema>> {
+        match kind {
+            Integration::SITE => Some(SiteSettings::schema()),
+            Integration::SCANNER => Some(ScannerSettings::schema()),
+            Integration::MAIL => Some(MailSettings::schema()),
+            Integration::TRACKING => Some(TrackingSettings::schema()),
+            Integration::STORE => Some(StoreSettings::schema()),
+            Integration::PGP_KEY => Some(PgpKeySettings::schema()),
+            Integration::CALENDAR => Some(CalendarSettings::schema()),
+            _ => None,
+        }
+    }
 }

@@ -6,12 +6,14 @@
 mod account;
 mod account_activity;
 mod acme;
+mod action;
 mod activity;
 mod administrator;
 mod administrator_certificate;
 mod api_token;
 mod audit;
 mod authority;
+mod automation;
 mod backup;
 mod certificate;
 mod change;
@@ -55,12 +57,18 @@ pub use account_activity::{PartnerSessionView, UploadView};
 pub use acme::{
     AcmeCertificateRequest, AcmeCertificateView, AcmeChallengeName, AcmeExternalAccountRequest, AcmeFailureView,
 };
+pub use action::{
+    Action, CompressStep, CompressionFormat, DecompressStep, DecryptStep, DeleteStep, EncryptStep, FetchStep,
+    MissedRuns, NotifyStep, OnFailureStep, PlaceStep, ScanStep, ScheduleStep, SelectStep, SendStep, SignStep,
+    VerifyStep, WaitForStep, WhenStep,
+};
 pub use activity::{ActivityQuery, ActivityView};
 pub use administrator::{AdministratorChange, AdministratorView};
 pub use administrator_certificate::{AdministratorCertificateRequest, AdministratorCertificateView};
 pub use api_token::{ApiTokenAnswer, ApiTokenRequest, ApiTokenView};
 pub use audit::{AuditError, AuditExportQuery, AuditQuery, AuditView};
 pub use authority::{AuthorityView, GenerateAuthority, ImportAuthorities, RemoveAuthorityQuery, RenewAuthority};
+pub use automation::{FeedPage, FeedQuery, QuarantineView, ScheduleRunView, ScheduleView, SchedulesQuery};
 pub use backup::{BackupContent, BackupContentsRequest, BackupPermission, BackupStateRequest};
 pub use certificate::{
     CertificateQuery, CertificateView, ExportCertificate, ExportFormat, ExportedCertificate, GenerateCertificate,
@@ -79,7 +87,7 @@ pub use event_change::{
 pub use file::{FileList, FileName, FileQuery, FileView};
 pub use group::{GroupChange, GroupView};
 pub use history::{History, HistoryQuery, MachineSample, NodeHistory, ProcessSample, SAMPLE_EVERY_MS, Sample};
-pub use integration::{IntegrationCheck, IntegrationRequest, IntegrationView};
+pub use integration::{IntegrationCheck, IntegrationProblem, IntegrationRequest, IntegrationView, Service};
 pub use join::{JoinAnswer, JoinMember, JoinRequest, JoinTokenAnswer, JoinTokenRequest};
 pub use lane::{LaneChange, LaneQuery, LaneView};
 pub use page::Page;

@@ -35,6 +35,9 @@ pub struct AccessView {
     /// Most SFTP connections and HTTPS transfers together at a time, on each node.
     #[serde(default)]
     pub sessions_max: Option<u32>,
+    /// The scanner that must release each upload before anybody gets it.
+    #[serde(default)]
+    pub hold_until_scanned: Option<String>,
     /// Most bytes per second in each direction, on each node.
     #[serde(default)]
     pub bytes_per_second: Option<u64>,

@@ -1,12 +1,17 @@
 //! Routes: what is done with each file that an account sends, and with its applications' events.
 
-use serde::{Deserialize, Serialize};
+use serde::de::Error;
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use serde_json::Value;
 use utoipa::{IntoParams, ToSchema};
+
+use super::Action;
+use crate::settings::without_defaults;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct RouteView {
     pub account: String,
-    /// `file.received`, or a kind of the applications' own, or a beginning of kinds: `order.*`.
+    /// `file.received`, a further route `file.received.NAME`, a schedule `file.scheduled.NAME`, a kind of the applications' own, or a beginning of kinds: `order.*`.
     #[serde(default)]
     pub kind: String,
     /// Where its events queue; absent: in the account's lane.
@@ -21,7 +26,7 @@ pub struct RouteView {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[serde(tag = "type", rename_all = "lowercase")]
+#[serde(remote = "Self", tag = "type", rename_all = "lowercase")]
 pub enum StepView {
     Checksum {
         /// Whether the file is read again.
@@ -50,10 +55,15 @@ pub enum StepView {
         arguments: Vec<String>,
         timeout_ms: u64,
         idempotent: bool,
+        /// The files that the program writes to the folder `$FLOTILLA_OUTPUT` are the step's results. Implies `idempotent`.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        returns_files: bool,
     },
     Log {
         message: String,
     },
+    #[serde(skip)]
+    Action(Box<Action>),
 }
 
 impl StepView {
@@ -65,6 +75,7 @@ impl StepView {
             Self::Webhook { url, .. } => ("webhook", url.clone()),
             Self::Command { program, arguments, .. } => ("command", format!("{program} {}", arguments.join(" "))),
             Self::Log { message } => ("log", message.clone()),
+            Self::Action(action) => (action.kind(), action.in_words()),
         }
     }
 }
@@ -123,7 +134,7 @@ pub struct RoutePatch {
 }
 
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[serde(tag = "type", rename_all = "lowercase", deny_unknown_fields)]
+#[serde(remote = "Self", tag = "type", rename_all = "lowercase", deny_unknown_fields)]
 pub enum StepChange {
     /// Reports the SHA-256 that was computed during the upload.
     Checksum {
@@ -171,9 +182,68 @@ pub enum StepChange {
         /// A second run does no harm, so that a doubtful one may be repeated.
         #[serde(default)]
         idempotent: bool,
+        /// The files that the program writes to the folder `$FLOTILLA_OUTPUT` are the step's results. Implies `idempotent`.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        returns_files: bool,
     },
     /// Writes a line to the node's log.
     Log { message: String },
+    #[serde(skip)]
+    Action(Box<Action>),
+}
+
+/// Actions are variants like the others in JSON. An untagged variant would lose the reasons of errors.
+macro_rules! with_actions {
+    ($($name:ident),*) => {$(
+        impl Serialize for $name {
+            fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+                match self {
+                    Self::Action(action) => without_defaults(action).serialize(serializer),
+                    other => Self::serialize(other, serializer),
+                }
+            }
+        }
+
+        impl<'de> Deserialize<'de> for $name {
+            fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+                let value = Value::Object(Deserialize::deserialize(deserializer)?);
+                let read = match value["type"].as_str() {
+                    Some(kind) if Action::KINDS.contains(&kind) => serde_json::from_value(value).map(Self::Action),
+                    Some(kind) if !StepChange::BASIC_KINDS.contains(&kind) => {
+                        let known = [&StepChange::BASIC_KINDS, Action::KINDS].concat().join(", ");
+                        return Err(D::Error::custom(format!("unknown variant `{kind}`, expected one of {known}")));
+                    }
+                    _ => Self::deserialize(value),
+                };
+                read.map_err(D::Error::custom)
+            }
+        }
+    )*};
+}
+
+with_actions!(StepView, StepChange);
+
+impl StepChange {
+    /// The kinds that are no [`Action`].
+    pub const BASIC_KINDS: [&str; 5] = ["checksum", "publish", "webhook", "command", "log"];
+}
+
+/// The change that sets a step again as it is.
+impl From<StepView> for StepChange {
+    fn from(view: StepView) -> Self {
+        match view {
+            StepView::Checksum { reads_file } => Self::Checksum { reads_file },
+            StepView::Publish { account, folder, replaces } => Self::Publish { account, folder, replaces },
+            StepView::Webhook { url, has_key, timeout_ms, idempotent, ca_pem } => {
+                Self::Webhook { url, key: None, keep_key: has_key, timeout_ms, idempotent, ca_pem }
+            }
+            StepView::Command { program, arguments, timeout_ms, idempotent, returns_files } => {
+                Self::Command { program, arguments, timeout_ms, idempotent, returns_files }
+            }
+            StepView::Log { message } => Self::Log { message },
+            StepView::Action(action) => Self::Action(action),
+        }
+    }
 }
 
 fn default_timeout_ms() -> u64 {
@@ -192,6 +262,7 @@ impl std::fmt::Debug for StepChange {
             Self::Webhook { url, key, .. } => write!(formatter, "Webhook({url:?}, has_key: {})", key.is_some()),
             Self::Command { program, arguments, .. } => write!(formatter, "Command({program:?}, {arguments:?})"),
             Self::Log { message } => write!(formatter, "Log({message:?})"),
+            Self::Action(action) => action.fmt(formatter),
         }
     }
 }

@@ -26,6 +26,8 @@ pub struct NodeStatus {
     pub gateway: GatewayStatus,
     pub certificate: CertificateStatus,
     pub actors: Vec<ActorStatus>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub integration_problems: Vec<super::IntegrationProblem>,
     /// Absent where the kernel does not tell.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub process: Option<ProcessStatus>,

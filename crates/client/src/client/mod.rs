@@ -6,6 +6,7 @@
 mod access;
 mod account_activity;
 mod acme;
+mod automation;
 mod backup;
 mod calls;
 mod certificates;

@@ -64,6 +64,7 @@ pub(super) async fn send(
             entry.ok_or_else(|| Problem::new(&codes::NOT_FOUND, format!("{path:?} does not exist any longer")))?;
         gather(&mut members, name.clone(), entry)?;
     }
+    members.retain(|member| member.file.as_ref().is_none_or(|file| !session.state.is_held(file.blob)));
     if members.is_empty() {
         return Err(bad("nothing is selected"));
     }

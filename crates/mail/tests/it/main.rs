@@ -2,8 +2,7 @@
 
 #![allow(clippy::unwrap_used)]
 
-#[path = "servers/smtp.rs"]
-mod smtp;
+use flotilla_test_servers::smtp;
 
 use flotilla_config::MailSettings;
 use flotilla_mail::{Mailer, check_address, check_mail};

@@ -25,7 +25,11 @@ impl State {
             }
             // Numbers follow the time, so that none comes again when all rows have left.
             let last = self.activity.last().map_or(0, |(number, _)| *number);
-            self.activity.insert((last + 1).max(self.header.clock_ms * 1000), row);
+            let number = (last + 1).max(self.header.clock_ms * 1000);
+            self.activity.insert(number, row);
+            if let Some(row) = self.activity.shared(&number).cloned() {
+                self.add_to_feed(crate::FeedFact::Activity { number, row });
+            }
         }
         // Twice as many as came catch up with a lowered bound without one long pause.
         self.forget_activity(2 * rows.len() + 1);

@@ -34,7 +34,11 @@ fn of_node(name: &str, node: Option<NodeId>) -> String {
 }
 
 fn kinds(steps: &[Step]) -> String {
-    steps.iter().map(Step::kind).collect::<Vec<_>>().join(", ")
+    let words = steps.iter().map(|step| match step {
+        Step::Action { settings, .. } | Step::When { settings, .. } => settings,
+        other => other.kind(),
+    });
+    words.collect::<Vec<_>>().join(", ")
 }
 
 fn action_name(action: &EventAction) -> &'static str {
@@ -111,6 +115,9 @@ impl State {
             previous,
         };
         self.audit.insert(id, record);
+        if let Some(row) = self.audit.shared(&id).cloned() {
+            self.add_to_feed(crate::FeedFact::Audit(row));
+        }
         // The newest stays in any case: numbers go on from it.
         let limit = self.number(parameter_names::MAX_AUDIT_RECORDS, 100_000).max(1);
         for _ in 0..REMOVED_MAX {
@@ -180,6 +187,10 @@ impl State {
                 let row = self.transfers.get(transfer)?;
                 let event = row.event.map_or_else(String::new, |event| format!(", event {event}"));
                 Some(format!("{}{event}", row.state.name()))
+            }
+            C::EndQuarantine { blob, .. } => {
+                let row = self.quarantine.get(blob)?;
+                Some(format!("{} of {}: {}", row.original.file.path, row.original.account, row.reason))
             }
             C::SetLane { lane, .. } => self
                 .lane(lane)
@@ -309,6 +320,10 @@ fn described(command: &Command) -> Option<Deed> {
         C::ResubmitTransfer { transfer, .. } => deed("transfer.resubmit", format!("transfer {transfer}")),
         C::PutRoute { account, .. } => deed("route.put", account.as_str()),
         C::PutKindRoute { account, kind, .. } => deed("route.put", format!("{} of {account}", kind.as_str())),
+        C::FireSchedule { account, kind, .. } => deed("schedule.run", format!("{kind} of {account}")),
+        C::EndQuarantine { blob, releases } => {
+            deed(if *releases { "quarantine.release" } else { "quarantine.delete" }, blob)
+        }
         C::SetLane { lane, .. } => deed("lane.set", lane),
         C::ChangeEvents { events, action, .. } => {
             deed(action_name(action), format!("{} events: {}", events.len(), in_ranges(events)))

@@ -65,6 +65,8 @@ impl State {
         self.forget_locks();
         self.forget_requests();
         self.forget_directory_refusals();
+        self.expire_quarantine();
+        self.trim_feed();
         Ok(Outcome::Done)
     }
 

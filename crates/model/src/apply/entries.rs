@@ -4,12 +4,15 @@ use std::sync::Arc;
 
 use crate::command::{Command, Replaces};
 use crate::event::FileSubject;
+use crate::feed::TransferChange;
 use crate::file::{FileRecord, Properties, Usage};
 use crate::folder::{Entry, Folder, Keeping};
 use crate::ids::{BlobId, TransferId};
 use crate::names::{AccountName, FilePath, LaneName};
 use crate::outcome::{Outcome, Rejection};
+use crate::party::Route;
 use crate::recount::Change;
+use crate::selector::Arrival;
 use crate::shared_folder::Place;
 use crate::state::State;
 use crate::transfer::TransferState;
@@ -121,7 +124,7 @@ impl State {
         if old.owner != new.owner {
             self.check_room_of(&new, entry.usage())?;
         }
-        self.check_final_name(account, from, to, &entry)?;
+        self.check_final_name(account, from, to, &entry, *now_ms)?;
         self.advance_clock(*now_ms);
         self.replace(&old, None);
         self.drop_locks_within(&old);
@@ -130,7 +133,7 @@ impl State {
         }
         self.drop_locks_within(&new);
         if let Entry::File(file) = &entry {
-            self.name_finally(account, from, to, file);
+            self.name_finally(account, from, to, file, *now_ms);
         }
         Ok(Outcome::Placed { replaced })
     }
@@ -143,6 +146,7 @@ impl State {
         let entry = self.entry(account, from.as_str()).cloned();
         let entry = entry.ok_or_else(|| Rejection::NoSuchFile { path: from.clone() })?;
         let entry = match entry {
+            Entry::File(file) if self.is_held(file.blob) => return Err(Rejection::FileHeld { path: from.clone() }),
             Entry::File(file) => Entry::File(Arc::new(FileRecord {
                 arrived_ms: self.header.clock_ms.max(*now_ms),
                 fetched_ms: None,
@@ -216,17 +220,30 @@ impl State {
         from: &FilePath,
         to: &FilePath,
         entry: &Entry,
+        now_ms: u64,
     ) -> Result<(), Rejection> {
         let Some(file) = entry.file().filter(|file| self.comes_in_by_name(from, to, file.transfer)) else {
             return Ok(());
         };
-        if let Some(route) = self.routes.get(account)
+        if let Some(route) = self.route_by_name(account, to, file, now_ms)
             && self.blobs.contains(&file.blob)
         {
             self.check_room(self.queue_bounds(), 0, 0)?;
             self.check_lane(&route.lane.clone().unwrap_or_else(|| LaneName::of(account)))?;
         }
         Ok(())
+    }
+
+    fn route_by_name(
+        &self,
+        account: &AccountName,
+        path: &FilePath,
+        file: &FileRecord,
+        at_ms: u64,
+    ) -> Option<Arc<Route>> {
+        let arrival =
+            Arrival { path, properties: &file.properties, at_ms, ..self.transfers.get(&file.transfer)?.arrival() };
+        self.route_for(account, &arrival, self.blobs.held.get(&file.blob))
     }
 
     fn comes_in_by_name(&self, from: &FilePath, to: &FilePath, transfer: TransferId) -> bool {
@@ -238,12 +255,19 @@ impl State {
     }
 
     /// After [`State::check_final_name`]: what follows on an upload begins now, and sees the final name.
-    pub(super) fn name_finally(&mut self, account: &AccountName, from: &FilePath, to: &FilePath, file: &FileRecord) {
+    pub(super) fn name_finally(
+        &mut self,
+        account: &AccountName,
+        from: &FilePath,
+        to: &FilePath,
+        file: &FileRecord,
+        now_ms: u64,
+    ) {
         if !self.comes_in_by_name(from, to, file.transfer) {
             return;
         }
         let Some(origin) = self.transfers.get(&file.transfer).map(|row| row.node) else { return };
-        let route = self.routes.get(account).cloned();
+        let route = self.route_by_name(account, to, file, now_ms);
         let event = route.map(|route| {
             let lane = route.lane.clone().unwrap_or_else(|| LaneName::of(account));
             let FileRecord { blob, length, sha256, transfer, .. } = *file;
@@ -258,8 +282,11 @@ impl State {
                 row.ended_ms = None;
             }
         });
+        self.track(file.transfer, TransferChange::Renamed);
         if event.is_some() {
             self.ended_transfers.remove(&file.transfer);
+        } else {
+            self.track(file.transfer, TransferChange::Processed);
         }
     }
 

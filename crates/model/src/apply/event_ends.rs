@@ -1,6 +1,7 @@
 //! How events go on when work on them ends, fails or is lost, and how they end.
 
-use crate::event::{EventRecord, EventState, Run, Subject};
+use crate::event::{EventKind, EventRecord, EventState, Run, Subject};
+use crate::feed::TransferChange;
 use crate::ids::{EventId, LaneId, NodeId};
 use crate::journal::EventEnd;
 use crate::state::{State, parameter_names};
@@ -39,6 +40,7 @@ impl State {
         let Some(event) = self.events.get(&id).cloned() else { return };
         let EventState::Leased(lease) = event.state else { return };
         self.header.totals.leases_lost += 1;
+        self.drop_results(id);
         if let Some(step) = event.doubtful_step() {
             self.hold_event(id, step, &format!("the step was begun on node {} and {}", lease.node, loss.in_words()));
             return;
@@ -50,7 +52,7 @@ impl State {
         self.set_event_state(id, |event| event.lost_leases = lost_leases);
         let limit = self.number(parameter_names::POISON_LIMIT, 3);
         if u64::from(lost_leases) >= limit {
-            self.bury_event(id, &format!("given up: {lost_leases} times {}", loss.in_words()));
+            self.give_up(id, &format!("given up: {lost_leases} times {}", loss.in_words()));
         } else {
             let since_ms = self.header.clock_ms;
             self.set_event_state(id, |event| event.state = EventState::Ready { since_ms });
@@ -60,6 +62,13 @@ impl State {
     /// The event ends: its row goes, its contents are let go of, its transfer or journal entry says how it ended.
     pub(super) fn finish_event(&mut self, id: EventId, end: EventEnd, failure: Option<&str>) {
         let Some(event) = self.take_event(id) else { return };
+        let transfer = event.file().and_then(|file| self.transfers.get(&file.transfer));
+        let is_resubmitted = transfer.is_some_and(|row| row.event != Some(id));
+        if !is_resubmitted || self.run_files.contains(&id) {
+            self.quarantine_unscanned(&event);
+        }
+        self.forget_run(id);
+        self.note_scheduled_run(&event, |run| run.end = Some(end));
         let totals = &mut self.header.totals;
         match end {
             EventEnd::Completed => totals.events_completed += 1,
@@ -78,10 +87,15 @@ impl State {
                 self.release_content(file.blob);
                 let state = match end {
                     EventEnd::Completed => TransferState::Processed,
+                    // The contents of an empty file have followed it.
+                    EventEnd::Cancelled if failure.is_none() => TransferState::Processed,
                     _ => TransferState::FailedSubtransmission,
                 };
-                self.end_transfer(&event, state, failure);
+                if !is_resubmitted {
+                    self.end_transfer(&event, state, failure);
+                }
             }
+            Subject::Data(_) if matches!(event.kind, EventKind::Scheduled { .. }) => {}
             Subject::Data(_) => self.journal.note_end(Run::one(id), end, self.header.clock_ms),
         }
         self.unblock_next(&event);
@@ -136,6 +150,8 @@ impl State {
         // A dead letter's may have left the log of transfers already.
         if ended.is_some() {
             self.ended_transfers.insert(file.transfer);
+            let is_processed = state == TransferState::Processed;
+            self.track(file.transfer, if is_processed { TransferChange::Processed } else { TransferChange::Failed });
         }
     }
 
@@ -146,7 +162,7 @@ impl State {
         let failures = event.failures + 1;
         if !retryable || u64::from(failures) > limit {
             self.set_event_state(id, |event| event.failures = failures);
-            self.bury_event(id, reason);
+            self.give_up(id, reason);
             return;
         }
         let not_before_ms = self.header.clock_ms.saturating_add(self.retry_delay_ms(id, failures, cause));
@@ -165,11 +181,32 @@ impl State {
         self.count_in_lane(event.lane, |lane| lane.retried += 1);
         if let Some(file) = event.file() {
             self.transfers.update(&file.transfer, |row| row.failure = Some(reason.to_owned()));
+            self.track(file.transfer, TransferChange::Retrying);
+        }
+    }
+
+    /// A step runs again later, without having failed.
+    pub(super) fn let_event_wait(&mut self, id: EventId, reason: &str, delay_ms: u64) {
+        let not_before_ms = self.header.clock_ms.saturating_add(delay_ms);
+        self.set_event_state(id, |event| event.state = EventState::Waiting { not_before_ms });
+        let Some(transfer) = self.events.get(&id).and_then(EventRecord::file).map(|file| file.transfer) else { return };
+        if self.transfers.get(&transfer).is_some_and(|row| row.failure.as_deref() != Some(reason)) {
+            self.transfers.update(&transfer, |row| row.failure = Some(reason.to_owned()));
+            self.track(transfer, TransferChange::Waiting);
+        }
+    }
+
+    /// A step has failed for good: the route's steps for failures run once, then the event goes to the dead letters.
+    fn give_up(&mut self, id: EventId, reason: &str) {
+        match self.end_failure_branch(id) {
+            Some(first) => self.bury_event(id, &format!("{first}; the steps for failures failed too: {reason}")),
+            None if self.begin_failure_branch(id, reason) => {}
+            None => self.bury_event(id, reason),
         }
     }
 
     /// The event goes to the dead letters.
-    fn bury_event(&mut self, id: EventId, reason: &str) {
+    pub(super) fn bury_event(&mut self, id: EventId, reason: &str) {
         let since_ms = self.header.clock_ms;
         self.header.totals.events_failed += 1;
         self.set_event_state(id, |event| event.state = EventState::Dead { since_ms, reason: reason.to_owned() });
@@ -189,6 +226,7 @@ impl State {
                 row.state = TransferState::Paused;
                 row.failure = Some(format!("outcome of step {step} unknown: {reason}"));
             });
+            self.track(transfer, TransferChange::OutcomeUnknown);
         }
         self.set_event_state(id, |event| event.state = EventState::OutcomeUnknown { since_ms, step, reason });
     }
@@ -197,7 +235,7 @@ impl State {
 impl EventRecord {
     /// Whether nothing but its row, its journal entry and its lane's count tell of it: no file, no transfer, no ordering key.
     pub(super) fn is_plain(&self) -> bool {
-        self.data().is_some() && self.ordering_key().is_none()
+        matches!(self.kind, EventKind::Own(_)) && self.ordering_key().is_none()
     }
 
     /// The step that a worker has begun and that must not be repeated blindly.

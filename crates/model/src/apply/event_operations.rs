@@ -4,10 +4,12 @@ use std::sync::Arc;
 
 use crate::command::{EventAction, ResolveAnswer};
 use crate::event::{EventRecord, EventState};
+use crate::feed::TransferChange;
 use crate::ids::EventId;
 use crate::journal::EventEnd;
 use crate::outcome::{Outcome, Rejection};
 use crate::party::{Route, Step};
+use crate::route_run::StepProgress;
 use crate::state::State;
 use crate::transfer::TransferState;
 
@@ -60,13 +62,23 @@ impl State {
                 self.finish_event(id, EventEnd::Cancelled, Some("cancelled"));
             }
             // Its worker is stopped, what it reports is refused; not in a step that may have had an effect.
-            (EventAction::Cancel, S::Leased(_)) if event.doubtful_step().is_none() => {
+            (EventAction::Cancel, S::Leased(_))
+                if event.doubtful_step().is_none() && !self.step_progress(id, event.next_step).is_in_doubt =>
+            {
                 self.header.totals.leases_lost += 1;
                 self.finish_event(id, EventEnd::Cancelled, Some("cancelled"));
             }
             (EventAction::Resolve(answer), S::OutcomeUnknown { step, .. }) => {
-                let next_step = if *answer == ResolveAnswer::Happened { step + 1 } else { *step };
-                self.revive_event(&event, next_step, None);
+                let (happened, progress) =
+                    (u32::from(*answer == ResolveAnswer::Happened), self.step_progress(id, *step));
+                // The answer is about the one file in doubt: the step continues with its other files.
+                if progress.is_in_doubt {
+                    self.set_progress(
+                        id,
+                        StepProgress { done: progress.done + happened, is_in_doubt: false, ..progress },
+                    );
+                }
+                self.revive_event(&event, if progress.is_in_doubt { *step } else { step + happened }, None);
             }
             (_, state) => return Err(Rejection::WrongEventState { event: id, state: state.name().to_owned() }),
         }
@@ -74,6 +86,12 @@ impl State {
     }
 
     pub(super) fn revive_event(&mut self, event: &EventRecord, next_step: u32, route: Option<&Arc<Route>>) {
+        if route.is_some() {
+            if self.run_files.contains(&event.id) {
+                self.quarantine_unscanned(event);
+            }
+            self.forget_run(event.id);
+        }
         let since_ms = self.header.clock_ms;
         self.set_event_state(event.id, |row| {
             if let Some(route) = route {
@@ -91,6 +109,7 @@ impl State {
             row.failure = None;
         });
         self.ended_transfers.remove(&file.transfer);
+        self.track(file.transfer, TransferChange::Resumed);
     }
 }
 

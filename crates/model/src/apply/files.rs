@@ -5,12 +5,14 @@ use std::sync::Arc;
 use crate::audit::EncodedCommand;
 use crate::command::{Command, PutCondition};
 use crate::event::{EventHeader, EventKind, EventRecord, EventState, FileSubject, Subject};
+use crate::feed::TransferChange;
 use crate::file::{BlobRecord, FileRecord};
 use crate::folder::Entry;
 use crate::ids::{BlobId, EventId, NodeId, Sha256, TransferId};
 use crate::journal::EventEnd;
 use crate::names::{AccountName, FilePath, LaneName};
 use crate::outcome::{Outcome, Rejection};
+use crate::selector::Arrival;
 use crate::shared::Shared;
 use crate::state::{State, parameter_names};
 use crate::transfer::{Transfer, TransferState};
@@ -28,12 +30,18 @@ pub(super) struct FileTarget {
     client_modified_ms: Option<u64>,
     /// It stays as it is, also if it is empty.
     is_complete: bool,
+    /// The scanner for which it is held.
+    scanner: Option<AccountName>,
 }
 
 impl FileTarget {
     /// The client has said that all has come.
     pub(super) fn completed(self) -> Self {
         Self { is_complete: true, ..self }
+    }
+
+    pub(super) fn modified_at(self, client_modified_ms: Option<u64>) -> Self {
+        Self { client_modified_ms, ..self }
     }
 }
 
@@ -51,7 +59,7 @@ impl State {
             return Ok(Outcome::FileStored { transfer: *transfer, event, replaced: false });
         }
         let target = self.check_file(command, 0, false)?;
-        Ok(self.record_file(command, FileTarget { client_modified_ms, ..target }))
+        Ok(self.record_file(command, target.modified_at(client_modified_ms)))
     }
 
     pub(super) fn store_file(
@@ -77,7 +85,21 @@ impl State {
         freed_bytes: u64,
         is_part: bool,
     ) -> Result<FileTarget, Rejection> {
-        let Command::FileStored { account, path, blob, length, holders, condition, .. } = command else {
+        let Command::FileStored { path, .. } = command else { unreachable!("dispatched by variant") };
+        self.check_file_named(command, path, freed_bytes, is_part)
+    }
+
+    /// The same, of a file whose route is chosen by `name`.
+    pub(super) fn check_file_named(
+        &self,
+        command: &Command,
+        name: &FilePath,
+        freed_bytes: u64,
+        is_part: bool,
+    ) -> Result<FileTarget, Rejection> {
+        let Command::FileStored { account, path, blob, length, holders, condition, protocol, remote, now_ms, .. } =
+            command
+        else {
             unreachable!("dispatched by variant");
         };
         if self.blobs.contains(blob) && !is_part {
@@ -96,14 +118,17 @@ impl State {
         }
         // What follows on the upload begins with the final name.
         let is_final = !self.has_folders() || !self.temporary_names().contain(path.file_name());
-        let route = self.routes.get(account).filter(|_| is_final).cloned();
+        let scanner = self.options_of(account).hold_until_scanned().filter(|_| *length > 0).cloned();
+        let properties = old.as_ref().map_or(&None, |old| &old.properties);
+        let arrival = Arrival { path: name, length: *length, protocol: *protocol, remote, properties, at_ms: *now_ms };
+        let route = self.route_for(account, &arrival, scanner.as_ref()).filter(|_| is_final);
         let lane = route.as_ref().map(|route| route.lane.clone().unwrap_or_else(|| LaneName::of(account)));
         if let Some(lane) = &lane {
             self.check_room(self.queue_bounds(), 0, 0)?;
             self.check_lane(lane)?;
         }
         let route = route.zip(lane);
-        Ok(FileTarget { copies, replaces: old.is_some(), route, client_modified_ms: None, is_complete: false })
+        Ok(FileTarget { copies, replaces: old.is_some(), route, client_modified_ms: None, is_complete: false, scanner })
     }
 
     /// Lets the file of a `FileStored` appear, after [`State::check_file`].
@@ -111,12 +136,15 @@ impl State {
         let Command::FileStored { account, path, blob, length, sha256, node, now_ms, .. } = command else {
             unreachable!("dispatched by variant");
         };
-        let FileTarget { copies, replaces, route, client_modified_ms, is_complete } = target;
+        let FileTarget { copies, replaces, route, client_modified_ms, is_complete, scanner } = target;
         self.advance_clock(*now_ms);
         self.header.last_transfer += 1;
         let transfer = TransferId(self.header.last_transfer);
         let row = BlobRecord { length: *length, sha256: *sha256, holders: copies.clone(), references: 0 };
         self.blobs.insert(*blob, row);
+        if let Some(scanner) = scanner {
+            self.blobs.held.insert(*blob, scanner);
+        }
         let former = self.file(account, path);
         let properties = former.and_then(|former| former.properties.clone());
         if let Some(empty) = former.filter(|former| former.length == 0).map(|former| former.transfer) {
@@ -149,7 +177,6 @@ impl State {
         let event = self.transfers.get(&transfer).and_then(|row| row.event).filter(|event| self.is_put_off(*event));
         if let Some(event) = event {
             self.finish_event(event, EventEnd::Cancelled, None);
-            self.transfers.update(&transfer, |row| row.state = TransferState::Processed);
         }
     }
 
@@ -221,6 +248,19 @@ impl State {
         &mut self,
         account: &AccountName,
         file: FileSubject,
+        start: (NodeId, Option<u64>),
+        route: Arc<crate::party::Route>,
+        lane: &LaneName,
+    ) -> EventId {
+        self.blobs.refer_to(file.blob);
+        self.announce(account, (EventKind::FileReceived, Subject::File(Box::new(file))), start, route, lane)
+    }
+
+    /// Queues an event of the cluster's own.
+    pub(super) fn announce(
+        &mut self,
+        account: &AccountName,
+        (kind, subject): (EventKind, Subject),
         (origin, not_before_ms): (NodeId, Option<u64>),
         route: Arc<crate::party::Route>,
         lane: &LaneName,
@@ -229,9 +269,8 @@ impl State {
         self.header.totals.events_published += 1;
         let id = EventId(self.header.last_event);
         let now_ms = self.header.clock_ms;
-        self.blobs.refer_to(file.blob);
         let header = Shared::new(EventHeader {
-            kind: EventKind::FileReceived,
+            kind,
             account: account.clone(),
             lane: self.lane_or_new(lane),
             priority: route.priority.unwrap_or_default(),
@@ -242,7 +281,7 @@ impl State {
             Some(not_before_ms) => EventState::Waiting { not_before_ms },
             None => EventState::Ready { since_ms: now_ms },
         };
-        let event = EventRecord::new(id, header, Subject::File(Box::new(file)), state, now_ms);
+        let event = EventRecord::new(id, header, subject, state, now_ms);
         self.count_in_lane(event.lane, |lane| lane.published += 1);
         self.queue.add(&event);
         self.events.insert(event);
@@ -279,8 +318,12 @@ impl State {
         };
         self.transfers.insert(id, row);
         self.transfer_of_blob.insert(*blob, id);
+        self.track(id, TransferChange::Received);
         if ended {
             self.ended_transfers.insert(id);
+            if !self.temporary_names().contain(path.file_name()) {
+                self.track(id, TransferChange::Processed);
+            }
         }
         self.prune_transfers();
     }
@@ -311,7 +354,7 @@ impl State {
     }
 
     /// Takes a name out, and the contents when nothing else names them.
-    fn drop_file(&mut self, account: &AccountName, path: &FilePath) {
+    pub(super) fn drop_file(&mut self, account: &AccountName, path: &FilePath) {
         let at = self.place(account, path.as_str());
         if let Some(file) = self.replace(&at, None).as_ref().and_then(Entry::file) {
             self.release_content(file.blob);
@@ -362,12 +405,12 @@ impl State {
         if old.owner != new.owner {
             self.check_room_of(&new, entry.usage())?;
         }
-        self.check_final_name(account, from, to, &entry)?;
+        self.check_final_name(account, from, to, &entry, now_ms)?;
         self.advance_clock(now_ms);
         // Name it anew before the old name goes: the contents must not lose their last reference in between.
         self.put_file(account, to, record.clone());
         self.drop_file(account, from);
-        self.name_finally(account, from, to, &record);
+        self.name_finally(account, from, to, &record, now_ms);
         Ok(outcome)
     }
 

@@ -1,6 +1,6 @@
 //! Integrations, and wrong passwords of people in directories.
 
-use crate::integration::{DirectoryRefusals, INTEGRATION_MAX_BYTES, INTEGRATIONS_MAX, Integration};
+use crate::integration::{DirectoryRefusals, INTEGRATION_MAX_BYTES, INTEGRATIONS_MAX, Integration, OF_PARTNERS_MAX};
 use crate::names::AccountName;
 use crate::outcome::{Outcome, Rejection};
 use crate::party::Sealed;
@@ -21,8 +21,17 @@ impl State {
         if integration.text_bytes() > INTEGRATION_MAX_BYTES {
             return Err(Rejection::IntegrationTooLong { limit: INTEGRATION_MAX_BYTES as u64 });
         }
-        if former.is_none() && self.integrations.len() >= INTEGRATIONS_MAX {
-            return Err(Rejection::TooManyIntegrations { limit: INTEGRATIONS_MAX as u64 });
+        let limit = if integration.is_of_partners() { OF_PARTNERS_MAX } else { INTEGRATIONS_MAX };
+        let similar =
+            self.integrations.values().filter(|row| row.is_of_partners() == integration.is_of_partners()).count();
+        if former.is_none() && similar >= limit {
+            return Err(Rejection::TooManyIntegrations { limit: limit as u64 });
+        }
+        if former.is_some_and(|former| former.kind != integration.kind) {
+            self.retire_integration(name)?;
+        }
+        if integration.kind == Integration::TRACKING && !self.feed_readers.contains(name) {
+            self.feed_readers.insert(name.clone(), self.feed_position());
         }
         self.advance_clock(now_ms);
         let version = self.next_version();
@@ -38,8 +47,24 @@ impl State {
         let no_such = || Rejection::NoSuchIntegration { name: name.clone() };
         let version = self.integrations.get(name).ok_or_else(no_such)?.version;
         check_version(expected_version, version)?;
+        self.retire_integration(name)?;
         self.integrations.remove(name);
         Ok(Outcome::Done)
+    }
+
+    /// Refused while the integration has the only copy of a file.
+    fn retire_integration(&mut self, name: &AccountName) -> Result<(), Rejection> {
+        let objects: Vec<_> = self.objects.iter().filter(|(_, row)| row.site == *name).map(|(blob, _)| *blob).collect();
+        let only = objects.iter().filter(|blob| self.blobs.get(blob).is_some_and(|row| row.holders.is_empty())).count();
+        if only > 0 {
+            let by = format!("it has the only copy of {only} files");
+            return Err(Rejection::IntegrationInUse { name: name.clone(), by });
+        }
+        for blob in objects {
+            self.objects.remove(&blob);
+        }
+        self.feed_readers.remove(name);
+        Ok(())
     }
 
     pub(super) fn seal_integration(

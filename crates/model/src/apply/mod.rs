@@ -20,17 +20,22 @@ mod leaving;
 mod locks;
 mod login;
 mod members;
+mod object_store;
 mod parameters;
 mod parties;
 mod partner_groups;
 mod partner_sessions;
 mod publish;
+mod quarantine;
 mod restored;
 mod resubmission;
+mod route_runs;
 mod routes;
+mod schedules;
 mod second_factor;
 mod secret;
 mod ssh;
+mod tracking;
 mod trust;
 mod uploads;
 mod work;
@@ -41,7 +46,10 @@ use crate::outcome::{Outcome, Rejection};
 use crate::state::State;
 
 pub use clock::REST_MS;
+pub use object_store::{ObjectChange, StoredObject};
+pub use quarantine::QuarantinedFile;
 pub use restored::NewHome;
+pub use schedules::{Firing, Schedule, ScheduleRun};
 
 /// Clocks of nodes may differ by this much.
 pub const CLOCK_TOLERANCE_MS: u64 = 60_000;
@@ -81,7 +89,7 @@ impl State {
                 | C::SealIntegration { .. }
                 | C::DirectoryAnswered { .. }
         );
-        if command.needs_folders() || makes_new_rows {
+        if command.needs_folders() || command.needs_automation() || makes_new_rows {
             self.check_formats(command)?;
         }
         match command {
@@ -216,6 +224,13 @@ impl State {
             C::ChangeSshHostKeys { change, now_ms } => self.change_ssh_host_keys(change, *now_ms),
             C::WithContents { contents, command } => self.with_contents(contents, command),
             C::ContentsWritten { node, contents } => self.contents_written(*node, contents),
+            C::ChangeRun { .. } => self.change_run(command),
+            C::FireSchedule { account, kind, firing, node, now_ms } => {
+                self.fire_schedule((account.clone(), kind.clone()), *firing, *node, *now_ms)
+            }
+            C::EndQuarantine { blob, releases } => self.end_quarantine(*blob, *releases),
+            C::FeedRead { reader, position } => self.feed_read(reader, *position),
+            C::ChangeObject { blob, change, now_ms } => self.change_object(*blob, change, *now_ms),
             C::RetryEvent(withdrawn)
             | C::DiscardEvent(withdrawn)
             | C::ResolveEvent(withdrawn)

@@ -23,6 +23,13 @@ impl State {
         if text_bytes(&options) > OPTIONS_MAX_BYTES {
             return Err(Rejection::AccountOptionsTooLong { limit: OPTIONS_MAX_BYTES as u64 });
         }
+        for option in changes {
+            if let AccountOption::HoldUntilScanned(Some(name)) = option
+                && self.integrations.get(name).is_none_or(|row| row.kind != crate::Integration::SCANNER)
+            {
+                return Err(Rejection::NoSuchScanner { name: name.clone() });
+            }
+        }
         for option in &options {
             if let AccountOption::Groups(groups) = option
                 && let Some(missing) = groups.iter().find(|group| !self.partner_groups.contains(group))

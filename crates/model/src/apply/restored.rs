@@ -65,6 +65,12 @@ impl State {
         let node = self.move_in(home)?;
         // The archive contains the carried contents like all others.
         self.blobs.drop_all_carried();
+        // Objects belong to the former cluster, which may still delete them.
+        self.objects = Table::default();
+        // The former cluster may have run the firings since the backup.
+        for key in self.schedules.iter().map(|(key, _)| key.clone()).collect::<Vec<_>>() {
+            self.schedules.update(&key, |row| row.settled_ms = row.settled_ms.max(home.now_ms));
+        }
         let contents: Vec<_> = self.blobs.iter().map(|(id, _)| *id).collect();
         for content in contents {
             self.blobs.change_holders(content, |holders| *holders = vec![node]);
@@ -78,6 +84,7 @@ impl State {
     fn leave_behind(&mut self, member: &Member) {
         let leased: Vec<EventId> = self.leased_to(member.id).map(|event| event.id).collect();
         for id in leased {
+            self.drop_results(id);
             let step = self.events.get(&id).and_then(|event| event.doubtful_step());
             match step {
                 Some(step) => self.hold_event(id, step, "the step had begun when the backup was taken"),

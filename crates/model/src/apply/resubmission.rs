@@ -1,10 +1,12 @@
 //! A file that came in is worked on again, as its account's route says now.
 
 use crate::event::{EventState, FileSubject};
+use crate::feed::TransferChange;
 use crate::ids::{NodeId, TransferId};
 use crate::journal::EventEnd;
 use crate::names::LaneName;
 use crate::outcome::{Outcome, Rejection};
+use crate::selector::Arrival;
 use crate::state::State;
 use crate::transfer::TransferState;
 
@@ -19,7 +21,9 @@ impl State {
     ) -> Result<Outcome, Rejection> {
         let row = self.transfers.get(&id).cloned().ok_or(Rejection::NoSuchTransfer { transfer: id })?;
         let no_route = || Rejection::NoRoute { account: row.account.clone() };
-        let route = self.routes.get(&row.account).cloned().ok_or_else(no_route)?;
+        let properties = self.file(&row.account, &row.path).map_or(&None, |file| &file.properties);
+        let arrival = Arrival { properties, ..row.arrival() };
+        let route = self.route_for(&row.account, &arrival, self.blobs.held.get(&row.blob)).ok_or_else(no_route)?;
         let former = row.event.and_then(|event| self.events.get(&event));
         let former = match former.map(|event| (event.id, &event.state)) {
             None => None,
@@ -43,9 +47,6 @@ impl State {
         self.advance_clock(now_ms);
         let file = FileSubject { path: row.path, blob: row.blob, length: row.length, sha256: row.sha256, transfer: id };
         let event = self.announce_file(&row.account, file, (node, None), route, &lane);
-        if let Some(former) = former {
-            self.finish_event(former, EventEnd::Discarded, None);
-        }
         self.transfers.update(&id, |row| {
             row.state = TransferState::InProgress;
             row.event = Some(event);
@@ -53,7 +54,12 @@ impl State {
             row.worker = None;
             row.failure = None;
         });
+        if let Some(former) = former {
+            self.finish_event(former, EventEnd::Discarded, None);
+        }
         self.ended_transfers.remove(&id);
+        self.quarantine.update(&row.blob, |held| held.event = event);
+        self.track(id, TransferChange::Resumed);
         Ok(Outcome::Resubmitted { event })
     }
 }

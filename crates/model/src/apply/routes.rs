@@ -37,6 +37,14 @@ impl State {
         if old.is_none() && !is_of_files && self.kinds_of(account).count() >= MAX_KINDS {
             return Err(Rejection::TooManyRoutes { limit: MAX_KINDS as u64 });
         }
+        if steps.is_empty() {
+            self.schedules.remove(&key);
+        } else if kind.schedule_name().is_some() && old.is_none_or(|old| old.steps.first() != steps.first()) {
+            // New times count from now: their past firings were not missed.
+            let mut row = self.schedules.get(&key).cloned().unwrap_or_default();
+            row.settled_ms = row.settled_ms.max(self.header.clock_ms);
+            self.schedules.insert(key.clone(), row);
+        }
         let version = self.next_version();
         let route = Arc::new(Route { steps: steps.to_vec(), version, lane: lane.cloned(), priority });
         match (is_of_files, steps.is_empty()) {
@@ -56,7 +64,13 @@ impl State {
     pub(super) fn remove_kind_routes(&mut self, account: &AccountName) {
         let kinds: Vec<_> = self.kinds_of(account).cloned().collect();
         for kind in kinds {
-            self.kind_routes.remove(&(account.clone(), kind));
+            let key = (account.clone(), kind);
+            self.kind_routes.remove(&key);
+            self.schedules.remove(&key);
+        }
+        let counters = self.counters.range((account.clone(), String::new())..).map(|(key, _)| key.clone());
+        for key in counters.take_while(|(owner, _)| owner == account).collect::<Vec<_>>() {
+            self.counters.remove(&key);
         }
     }
 

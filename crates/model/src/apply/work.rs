@@ -2,6 +2,7 @@
 
 use crate::command::Command;
 use crate::event::{EventRecord, EventState, FileSubject, Lease, Run};
+use crate::feed::TransferChange;
 use crate::file::FileRecord;
 use crate::folder::Entry;
 use crate::ids::{EventId, NodeId, SessionId, TransferId};
@@ -70,7 +71,7 @@ impl State {
     }
 
     /// The lease, if it is the one that is valid now.
-    fn check_lease(
+    pub(super) fn check_lease(
         &self,
         event: EventId,
         attempt: u32,
@@ -244,10 +245,12 @@ impl State {
             let run = done.take_if(|run| run.end() != result.event);
             self.finish_plain_events(run, node);
             match self.check_lease(result.event, result.attempt, node, session) {
-                Ok((event, _)) if result.end == WorkEnd::Done && event.is_plain() => match &mut done {
-                    Some(run) => run.count += 1,
-                    None => done = Some(Run::one(result.event)),
-                },
+                Ok((event, _)) if result.end == WorkEnd::Done && event.is_plain() && !self.runs.contains(&event.id) => {
+                    match &mut done {
+                        Some(run) => run.count += 1,
+                        None => done = Some(Run::one(result.event)),
+                    }
+                }
                 Ok(_) => self.take_result(node, result),
                 Err(_) => {
                     self.header.totals.results_stale += 1;
@@ -259,16 +262,31 @@ impl State {
         Ok(Outcome::Completed { stale })
     }
 
-    fn take_result(&mut self, node: NodeId, result: &WorkResult) {
-        let Some(event) = self.events.get(&result.event) else { return };
-        if let Some(file) = event.file() {
-            self.transfers.update(&file.transfer, |row| {
+    /// The transfers of all files that the steps have worked on get the reports.
+    fn record_reports(&mut self, event: &EventRecord, node: NodeId, result: &WorkResult) {
+        let own = event.file().map(|file| file.transfer);
+        let selected = self.run_files.get(&event.id).into_iter().flatten().map(|one| one.file.transfer);
+        for transfer in own.into_iter().chain(selected).collect::<std::collections::BTreeSet<_>>() {
+            self.transfers.update(&transfer, |row| {
                 keep_reports(&mut row.steps, &result.steps, MAX_REPORTS);
                 row.worker = Some((node, result.worker));
             });
+            for report in &result.steps {
+                self.track(transfer, TransferChange::StepEnded(Box::new(report.clone())));
+            }
         }
+        self.note_scheduled_run(event, |run| keep_reports(&mut run.steps, &result.steps, MAX_REPORTS));
+    }
+
+    fn take_result(&mut self, node: NodeId, result: &WorkResult) {
+        let Some(event) = self.events.get(&result.event).cloned() else { return };
+        self.record_reports(&event, node, result);
+        self.drop_results(result.event);
         if result.end == WorkEnd::Done {
-            return self.finish_event(result.event, EventEnd::Completed, None);
+            return match self.end_failure_branch(result.event) {
+                Some(reason) => self.bury_event(result.event, &reason),
+                None => self.finish_event(result.event, EventEnd::Completed, None),
+            };
         }
         let succeeded = |step: &&StepReport| matches!(step.result, StepResult::Succeeded { .. });
         let reached = result.steps.iter().filter(succeeded).map(|step| step.step + 1).max();
@@ -286,6 +304,7 @@ impl State {
                 self.fail_event(result.event, reason, true, Cause::Postponed { delay_ms: *delay_ms });
             }
             WorkEnd::OutcomeUnknown { step, reason } => self.hold_event(result.event, *step, reason),
+            WorkEnd::Waiting { reason, delay_ms } => self.let_event_wait(result.event, reason, *delay_ms),
             WorkEnd::Returned => {
                 let since_ms = self.header.clock_ms;
                 self.set_event_state(result.event, |row| row.state = EventState::Ready { since_ms });

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use crate::ids::{BlobId, EventId, NodeId, SessionId, Sha256, TransferId};
-use crate::names::{EventKey, FilePath, KindName};
+use crate::names::{EventKey, FilePath, KindName, KindPattern};
 use crate::party::Route;
 use crate::payload::Payload;
 use crate::shared::Shared;
@@ -28,6 +28,8 @@ pub enum EventKind {
     FileReceived,
     /// An application's own kind.
     Own(KindName),
+    /// A schedule has fired.
+    Scheduled { kind: KindPattern, due_ms: u64 },
 }
 
 impl EventKind {
@@ -38,6 +40,7 @@ impl EventKind {
         match self {
             Self::FileReceived => Self::FILE_RECEIVED,
             Self::Own(name) => name.as_str(),
+            Self::Scheduled { kind, .. } => kind.as_str(),
         }
     }
 }

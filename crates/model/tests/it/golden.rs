@@ -105,6 +105,7 @@ fn samples() -> BTreeMap<String, Command> {
             },
         },
     ];
+    samples.extend(crate::automation::samples());
     let mut runner = TestRunner::deterministic();
     samples.extend((0..2000).map(|_| any_command().new_tree(&mut runner).unwrap().current()));
     samples.into_iter().rev().map(|command| (variant(&command), command)).collect()
@@ -134,6 +135,10 @@ fn steps_and_ends_of_work_keep_their_form() {
     keeps(Step::ChecksumOfFile, "07");
     keeps(WorkEnd::Failed { reason: "no".to_owned(), retryable: true }, "01026e6f01");
     keeps(WorkEnd::Postponed { reason: "no".to_owned(), delay_ms: 300 }, "05026e6fac02");
+    keeps(WorkEnd::Waiting { reason: "no".to_owned(), delay_ms: 300 }, "06026e6fac02");
+    keeps(Step::Scan { scanner: name("a") }, "0a0161");
+    keeps(Step::Action { kind: ActionKind::Notify, settings: "{}".to_owned() }, "080f027b7d");
+    keeps(RunChange::ForgetFetched { source: Sha256([0; 32]), files: Vec::new() }, &format!("0a{}", "00".repeat(33)));
 }
 
 #[test]
@@ -169,5 +174,5 @@ fn commands_of_version_1_are_read() {
     } else {
         assert!(missing.is_empty(), "no golden sample of {missing:?}: run the test with UPDATE_GOLDEN=1");
     }
-    assert!(kept.len() >= 85, "{} samples are fewer than there are commands", kept.len());
+    assert!(kept.len() >= 90, "{} samples are fewer than there are commands", kept.len());
 }

@@ -7,6 +7,7 @@ mod acme;
 mod activity;
 mod api_tokens;
 mod audit;
+mod automation;
 mod carried;
 mod common;
 mod copies;

@@ -197,7 +197,9 @@ fn rows(state: &State) -> [(&'static str, usize); 31] {
 /// A new version needs a sample of its own: `UPDATE_GOLDEN=1` writes the missing one. A sample that is there never changes.
 #[test]
 fn snapshots_from_version_9_on_open_completely_and_the_state_works() {
-    let newest = encoded(&filled_with_folders());
+    let mut newest = filled_with_folders();
+    crate::automation::fill(&mut newest);
+    let newest = encoded(&newest);
     let current = version_of(&newest);
     if std::env::var_os("UPDATE_GOLDEN").is_some() && !sample_file(current).exists() {
         std::fs::write(sample_file(current), newest).unwrap();
@@ -217,7 +219,16 @@ fn snapshots_from_version_9_on_open_completely_and_the_state_works() {
         assert_eq!(of_ssh, [usize::from(version >= 12); 3], "version {version}");
         let carried: Vec<_> = state.blobs.carried().values().map(|content| content.bytes.read().unwrap()).collect();
         assert_eq!(carried.concat(), if version >= 13 { &b"abc"[..] } else { b"" }, "version {version}");
-        assert_eq!(state.integrations.len(), usize::from(version >= 14), "version {version}");
+        assert_eq!(state.integrations.contains(&name("corp")), version >= 14, "version {version}");
+        let since_16 = [
+            state.run_files.len(),
+            state.counters.len(),
+            state.schedules.len(),
+            state.quarantine.len(),
+            state.feed_readers.len(),
+            state.objects.len(),
+        ];
+        assert_eq!(since_16, [usize::from(version >= 16); 6], "version {version}");
         let options = state.options_of(&name("b"));
         let said = (version >= 14).then_some(("Bob", 9));
         assert_eq!(options.contact().zip(options.expires_ms()), said, "version {version}");

@@ -15,7 +15,7 @@ use crate::shutdown;
 use crate::testing::wait_until;
 
 /// Those of a node without peers. `memory` is the process's own; traces and links are tested where they are.
-const KNOWN: [&str; 17] = [
+const KNOWN: [&str; 21] = [
     "carried-contents",
     "contents-check",
     "contents-sweep",
@@ -28,11 +28,15 @@ const KNOWN: [&str; 17] = [
     "gateway-observer",
     "heartbeats",
     "history",
+    "object-stores",
     "peer-addresses",
     "proposals",
     "replica-repair",
+    "schedules",
+    "services",
     "sftp",
     "snapshots",
+    "tracking",
 ];
 
 /// Threads of the store. They are tested with a disk that makes them panic.

@@ -2,13 +2,17 @@
 
 use std::sync::Arc;
 
-use flotilla_directory::Directories;
+use flotilla_client::api::IntegrationProblem;
+use flotilla_directory::{Directories, Health};
 use flotilla_edge::Edges;
+use flotilla_log::ReplicatedLog;
+use flotilla_model::AccountName;
+use flotilla_services::Services;
 use flotilla_sign_on::SignOns;
 use prometheus_client::encoding::EncodeLabelSet;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
-use prometheus_client::metrics::gauge::Gauge;
+use prometheus_client::metrics::gauge::{ConstGauge, Gauge};
 use prometheus_client::registry::Registry;
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
@@ -23,13 +27,57 @@ struct RequestLabels {
 }
 
 #[derive(Clone)]
-pub(crate) struct IntegrationMetrics(pub(crate) Arc<Directories>, pub(crate) Arc<SignOns>, pub(crate) Arc<Edges>);
+pub(crate) struct IntegrationMetrics {
+    pub(crate) log: Arc<dyn ReplicatedLog>,
+    pub(crate) directories: Arc<Directories>,
+    pub(crate) sign_ons: Arc<SignOns>,
+    pub(crate) edges: Arc<Edges>,
+    pub(crate) services: Arc<Services>,
+}
 
 impl IntegrationMetrics {
+    fn health(&self) -> impl Iterator<Item = (AccountName, Health)> {
+        [self.directories.health(), self.sign_ons.health(), self.edges.health(), self.services.health()]
+            .into_iter()
+            .flatten()
+    }
+
+    pub(crate) fn problems(&self) -> Vec<IntegrationProblem> {
+        let state = self.log.view().state;
+        let problem = |(name, health): (AccountName, Health)| {
+            let kind = state.integrations.get(&name)?.kind.clone();
+            Some(IntegrationProblem { name: name.to_string(), kind, problem: health.failure? })
+        };
+        self.health().filter_map(problem).collect()
+    }
+
+    fn register_backlog(&self, registry: &mut Registry) {
+        let (state, lag) = (self.log.view().state, Family::<IntegrationLabels, Gauge>::default());
+        for (name, position) in state.feed_readers.iter() {
+            lag.get_or_create(&IntegrationLabels { integration: name.to_string() })
+                .set((state.feed_position() - position) as i64);
+        }
+        registry.register(
+            "tracking_lag_entries",
+            "Entries of the tracking feed that the reader does not have yet",
+            lag,
+        );
+        registry.register(
+            "quarantined_files",
+            "Files in the quarantine",
+            ConstGauge::new(state.quarantine.len() as i64),
+        );
+        registry.register(
+            "stored_objects",
+            "Contents with a copy in an object store",
+            ConstGauge::new(state.objects.len() as i64),
+        );
+    }
+
     pub(crate) fn register(&self, registry: &mut Registry) {
         let (up, requests) =
             (Family::<IntegrationLabels, Gauge>::default(), Family::<RequestLabels, Counter>::default());
-        for (name, health) in self.0.health().into_iter().chain(self.1.health()).chain(self.2.health()) {
+        for (name, health) in self.health() {
             let integration = name.to_string();
             for (result, count) in [("answered", health.answered_total), ("failed", health.failed_total)] {
                 requests.get_or_create(&RequestLabels { integration: integration.clone(), result }).inc_by(count);
@@ -38,6 +86,7 @@ impl IntegrationMetrics {
         }
         registry.register("integration_up", "Whether the service answered this node last", up);
         registry.register("integration_requests", "Questions to the service", requests);
-        super::edges::register(&self.2, registry);
+        super::edges::register(&self.edges, registry);
+        self.register_backlog(registry);
     }
 }

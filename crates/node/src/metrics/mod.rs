@@ -41,7 +41,7 @@ pub(crate) struct Measured {
     ftps: FtpsMetrics,
     mesh: MeshMetrics,
     traces: TraceMetrics,
-    integrations: IntegrationMetrics,
+    pub(crate) integrations: IntegrationMetrics,
 }
 
 impl Measured {

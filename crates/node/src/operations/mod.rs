@@ -51,6 +51,7 @@ pub(crate) struct Operations {
     pub(crate) directories: Arc<Directories>,
     pub(crate) sign_ons: Arc<SignOns>,
     pub(crate) edges: Arc<Edges>,
+    pub(crate) services: Arc<flotilla_services::Services>,
     /// Ports of this node for SFTP and FTPS.
     pub(crate) partner_ports: Vec<u16>,
 }
@@ -102,9 +103,13 @@ impl Operations {
             let took_ms = started.elapsed().as_millis() as u64;
             return NodeAnswer::IntegrationTested { checks: vec![check(row.urls.join(" "), result, took_ms)] };
         }
-        let checks = match self.directories.named(name) {
-            Ok(directory) => directory.test().await,
-            Err(reason) => return NodeAnswer::IntegrationTested { checks: vec![check(String::new(), Err(reason), 0)] },
+        let service = state.integrations.get(name).filter(|row| flotilla_client::api::Service::of(row).is_some());
+        let checks = match (service, self.directories.named(name)) {
+            (Some(row), _) => self.services.test(name, row).await,
+            (None, Ok(directory)) => directory.test().await,
+            (None, Err(reason)) => {
+                return NodeAnswer::IntegrationTested { checks: vec![check(String::new(), Err(reason), 0)] };
+            }
         };
         let checks = checks.into_iter().map(|found| check(found.server, found.result, found.took_ms)).collect();
         NodeAnswer::IntegrationTested { checks }

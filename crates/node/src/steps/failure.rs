@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use flotilla_actors::ports::WorkOutcome;
-use flotilla_model::{WorkEnd, WorkItem};
+use flotilla_actors::ports::{ProposalError, WorkOutcome};
+use flotilla_model::{Rejection, WorkEnd, WorkItem};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum StepFailure {
@@ -15,11 +15,24 @@ pub(super) enum StepFailure {
     Internal { message: String },
     /// It may have had an effect and must not be done again by itself.
     OutcomeUnknown { message: String },
+    /// The step cannot run yet. No failure is counted.
+    Waiting { message: String, delay_ms: u64 },
     /// The lease is not valid any more: whatever was found out counts for nothing.
     LeaseLost,
 }
 
 impl StepFailure {
+    /// The message for the report of the step; `None` if the step does not count as run.
+    pub(super) fn reported(&self) -> Option<&str> {
+        match self {
+            Self::Failed { message, .. }
+            | Self::Postponed { message, .. }
+            | Self::Internal { message }
+            | Self::OutcomeUnknown { message } => Some(message),
+            Self::Waiting { .. } | Self::LeaseLost => None,
+        }
+    }
+
     pub(super) fn retryable(message: impl ToString) -> Self {
         Self::Failed { message: message.to_string(), retryable: true }
     }
@@ -39,10 +52,26 @@ impl StepFailure {
     }
 }
 
+impl From<ProposalError> for StepFailure {
+    fn from(error: ProposalError) -> Self {
+        let rejection = match error {
+            ProposalError::Rejected(rejection) => rejection,
+            ProposalError::NotDone { reason } | ProposalError::Unknown { reason } => return Self::internal(reason),
+        };
+        match rejection {
+            Rejection::StaleLease { .. } | Rejection::StaleSession { .. } => Self::LeaseLost,
+            rejection if rejection.is_temporary() => Self::internal(rejection),
+            // The partner may fetch and delete something meanwhile.
+            Rejection::QuotaBytes { .. } | Rejection::QuotaFiles { .. } => Self::retryable(rejection),
+            rejection => Self::permanent(rejection),
+        }
+    }
+}
+
 /// A line in the log for each run that failed: who looks for the cause there finds it with the event's number.
 pub(super) fn log(work: &WorkItem, outcome: &WorkOutcome) {
     let (message, reason) = match &outcome.end {
-        WorkEnd::Done | WorkEnd::Returned => return,
+        WorkEnd::Done | WorkEnd::Returned | WorkEnd::Waiting { .. } => return,
         WorkEnd::OutcomeUnknown { reason, .. } => ("the outcome of a step is unknown: somebody has to decide", reason),
         WorkEnd::Failed { reason, .. } | WorkEnd::FailedInternally { reason } | WorkEnd::Postponed { reason, .. } => {
             ("a step failed", reason)

@@ -1,5 +1,6 @@
 //! The steps of a route, carried out: the GMP workers' port to files, the log and the outside.
 
+mod actions;
 mod checksum;
 mod clients;
 mod command;
@@ -18,14 +19,14 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use async_trait::async_trait;
-use flotilla_actors::ports::{Progress, ProposalError, ReplicatedLog, StepRunner, WorkOutcome};
+use flotilla_actors::ports::{Progress, ReplicatedLog, StepRunner, WorkOutcome};
 use flotilla_clock::now_ms;
 use flotilla_files::Files;
-use flotilla_model::{
-    Command, Feature, NodeId, Outcome, Rejection, Step, StepReport, StepResult, WorkEnd, WorkItem, WorkerId,
-};
+use flotilla_model::{Command, Feature, NodeId, Outcome, Step, StepReport, StepResult, WorkEnd, WorkItem, WorkerId};
 use flotilla_pki::SecretHandle;
+use flotilla_services::Services;
 
+use actions::StepRun;
 pub(crate) use clients::{ClientError, HttpClients, causes, refused_certificate};
 pub(crate) use command::Guard;
 pub use command::{GUARD_ARGUMENT, guard_commands};
@@ -54,6 +55,9 @@ pub(crate) struct Steps {
     pub(crate) commands_dir: Option<PathBuf>,
     /// Of these programs.
     pub(crate) guard: Guard,
+    /// For the files that these programs return. Emptied when the node starts.
+    pub(crate) scratch_dir: PathBuf,
+    pub(crate) services: Arc<Services>,
 }
 
 #[async_trait]
@@ -80,8 +84,13 @@ impl Steps {
         watch: &RunWatch,
     ) -> WorkOutcome {
         let route = Arc::clone(&work.event.route);
+        let is_held = |file: &flotilla_model::FileSubject| self.log.view().state.is_held(file.blob);
+        let is_basic = !route.steps.iter().any(Step::is_automation) && !work.event.file().is_some_and(is_held);
         for (index, step) in route.steps.iter().enumerate().skip(work.event.next_step as usize) {
             let index = index as u32;
+            if !is_basic && self.ends_before(&work, step) {
+                break;
+            }
             progress.may_begin().await;
             if let Some(report) = self.held_back(&work, index, step, worker) {
                 progress.end(report);
@@ -98,7 +107,12 @@ impl Steps {
                 return WorkOutcome { steps: progress.ended(), end: WorkEnd::Returned };
             }
             let seen = watch.step(index, step.kind());
-            let result = self.run_step(&work, index, step, &progress, &seen).await;
+            let result = if is_basic {
+                self.run_step(&work, index, step, &progress, &seen).await
+            } else {
+                // Boxed: the many events with basic steps only do not pay for its size.
+                Box::pin(StepRun::new(self, &work, index, &progress).run(step, &seen)).await
+            };
             seen.end(&result);
             let report = |result| StepReport {
                 step: index,
@@ -110,43 +124,46 @@ impl Steps {
                 duration_us: start.elapsed().as_micros() as u64,
                 result,
             };
-            let end = match result {
-                Ok(detail) => {
-                    progress.end(report(StepResult::Succeeded { detail }));
-                    continue;
+            match result {
+                Ok(detail) => progress.end(report(StepResult::Succeeded { detail })),
+                Err(failure) => {
+                    if let Some(message) = failure.reported() {
+                        progress.end(report(StepResult::Failed { message: message.to_owned() }));
+                    }
+                    return WorkOutcome { steps: progress.ended(), end: self.end_of(failure, index, step) };
                 }
-                Err(StepFailure::LeaseLost) => WorkEnd::Returned,
-                Err(StepFailure::Failed { message, retryable }) => {
-                    progress.end(report(StepResult::Failed { message: message.clone() }));
-                    WorkEnd::Failed { reason: format!("{}: {message}", step.kind()), retryable }
-                }
-                Err(StepFailure::Postponed { message, delay }) => {
-                    progress.end(report(StepResult::Failed { message: message.clone() }));
-                    self.postponed(format!("{}: {message}", step.kind()), delay)
-                }
-                Err(StepFailure::Internal { message }) => {
-                    progress.end(report(StepResult::Failed { message: message.clone() }));
-                    WorkEnd::FailedInternally { reason: format!("{}: {message}", step.kind()) }
-                }
-                Err(StepFailure::OutcomeUnknown { message }) => {
-                    progress.end(report(StepResult::Failed { message: message.clone() }));
-                    WorkEnd::OutcomeUnknown { step: index, reason: message }
-                }
-            };
-            return WorkOutcome { steps: progress.ended(), end };
+            }
         }
         WorkOutcome { steps: progress.ended(), end: WorkEnd::Done }
+    }
+
+    /// A run ends at the steps for failures, and when a step has found no files.
+    fn ends_before(&self, work: &WorkItem, step: &Step) -> bool {
+        let (state, event) = (self.log.view().state, work.event.id);
+        *step == Step::OnFailure
+            || (state.run_files.get(&event).is_some_and(Vec::is_empty) && state.run_failure(event).is_none())
+    }
+
+    fn end_of(&self, failure: StepFailure, index: u32, step: &Step) -> WorkEnd {
+        let reason = |message: String| format!("{}: {message}", step.kind());
+        match failure {
+            StepFailure::LeaseLost => WorkEnd::Returned,
+            StepFailure::Failed { message, retryable } => WorkEnd::Failed { reason: reason(message), retryable },
+            StepFailure::Postponed { message, delay } => self.postponed(reason(message), delay),
+            StepFailure::Internal { message } => WorkEnd::FailedInternally { reason: reason(message) },
+            StepFailure::Waiting { message, delay_ms } => WorkEnd::Waiting { reason: reason(message), delay_ms },
+            StepFailure::OutcomeUnknown { message } => WorkEnd::OutcomeUnknown { step: index, reason: message },
+        }
     }
 }
 
 fn timeout_of(step: &Step) -> Duration {
     match step {
-        Step::Webhook { timeout_ms, .. } | Step::WebhookWith { timeout_ms, .. } | Step::Command { timeout_ms, .. } => {
-            Duration::from_millis(*timeout_ms) + SPARE_TIMEOUT
-        }
-        Step::Checksum | Step::ChecksumOfFile | Step::Publish { .. } | Step::PublishWith { .. } | Step::Log { .. } => {
-            STEP_TIMEOUT
-        }
+        Step::Webhook { timeout_ms, .. }
+        | Step::WebhookWith { timeout_ms, .. }
+        | Step::Command { timeout_ms, .. }
+        | Step::CommandWithFiles { timeout_ms, .. } => Duration::from_millis(*timeout_ms) + SPARE_TIMEOUT,
+        _ => STEP_TIMEOUT,
     }
 }
 
@@ -170,11 +187,11 @@ impl Steps {
             }
             Step::Command { program, arguments, timeout_ms, idempotent } => {
                 let timeout = Duration::from_millis(*timeout_ms);
-                let order = command::Order { program, arguments, timeout, idempotent: *idempotent };
+                let order = command::Order { program, arguments, timeout, idempotent: *idempotent, output: None };
                 self.command(&work.event, index, &order, progress).await
             }
             Step::Log { message } => Ok(log_line::write(&work.event, message)),
-            Step::Webhook { .. } | Step::WebhookWith { .. } => unreachable!("called above"),
+            _ => unreachable!("webhooks are called above, and actions by `StepRun`"),
         }
     }
 
@@ -201,30 +218,14 @@ impl Steps {
             Ok(_) => Ok(()),
             Err(StepFailure::LeaseLost) => Err(WorkEnd::Returned),
             // Noted or not, the step has not run.
-            Err(
-                StepFailure::Failed { message, .. }
-                | StepFailure::Postponed { message, .. }
-                | StepFailure::Internal { message }
-                | StepFailure::OutcomeUnknown { message },
-            ) => Err(WorkEnd::FailedInternally { reason: message }),
+            Err(failure) => {
+                Err(WorkEnd::FailedInternally { reason: failure.reported().unwrap_or_default().to_owned() })
+            }
         }
     }
 
     /// One command for a leased event.
     async fn propose(&self, command: Command) -> Result<Outcome, StepFailure> {
-        let rejection = match self.log.propose(command).await {
-            Ok(done) => return Ok(done.outcome),
-            Err(ProposalError::Rejected(rejection)) => rejection,
-            Err(ProposalError::NotDone { reason } | ProposalError::Unknown { reason }) => {
-                return Err(StepFailure::internal(reason));
-            }
-        };
-        Err(match rejection {
-            Rejection::StaleLease { .. } | Rejection::StaleSession { .. } => StepFailure::LeaseLost,
-            rejection if rejection.is_temporary() => StepFailure::internal(rejection),
-            // Whose account is full may fetch and delete something meanwhile.
-            Rejection::QuotaBytes { .. } | Rejection::QuotaFiles { .. } => StepFailure::retryable(rejection),
-            rejection => StepFailure::permanent(rejection),
-        })
+        Ok(self.log.propose(command).await?.outcome)
     }
 }

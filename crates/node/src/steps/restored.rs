@@ -1,7 +1,7 @@
 //! Steps of events that are older than a restore. The cluster that the backup was taken of may have carried them out since.
 
 use flotilla_clock::now_ms;
-use flotilla_model::{Step, StepReport, StepResult, WorkItem, WorkerId};
+use flotilla_model::{ActionKind, Step, StepReport, StepResult, WorkItem, WorkerId};
 
 use super::Steps;
 
@@ -11,7 +11,9 @@ pub(super) const REASON: &str =
 impl Steps {
     /// What is reported instead of a step that must not be repeated, until a person has decided about it.
     pub(super) fn held_back(&self, work: &WorkItem, index: u32, step: &Step, worker: WorkerId) -> Option<StepReport> {
-        if step.is_idempotent() || !self.log.view().state.may_have_happened_before(&work.event, index) {
+        // The records of deliveries are as old as the backup.
+        let is_send = matches!(step, Step::Action { kind: ActionKind::Send, .. });
+        if (step.is_idempotent() && !is_send) || !self.log.view().state.may_have_happened_before(&work.event, index) {
             return None;
         }
         Some(StepReport {

@@ -14,9 +14,15 @@ impl Steps {
 
     /// The same for each try of one step of one event, also before and after a restore, and different for every other one.
     pub(super) fn idempotency_key(&self, event: &EventRecord, step: u32) -> String {
-        let former = self.log.view().state.former_cluster_of(event.id);
-        let cluster_id = former.map_or(self.cluster_id, |former| former.id);
-        format!("{cluster_id:032x}-{}-{step}", event.id)
+        let state = self.log.view().state;
+        let cluster_id = state.former_cluster_of(event.id).map_or(self.cluster_id, |former| former.id);
+        let key = format!("{cluster_id:032x}-{}-{step}", event.id);
+        // A step runs once for each file of a run.
+        let position = state
+            .run_files
+            .get(&event.id)
+            .and_then(|files| files.iter().position(|one| Some(&one.file) == event.file()));
+        position.map_or_else(|| key.clone(), |position| format!("{key}-{position}"))
     }
 
     /// The whole contents, verified as they come.

@@ -91,7 +91,7 @@ impl RunWatch {
             | WorkEnd::FailedInternally { reason }
             | WorkEnd::Postponed { reason, .. } => RunEnd::Failed { reason },
             WorkEnd::OutcomeUnknown { reason, .. } => RunEnd::OutcomeUnknown { reason },
-            WorkEnd::Returned => RunEnd::Returned,
+            WorkEnd::Returned | WorkEnd::Waiting { .. } => RunEnd::Returned,
         });
     }
 }
@@ -110,6 +110,7 @@ impl StepWatch {
                 | StepFailure::Internal { message },
             ) => StepEnd::Failed { reason: message },
             Err(StepFailure::OutcomeUnknown { message }) => StepEnd::OutcomeUnknown { reason: message },
+            Err(StepFailure::Waiting { .. }) => StepEnd::Waiting,
             Err(StepFailure::LeaseLost) => StepEnd::LeaseLost,
         };
         if let Some(span) = self.span.take() {

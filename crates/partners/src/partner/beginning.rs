@@ -5,7 +5,7 @@ use flotilla_model::{FileRecord, PartialUpload, PutCondition, State};
 
 use super::Seen;
 use crate::codes;
-use crate::download::{open, open_parts};
+use crate::download::{open, open_even_if_held, open_parts};
 use crate::partners::Partners;
 use crate::problem::Problem;
 
@@ -65,11 +65,20 @@ impl Beginning {
         }
     }
 
-    pub async fn open(&self, partners: &Partners, state: &State) -> Result<Option<ChunkStream>, Problem> {
+    pub async fn open(
+        &self,
+        partners: &Partners,
+        state: &State,
+        account: &flotilla_model::AccountName,
+    ) -> Result<Option<ChunkStream>, Problem> {
         match self {
             _ if self.length() == 0 => Ok(None),
             Self::Nothing => Ok(None),
             Self::OfPart(part, length) => Ok(Some(open_parts(partners, state, part, *length))),
+            // The longer file is held in its turn, so nothing escapes the scanner.
+            Self::OfFile(file, length) if state.options_of(account).hold_until_scanned().is_some() => {
+                Ok(Some(open_even_if_held(partners, state, file, 0..*length).await?.chunks))
+            }
             Self::OfFile(file, length) => Ok(Some(open(partners, state, file, 0..*length).await?.chunks)),
         }
     }

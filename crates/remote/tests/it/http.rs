@@ -5,8 +5,8 @@ use flotilla_remote::{Finding, SiteConfig};
 use ring::digest::{SHA256, digest};
 
 use crate::conformance;
-use crate::servers::{moto::Moto, nginx::Nginx, tinyproxy::Tinyproxy};
 use crate::support::{CuttingRelay, TestFile, changed, config, connect, fails, read, test, tls};
+use flotilla_test_servers::{moto::Moto, nginx::Nginx, tinyproxy::Tinyproxy};
 
 fn untrusting(port: u16) -> SiteConfig {
     config(format!("https://127.0.0.1:{port}"), Nginx::USER, Nginx::PASSWORD)

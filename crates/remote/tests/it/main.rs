@@ -5,10 +5,3 @@ mod folder;
 mod http;
 mod sftp;
 mod support;
-
-mod servers {
-    pub(crate) mod moto;
-    pub(crate) mod nginx;
-    pub(crate) mod sshd;
-    pub(crate) mod tinyproxy;
-}

@@ -8,8 +8,8 @@ use flotilla_remote::{Finding, SiteConfig};
 use futures::TryStreamExt;
 
 use crate::conformance;
-use crate::servers::{sshd::Sshd, tinyproxy::Tinyproxy};
 use crate::support::{CuttingRelay, TestFile, changed, config, connect, fails, test};
+use flotilla_test_servers::{sshd::Sshd, tinyproxy::Tinyproxy};
 
 fn site(server: &Sshd, port: u16) -> SiteConfig {
     let config = config(format!("sftp://127.0.0.1:{port}"), Sshd::USER, Sshd::PASSWORD);

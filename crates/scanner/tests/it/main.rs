@@ -2,8 +2,7 @@
 
 #![allow(clippy::unwrap_used)]
 
-#[path = "servers/clamav.rs"]
-mod clamav;
+use flotilla_test_servers::clamav;
 
 use bytes::Bytes;
 use clamav::{ClamAv, VIRUS};

@@ -120,7 +120,7 @@ impl Receiving {
         let (sender, target) = (partner.sender(), (&partner.account, &self.path));
         let condition = self.mode.condition();
         let mut incoming = IncomingFile::new(partners, &sender, target, condition, self.started_ms, None);
-        let mut before = beginning.open(partners, &state).await?;
+        let mut before = beginning.open(partners, &state, &partner.account).await?;
         let must_note = matches!(self.former, Seen::File(_)) && self.noted.is_none();
         let id = UploadId(new_id());
         let stored = {

@@ -46,6 +46,8 @@ pub enum StepEnd<'a> {
     },
     /// Somebody else has the event now: what came of the step counts for nothing.
     LeaseLost,
+    /// The step runs again later, without having failed.
+    Waiting,
 }
 
 impl<'a> RunEnd<'a> {
@@ -70,6 +72,7 @@ impl<'a> StepEnd<'a> {
             Self::Succeeded => ("succeeded", None),
             Self::Failed { reason } => ("failed", Some(reason)),
             Self::OutcomeUnknown { reason } => ("outcome-unknown", Some(reason)),
+            Self::Waiting => ("waiting", None),
             Self::LeaseLost => ("lease-lost", Some("the lease is not valid any more")),
         }
     }

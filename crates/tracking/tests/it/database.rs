@@ -3,8 +3,8 @@
 use flotilla_tracking::{SCHEMA, Tracker};
 
 use crate::feed::TestFeed;
-use crate::servers::postgres::{PASSWORD, Postgres};
 use crate::{drain, tracker, wait_until};
+use flotilla_test_servers::postgres::{PASSWORD, Postgres};
 
 /// Position, events, processed transfers, activity, audit records, gaps, refused rows.
 const COUNTS: &str = "select position, (select count(*) from flotilla_events),

@@ -5,10 +5,6 @@
 mod database;
 mod feed;
 mod receivers;
-mod servers {
-    pub(crate) mod postgres;
-    pub(crate) mod rsyslog;
-}
 
 use std::time::{Duration, Instant};
 

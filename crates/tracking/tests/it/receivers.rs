@@ -12,8 +12,8 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio_rustls::{TlsAcceptor, server::TlsStream};
 
 use crate::feed::TestFeed;
-use crate::servers::rsyslog::Rsyslog;
 use crate::{drain, tls, tracker, wait_until};
+use flotilla_test_servers::rsyslog::Rsyslog;
 
 struct ScriptedReceiver {
     listener: TcpListener,

@@ -97,6 +97,7 @@ async fn change(Form { visitor, fields }: Form<Change>, name: web::Path<String>)
         protocols: limits.protocols,
         rights: limits.rights,
         sessions_max: limits.sessions_max,
+        hold_until_scanned: limits.hold_until_scanned,
         bytes_per_second: limits.bytes_per_second,
         code_protocols: limits.code_protocols,
         shared_folders,

@@ -147,6 +147,9 @@ async fn shown(visitor: Visitor, name: String, checks: Vec<IntegrationCheck>) ->
         }));
     }
     let found = integrations::show(visitor.admin.clone(), visitor.read()?, web::Path::from(name)).await?.document;
+    if found.service.is_some() {
+        return super::services::shown(&visitor, &found, checks);
+    }
     if let Some(settings) = found.sign_on.clone() {
         return provider(visitor.frame(found.name.clone(), Section::Integrations), found, settings, checks);
     }
@@ -223,6 +226,7 @@ async fn save(Form { visitor, fields }: Form<Settings>) -> Answer {
         authorities_pem: fields.authorities_pem,
         password: filled(&fields.password).map(|_| Password::new(fields.password)),
         directory: Some(directory),
+        service: None,
         sign_on: None,
     };
     put(visitor, fields.name.trim().to_owned(), fields.version, request).await
@@ -262,6 +266,7 @@ async fn save_sign_on(Form { visitor, fields }: Form<SignOnFields>) -> Answer {
         authorities_pem: fields.authorities_pem,
         password: filled(&fields.password).map(Password::new),
         directory: None,
+        service: None,
         sign_on: Some(sign_on),
     };
     put(visitor, fields.name.trim().to_owned(), fields.version, request).await
@@ -298,13 +303,14 @@ async fn save_edge(Form { visitor, fields }: Form<EdgeFields>) -> Answer {
         authorities_pem: String::new(),
         password: filled(&fields.code).map(Password::new),
         directory: None,
+        service: None,
         sign_on: None,
         edge: Some(settings),
     };
     put(visitor, fields.name.trim().to_owned(), fields.version, request).await
 }
 
-async fn put(visitor: Visitor, name: String, version: u64, request: IntegrationRequest) -> Answer {
+pub(super) async fn put(visitor: Visitor, name: String, version: u64, request: IntegrationRequest) -> Answer {
     let (admin, path) = (visitor.admin.clone(), web::Path::from(name.clone()));
     let expected = Precondition(Some(version));
     integrations::change(admin, visitor.administer()?, path, expected, Body(request)).await?;

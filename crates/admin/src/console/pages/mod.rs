@@ -20,11 +20,14 @@ mod login;
 mod overview;
 mod parameters;
 mod password;
+mod quarantine;
 mod queue;
 mod routes;
+mod schedules;
 mod search;
 mod second_factor;
 mod secret;
+mod services;
 mod setup;
 mod sign_on;
 mod statistics;
@@ -63,6 +66,9 @@ pub(super) fn configure(config: &mut web::ServiceConfig) {
         .configure(groups::configure)
         .configure(integrations::configure)
         .configure(routes::configure)
+        .configure(schedules::configure)
+        .configure(services::configure)
+        .configure(quarantine::configure)
         .configure(administrators::configure)
         .configure(audit::configure)
         .configure(log::configure)

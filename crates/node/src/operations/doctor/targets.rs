@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use flotilla_admin::nodes::TargetKind;
 use flotilla_config::{DirectoryServer, HostPort};
-use flotilla_model::{NodeId, State, Step, Webhook};
+use flotilla_model::{Integration, NodeId, State, Step, Webhook};
 
 use super::receivers::Receiver;
 
@@ -65,6 +65,17 @@ pub(super) fn of(state: &State) -> Vec<Target> {
     }));
     let servers = state.integrations.values().flat_map(|row| &row.urls).filter_map(|url| url.parse().ok());
     targets.extend(servers.map(|DirectoryServer { address: HostPort { host, port }, .. }| Target {
+        kind: TargetKind::Integration,
+        node: None,
+        host,
+        port,
+        receiver: None,
+    }));
+    // The company's own services first: there may be thousands of sites.
+    let (sites, own): (Vec<_>, Vec<_>) = state.integrations.values().partition(|row| row.kind == Integration::SITE);
+    let hosts: BTreeSet<_> =
+        own.into_iter().chain(sites).flat_map(flotilla_services::hosts).take(INTEGRATIONS_MAX).collect();
+    targets.extend(hosts.into_iter().map(|(host, port)| Target {
         kind: TargetKind::Integration,
         node: None,
         host,

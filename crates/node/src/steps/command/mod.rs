@@ -35,6 +35,8 @@ pub(super) struct Order<'a> {
     pub(super) arguments: &'a [String],
     pub(super) timeout: Duration,
     pub(super) idempotent: bool,
+    /// The folder for the files that the program returns.
+    pub(super) output: Option<&'a std::path::Path>,
 }
 
 impl Steps {
@@ -47,11 +49,13 @@ impl Steps {
     ) -> Result<String, StepFailure> {
         let (directory, program) = self.program(order.program)?;
         let input = self.input(event).await?;
+        let mut environment = self.environment(event, step);
+        environment.extend(order.output.map(|folder| ("FLOTILLA_OUTPUT", folder.display().to_string())));
         let invocation = Invocation {
             program: &program,
             arguments: order.arguments,
             directory: &directory,
-            environment: self.environment(event, step),
+            environment,
             timeout: order.timeout,
             limit: order.idempotent.then(|| Limit { guard: &self.guard, fence: progress.fence() }),
         };
@@ -175,7 +179,8 @@ mod tests {
             (End::TimedOut, false, Err(unknown("killed after 5 ms: said"))),
             (End::InputFailed("gone".to_owned()), false, Err(unknown("killed, as its input broke off (gone): said"))),
         ] {
-            let order = Order { program: "p", arguments: &[], timeout: Duration::from_millis(5), idempotent };
+            let order =
+                Order { program: "p", arguments: &[], timeout: Duration::from_millis(5), idempotent, output: None };
             let run = Run { end, output: "said".to_owned(), leaked: 0 };
             assert_eq!(judge(&run, &order), expected, "{run:?}");
         }

@@ -36,6 +36,11 @@ pub(in crate::console::pages) struct Limits {
     sessions: String,
     bandwidth: String,
     code_for: String,
+    /// Sent on only if it has changed: during an upgrade, the cluster refuses the option.
+    #[serde(default)]
+    hold_until_scanned: String,
+    #[serde(default)]
+    scanner_before: String,
 }
 
 /// Changes by the form.
@@ -45,6 +50,7 @@ pub(in crate::console::pages) struct NewLimits {
     pub(in crate::console::pages) protocols: Option<Vec<Protocol>>,
     pub(in crate::console::pages) rights: Option<Vec<FolderRightsView>>,
     pub(in crate::console::pages) sessions_max: Option<Option<u32>>,
+    pub(in crate::console::pages) hold_until_scanned: Option<Option<String>>,
     pub(in crate::console::pages) bytes_per_second: Option<Option<u64>>,
     pub(in crate::console::pages) code_protocols: Option<Vec<Protocol>>,
 }
@@ -58,6 +64,8 @@ impl Limits {
             protocols: Some(self.protocols()),
             rights: checks.take(read_rights(&self.rights)),
             sessions_max: checks.take(read_sessions(&self.sessions)),
+            hold_until_scanned: (self.hold_until_scanned != self.scanner_before)
+                .then(|| crate::console::form::filled(&self.hold_until_scanned)),
             bytes_per_second: checks.take(quota::read_megabytes("bandwidth", &self.bandwidth)),
             code_protocols: Some(protocols(&self.code_for)),
         }
@@ -153,6 +161,7 @@ pub(super) async fn change(Form { visitor, fields }: Form<Change>, name: actix_w
         protocols: limits.protocols,
         rights: limits.rights,
         sessions_max: limits.sessions_max,
+        hold_until_scanned: limits.hold_until_scanned,
         bytes_per_second: limits.bytes_per_second,
         code_protocols: limits.code_protocols,
         ..AccountChange::default()

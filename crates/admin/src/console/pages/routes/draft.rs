@@ -1,11 +1,13 @@
 //! A route as it stands in the form: what was typed, right or wrong, until it is set.
 
-use flotilla_client::api::{RouteView, StepChange, StepView};
+use flotilla_client::api::{Action, RouteView, StepChange, StepView};
 use flotilla_config::parse_milliseconds;
 
 use super::arguments;
 use crate::console::form::filled;
+use crate::console::settings_form::SettingsForm;
 use crate::error::ApiError;
+use crate::resources::steps::at_step;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Draft {
@@ -40,9 +42,15 @@ pub(super) struct DraftStep {
     /// As [`arguments`] has them.
     pub(super) arguments: String,
     pub(super) message: String,
+    pub(super) returns_files: bool,
+    /// Of an action.
+    settings: Vec<(String, String)>,
 }
 
-pub(super) const KINDS: [&str; 5] = ["checksum", "publish", "webhook", "command", "log"];
+pub(super) fn kinds() -> impl Iterator<Item = &'static str> {
+    StepChange::BASIC_KINDS.into_iter().chain(Action::KINDS.iter().copied())
+}
+
 /// As many as a route may have.
 const STEPS_MAX: usize = 32;
 
@@ -50,6 +58,10 @@ impl DraftStep {
     pub(super) fn new(kind: &str) -> Self {
         let timeout_ms = if kind == "command" { "60000" } else { "10000" };
         Self { kind: kind.to_owned(), timeout_ms: timeout_ms.to_owned(), ..Self::default() }
+    }
+
+    pub(super) fn form(&self, place: &usize) -> SettingsForm<'_> {
+        SettingsForm::new(&self.kind, &self.settings, format!(".{place}"))
     }
 
     fn of_view(view: &StepView) -> Self {
@@ -62,17 +74,21 @@ impl DraftStep {
                 let (timeout_ms, ca_pem) = (timeout_ms.to_string(), ca_pem.unwrap_or_default());
                 Self { url, has_key, keep_key: has_key, timeout_ms, idempotent, ca_pem, ..plain }
             }
-            StepView::Command { program, arguments, timeout_ms, idempotent } => {
+            StepView::Command { program, arguments, timeout_ms, idempotent, returns_files } => {
                 let (arguments, timeout_ms) = (arguments::write(&arguments), timeout_ms.to_string());
-                Self { program, arguments, timeout_ms, idempotent, ..plain }
+                Self { program, arguments, timeout_ms, idempotent, returns_files, ..plain }
             }
             StepView::Log { message } => Self { message, ..plain },
+            StepView::Action(action) => Self { settings: action.pairs(), ..plain },
         }
     }
 
     fn set(&mut self, field: &str, value: String) {
         match field {
             "kind" => self.kind = value,
+            // The kind is the first field of each step.
+            _ if Action::KINDS.contains(&self.kind.as_str()) => self.settings.push((field.to_owned(), value)),
+            "returns_files" => self.returns_files = true,
             "account" => self.account = value,
             "folder" => self.folder = value,
             "replaces" => self.replaces = true,
@@ -125,7 +141,11 @@ impl DraftStep {
                 })?,
                 timeout_ms: timeout_ms()?,
                 idempotent: self.idempotent,
+                returns_files: self.returns_files,
             },
+            kind if Action::KINDS.contains(&kind) => StepChange::Action(Box::new(
+                Action::from_pairs(kind, &self.settings).map_err(|error| at_step(position, error))?,
+            )),
             "log" => StepChange::Log { message: text(&self.message) },
             kind => {
                 let detail = format!("steps of the kind {kind:?} do not exist");
@@ -176,8 +196,9 @@ impl Draft {
     /// What a button of the form does to the draft alone: `add webhook`, `up 2`, `down 2`, `drop 2`.
     pub(super) fn rearrange(&mut self, deed: &str) {
         let (deed, on) = deed.split_once(' ').unwrap_or((deed, ""));
-        if deed == "add" && KINDS.contains(&on) && self.steps.len() < STEPS_MAX {
-            self.steps.push(DraftStep::new(on));
+        if deed == "add" && kinds().any(|kind| kind == on) && self.steps.len() < STEPS_MAX {
+            let place = if matches!(on, "when" | "schedule") { 0 } else { self.steps.len() };
+            self.steps.insert(place, DraftStep::new(on));
         }
         let Some(place) = on.parse().ok().filter(|place: &usize| *place < self.steps.len()) else { return };
         match deed {
@@ -227,8 +248,13 @@ mod tests {
             ("url.99", "beyond"),
         ]));
         let arguments = vec!["--deep".to_owned(), "a b".to_owned()];
-        let command =
-            StepChange::Command { program: "scan.sh".to_owned(), arguments, timeout_ms: 5, idempotent: false };
+        let command = StepChange::Command {
+            program: "scan.sh".to_owned(),
+            arguments,
+            timeout_ms: 5,
+            idempotent: false,
+            returns_files: false,
+        };
         let log = StepChange::Log { message: "came in".to_owned() };
         assert_eq!(draft.changes(), Ok(vec![command, log]));
         draft.rearrange("add webhook");

@@ -5,10 +5,10 @@ use actix_web::http::StatusCode;
 use actix_web::{HttpResponse, web};
 use askama::Template;
 use flotilla_client::api::{AccountView, DryRun, DryRunRequest, EventQuery, RouteChange, RouteQuery, TransferQuery};
-use flotilla_model::{EventId, EventKind, TransferId};
+use flotilla_model::{EventId, EventKind, KindPattern, TransferId};
 use serde::Deserialize;
 
-use super::draft::{Draft, KINDS};
+use super::draft::{Draft, DraftStep, kinds};
 use crate::console::form::filled;
 use crate::console::refusal::html;
 use crate::console::{Answer, Form, Frame, Section, Visitor, filters, see_other};
@@ -17,7 +17,6 @@ use crate::problems::Code;
 use crate::resources::{dry_run, events, routes, transfers};
 use crate::server::{Body, IfMatch, Precondition};
 
-const PATH: &str = "/console/routes";
 /// Of the latest transfers or events, to choose one for a dry run.
 const SUBJECTS_SHOWN: usize = 20;
 
@@ -31,7 +30,6 @@ struct RoutePage {
     frame: Frame,
     draft: Draft,
     accounts: Vec<AccountView>,
-    kinds: [&'static str; 5],
     /// Number and name of what a dry run may be made on.
     subjects: Vec<(u64, String)>,
     subject: String,
@@ -45,8 +43,19 @@ impl RoutePage {
     }
 
     /// Kinds of steps that make sense here.
-    fn kinds_to_add(&self) -> impl Iterator<Item = &&'static str> {
-        self.kinds.iter().filter(|kind| self.is_of_files() || !matches!(**kind, "checksum" | "publish"))
+    fn kinds_to_add(&self) -> impl Iterator<Item = &'static str> {
+        let has = |kind: &str| self.draft.steps.iter().any(|step| step.kind == kind);
+        kinds().filter(move |kind| match *kind {
+            "when" => self.is_of_files() && !has(kind),
+            "schedule" => self.schedule().is_some() && !has(kind),
+            "on-failure" => !has(kind),
+            "select" | "wait-for" | "fetch" | "notify" | "webhook" | "command" | "log" => true,
+            _ => self.is_of_files() || has("select") || has("wait-for") || has("command"),
+        })
+    }
+
+    fn schedule(&self) -> Option<&str> {
+        self.draft.kind.strip_prefix(KindPattern::SCHEDULE)
     }
 
     /// The error is about this step.
@@ -57,7 +66,7 @@ impl RoutePage {
 }
 
 fn is_of_files(kind: &str) -> bool {
-    kind == EventKind::FILE_RECEIVED
+    KindPattern::parse(kind).is_ok_and(|kind| kind.is_of_files())
 }
 
 #[derive(Deserialize)]
@@ -65,20 +74,29 @@ struct Which {
     account: String,
     #[serde(default)]
     kind: String,
+    /// Of a further route for files, or of a schedule.
+    #[serde(default)]
+    name: String,
     /// What is put into the field for a dry run.
     #[serde(default)]
     subject: String,
 }
 
 async fn open(visitor: Visitor, which: web::Query<Which>) -> Answer {
-    let Which { account, kind, subject } = which.into_inner();
+    let Which { account, kind, name, subject } = which.into_inner();
     let kind = filled(&kind).unwrap_or_else(|| EventKind::FILE_RECEIVED.to_owned());
+    let kind = filled(&name)
+        .filter(|_| kind.starts_with("file."))
+        .map_or_else(|| kind.clone(), |name| format!("{kind}.{name}"));
+    let starts = [(KindPattern::SCHEDULE, "schedule"), (KindPattern::NAMED_ROUTE, "when")];
+    let steps =
+        starts.iter().filter(|(start, _)| kind.starts_with(start)).map(|(_, step)| DraftStep::new(step)).collect();
     let query = web::Query(RouteQuery { kind: Some(kind.clone()) });
     let found = routes::show(visitor.admin.clone(), visitor.read_of()?, web::Path::from(account.clone()), query).await;
     let draft = match found {
         Ok(found) => Draft::of_view(&found.document),
         // It is to be made.
-        Err(error) if error.code == Code::NotFound => Draft { account, kind, ..Draft::default() },
+        Err(error) if error.code == Code::NotFound => Draft { account, kind, steps, ..Draft::default() },
         Err(error) => return Err(error.into()),
     };
     show(&visitor, draft, subject, Ok(None)).await
@@ -91,11 +109,11 @@ async fn show(visitor: &Visitor, draft: Draft, subject: String, outcome: Result<
         Err(error) => (None, Some(error)),
     };
     let status = error.as_ref().map_or(StatusCode::OK, |error| error.status);
+    let section = if draft.kind.starts_with(KindPattern::SCHEDULE) { Section::Schedules } else { Section::Routes };
     let page = RoutePage {
-        frame: visitor.frame(format!("Route of {}", draft.account), Section::Routes),
+        frame: visitor.frame(format!("Route of {}", draft.account), section),
         subjects: subjects(visitor, &draft).await?,
         accounts: super::offered(visitor).await?,
-        kinds: KINDS,
         draft,
         subject,
         error,
@@ -144,6 +162,10 @@ async fn act(Form { visitor, fields }: Form<Vec<(String, String)>>) -> Answer {
     }
 }
 
+fn list_of(draft: &Draft) -> &'static str {
+    if draft.kind.starts_with(KindPattern::SCHEDULE) { "/console/schedules" } else { "/console/routes" }
+}
+
 fn query(draft: &Draft) -> web::Query<RouteQuery> {
     web::Query(RouteQuery { kind: Some(draft.kind.clone()) })
 }
@@ -157,19 +179,21 @@ async fn set(visitor: &Visitor, draft: &Draft) -> Result<HttpResponse, ApiError>
     let (admin, account) = (visitor.admin.clone(), web::Path::from(draft.account.clone()));
     let expected = Precondition(Some(draft.version));
     routes::change(admin, visitor.administer()?, account, query(draft), expected, body).await?;
-    Ok(see_other(&format!("{PATH}?done=route-set")))
+    Ok(see_other(&format!("{}?done=route-set", list_of(draft))))
 }
 
 async fn remove(visitor: &Visitor, draft: Draft) -> Answer {
     let (admin, account) = (visitor.admin.clone(), web::Path::from(draft.account.clone()));
     routes::remove(admin, visitor.administer()?, account, query(&draft), IfMatch(Some(draft.version))).await?;
-    Ok(see_other(&format!("{PATH}?done=route-removed")))
+    Ok(see_other(&format!("{}?done=route-removed", list_of(&draft))))
 }
 
 async fn rehearse(visitor: &Visitor, draft: &Draft, subject: &str) -> Result<DryRun, ApiError> {
     let steps = Some(draft.changes()?);
     let wanted = DryRunRequest { steps, ..DryRunRequest::default() };
+    let schedule = draft.kind.strip_prefix(KindPattern::SCHEDULE).map(str::to_owned);
     let request = match (is_of_files(&draft.kind), subject.trim().parse::<u64>()) {
+        _ if schedule.is_some() => DryRunRequest { schedule, ..wanted },
         (_, Err(_)) if subject.trim().is_empty() => {
             return Err(ApiError::invalid("subject", "Enter a file name, or the number of a transfer or event"));
         }

@@ -1,0 +1,65 @@
+//! `quarantine`: files that a virus scanner has refused. For administrators only.
+
+use actix_web::web;
+use flotilla_client::api::{Done, Page, QuarantineView, from_ms};
+use flotilla_model::{BlobId, Command, QuarantinedFile};
+
+use super::done;
+use crate::Admin;
+use crate::error::ApiError;
+use crate::interface::{Routes, Tag};
+use crate::problems::Code;
+use crate::server::{Administer, Caller};
+
+pub(super) fn add(routes: &mut Routes) {
+    routes.chapter(Tag::Routes);
+    routes.get("/quarantine", list).named("listQuarantine", "Files that a virus scanner has refused, newest first");
+    routes
+        .post("/quarantine/{file}/operations/release", release)
+        .named("releaseFromQuarantine", "Returns a file to its folder; its route continues behind the scan")
+        .refuses(&[Code::WrongState]);
+    routes
+        .delete("/quarantine/{file}", remove)
+        .named("deleteFromQuarantine", "Deletes a file and discards its event")
+        .refuses(&[Code::WrongState]);
+}
+
+pub(crate) async fn list(admin: web::Data<Admin>, _: Administer) -> Result<web::Json<Page<QuarantineView>>, ApiError> {
+    let describe = |row: &QuarantinedFile| QuarantineView {
+        id: row.original.file.blob.to_string(),
+        account: row.original.account.to_string(),
+        path: row.original.file.path.to_string(),
+        size_bytes: row.original.file.length,
+        sha256: row.original.file.sha256.to_string(),
+        transfer: row.original.file.transfer.0,
+        reason: row.reason.clone(),
+        since: from_ms(row.since_ms),
+    };
+    Ok(web::Json(Page {
+        items: admin.view().state.quarantine.values().rev().map(describe).collect(),
+        next_cursor: None,
+    }))
+}
+
+pub(crate) async fn release(
+    admin: web::Data<Admin>,
+    Administer(caller): Administer,
+    id: web::Path<String>,
+) -> Result<web::Json<Done>, ApiError> {
+    end(&admin, &caller, &id, true).await
+}
+
+pub(crate) async fn remove(
+    admin: web::Data<Admin>,
+    Administer(caller): Administer,
+    id: web::Path<String>,
+) -> Result<web::Json<Done>, ApiError> {
+    end(&admin, &caller, &id, false).await
+}
+
+async fn end(admin: &Admin, caller: &Caller, id: &str, releases: bool) -> Result<web::Json<Done>, ApiError> {
+    let state = admin.fresh_view().await?.state;
+    let blob = id.parse::<BlobId>().ok().filter(|blob| state.quarantine.contains(blob));
+    let blob = blob.ok_or_else(|| ApiError::not_found(format!("the quarantine has no file with the id {id:?}")))?;
+    Ok(done(&admin.change(caller, Command::EndQuarantine { blob, releases }).await?))
+}

@@ -1,0 +1,100 @@
+//! `schedules`: routes that run at fixed times. They are set and removed as routes.
+
+use actix_web::web;
+use flotilla_client::api::{Page, ScheduleRunView, ScheduleView, SchedulesQuery, from_ms};
+use flotilla_model::{AccountName, Command, EventEnd, Firing, KindPattern, ScheduleRun, State, StepReport, StepResult};
+use flotilla_routes::Times;
+
+use super::{name_in_path, steps};
+use crate::Admin;
+use crate::error::ApiError;
+use crate::interface::{Routes, Tag};
+use crate::problems::Code;
+use crate::server::{OperateOf, ReadOf, now_ms};
+
+pub(super) fn add(routes: &mut Routes) {
+    routes.chapter(Tag::Routes);
+    routes
+        .get("/schedules", list)
+        .named("listSchedules", "Schedules with their next and last runs")
+        .explained("A schedule is a route of the kind `file.scheduled.NAME` whose first step is `schedule`.");
+    routes
+        .post("/schedules/{account}/{name}/operations/run", run)
+        .named("runSchedule", "Starts a further run now, unless one is under way")
+        .refuses(&[Code::WrongState]);
+}
+
+pub(crate) async fn list(
+    admin: web::Data<Admin>,
+    ReadOf(scope): ReadOf,
+    query: web::Query<SchedulesQuery>,
+) -> Result<web::Json<Page<ScheduleView>>, ApiError> {
+    let state = admin.view().state;
+    let is_wanted = |account: &AccountName| {
+        scope.covers(account) && query.account.as_ref().is_none_or(|name| name == account.as_str())
+    };
+    let keys = state.schedules.iter().map(|(key, _)| key).filter(|(account, _)| is_wanted(account));
+    Ok(web::Json(Page { items: keys.filter_map(|key| describe(&state, key)).collect(), next_cursor: None }))
+}
+
+pub(crate) async fn run(
+    admin: web::Data<Admin>,
+    OperateOf(caller, scope): OperateOf,
+    path: web::Path<(String, String)>,
+) -> Result<web::Json<ScheduleView>, ApiError> {
+    let (account, name) = (name_in_path(&path.0)?, &path.1);
+    scope.require(&account)?;
+    let missing = || ApiError::not_found(format!("the account {account} has no schedule {name:?}"));
+    let kind = KindPattern::parse(&format!("{}{name}", KindPattern::SCHEDULE)).map_err(|_| missing())?;
+    let (key, state) = ((account.clone(), kind.clone()), admin.fresh_view().await?.state);
+    if let Some(event) = state.active_run(state.schedules.get(&key).ok_or_else(missing)?) {
+        let error = ApiError::new(
+            Code::WrongState,
+            format!("the last run has not ended: event {} is {}", event.id, event.state.name()),
+        );
+        return Err(error.mend("wait for it, or retry or cancel the event"));
+    }
+    let node = admin.parts().facts.status().node;
+    admin
+        .change(
+            &caller,
+            Command::FireSchedule { account: account.clone(), kind, firing: Firing::Now, node, now_ms: now_ms() },
+        )
+        .await?;
+    describe(&admin.view().state, &key).map(web::Json).ok_or_else(missing)
+}
+
+fn describe(state: &State, key: &(AccountName, KindPattern)) -> Option<ScheduleView> {
+    let (row, route) = (state.schedules.get(key)?, state.kind_routes.get(key)?);
+    let times = Times::of(state, route).map_err(|error| error.message);
+    let times = if state.accounts.get(&key.0)?.enabled { times } else { Err("the account is disabled".to_owned()) };
+    Some(ScheduleView {
+        account: key.0.to_string(),
+        name: key.1.schedule_name()?.to_owned(),
+        steps: route.steps.iter().map(steps::describe).collect(),
+        next_run_at: times.as_ref().ok().and_then(|times| times.next_after(row.settled_ms.max(now_ms()))).map(from_ms),
+        problem: times.err(),
+        runs_total: row.runs_total,
+        last_run: row.last_run.as_ref().map(|run| describe_run(state, run)),
+    })
+}
+
+fn describe_run(state: &State, run: &ScheduleRun) -> ScheduleRunView {
+    let result = |report: &StepReport| {
+        let (StepResult::Succeeded { detail: text } | StepResult::Failed { message: text }) = &report.result;
+        format!("{}: {text}", report.kind)
+    };
+    let ended = |end| match end {
+        EventEnd::Completed => "completed",
+        EventEnd::Discarded => "discarded",
+        EventEnd::Cancelled | EventEnd::Expired => "cancelled",
+    };
+    let name = state.events.get(&run.event).map(|event| event.state.name()).or(run.end.map(ended));
+    let results = run.steps.iter().filter(|report| report.kind != "schedule").map(result).collect();
+    ScheduleRunView {
+        event: run.event.0,
+        due_at: from_ms(run.due_ms),
+        state: name.unwrap_or_default().to_owned(),
+        results,
+    }
+}

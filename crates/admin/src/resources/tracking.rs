@@ -1,0 +1,108 @@
+//! `tracking`: the feed, read by position or followed as it grows. Positions are the same on every node.
+
+use std::convert::Infallible;
+use std::time::{Duration, Instant};
+
+use actix_web::{HttpRequest, HttpResponse, web};
+use flotilla_client::api::{FeedPage, FeedQuery};
+use flotilla_model::State;
+use flotilla_tracking::{cloud_event, gap_event};
+use serde_json::Value;
+use tokio::sync::OwnedSemaphorePermit;
+
+use super::page_size;
+use crate::Admin;
+use crate::error::ApiError;
+use crate::interface::{Routes, Tag};
+use crate::problems::Code;
+use crate::server::{Caller, Read, now_ms};
+
+const EVENTS: &str = "text/event-stream";
+const LOOK_EVERY: Duration = Duration::from_millis(100);
+/// A comment lets both sides notice when the other has gone.
+const SIGN_OF_LIFE_EVERY: Duration = Duration::from_secs(15);
+/// Then the client connects again, and shows again who it is.
+const LIFE: Duration = Duration::from_secs(300);
+
+pub(super) fn add(routes: &mut Routes) {
+    routes.chapter(Tag::Logs);
+    routes
+        .get("/tracking", page)
+        .named("readTracking", "Changes of transfers, activity and audit rows behind a position");
+    routes
+        .get("/tracking/stream", follow)
+        .named("followTracking", "The same as server-sent events")
+        .explained("The data of each event is a CloudEvent, its id the position. The stream ends after five minutes.")
+        .takes_header("Last-Event-ID", "The last position that was seen, instead of `after`")
+        .answers_stream(EVENTS, "Events, until the stream ends")
+        .refuses(&[Code::TooManyRequests]);
+}
+
+/// Events with their positions. A gap has that of its last entry.
+fn events(state: &State, after: Option<u64>, limit: usize) -> Vec<(u64, Value)> {
+    let (cluster, next) = (format!("{:032x}", state.cluster().id), after.unwrap_or(0).saturating_add(1));
+    let first = state.feed.first().filter(|(first, _)| after.is_some() && **first > next);
+    let gap = first.map(|(first, entry)| (first - 1, gap_event(&cluster, next..=first - 1, entry.at_ms)));
+    let entries =
+        state.feed.range(next..).map(|(position, entry)| (*position, cloud_event(&cluster, *position, entry)));
+    gap.into_iter().chain(entries).take(limit).collect()
+}
+
+async fn page(admin: web::Data<Admin>, _: Read, query: web::Query<FeedQuery>) -> Result<web::Json<FeedPage>, ApiError> {
+    let state = admin.view().state;
+    let (positions, events): (Vec<u64>, _) = events(&state, query.after, page_size(query.limit)?).into_iter().unzip();
+    let position = positions.last().copied().or(query.after).unwrap_or(0);
+    Ok(web::Json(FeedPage { events, position, last_position: state.feed_position() }))
+}
+
+struct Follower {
+    admin: web::Data<Admin>,
+    caller: Caller,
+    after: Option<u64>,
+    limit: usize,
+    started: Instant,
+    _place: OwnedSemaphorePermit,
+}
+
+impl Follower {
+    async fn next(&mut self) -> Option<String> {
+        let waiting = Instant::now();
+        while waiting.elapsed() < SIGN_OF_LIFE_EVERY {
+            let state = self.admin.view().state;
+            if *self.admin.stopping().borrow()
+                || self.started.elapsed() > LIFE
+                || !self.caller.is_in_force(&state, now_ms())
+            {
+                return None;
+            }
+            let events = events(&state, self.after, self.limit);
+            if let Some((last, _)) = events.last() {
+                self.after = Some(*last);
+                return Some(
+                    events.iter().map(|(position, event)| format!("id: {position}\ndata: {event}\n\n")).collect(),
+                );
+            }
+            tokio::time::sleep(LOOK_EVERY).await;
+        }
+        Some(":\n\n".to_owned())
+    }
+}
+
+async fn follow(
+    admin: web::Data<Admin>,
+    request: HttpRequest,
+    Read(caller): Read,
+    query: web::Query<FeedQuery>,
+) -> Result<HttpResponse, ApiError> {
+    let full = || {
+        ApiError::new(Code::TooManyRequests, "too many clients follow streams at this node").mend("ask another node")
+    };
+    let (limit, place) = (page_size(query.limit)?, admin.changes_place().ok_or_else(full)?);
+    let seen = request.headers().get("last-event-id").and_then(|value| value.to_str().ok()?.parse().ok());
+    let follower =
+        Follower { admin, caller, after: seen.or(query.after), limit, started: Instant::now(), _place: place };
+    let texts = futures::stream::unfold(follower, |mut follower| async move {
+        Some((Ok::<_, Infallible>(web::Bytes::from(follower.next().await?)), follower))
+    });
+    Ok(HttpResponse::Ok().content_type(EVENTS).insert_header(("X-Accel-Buffering", "no")).streaming(texts))
+}

@@ -1,0 +1,78 @@
+//! Schedules, the quarantine and the tracking feed.
+
+use jiff::Timestamp;
+use serde::{Deserialize, Serialize};
+use utoipa::{IntoParams, ToSchema};
+
+use super::StepView;
+
+/// A route of the kind `file.scheduled.NAME`, with its runs.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct ScheduleView {
+    pub account: String,
+    pub name: String,
+    /// The first one has the times.
+    pub steps: Vec<StepView>,
+    /// Absent while the schedule is paused.
+    pub next_run_at: Option<Timestamp>,
+    /// Why the schedule cannot run.
+    pub problem: Option<String>,
+    pub runs_total: u64,
+    pub last_run: Option<ScheduleRunView>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct ScheduleRunView {
+    pub event: u64,
+    pub due_at: Timestamp,
+    /// The state of its event, or how it has ended: `completed`, `discarded` or `cancelled`.
+    pub state: String,
+    /// The result of each step.
+    pub results: Vec<String>,
+}
+
+/// Query of `GET schedules`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+#[serde(deny_unknown_fields)]
+pub struct SchedulesQuery {
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub account: Option<String>,
+}
+
+/// A file that a scanner has refused.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct QuarantineView {
+    pub id: String,
+    pub account: String,
+    pub path: String,
+    pub size_bytes: u64,
+    pub sha256: String,
+    pub transfer: u64,
+    pub reason: String,
+    pub since: Timestamp,
+}
+
+/// Query of `GET tracking`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+#[serde(deny_unknown_fields)]
+pub struct FeedQuery {
+    /// The last position that the reader has. Absent: from the oldest entry that is kept.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub after: Option<u64>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub limit: Option<usize>,
+}
+
+/// A part of the tracking feed.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct FeedPage {
+    /// CloudEvents, oldest first. Entries that have left the feed are reported by one event for the gap.
+    #[schema(value_type = Vec<Object>)]
+    pub events: Vec<serde_json::Value>,
+    /// `after` of the next request.
+    pub position: u64,
+    /// Of the newest entry on this node.
+    pub last_position: u64,
+}

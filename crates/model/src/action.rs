@@ -1,0 +1,72 @@
+//! Steps whose settings only the workers read, and the names of an account's further routes.
+
+use serde::{Deserialize, Serialize};
+
+use crate::event::EventKind;
+use crate::names::KindPattern;
+
+/// The kind of a [`crate::Step::Action`]. Persisted: variants are only added, at the end.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub enum ActionKind {
+    Schedule,
+    Select,
+    WaitFor,
+    Copy,
+    Move,
+    Rename,
+    Delete,
+    Compress,
+    Decompress,
+    Encrypt,
+    Decrypt,
+    Sign,
+    Verify,
+    Send,
+    Fetch,
+    Notify,
+}
+
+impl ActionKind {
+    /// The name that people use.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Schedule => "schedule",
+            Self::Select => "select",
+            Self::WaitFor => "wait-for",
+            Self::Copy => "copy",
+            Self::Move => "move",
+            Self::Rename => "rename",
+            Self::Delete => "delete",
+            Self::Compress => "compress",
+            Self::Decompress => "decompress",
+            Self::Encrypt => "encrypt",
+            Self::Decrypt => "decrypt",
+            Self::Sign => "sign",
+            Self::Verify => "verify",
+            Self::Send => "send",
+            Self::Fetch => "fetch",
+            Self::Notify => "notify",
+        }
+    }
+}
+
+/// Applications cannot publish kinds that begin with `file.`, so they cannot start these routes.
+impl KindPattern {
+    /// Beginning of the kinds of an account's further routes for files.
+    pub const NAMED_ROUTE: &str = "file.received.";
+    /// Beginning of the kinds of routes that a schedule starts.
+    pub const SCHEDULE: &str = "file.scheduled.";
+
+    pub fn schedule_name(&self) -> Option<&str> {
+        self.as_str().strip_prefix(Self::SCHEDULE)
+    }
+
+    pub fn route_name(&self) -> Option<&str> {
+        self.as_str().strip_prefix(Self::NAMED_ROUTE)
+    }
+
+    /// Whether the arrival of a file starts the route.
+    pub fn is_of_files(&self) -> bool {
+        self.as_str() == EventKind::FILE_RECEIVED || self.route_name().is_some()
+    }
+}

@@ -1,0 +1,52 @@
+//! Contents move to an object store in two steps: the store gets a copy, and later the nodes give up theirs.
+
+use serde::{Deserialize, Serialize};
+
+use crate::ids::BlobId;
+use crate::names::AccountName;
+use crate::outcome::{Outcome, Rejection};
+use crate::state::State;
+
+/// A verified copy in an object store. The row outlives its contents until the object is deleted.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct StoredObject {
+    pub site: AccountName,
+    pub since_ms: u64,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ObjectChange {
+    Copied {
+        site: AccountName,
+    },
+    /// The nodes may delete their copies.
+    Evicted,
+    /// The object does not exist any more. Refused if it is the only copy of a file.
+    Gone,
+}
+
+impl State {
+    pub(super) fn change_object(
+        &mut self,
+        blob: BlobId,
+        change: &ObjectChange,
+        now_ms: u64,
+    ) -> Result<Outcome, Rejection> {
+        let is_evicted = self.blobs.get(&blob).is_some_and(|row| row.holders.is_empty());
+        match change {
+            ObjectChange::Copied { site } if !self.integrations.contains(site) => {
+                return Err(Rejection::NoSuchIntegration { name: site.clone() });
+            }
+            ObjectChange::Copied { site } if !self.objects.contains(&blob) => {
+                self.advance_clock(now_ms);
+                self.objects.insert(blob, StoredObject { site: site.clone(), since_ms: self.header.clock_ms });
+            }
+            ObjectChange::Evicted if self.objects.contains(&blob) && !self.blobs.carried().contains(&blob) => {
+                self.blobs.change_holders(blob, Vec::clear);
+            }
+            ObjectChange::Gone if !is_evicted => drop(self.objects.remove(&blob)),
+            _ => return Err(Rejection::ConditionFailed),
+        }
+        Ok(Outcome::Done)
+    }
+}

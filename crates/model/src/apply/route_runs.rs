@@ -1,0 +1,293 @@
+//! Steps change files: all of a step's changes happen in the command that ends it, or none does.
+
+use crate::audit::EncodedCommand;
+use crate::command::Command;
+use crate::event::{EventRecord, EventState, FileSubject};
+use crate::file::{BlobRecord, FileRecord};
+use crate::folder::Entry;
+use crate::ids::{BlobId, EventId, NodeId, Sha256};
+use crate::names::{AccountName, FilePath};
+use crate::outcome::{Outcome, Rejection};
+use crate::party::Step;
+use crate::route_run::{FetchedFile, Inputs, RUN_FILES_MAX, RouteRun, RunChange, RunFailure, StepProgress, WorkFile};
+use crate::state::State;
+
+/// Beyond so many files of one name, the search for a free number skips ahead.
+const NUMBERED_MAX: u64 = 1000;
+
+impl State {
+    pub(super) fn change_run(&mut self, command: &Command) -> Result<Outcome, Rejection> {
+        let Command::ChangeRun { event, attempt, node, session, step, change, now_ms } = command else {
+            unreachable!("dispatched by variant");
+        };
+        let event = self.check_lease(*event, *attempt, *node, *session)?.0.clone();
+        if event.next_step > *step {
+            return Ok(Outcome::Done);
+        }
+        // Whether a file fits depends on the files before it, so the checks cannot all come first.
+        let before = self.clone();
+        self.advance_clock(*now_ms);
+        if let Err(rejection) = self.apply_run_change(&event, *step, change) {
+            *self = before;
+            return Err(rejection);
+        }
+        let ends_step = matches!(
+            change,
+            RunChange::ReleaseResults { .. } | RunChange::Place { .. } | RunChange::Delete | RunChange::Select { .. }
+        );
+        let next_step = step.saturating_add(u32::from(ends_step));
+        self.events.update(&event.id, |row| {
+            row.next_step = next_step;
+            if let EventState::Leased(lease) = &mut row.state {
+                lease.begun_step = lease.begun_step.filter(|begun| *begun >= next_step);
+            }
+        });
+        Ok(Outcome::Done)
+    }
+
+    fn apply_run_change(&mut self, event: &EventRecord, step: u32, change: &RunChange) -> Result<(), Rejection> {
+        let mut progress = self.step_progress(event.id, step);
+        match change {
+            RunChange::HoldResult { result, holders } => self.hold_result(event.id, result, holders)?,
+            RunChange::ReleaseResults { inputs } => self.release_results(event, step, *inputs)?,
+            RunChange::Place { account, paths, moves, replaces } => {
+                self.place_files(event, account.as_ref(), paths, *moves, *replaces)?;
+            }
+            RunChange::Delete => self.work_files(event).iter().for_each(|one| self.remove_name(one)),
+            RunChange::Select { files, adds } => self.select_files(event, files, *adds)?,
+            RunChange::NotDelivered => progress.is_in_doubt = false,
+            RunChange::Progress { done, is_in_doubt }
+                if (*done, *is_in_doubt) > (progress.done, progress.is_in_doubt) =>
+            {
+                (progress.done, progress.is_in_doubt) = (*done, *is_in_doubt);
+            }
+            RunChange::TakeNumbers { pattern, count } if progress.first_number.is_none() => {
+                let key = (event.account.clone(), pattern.clone());
+                let last = self.counters.get(&key).copied().unwrap_or(0);
+                self.counters.insert(key, last + u64::from(*count));
+                progress.first_number = Some(last + 1);
+            }
+            RunChange::Progress { .. } | RunChange::TakeNumbers { .. } => {}
+            RunChange::Scanned { refused } => self.scanned(event, refused)?,
+            RunChange::Fetched { source, name, version, modified_ms, file } => {
+                self.store_fetched((*source, *name), *version, *modified_ms, file)?;
+                progress.done = 1;
+            }
+            RunChange::ForgetFetched { source, files } => {
+                for (name, blob) in files {
+                    if self.fetched.get(&(*source, *name)).is_some_and(|row| row.blob == *blob) {
+                        self.fetched.remove(&(*source, *name));
+                    }
+                }
+            }
+        }
+        self.set_progress(event.id, progress);
+        Ok(())
+    }
+
+    pub(super) fn set_progress(&mut self, event: EventId, progress: StepProgress) {
+        let failure = self.run_failure(event).cloned();
+        self.runs.insert(event, RouteRun { progress, failure });
+    }
+
+    fn hold_result(&mut self, event: EventId, result: &WorkFile, holders: &[NodeId]) -> Result<(), Rejection> {
+        let FileSubject { blob, length, sha256, .. } = result.file;
+        let last = self.run_results.range((event, 0)..=(event, u32::MAX)).next_back();
+        if self.blobs.contains(&blob) {
+            let is_repeated = last.is_some_and(|(_, last)| last == result);
+            return if is_repeated { Ok(()) } else { Err(Rejection::BlobTaken { blob }) };
+        }
+        let index = last.map_or(0, |((_, index), _)| index + 1);
+        check_count(index as usize + 1)?;
+        let holders = self.check_holders(holders)?;
+        self.blobs.insert(blob, BlobRecord { length, sha256, holders, references: 1 });
+        self.run_results.insert((event, index), result.clone());
+        Ok(())
+    }
+
+    fn release_results(&mut self, event: &EventRecord, step: u32, inputs: Inputs) -> Result<(), Rejection> {
+        let mut files = self.work_files(event);
+        if inputs == Inputs::Removed {
+            files.iter().for_each(|one| self.remove_name(one));
+        }
+        if inputs != Inputs::Included {
+            files.clear();
+        }
+        let results = self.run_results.range((event.id, 0)..=(event.id, u32::MAX));
+        for result in results.map(|(_, result)| result.clone()).collect::<Vec<_>>() {
+            if let Some(Step::Scan { scanner }) = event.route.steps.get(step as usize + 1) {
+                self.blobs.held.insert(result.file.blob, scanner.clone());
+            }
+            files.push(self.give_name(result, None, false)?);
+        }
+        self.set_work_files(event.id, files)?;
+        self.drop_results(event.id);
+        Ok(())
+    }
+
+    fn place_files(
+        &mut self,
+        event: &EventRecord,
+        account: Option<&AccountName>,
+        paths: &[FilePath],
+        moves: bool,
+        replaces: bool,
+    ) -> Result<(), Rejection> {
+        let files = self.work_files(event);
+        if files.len() != paths.len() {
+            return Err(Rejection::ConditionFailed);
+        }
+        let originals: Vec<_> = files.iter().map(|one| self.record_of(one).cloned()).collect();
+        if moves {
+            files.iter().for_each(|one| self.remove_name(one));
+        }
+        let (mut placed, mut taken) = (Vec::new(), std::collections::BTreeSet::new());
+        for ((mut one, path), original) in files.into_iter().zip(paths).zip(originals) {
+            one.account = account.cloned().unwrap_or(one.account);
+            one.file.path = path.clone();
+            // Files of one step never replace each other.
+            let one = self.give_name(one, original, replaces && !taken.contains(path))?;
+            taken.insert(one.file.path.clone());
+            placed.push(one);
+        }
+        if moves { self.set_work_files(event.id, placed) } else { Ok(()) }
+    }
+
+    fn select_files(
+        &mut self,
+        event: &EventRecord,
+        wanted: &[(FilePath, BlobId)],
+        adds: bool,
+    ) -> Result<(), Rejection> {
+        let mut files = if adds { self.work_files(event) } else { Vec::new() };
+        let mut reserved = self.reserved_files(&event.account);
+        reserved.extend(files.iter().map(|one| (one.file.path.clone(), one.file.blob)));
+        for (path, blob) in wanted.iter().filter(|one| reserved.insert((*one).clone())) {
+            let row = self.file(&event.account, path).filter(|row| row.blob == *blob);
+            files.extend(row.map(|row| WorkFile { account: event.account.clone(), file: row.subject(path.clone()) }));
+        }
+        self.set_work_files(event.id, files)
+    }
+
+    fn store_fetched(
+        &mut self,
+        key: (Sha256, Sha256),
+        version: Sha256,
+        modified_ms: Option<u64>,
+        file: &EncodedCommand,
+    ) -> Result<(), Rejection> {
+        let mut command = file.decode().ok_or(Rejection::NestedCommand)?;
+        let Command::FileStored { account, path, blob, .. } = &mut command else {
+            return Err(Rejection::NestedCommand);
+        };
+        if self.fetched.get(&key).is_some_and(|row| row.version == version) {
+            return Ok(());
+        }
+        self.fetched.insert(key, FetchedFile { version, blob: *blob });
+        // The route is chosen by the name that the file has at its source.
+        let (account, wanted) = (account.clone(), path.clone());
+        *path = self.unused_name(&account, &wanted, *blob);
+        let target = self.check_file_named(&command, &wanted, 0, false)?;
+        self.record_file(&command, target.completed().modified_at(modified_ms));
+        Ok(())
+    }
+
+    fn record_of(&self, one: &WorkFile) -> Option<&FileRecord> {
+        self.file(&one.account, &one.file.path).filter(|row| row.blob == one.file.blob)
+    }
+
+    /// A newer file that has taken the name stays.
+    pub(super) fn remove_name(&mut self, one: &WorkFile) {
+        if self.record_of(one).is_some() {
+            self.drop_file(&one.account, &one.file.path);
+        }
+    }
+
+    fn unused_name(&self, account: &AccountName, wanted: &FilePath, blob: BlobId) -> FilePath {
+        let numbers = (2..NUMBERED_MAX).chain(self.header.last_event.max(NUMBERED_MAX)..);
+        let mut names = std::iter::once(wanted.clone()).chain(numbers.map(|number| wanted.numbered(number)));
+        let is_same = |entry: &Entry| entry.file().is_some_and(|there| there.blob == blob);
+        names.find(|path| self.entry(account, path.as_str()).is_none_or(is_same)).unwrap_or_else(|| wanted.clone())
+    }
+
+    /// Lets a file appear. If its name is taken and may not be replaced, the file gets a number.
+    pub(super) fn give_name(
+        &mut self,
+        mut one: WorkFile,
+        original: Option<FileRecord>,
+        replaces: bool,
+    ) -> Result<WorkFile, Rejection> {
+        let FileSubject { blob, length, sha256, transfer, .. } = one.file;
+        if !replaces {
+            one.file.path = self.unused_name(&one.account, &one.file.path, blob);
+        }
+        self.check_target(&one.account, &one.file.path, length)?;
+        let (client_modified_ms, properties) =
+            original.map(|row| (row.client_modified_ms, row.properties)).unwrap_or_default();
+        let arrived_ms = self.header.clock_ms;
+        let record =
+            FileRecord { blob, length, sha256, arrived_ms, transfer, client_modified_ms, fetched_ms: None, properties };
+        self.put_file(&one.account, &one.file.path, record);
+        Ok(one)
+    }
+
+    fn set_work_files(&mut self, event: EventId, files: Vec<WorkFile>) -> Result<(), Rejection> {
+        check_count(files.len())?;
+        files.iter().for_each(|one| self.blobs.refer_to(one.file.blob));
+        self.drop_work_files(event);
+        self.run_files.insert(event, files);
+        Ok(())
+    }
+
+    fn drop_work_files(&mut self, event: EventId) {
+        for one in self.run_files.remove(&event).iter().flat_map(|files| files.iter()) {
+            self.release_content(one.file.blob);
+        }
+    }
+
+    /// Results belong to the attempt that has made them.
+    pub(super) fn drop_results(&mut self, event: EventId) {
+        let results = self.run_results.range((event, 0)..=(event, u32::MAX));
+        for (key, blob) in results.map(|(key, one)| (*key, one.file.blob)).collect::<Vec<_>>() {
+            self.run_results.remove(&key);
+            self.release_content(blob);
+        }
+    }
+
+    pub(super) fn forget_run(&mut self, event: EventId) {
+        if self.runs.remove(&event).is_some() {
+            self.drop_results(event);
+            self.drop_work_files(event);
+        }
+    }
+
+    /// Continues with the route's steps for failures; `false` if it has none.
+    pub(super) fn begin_failure_branch(&mut self, id: EventId, reason: &str) -> bool {
+        let Some(event) = self.events.get(&id) else { return false };
+        let Some(marker) = event.route.steps.iter().position(|step| *step == Step::OnFailure) else { return false };
+        let failure = RunFailure {
+            progress: self.step_progress(id, event.next_step),
+            reason: reason.to_owned(),
+            attempt: event.attempt,
+        };
+        self.runs.insert(id, RouteRun { progress: StepProgress::default(), failure: Some(failure) });
+        let since_ms = self.header.clock_ms;
+        self.set_event_state(id, |event| {
+            (event.next_step, event.failures, event.lost_leases) = (marker as u32 + 1, 0, 0);
+            event.state = EventState::Ready { since_ms };
+        });
+        true
+    }
+
+    /// Returns to the failed step and gives its reason; `None` if the steps for failures were not running.
+    pub(super) fn end_failure_branch(&mut self, id: EventId) -> Option<String> {
+        let RunFailure { progress, reason, .. } = self.run_failure(id)?.clone();
+        self.runs.insert(id, RouteRun { progress, failure: None });
+        self.events.update(&id, |event| event.next_step = progress.step);
+        Some(reason)
+    }
+}
+
+fn check_count(files: usize) -> Result<(), Rejection> {
+    if files > RUN_FILES_MAX { Err(Rejection::TooManyFiles { limit: RUN_FILES_MAX as u64 }) } else { Ok(()) }
+}

@@ -1,0 +1,58 @@
+//! The tracking feed grows with each change, and loses its oldest entries once all readers have them.
+
+use crate::feed::{FeedEntry, FeedFact, TransferChange};
+use crate::formats::Feature;
+use crate::ids::TransferId;
+use crate::names::AccountName;
+use crate::outcome::{Outcome, Rejection};
+use crate::state::{State, parameter_names};
+
+/// The feed is trimmed after so many entries, which keeps parameters and readers out of the cost of an upload.
+const TRIM_EVERY: u64 = 64;
+/// Most entries that go at once.
+const TRIMMED_MAX: u64 = 4096;
+
+impl State {
+    /// The position of the newest entry; 0 before the first.
+    pub fn feed_position(&self) -> u64 {
+        self.feed.last().map_or(0, |(position, _)| *position)
+    }
+
+    pub(super) fn track(&mut self, transfer: TransferId, change: TransferChange) {
+        if let Some(row) = self.transfers.shared(&transfer).cloned() {
+            self.add_to_feed(FeedFact::Transfer { change, row });
+        }
+    }
+
+    pub(super) fn add_to_feed(&mut self, fact: FeedFact) {
+        // Nodes of the former release have no feed.
+        if self.feed.is_empty() && !self.formats().has(Feature::Automation) {
+            return;
+        }
+        let position = self.feed_position() + 1;
+        self.feed.insert(position, FeedEntry { at_ms: self.header.clock_ms, fact });
+        if position.is_multiple_of(TRIM_EVERY) {
+            self.trim_feed();
+        }
+    }
+
+    pub(super) fn feed_read(&mut self, reader: &AccountName, position: u64) -> Result<Outcome, Rejection> {
+        let position = position.min(self.feed_position());
+        let moved = self.feed_readers.update(reader, |read| *read = position.max(*read));
+        moved.ok_or_else(|| Rejection::NoSuchIntegration { name: reader.clone() })?;
+        self.trim_feed();
+        Ok(Outcome::Done)
+    }
+
+    pub(super) fn trim_feed(&mut self) {
+        let Some(first) = self.feed.first().map(|(position, _)| *position) else { return };
+        let last = self.feed_position();
+        let unread = self.feed_readers.values().map(|read| last - read).max().unwrap_or(0);
+        let wanted = unread.max(self.number(parameter_names::FEED_KEPT, 10_000));
+        // The newest entry always stays: positions continue from it.
+        let kept = wanted.min(self.number(parameter_names::FEED_MAX, 1_000_000)).max(1);
+        for position in first..=last.saturating_sub(kept).min(first + TRIMMED_MAX) {
+            self.feed.remove(&position);
+        }
+    }
+}

@@ -1,0 +1,190 @@
+//! Which of an account's routes a file takes.
+
+use std::sync::Arc;
+
+use jiff::Timestamp;
+use jiff::tz::TimeZone;
+use serde::{Deserialize, Serialize};
+
+use crate::file::Properties;
+use crate::names::{AccountName, FilePath, KindPattern};
+use crate::party::{Route, Step};
+use crate::state::State;
+use crate::transfer::Protocol;
+
+/// Conditions on a file. All must hold; an empty one always does.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct Selector {
+    /// The file lies in this folder or below it. No slashes at the ends.
+    pub folder: String,
+    /// The name matches one of these patterns.
+    pub names: Vec<String>,
+    pub min_bytes: Option<u64>,
+    pub max_bytes: Option<u64>,
+    /// Keys of [`Arrival::metadata`], each with a pattern for its value.
+    pub metadata: Vec<(String, String)>,
+    pub window: Option<TimeWindow>,
+}
+
+/// Days and hours of arrival.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct TimeWindow {
+    /// A POSIX rule such as `CET-1CEST,M3.5.0,M10.5.0/3`: nodes with different databases of time zones must decide alike.
+    pub zone_rule: String,
+    /// Bit 0 is Monday.
+    pub days: u8,
+    /// Minutes after midnight. An end before the beginning spans midnight.
+    pub from_minute: u16,
+    pub until_minute: u16,
+}
+
+/// A file that comes in.
+#[derive(Clone, Copy, Debug)]
+pub struct Arrival<'a> {
+    pub path: &'a FilePath,
+    pub length: u64,
+    pub protocol: Protocol,
+    /// Address of the client, or name of the site.
+    pub remote: &'a str,
+    pub properties: &'a Properties,
+    pub at_ms: u64,
+}
+
+impl Arrival<'_> {
+    /// `protocol`, `source`, or a property that a client has set, named without its namespace.
+    pub fn metadata(&self, key: &str) -> Option<String> {
+        match key {
+            "protocol" => Some(self.protocol.name().to_owned()),
+            "source" => {
+                let address = self.remote.parse::<std::net::SocketAddr>();
+                Some(address.map_or_else(|_| self.remote.to_owned(), |address| address.ip().to_string()))
+            }
+            _ => {
+                let mut properties = self.properties.as_deref()?.iter();
+                properties.find(|(name, _)| name.rsplit('}').next() == Some(key)).map(|(_, value)| value.clone())
+            }
+        }
+    }
+}
+
+/// Whether a text matches a pattern with `*` and `?`. The case of ASCII letters does not matter.
+pub fn matches_pattern(pattern: &str, text: &str) -> bool {
+    let (mut wanted, mut rest) = (pattern.chars(), text.chars());
+    // Only the last star is ever extended, which bounds the work by the product of both lengths.
+    let mut star: Option<(std::str::Chars<'_>, std::str::Chars<'_>)> = None;
+    loop {
+        let next = wanted.next();
+        if next == Some('*') {
+            star = Some((wanted.clone(), rest.clone()));
+            continue;
+        }
+        match (next, rest.next(), &mut star) {
+            (None, None, _) => return true,
+            (Some(one), Some(other), _) if one == '?' || one.eq_ignore_ascii_case(&other) => {}
+            (_, Some(_), Some((behind, covered))) => {
+                covered.next();
+                (wanted, rest) = (behind.clone(), covered.clone());
+            }
+            _ => return false,
+        }
+    }
+}
+
+impl TimeWindow {
+    fn contains(&self, at_ms: u64) -> bool {
+        let zone = TimeZone::posix(&self.zone_rule).unwrap_or(TimeZone::UTC);
+        let local = zone.to_datetime(Timestamp::from_millisecond(at_ms as i64).unwrap_or_default());
+        let minute = local.hour() as u16 * 60 + local.minute() as u16;
+        let (has_begun, has_not_ended) = (minute >= self.from_minute, minute < self.until_minute);
+        let is_open =
+            if self.from_minute < self.until_minute { has_begun && has_not_ended } else { has_begun || has_not_ended };
+        is_open && self.days & (1 << local.weekday().to_monday_zero_offset()) != 0
+    }
+}
+
+impl Selector {
+    pub fn matches(&self, file: &Arrival<'_>) -> bool {
+        let has =
+            |(key, pattern): &(String, String)| file.metadata(key).is_some_and(|text| matches_pattern(pattern, &text));
+        (self.folder.is_empty() || file.path.folders().any(|folder| folder == self.folder))
+            && (self.names.is_empty() || self.names.iter().any(|name| matches_pattern(name, file.path.file_name())))
+            && self.min_bytes.is_none_or(|least| file.length >= least)
+            && self.max_bytes.is_none_or(|most| file.length <= most)
+            && self.metadata.iter().all(has)
+            && self.window.as_ref().is_none_or(|window| window.contains(file.at_ms))
+    }
+}
+
+impl State {
+    /// The account's routes for files as they are tried: the named ones by name, then the plain one.
+    pub fn file_routes<'a>(&'a self, account: &'a AccountName) -> impl Iterator<Item = (&'a str, &'a Arc<Route>)> {
+        let own = self.kind_routes.range((account.clone(), KindPattern::of_files())..);
+        let own = own.take_while(move |((owner, kind), _)| owner == account && kind.route_name().is_some());
+        let plain = self.routes.get(account).map(|route| (crate::event::EventKind::FILE_RECEIVED, route));
+        own.map(|((_, kind), route)| (kind.as_str(), route)).chain(plain)
+    }
+
+    /// The first route whose conditions the file meets, with its kind.
+    pub fn matching_route<'a>(
+        &'a self,
+        account: &'a AccountName,
+        file: &Arrival<'_>,
+    ) -> Option<(&'a str, &'a Arc<Route>)> {
+        self.file_routes(account).find(|(_, route)| match route.steps.first() {
+            Some(Step::When { selector, .. }) => selector.matches(file),
+            _ => true,
+        })
+    }
+
+    /// The steps for a file. With a scanner for which the file is held, they begin with its scan.
+    pub fn route_for(
+        &self,
+        account: &AccountName,
+        file: &Arrival<'_>,
+        scanner: Option<&AccountName>,
+    ) -> Option<Arc<Route>> {
+        let route = self.matching_route(account, file).map(|(_, route)| route);
+        let Some(scanner) = scanner else { return route.cloned() };
+        let mut route = route.map(|route| Route::clone(route)).unwrap_or_default();
+        route.steps.insert(0, Step::Scan { scanner: scanner.clone() });
+        Some(Arc::new(route))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn patterns_match_whole_names() {
+        for (pattern, name, expected) in [
+            ("*.csv", "A.CSV", true),
+            ("*.csv", "a.csv.bak", false),
+            ("pain.00?.*.xml", "pain.001.x.y.xml", true),
+            ("?", "ü", true),
+            ("*", "", true),
+            ("a*b*", "ab", true),
+            ("*ab", "aab", true),
+            ("a*c", "ab", false),
+            ("", "a", false),
+        ] {
+            assert_eq!(matches_pattern(pattern, name), expected, "{pattern} {name}");
+        }
+        assert!(!matches_pattern(&format!("{}b", "*a".repeat(100)), &"a".repeat(255)));
+    }
+
+    #[test]
+    fn a_window_follows_daylight_saving_and_spans_midnight() {
+        let zone_rule = "CET-1CEST,M3.5.0,M10.5.0/3".to_owned();
+        let nights = TimeWindow { zone_rule, days: 0b001_1111, from_minute: 22 * 60, until_minute: 6 * 60 };
+        for (at, expected) in [
+            ("2027-01-11T20:30:00Z", false),
+            ("2027-07-12T20:30:00Z", true),
+            ("2027-01-12T04:59:00Z", true),
+            ("2027-01-12T05:00:00Z", false),
+            ("2027-01-16T22:00:00Z", false),
+        ] {
+            assert_eq!(nights.contains(at.parse::<Timestamp>().unwrap().as_millisecond() as u64), expected, "{at}");
+        }
+    }
+}

@@ -1,0 +1,351 @@
+//! Runs that change files, held contents, schedules, the tracking feed and object stores.
+
+use flotilla_model::*;
+use proptest::prelude::*;
+
+use crate::common::*;
+
+fn action(kind: ActionKind) -> Step {
+    Step::Action { kind, settings: "{}".to_owned() }
+}
+
+fn route(account: &str, kind: &str, steps: Vec<Step>) -> Command {
+    let (account, kind) = (name(account), KindPattern::parse(kind).unwrap());
+    Command::PutKindRoute { account, kind, steps, lane: None, priority: None, expected_version: None }
+}
+
+fn service(kind: &str) -> Command {
+    let integration = Integration { kind: kind.to_owned(), ..Integration::default() };
+    Command::PutIntegration { name: name(kind), integration, expected_version: None, now_ms: CREATED_MS }
+}
+
+fn hold(account: &str) -> Command {
+    crate::account_options::with(account, vec![AccountOption::HoldUntilScanned(Some(name("scanner")))])
+}
+
+fn fire(firing: Firing) -> Command {
+    let kind = KindPattern::parse("file.scheduled.s").unwrap();
+    Command::FireSchedule { account: name("a"), kind, firing, node: NodeId(1), now_ms: CREATED_MS }
+}
+
+fn object(blob: u128, change: ObjectChange) -> Command {
+    Command::ChangeObject { blob: BlobId(blob), change, now_ms: CREATED_MS }
+}
+
+fn operate(event: EventId, action: EventAction) -> Command {
+    Command::ChangeEvents { events: vec![event], action, now_ms: CREATED_MS }
+}
+
+fn result(file: &str, blob: u128) -> RunChange {
+    let file = FileSubject {
+        path: path(file),
+        blob: BlobId(blob),
+        length: 5,
+        sha256: Sha256([1; 32]),
+        transfer: TransferId(1),
+    };
+    RunChange::HoldResult { result: WorkFile { account: name("a"), file }, holders: vec![NodeId(1), NodeId(2)] }
+}
+
+fn fetched(version: u8, blob: u128) -> RunChange {
+    let (source, name, file) = (Sha256([1; 32]), Sha256([2; 32]), EncodedCommand::new(&stored("b", "got", blob, 1)));
+    RunChange::Fetched { source, name, version: Sha256([version; 32]), modified_ms: None, file }
+}
+
+fn refused(blob: u128) -> RunChange {
+    RunChange::Scanned { refused: vec![(BlobId(blob), "infected".to_owned())] }
+}
+
+fn failed() -> WorkEnd {
+    WorkEnd::Failed { reason: "no".to_owned(), retryable: false }
+}
+
+/// By the event's present lease, for its next step.
+fn change_of(state: &State, event: EventId, change: RunChange) -> Command {
+    let row = state.events.get(&event).unwrap();
+    let EventState::Leased(Lease { node, session, attempt, .. }) = row.state else { panic!("{row:?}") };
+    Command::ChangeRun { event, attempt, node, session, step: row.next_step, change, now_ms: CREATED_MS }
+}
+
+fn apply(state: &mut State, commands: impl IntoIterator<Item = Command>) {
+    for command in commands {
+        state.apply(&command).unwrap_or_else(|rejection| panic!("{command:?}: {rejection}"));
+        state.check_invariants().unwrap();
+    }
+}
+
+/// Twice, as after a lost answer.
+fn change(state: &mut State, event: EventId, change: RunChange) {
+    let command = change_of(state, event, change);
+    apply(state, [command.clone(), command]);
+}
+
+fn names(state: &State, account: &str) -> Vec<String> {
+    state.list_folder(&name(account), "", None).map(|(name, _)| name.to_owned()).collect()
+}
+
+fn cluster(steps: Vec<Step>) -> State {
+    let mut state = three_nodes();
+    let upgrade = state.use_formats(Release::newest(), "test", CREATED_MS);
+    let schedule = route("a", "file.scheduled.s", vec![action(ActionKind::Schedule), action(ActionKind::Select)]);
+    apply(&mut state, [upgrade, service("scanner"), service("site"), route("a", "file.received", steps), schedule]);
+    state
+}
+
+fn arrives(state: &mut State, file: &str, blob: u128) -> EventId {
+    apply(state, [stored("a", file, blob, 1)]);
+    claimed(state, 1, 1)[0]
+}
+
+/// Puts a row into each table of snapshot 16. Event 2 is leased.
+pub(crate) fn fill(state: &mut State) {
+    let window = TimeWindow { zone_rule: "UTC0".to_owned(), days: 31, from_minute: 60, until_minute: 120 };
+    let when = Step::When {
+        selector: Box::new(Selector { window: Some(window), ..Selector::default() }),
+        settings: "{}".to_owned(),
+    };
+    let command = Step::CommandWithFiles { program: "p".to_owned(), arguments: Vec::new(), timeout_ms: 1 };
+    apply(
+        state,
+        [service("scanner"), service("site"), service("tracking"), account("c"), hold("c"), stored("c", "x", 3000, 1)],
+    );
+    let held = state.events.values().last().unwrap().id;
+    apply(
+        state,
+        [operate(held, EventAction::Cancel), route("c", "file.received.n", vec![when, Step::OnFailure, command])],
+    );
+    apply(state, [route("a", "file.scheduled.s", vec![action(ActionKind::Schedule)]), fire(Firing::Now)]);
+    let run = state.events.values().last().unwrap().id;
+    apply(state, [operate(run, EventAction::Cancel), object(1000, ObjectChange::Copied { site: name("site") })]);
+    let numbers = RunChange::TakeNumbers { pattern: "{counter}".to_owned(), count: 2 };
+    for one in [RunChange::Select { files: Vec::new(), adds: true }, numbers, fetched(1, 3001), result("r", 3002)] {
+        change(state, EventId(2), one);
+    }
+}
+
+pub(crate) fn samples() -> [Command; 5] {
+    let mut state = cluster(vec![Step::Checksum]);
+    let event = arrives(&mut state, "x", 1);
+    [
+        change_of(&state, event, result("r", 2)),
+        fire(Firing::Due { after_ms: 1, due_ms: 300 }),
+        Command::EndQuarantine { blob: BlobId(1), releases: true },
+        Command::FeedRead { reader: name("tracking"), position: 300 },
+        object(1, ObjectChange::Copied { site: name("site") }),
+    ]
+}
+
+#[test]
+fn nothing_new_is_stored_before_the_upgrade_is_finished() {
+    let mut state = three_nodes();
+    let former = state.use_formats(Release::parse("0.7").unwrap(), "test", CREATED_MS);
+    apply(&mut state, [former, stored("a", "x", 1, 1)]);
+    let routes =
+        [route("a", "file.received", vec![Step::OnFailure]), route("a", "file.received.n", vec![Step::Checksum])];
+    for command in samples().into_iter().chain(routes).chain([service("site"), hold("a")]) {
+        assert!(matches!(state.apply(&command), Err(Rejection::FeatureNotActive { .. })), "{command:?}");
+    }
+    assert!(state.feed.is_empty());
+}
+
+#[test]
+fn results_appear_together_and_a_crash_leaves_none() {
+    let mut state = cluster(vec![action(ActionKind::Decompress)]);
+    let event = arrives(&mut state, "x.zip", 1);
+    change(&mut state, event, result("one", 2));
+    let late = change_of(&state, event, RunChange::ReleaseResults { inputs: Inputs::Removed });
+    apply(&mut state, [started(1, 9), started(1, 1)]);
+    assert!(!state.blobs.contains(&BlobId(2)));
+    claimed(&mut state, 1, 1);
+    assert_eq!(state.apply(&late), Err(Rejection::StaleLease { event }));
+    change(&mut state, event, result("one", 3));
+    change(&mut state, event, result("one", 4));
+    assert_eq!(names(&state, "a"), ["x.zip"]);
+    change(&mut state, event, RunChange::ReleaseResults { inputs: Inputs::Removed });
+    assert_eq!(names(&state, "a"), ["one", "one (2)"]);
+    ended(&mut state, event, WorkEnd::Done);
+    assert_eq!(state.blobs.len(), 2);
+}
+
+#[test]
+fn one_result_without_a_place_keeps_all_back() {
+    let mut state = cluster(vec![action(ActionKind::Decompress)]);
+    let event = arrives(&mut state, "x.zip", 1);
+    change(&mut state, event, result("one", 2));
+    change(&mut state, event, result("one/two", 3));
+    let (digest, release) =
+        (state.digest(), change_of(&state, event, RunChange::ReleaseResults { inputs: Inputs::Removed }));
+    assert!(matches!(state.apply(&release), Err(Rejection::ParentIsFile { .. })));
+    assert_eq!(state.digest(), digest);
+}
+
+#[test]
+fn a_newer_file_of_the_same_name_is_not_deleted() {
+    let mut state = cluster(vec![action(ActionKind::Delete)]);
+    let event = arrives(&mut state, "x", 1);
+    apply(&mut state, [stored("a", "x", 2, 1)]);
+    change(&mut state, event, RunChange::Delete);
+    assert_eq!(names(&state, "a"), ["x"]);
+}
+
+#[test]
+fn a_doubt_survives_the_steps_for_failures_and_an_answer_is_about_one_file() {
+    let mut state = cluster(vec![action(ActionKind::Send), Step::OnFailure, action(ActionKind::Notify)]);
+    let event = arrives(&mut state, "x", 1);
+    change(&mut state, event, RunChange::Progress { done: 3, is_in_doubt: true });
+    change(&mut state, event, RunChange::Progress { done: 3, is_in_doubt: false });
+    ended(&mut state, event, failed());
+    claimed(&mut state, 1, 1);
+    assert_eq!(state.events.get(&event).unwrap().next_step, 2);
+    change(&mut state, event, RunChange::Progress { done: 1, is_in_doubt: false });
+    ended(&mut state, event, WorkEnd::Done);
+    assert_eq!(state_name(&state, event), "dead");
+    apply(&mut state, [operate(event, EventAction::Retry { steps: None })]);
+    claimed(&mut state, 1, 1);
+    assert!(state.step_progress(event, 0).is_in_doubt);
+    ended(&mut state, event, WorkEnd::OutcomeUnknown { step: 0, reason: String::new() });
+    apply(&mut state, [operate(event, EventAction::Resolve(ResolveAnswer::Happened))]);
+    assert_eq!(state.events.get(&event).unwrap().next_step, 0);
+    assert_eq!(state.step_progress(event, 0), StepProgress { done: 4, ..StepProgress::default() });
+}
+
+#[test]
+fn renaming_does_not_save_a_file_from_the_quarantine() {
+    let mut state = cluster(vec![Step::Checksum]);
+    let rename = |from, to| Command::MoveFile {
+        account: name("a"),
+        from: path(from),
+        to: path(to),
+        overwrite: false,
+        now_ms: CREATED_MS,
+    };
+    apply(&mut state, [hold("a"), stored("a", "x.part", 1, 1), rename("x.part", "x"), rename("x", "y")]);
+    assert!(names(&state, "a").is_empty() && state.is_held(BlobId(1)));
+    for _ in 0..10 {
+        let event = claimed(&mut state, 1, 1)[0];
+        ended(&mut state, event, WorkEnd::Waiting { reason: "down".to_owned(), delay_ms: 5 });
+        passes(&mut state, 5);
+    }
+    let event = claimed(&mut state, 1, 1)[0];
+    change(&mut state, event, refused(1));
+    ended(&mut state, event, failed());
+    assert_eq!((state.files.len(), state.quarantine.len()), (0, 1));
+    let mut later = state.clone();
+    passes(&mut later, 31 * 86_400_000);
+    assert_eq!((later.blobs.len(), later.events.len()), (0, 0));
+    apply(&mut state, [Command::EndQuarantine { blob: BlobId(1), releases: true }]);
+    assert_eq!(names(&state, "a"), ["x"]);
+    assert_eq!((state_name(&state, event), state.events.get(&event).unwrap().next_step), ("ready", 1));
+}
+
+#[test]
+fn a_firing_runs_once_and_does_not_take_the_files_of_a_failed_run() {
+    let mut state = cluster(Vec::new());
+    let due = |after| fire(Firing::Due { after_ms: CREATED_MS + after, due_ms: CREATED_MS + after + 1 });
+    let select = || RunChange::Select { files: vec![(path("x"), BlobId(1))], adds: false };
+    apply(&mut state, [stored("a", "x", 1, 1), due(0)]);
+    assert!(matches!(state.apply(&due(1)), Err(Rejection::WrongEventState { .. })));
+    let first = claimed(&mut state, 1, 9)[0];
+    change(&mut state, first, select());
+    ended(&mut state, first, failed());
+    assert_eq!(state.apply(&due(0)), Err(Rejection::ConditionFailed));
+    apply(&mut state, [due(1)]);
+    let second = claimed(&mut state, 1, 9)[0];
+    change(&mut state, second, select());
+    assert_eq!([first, second].map(|event| state.run_files.get(&event).unwrap().len()), [1, 0]);
+}
+
+#[test]
+fn each_version_of_a_remote_file_comes_in_once() {
+    let mut state = cluster(vec![action(ActionKind::Fetch)]);
+    let event = arrives(&mut state, "x", 1);
+    for (version, blob) in [(1, 2), (1, 3), (2, 4)] {
+        change(&mut state, event, fetched(version, blob));
+    }
+    assert_eq!(names(&state, "b"), ["got", "got (2)"]);
+}
+
+#[test]
+fn the_feed_waits_for_a_reader_up_to_its_bound() {
+    let mut state = cluster(Vec::new());
+    apply(&mut state, [set("Tracking.keptEntries", 10), set("Tracking.maxEntries", 100), service("tracking")]);
+    apply(&mut state, (1..=40).map(|blob| stored("b", "x", blob, 1)));
+    passes(&mut state, 86_400_000);
+    assert_eq!(state.feed.len(), 80, "a day without the reader loses nothing");
+    apply(&mut state, (41..=80).map(|blob| stored("b", "x", blob, 1)));
+    passes(&mut state, 1);
+    assert_eq!((state.feed.len(), state.feed_position()), (100, 160));
+    apply(&mut state, [Command::FeedRead { reader: name("tracking"), position: 160 }]);
+    assert_eq!(state.feed.len(), 10);
+}
+
+#[test]
+fn the_only_copy_of_a_file_is_never_forgotten() {
+    let mut state = cluster(Vec::new());
+    apply(&mut state, [stored("a", "x", 1, 1)]);
+    assert!(state.apply(&object(1, ObjectChange::Evicted)).is_err());
+    apply(&mut state, [object(1, ObjectChange::Copied { site: name("site") }), object(1, ObjectChange::Evicted)]);
+    assert_eq!(state.contents_short_of_copies(), 0);
+    assert!(state.apply(&object(1, ObjectChange::Gone)).is_err());
+    assert!(state.apply(&Command::RemoveIntegration { name: name("site"), expected_version: None }).is_err());
+}
+
+/// A command that fits the state, more often than not.
+fn drawn_command(state: &State, (kind, pick): (u8, usize), new: u128) -> Option<Command> {
+    let file = ["x", "y", "x/z", "x.part"][pick % 4];
+    let event = state.events.values().nth(pick % state.events.len().max(1));
+    let blob = state.blobs.iter().nth(pick % state.blobs.len().max(1)).map_or(0, |(blob, _)| blob.0);
+    let leased = event.filter(|event| matches!(event.state, EventState::Leased(_)));
+    let (node, session, now_ms, even) = (NodeId(1), state.members.get(&NodeId(1))?.session?, CREATED_MS, pick % 8 < 4);
+    let change = |change| Some(change_of(state, leased?.id, change));
+    match kind {
+        0 => Some(stored("a", file, new, 1)),
+        1 | 2 => Some(Command::Claim { node, session, count: 9, steal_after_ms: 0, now_ms }),
+        3 => change(result(file, new)),
+        4 => change(RunChange::ReleaseResults { inputs: [Inputs::Left, Inputs::Removed, Inputs::Included][pick % 3] }),
+        5 => change(RunChange::Place {
+            account: None,
+            paths: vec![path(file); state.work_files(leased?).len()],
+            moves: even,
+            replaces: pick % 3 == 0,
+        }),
+        6 => change(if even { RunChange::Delete } else { fetched(pick as u8 % 2, new) }),
+        7 => change(RunChange::Select { files: vec![(path(file), BlobId(blob))], adds: even }),
+        8 => change(refused(blob)),
+        9 | 10 => {
+            let end = if even { WorkEnd::Done } else { failed() };
+            let results = vec![WorkResult {
+                event: leased?.id,
+                attempt: leased?.attempt,
+                worker: WorkerId(1),
+                steps: Vec::new(),
+                end,
+            }];
+            Some(Command::Complete { node, session, results, now_ms })
+        }
+        11 => Some(operate(
+            event?.id,
+            if even { EventAction::Cancel } else { EventAction::Retry { steps: (pick % 3 == 0).then(Vec::new) } },
+        )),
+        12 => Some(Command::EndQuarantine { blob: BlobId(blob), releases: even }),
+        13 => Some(Command::ResubmitTransfer { transfer: TransferId(pick as u64 % 5), node, now_ms }),
+        14 => Some(Command::MoveFile { account: name("a"), from: path(file), to: path("y"), overwrite: true, now_ms }),
+        _ => Some([started(1, new as u64), fire(Firing::Now), hold("a")][pick % 3].clone()),
+    }
+}
+
+proptest! {
+    #[test]
+    fn any_order_of_changes_keeps_the_invariants(draws in prop::collection::vec((0..16_u8, 0..840_usize), 150)) {
+        let scan = Step::Scan { scanner: name("scanner") };
+        let mut state = cluster(vec![action(ActionKind::Decompress), scan, Step::OnFailure, action(ActionKind::Move)]);
+        for (draw, new) in draws.into_iter().zip(10..) {
+            let (Some(command), digest) = (drawn_command(&state, draw, new), state.digest()) else { continue };
+            prop_assert!(state.apply(&command).is_ok() || state.digest() == digest, "{command:?}");
+            prop_assert_eq!(state.check_invariants(), Ok(()), "{:?}", command);
+        }
+        let mut bytes = Vec::new();
+        state.encode_snapshot(&mut bytes).unwrap();
+        prop_assert_eq!(State::decode_snapshot(&mut bytes.as_slice()).unwrap().digest(), state.digest());
+    }
+}

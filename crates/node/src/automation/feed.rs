@@ -1,0 +1,81 @@
+//! Sends the tracking feed to its readers, each at its own pace. Their positions are in the log, so a new primary continues there.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use flotilla_model::{AccountName, Command, FeedEntry, State};
+use flotilla_tracking::Feed;
+use futures::StreamExt;
+use futures::stream::FuturesUnordered;
+
+use super::{Automation, LOOK_EVERY};
+
+/// Entries that come within this time travel together.
+const PAUSE_MIN: Duration = Duration::from_millis(200);
+const PAUSE_MAX: Duration = Duration::from_secs(30);
+
+struct FeedView(Arc<State>);
+
+impl Feed for FeedView {
+    fn last_position(&self) -> u64 {
+        self.0.feed_position()
+    }
+
+    fn after(&self, position: u64, limit: usize) -> Vec<(u64, Arc<FeedEntry>)> {
+        let entries = self.0.feed.range(position.saturating_add(1)..).take(limit);
+        entries.filter_map(|(position, _)| Some((*position, Arc::clone(self.0.feed.shared(position)?)))).collect()
+    }
+
+    fn state(&self) -> &State {
+        &self.0
+    }
+}
+
+impl Automation {
+    pub(super) async fn send_feed(self) {
+        let (mut names, mut readers) = (BTreeSet::new(), FuturesUnordered::new());
+        loop {
+            tokio::select! {
+                Some(name) = readers.next() => drop(names.remove(&name)),
+                () = tokio::time::sleep(LOOK_EVERY) => {}
+            }
+            for (name, position) in self.log.view().state.feed_readers.iter() {
+                if self.is_primary() && names.insert(name.clone()) {
+                    readers.push(self.send_to(name.clone(), *position));
+                }
+            }
+        }
+    }
+
+    /// Ends when the reader is removed or this node is no longer the primary.
+    async fn send_to(&self, name: AccountName, mut position: u64) -> AccountName {
+        let (mut pause, mut recorded_at) = (PAUSE_MIN, Instant::now());
+        while let Some(recorded) = self.recorded_position(&name) {
+            if position > recorded && recorded_at.elapsed() >= LOOK_EVERY {
+                // A position that is not recorded only lets the next primary repeat some entries.
+                let _ = self.log.propose(Command::FeedRead { reader: name.clone(), position }).await;
+                recorded_at = Instant::now();
+            }
+            let sent = self.advance(&name, position).await;
+            if sent != Ok(position) || pause > PAUSE_MIN {
+                self.services.note(name.as_str(), &sent);
+            }
+            pause = if sent.is_ok() { PAUSE_MIN } else { (pause * 2).min(PAUSE_MAX) };
+            match sent {
+                Ok(reached) if reached != position => position = reached,
+                _ => tokio::time::sleep(pause).await,
+            }
+        }
+        name
+    }
+
+    fn recorded_position(&self, name: &AccountName) -> Option<u64> {
+        self.log.view().state.feed_readers.get(name).copied().filter(|_| self.is_primary())
+    }
+
+    async fn advance(&self, name: &AccountName, position: u64) -> Result<u64, String> {
+        let tracker = self.services.tracker(name.as_str()).map_err(|error| error.to_string())?;
+        tracker.advance(position, &FeedView(self.log.view().state)).await.map_err(|error| error.to_string())
+    }
+}

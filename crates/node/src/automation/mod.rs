@@ -1,0 +1,52 @@
+//! Work that the cluster begins by itself. The primary does it; each command is safe if two nodes believe that they are the primary.
+
+mod feed;
+mod object_store;
+mod scheduler;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use flotilla_actors::ports::ReplicatedLog;
+use flotilla_consensus::Consensus;
+use flotilla_files::Files;
+use flotilla_loops::Loops;
+use flotilla_model::NodeId;
+use flotilla_services::Services;
+pub(crate) use object_store::ObjectReader;
+use tokio::task::JoinHandle;
+
+const LOOK_EVERY: Duration = Duration::from_secs(1);
+
+#[derive(Clone)]
+pub(crate) struct Automation {
+    pub(crate) node: NodeId,
+    pub(crate) consensus: Consensus,
+    pub(crate) log: Arc<dyn ReplicatedLog>,
+    pub(crate) files: Files,
+    pub(crate) services: Arc<Services>,
+}
+
+impl Automation {
+    /// The loops end with the node.
+    pub(crate) fn start(self, loops: &Loops) -> [JoinHandle<()>; 4] {
+        let (schedules, feed, objects) = (self.clone(), self.clone(), self.clone());
+        [
+            tokio::spawn(loops.keep("schedules", move || schedules.clone().fire_schedules())),
+            tokio::spawn(loops.keep("tracking", move || feed.clone().send_feed())),
+            tokio::spawn(loops.keep("object-stores", move || objects.clone().move_contents())),
+            tokio::spawn(loops.keep("services", move || self.clone().probe_services())),
+        ]
+    }
+
+    fn is_primary(&self) -> bool {
+        self.consensus.status().leader == Some(self.node)
+    }
+
+    async fn probe_services(self) {
+        loop {
+            tokio::time::sleep(LOOK_EVERY).await;
+            self.services.probe().await;
+        }
+    }
+}

@@ -1,0 +1,195 @@
+//! Contents move to object stores by rule, and are read from there when no node has them.
+//!
+//! The nodes give up their copies only after the object was read back and found equal.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result};
+use async_trait::async_trait;
+use flotilla_actors::ports::ReplicatedLog;
+use flotilla_client::api::Service;
+use flotilla_clock::now_ms;
+use flotilla_config::StoreSettings;
+use flotilla_files::{ChunkStream, ObjectSource, StreamError};
+use flotilla_model::{AccountName, BlobId, Command, Integration, ObjectChange, State};
+use flotilla_remote::{CommitError, Delivery, Session};
+use flotilla_services::Services;
+use futures::TryStreamExt;
+use ring::digest;
+
+use super::{Automation, LOOK_EVERY};
+use crate::content_source::ContentReader;
+
+const KEEP_LOCAL_MS: u64 = 3_600_000;
+/// Downloads and backups under way may still read the object of a deleted file.
+const DELETION_DELAY_MS: u64 = 600_000;
+/// Of each kind in one round.
+const TASKS_MAX: usize = 1000;
+/// A round walks through all files; the pause keeps that to a hundredth of a processor.
+const PAUSE_FACTOR: u32 = 100;
+const FAILURE_PAUSE: Duration = Duration::from_secs(10);
+
+/// Clusters may share a bucket.
+fn object_path(state: &State, blob: BlobId) -> String {
+    format!("{:032x}/{blob}", state.cluster().id)
+}
+
+pub(crate) struct ObjectReader {
+    pub(crate) log: Arc<dyn ReplicatedLog>,
+    pub(crate) services: Arc<Services>,
+}
+
+impl ObjectReader {
+    async fn read(&self, site: &str, path: &str, range: Range<u64>) -> Result<ChunkStream> {
+        let session = self.services.site(site)?.connect().await?;
+        let object = session.stat(path).await?.with_context(|| format!("the object {path} is missing"))?;
+        Ok(Box::pin(session.read(&object, range).map_err(|error| StreamError::Aborted(error.to_string()))))
+    }
+}
+
+#[async_trait]
+impl ObjectSource for ObjectReader {
+    fn has(&self, blob: BlobId) -> bool {
+        self.log.view().state.objects.contains(&blob)
+    }
+
+    async fn get(&self, blob: BlobId, range: Range<u64>) -> Result<ChunkStream, StreamError> {
+        let state = self.log.view().state;
+        let site = state.objects.get(&blob).map_or("", |object| object.site.as_str());
+        let opened = self.read(site, &object_path(&state, blob), range).await;
+        self.services.note(site, &opened);
+        opened.map_err(|error| StreamError::Aborted(error.to_string()))
+    }
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Task {
+    Delete,
+    Evict,
+    Copy,
+}
+
+/// `orphans` remembers since when objects have had no file.
+fn tasks(
+    state: &State,
+    rule: &StoreSettings,
+    orphans: &mut BTreeMap<BlobId, u64>,
+    now_ms: u64,
+) -> BTreeSet<(Task, BlobId)> {
+    let keep_ms = rule.keep_local.as_ref().map_or(KEEP_LOCAL_MS, |time| time.milliseconds());
+    let until_ms = now_ms.saturating_sub(rule.older_than.as_ref().map_or(0, |time| time.milliseconds()));
+    let least_bytes = rule.larger_than.as_ref().map_or(0, |size| size.bytes()).max(1);
+    let files = state
+        .files
+        .iter()
+        .map(|(.., file)| file)
+        .filter(|file| file.arrived_ms <= until_ms && file.length >= least_bytes);
+    let is_new =
+        |blob: &BlobId| !state.objects.contains(blob) && !state.is_held(*blob) && !state.blobs.carried().contains(blob);
+    let copies = files.map(|file| file.blob).filter(is_new).map(|blob| (Task::Copy, blob));
+    orphans.retain(|blob, _| state.objects.contains(blob));
+    let objects = state.objects.iter().filter(|(_, object)| object.site.as_str() == rule.site);
+    let others = objects.filter_map(|(blob, object)| match state.blobs.get(blob) {
+        Some(row) => (!row.holders.is_empty() && object.since_ms.saturating_add(keep_ms) <= now_ms)
+            .then_some((Task::Evict, *blob)),
+        None => (*orphans.entry(*blob).or_insert(now_ms) + DELETION_DELAY_MS.min(keep_ms) <= now_ms)
+            .then_some((Task::Delete, *blob)),
+    });
+    others.take(TASKS_MAX).chain(copies.take(TASKS_MAX)).collect()
+}
+
+impl Automation {
+    pub(super) async fn move_contents(self) {
+        let (mut orphans, mut pause) = (BTreeMap::new(), LOOK_EVERY);
+        loop {
+            tokio::time::sleep(std::mem::replace(&mut pause, LOOK_EVERY)).await;
+            for (name, rule) in self.store_rules() {
+                let (state, own, started) = (self.log.view().state, rule.clone(), Instant::now());
+                let planning =
+                    tokio::task::spawn_blocking(move || (tasks(&state, &own, &mut orphans, now_ms()), orphans));
+                let planned;
+                (planned, orphans) = planning.await.unwrap_or_default();
+                if planned.len() < TASKS_MAX {
+                    pause += started.elapsed() * PAUSE_FACTOR;
+                }
+                if planned.is_empty() {
+                    continue;
+                }
+                let done = self.carry_out(&rule.site, planned).await;
+                self.services.note(name.as_str(), &done);
+                if let Err(error) = done {
+                    tracing::warn!(store = %name, %error, "contents could not be moved; the nodes keep their copies");
+                    pause += FAILURE_PAUSE;
+                }
+            }
+        }
+    }
+
+    fn store_rules(&self) -> Vec<(AccountName, StoreSettings)> {
+        let state = self.log.view().state;
+        let rows = state.integrations.iter().filter(|(_, row)| row.kind == Integration::STORE && self.is_primary());
+        rows.filter_map(
+            |(name, row)| if let Service::Store(rule) = Service::of(row)? { Some((name.clone(), rule)) } else { None },
+        )
+        .collect()
+    }
+
+    async fn carry_out(&self, site: &str, planned: BTreeSet<(Task, BlobId)>) -> Result<()> {
+        let (session, mut result) = (self.services.site(site)?.connect().await?, Ok(()));
+        for (task, blob) in planned {
+            if !self.is_primary() {
+                break;
+            }
+            let path = object_path(&self.log.view().state, blob);
+            // Fails the round if the store is away. One damaged file does not.
+            session.stat(&path).await?;
+            match self.change_object(&session, site, (task, blob), path).await {
+                Ok(Some(change)) => {
+                    drop(self.log.propose(Command::ChangeObject { blob, change, now_ms: now_ms() }).await?)
+                }
+                Ok(None) => {}
+                Err(error) => result = Err(error),
+            }
+        }
+        result
+    }
+
+    async fn change_object(
+        &self,
+        session: &Session,
+        site: &str,
+        (task, blob): (Task, BlobId),
+        path: String,
+    ) -> Result<Option<ObjectChange>> {
+        let row = self.log.view().state.blobs.get(&blob).cloned();
+        Ok(Some(match (task, row) {
+            (Task::Delete, None) => session.remove(&path).await.map(|()| ObjectChange::Gone)?,
+            (Task::Copy, Some(row)) => {
+                let source = ContentReader::new(&self.files, &self.log, blob, None);
+                let delivery =
+                    Delivery { path, id: blob.to_string(), length: row.length, sha256: row.sha256.0, replaces: true };
+                let committed = session.commit(session.stage(&delivery, &source).await?, &source).await;
+                committed.map_err(|(CommitError::NotDone(error) | CommitError::Unknown(error))| error)?;
+                ObjectChange::Copied { site: AccountName::parse(site)? }
+            }
+            (Task::Evict, Some(row)) if is_intact(session, &path, row.sha256.0).await? => ObjectChange::Evicted,
+            (Task::Evict, Some(_)) => {
+                tracing::warn!(%blob, site, "the store has lost or changed an object; it is copied again");
+                ObjectChange::Gone
+            }
+            _ => return Ok(None),
+        }))
+    }
+}
+
+async fn is_intact(session: &Session, path: &str, sha256: [u8; 32]) -> Result<bool> {
+    let Some(object) = session.stat(path).await? else { return Ok(false) };
+    let (mut chunks, mut hash) = (session.read(&object, 0..object.length), digest::Context::new(&digest::SHA256));
+    while let Some(chunk) = chunks.try_next().await? {
+        hash.update(&chunk);
+    }
+    Ok(hash.finish().as_ref() == sha256)
+}

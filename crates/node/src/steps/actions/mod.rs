@@ -1,0 +1,187 @@
+//! Steps that work on the files of a run: the one that came in, or those that earlier steps have selected or made.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `file_space` | `select`, `wait-for`, `copy`, `move`, `rename` |
+//! | `results` | new contents: made on a blocking thread, held, released together |
+//! | `transform` | `compress`, `decompress`, OpenPGP, and commands that return files |
+//! | `send`, `fetch` | transfers to and from sites |
+//! | `scan`, `notify` | virus scanners and mail |
+
+mod fetch;
+mod file_space;
+mod notify;
+mod results;
+mod scan;
+mod send;
+mod transform;
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use flotilla_actors::ports::{Progress, ProposalError};
+use flotilla_client::api::{Action, PlaceStep};
+use flotilla_clock::now_ms;
+use flotilla_model::{Command, EventRecord, RunChange, State, Step, StepProgress, Subject, WorkFile, WorkItem};
+use flotilla_routes::{Naming, Placeholders, action_of};
+
+use super::watch::StepWatch;
+use super::{SPARE_TIMEOUT, StepFailure, Steps};
+
+/// Between two proposals of a change during an election.
+const PROPOSAL_PAUSE: Duration = Duration::from_millis(100);
+/// Files that a report names.
+const NAMED_MAX: usize = 5;
+/// Steps that neither read the contents nor pass them on.
+const FOR_HELD_FILES: [&str; 6] = ["scan", "when", "notify", "log", "webhook", "delete"];
+
+type Report = Result<String, StepFailure>;
+
+/// One attempt at one step.
+pub(super) struct StepRun<'a> {
+    steps: &'a Steps,
+    work: &'a WorkItem,
+    index: u32,
+    progress: &'a Progress,
+    files: Vec<WorkFile>,
+}
+
+fn listed(names: impl ExactSizeIterator<Item = impl ToString>) -> String {
+    let count = names.len();
+    let shown = names.take(NAMED_MAX).map(|name| name.to_string()).collect::<Vec<_>>().join(", ");
+    match count {
+        0 => "no files".to_owned(),
+        1..=NAMED_MAX => shown,
+        _ => format!("{shown} and {} more", count - NAMED_MAX),
+    }
+}
+
+impl<'a> StepRun<'a> {
+    pub(super) fn new(steps: &'a Steps, work: &'a WorkItem, index: u32, progress: &'a Progress) -> Self {
+        Self { steps, work, index, progress, files: steps.log.view().state.work_files(&work.event) }
+    }
+
+    pub(super) async fn run(&self, step: &Step, seen: &StepWatch) -> Report {
+        let held = self.files.iter().find(|one| self.state().is_held(one.file.blob));
+        if let Some(one) = held.filter(|_| !FOR_HELD_FILES.contains(&step.kind())) {
+            return Err(StepFailure::permanent(format!("the virus scanner has not released {}", one.file.path)));
+        }
+        match step {
+            Step::CommandWithFiles { program, arguments, timeout_ms } => {
+                self.command_with_files(program, arguments, *timeout_ms).await
+            }
+            _ if step.is_automation() => {
+                let action = action_of(step)
+                    .ok_or_else(|| StepFailure::internal("this node cannot read the step's settings"))?;
+                self.act(&action).await
+            }
+            _ if self.files.is_empty() || !self.state().run_files.contains(&self.work.event.id) => {
+                self.steps.run_step(self.work, self.index, step, self.progress, seen).await
+            }
+            Step::Publish { account, folder } | Step::PublishWith { account, folder, .. } => {
+                let replaces = matches!(step, Step::PublishWith { replaces: true, .. });
+                let (account, folder) = (Some(account.to_string()), Some(folder.replace('{', "{{")));
+                self.act(&Action::Copy(PlaceStep { account, folder, name: None, replaces })).await
+            }
+            _ => self.for_each_file(step, seen).await,
+        }
+    }
+
+    async fn act(&self, action: &Action) -> Report {
+        let naming = Naming::of(action, self.files.len());
+        if let Some(pattern) = naming.counter() {
+            self.change(RunChange::TakeNumbers { pattern, count: naming.count(self.files.len()).max(1) as u32 })
+                .await?;
+        }
+        let paths = || naming.paths(&self.values()).map_err(StepFailure::permanent);
+        match action {
+            Action::When(_) | Action::Schedule(_) | Action::OnFailure(_) => Ok(action.in_words()),
+            Action::Select(step) => self.select(step).await,
+            Action::WaitFor(step) => self.wait_for(step).await,
+            Action::Copy(step) => self.place(step, paths()?, false).await,
+            Action::Move(step) | Action::Rename(step) => self.place(step, paths()?, true).await,
+            Action::Delete(_) => self.change(RunChange::Delete).await.map(|()| format!("deleted {}", self.names_now())),
+            Action::Compress(step) => self.compress(step, paths()?).await,
+            Action::Decompress(step) => self.decompress(step, naming).await,
+            Action::Encrypt(step) => self.encrypt(step, paths()?).await,
+            Action::Decrypt(step) => self.decrypt(step, paths()?).await,
+            Action::Sign(step) => self.sign(step, paths()?).await,
+            Action::Verify(step) => self.verify(step, paths()?).await,
+            Action::Send(step) => self.send(step, paths()?).await,
+            Action::Fetch(step) => self.fetch(step, naming).await,
+            Action::Scan(step) => self.scan(&step.scanner).await,
+            Action::Notify(step) => self.notify(step).await,
+        }
+    }
+
+    /// Runs a basic step as if each file had come in by itself.
+    async fn for_each_file(&self, step: &Step, seen: &StepWatch) -> Report {
+        let mut details = Vec::new();
+        for (done, one) in (0..).zip(&self.files).skip(self.noted().done as usize) {
+            if !step.is_idempotent() {
+                self.change(RunChange::Progress { done, is_in_doubt: true }).await?;
+            }
+            let work = WorkItem { event: Arc::new(self.event_about(one)), lease: self.work.lease };
+            details.push(self.steps.run_step(&work, self.index, step, self.progress, seen).await?);
+            self.progress.advanced();
+        }
+        Ok(listed(details.iter()))
+    }
+
+    fn event_about(&self, one: &WorkFile) -> EventRecord {
+        let mut event = EventRecord::clone(&self.work.event);
+        event.subject = Subject::File(Box::new(one.file.clone()));
+        event
+    }
+
+    fn state(&self) -> Arc<State> {
+        self.steps.log.view().state
+    }
+
+    fn noted(&self) -> StepProgress {
+        self.state().step_progress(self.work.event.id, self.index)
+    }
+
+    fn values(&self) -> Placeholders<'_> {
+        Placeholders {
+            first_number: self.noted().first_number.unwrap_or(1),
+            ..Placeholders::of(&self.work.event, &self.files)
+        }
+    }
+
+    /// The run's files after this step's changes.
+    fn names_now(&self) -> String {
+        listed(self.state().work_files(&self.work.event).iter().map(|one| &one.file.path))
+    }
+
+    /// Proposes until there is an answer, so that an election does not cost the work of the attempt.
+    async fn change(&self, change: RunChange) -> Result<(), StepFailure> {
+        let (event, lease, started) = (self.work.event.id, self.work.lease, Instant::now());
+        let command = Command::ChangeRun {
+            event,
+            attempt: lease.attempt,
+            node: lease.node,
+            session: lease.session,
+            step: self.index,
+            change,
+            now_ms: now_ms(),
+        };
+        self.progress.advanced();
+        loop {
+            match self.steps.log.propose(command.clone()).await {
+                Err(ProposalError::NotDone { .. } | ProposalError::Unknown { .. })
+                    if started.elapsed() < SPARE_TIMEOUT =>
+                {
+                    tokio::time::sleep(PROPOSAL_PAUSE).await;
+                }
+                answer => return answer.map(drop).map_err(StepFailure::from),
+            }
+        }
+    }
+
+    /// Waits less often the longer the run has waited: each look costs two entries of the log.
+    fn waiting(&self, message: String) -> StepFailure {
+        let age_ms = now_ms().saturating_sub(self.work.event.created_ms);
+        StepFailure::Waiting { message, delay_ms: (age_ms / 10).clamp(1000, 60_000) }
+    }
+}

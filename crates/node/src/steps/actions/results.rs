@@ -1,0 +1,217 @@
+//! Steps that make new contents. Their libraries block, so they run on a thread of their own, joined to the file store by short queues.
+
+use std::error::Error;
+use std::io::{self, BufWriter, Read, Seek, SeekFrom, Write};
+use std::sync::{Arc, OnceLock};
+
+use bytes::Bytes;
+use flotilla_actors::ports::Progress;
+use flotilla_config::parameters::Parameters;
+use flotilla_files::{StoredBlob, UploadError, UploadRequest};
+use flotilla_model::{BlobId, FilePath, FileSubject, Inputs, RunChange, TransferId, WorkFile};
+use flotilla_partners::admission::Copies;
+use flotilla_partners::new_id;
+use flotilla_remote::{Chunks, Source};
+use futures::StreamExt;
+use tokio::runtime::Handle;
+use tokio::sync::mpsc;
+
+use super::{Report, StepFailure, StepRun};
+use crate::content_source::ContentReader;
+
+/// With two of them in the queue, the thread waits for the disks.
+const CHUNK_BYTES: usize = 256 << 10;
+
+pub(super) type Made<T> = Result<T, Box<dyn Error + Send + Sync>>;
+
+/// The contents of a file for a thread that may block.
+pub(super) struct InputFile {
+    pub(super) file: FileSubject,
+    source: ContentReader,
+    runtime: Handle,
+    position: u64,
+    /// Opened by the first read after a seek.
+    chunks: Option<Chunks>,
+    rest: Bytes,
+    /// Libraries wrap errors: this tells a fault of the cluster from a damaged archive.
+    failure: Arc<OnceLock<String>>,
+}
+
+impl InputFile {
+    async fn next_chunk(&mut self) -> io::Result<Bytes> {
+        let mut chunks = match self.chunks.take() {
+            Some(chunks) => chunks,
+            None => self.source.read_from(self.position).await?,
+        };
+        let chunk = chunks.next().await.ok_or(io::ErrorKind::UnexpectedEof)??;
+        self.chunks = Some(chunks);
+        Ok(chunk)
+    }
+}
+
+impl Read for InputFile {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        while self.rest.is_empty() && self.position < self.file.length {
+            let chunk = self.runtime.clone().block_on(self.next_chunk());
+            self.rest = chunk.inspect_err(|error| drop(self.failure.set(error.to_string())))?;
+        }
+        let part = self.rest.split_to(buffer.len().min(self.rest.len()));
+        buffer[..part.len()].copy_from_slice(&part);
+        self.position += part.len() as u64;
+        Ok(part.len())
+    }
+}
+
+impl Seek for InputFile {
+    fn seek(&mut self, to: SeekFrom) -> io::Result<u64> {
+        let position = match to {
+            SeekFrom::Start(position) => Some(position),
+            SeekFrom::Current(offset) => self.position.checked_add_signed(offset),
+            SeekFrom::End(offset) => self.file.length.checked_add_signed(offset),
+        };
+        let position = position.ok_or(io::ErrorKind::InvalidInput)?;
+        match position.checked_sub(self.position).filter(|ahead| *ahead <= self.rest.len() as u64) {
+            Some(ahead) => self.rest = self.rest.slice(ahead as usize..),
+            None => (self.chunks, self.rest) = (None, Bytes::new()),
+        }
+        self.position = position;
+        Ok(position)
+    }
+}
+
+struct NewResult {
+    /// The position of the file that it is made from.
+    input: usize,
+    path: FilePath,
+    /// `None` marks a complete result. A queue that only closes is that of a failure.
+    chunks: mpsc::Receiver<Option<Bytes>>,
+}
+
+/// Where the thread writes its results, one after the other.
+pub(super) struct Results(mpsc::Sender<NewResult>);
+
+struct ChunkWriter<'a>(&'a mpsc::Sender<Option<Bytes>>);
+
+impl Write for ChunkWriter<'_> {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.0.blocking_send(Some(Bytes::copy_from_slice(bytes))).map_err(|_| io::ErrorKind::BrokenPipe)?;
+        Ok(bytes.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+impl Results {
+    pub(super) fn write<T>(
+        &self,
+        input: usize,
+        path: FilePath,
+        fill: impl FnOnce(&mut dyn Write) -> Made<T>,
+    ) -> Made<T> {
+        let (sender, chunks) = mpsc::channel(2);
+        self.0.blocking_send(NewResult { input, path, chunks })?;
+        let mut writer = BufWriter::with_capacity(CHUNK_BYTES, ChunkWriter(&sender));
+        let made = fill(&mut writer)?;
+        writer.flush()?;
+        sender.blocking_send(None)?;
+        Ok(made)
+    }
+}
+
+impl StepRun<'_> {
+    pub(super) fn source(&self, file: &FileSubject) -> ContentReader {
+        ContentReader::new(&self.steps.files, &self.steps.log, file.blob, Some(self.progress.clone()))
+    }
+
+    /// Lets `make` read the run's files and holds what it writes.
+    pub(super) async fn make<T: Send + 'static>(
+        &self,
+        make: impl FnOnce(Vec<InputFile>, &Results) -> Made<T> + Send + 'static,
+    ) -> Result<T, StepFailure> {
+        let failure = Arc::new(OnceLock::new());
+        let input = |one: &WorkFile| InputFile {
+            file: one.file.clone(),
+            source: self.source(&one.file),
+            runtime: Handle::current(),
+            position: 0,
+            chunks: None,
+            rest: Bytes::new(),
+            failure: Arc::clone(&failure),
+        };
+        let (inputs, (sender, mut results)) = (self.files.iter().map(input).collect(), mpsc::channel(1));
+        // The thread ends at its next write when this future is dropped.
+        let thread = tokio::task::spawn_blocking(move || make(inputs, &Results(sender)));
+        while let Some(result) = results.recv().await {
+            self.hold(result).await?;
+        }
+        let made = thread.await.map_err(StepFailure::permanent)?;
+        match failure.get() {
+            Some(reason) => Err(StepFailure::internal(reason)),
+            None => made.map_err(StepFailure::permanent),
+        }
+    }
+
+    async fn hold(&self, NewResult { input, path, chunks }: NewResult) -> Result<(), StepFailure> {
+        let chunks = futures::stream::try_unfold(chunks, |mut chunks| async move {
+            let chunk = chunks.recv().await.ok_or(io::ErrorKind::BrokenPipe)?;
+            Ok(chunk.map(|chunk| (chunk, chunks)))
+        });
+        let (blob, stored) = match self.store(None, chunks.boxed()).await {
+            // The thread has failed, and its error says why.
+            Err(UploadError::Source(_)) => return Ok(()),
+            stored => stored?,
+        };
+        let input = self.files.get(input);
+        let account = input.map_or(&self.work.event.account, |one| &one.account).clone();
+        let (path, transfer) = (self.spelled(&account, path), input.map_or(TransferId(0), |one| one.file.transfer));
+        let file = FileSubject { path, blob, length: stored.length, sha256: stored.sha256, transfer };
+        self.change(RunChange::HoldResult { result: WorkFile { account, file }, holders: stored.nodes }).await
+    }
+
+    /// Names from archives and sites follow the same rule as those from partners.
+    pub(super) fn spelled(&self, account: &flotilla_model::AccountName, path: FilePath) -> FilePath {
+        FilePath::parse(&flotilla_partners::spelled(&self.state(), account, path.as_str())).unwrap_or(path)
+    }
+
+    /// Syncs new contents on as many nodes as an upload. The sweep removes them if no command names them.
+    pub(super) async fn store(&self, length: Option<u64>, chunks: Chunks) -> Result<(BlobId, StoredBlob), UploadError> {
+        let (blob, node) = (BlobId(new_id()), self.steps.node);
+        let request = {
+            let state = self.state();
+            let too_few = |_| UploadError::TooFewNodes { wanted: state.needed_replicas(), reached: 1 };
+            let copies = Copies::plan(&state, node).map_err(too_few)?;
+            let parameters = Parameters(|name: &str| state.parameter(name, Some(node)).map(|row| row.value.clone()));
+            let (limit_bytes, candidates) = (parameters.files_size_max_bytes(), copies.rotated(blob));
+            UploadRequest {
+                blob,
+                length,
+                sha256: None,
+                limit_bytes,
+                replicas: copies.replicas,
+                candidates,
+                gathered_max: 0,
+            }
+        };
+        let progress: Progress = self.progress.clone();
+        let chunks: Chunks = chunks.inspect(move |_| progress.advanced()).boxed();
+        Ok((blob, self.steps.files.upload(request, chunks).await?))
+    }
+
+    pub(super) async fn release(&self, inputs: Inputs) -> Report {
+        self.change(RunChange::ReleaseResults { inputs }).await?;
+        Ok(format!("wrote {}", self.names_now()))
+    }
+}
+
+impl From<UploadError> for StepFailure {
+    fn from(error: UploadError) -> Self {
+        match error {
+            UploadError::Source(source) => Self::retryable(source),
+            UploadError::WrongLength { .. } => Self::retryable(error),
+            UploadError::TooLarge { .. } => Self::permanent(error),
+            _ => Self::internal(error),
+        }
+    }
+}

@@ -1,0 +1,65 @@
+//! The `scan` step. A file is clean only if the scanner has read its last byte; everything else follows the scanner's settings.
+
+use flotilla_client::api::Service;
+use flotilla_config::ScannerSettings;
+use flotilla_model::{AccountName, FileSubject, RunChange};
+use flotilla_remote::Source;
+use flotilla_scanner::{ScanError, Verdict};
+
+use super::{Report, StepFailure, StepRun, listed};
+
+/// All reasons of a run together; an entry of the log has at most 512 KiB.
+const REASONS_BYTES_MAX: usize = 250_000;
+const REASON_BYTES_MAX: usize = 500;
+
+impl StepRun<'_> {
+    pub(super) async fn scan(&self, scanner: &str) -> Report {
+        let service =
+            AccountName::parse(scanner).ok().and_then(|name| Service::of(self.state().integrations.get(&name)?));
+        let settings =
+            if let Some(Service::Scanner(settings)) = service { settings } else { ScannerSettings::default() };
+        let (mut refused, mut unscanned, mut clean) = (Vec::new(), Vec::new(), Vec::new());
+        for one in &self.files {
+            let blob = one.file.blob;
+            // A retry must not let a file out of the quarantine only because nobody has looked at it.
+            let may_pass = !self.state().quarantine.contains(&blob);
+            match self.verdict(scanner, &one.file).await? {
+                Ok(Verdict::Clean { detail }) => clean.push(detail),
+                Ok(Verdict::Infected { threat }) => refused.push((blob, format!("infected: {threat}"))),
+                Ok(Verdict::NotScanned { reason }) if settings.pass_unscanned && may_pass => {
+                    unscanned.push(format!("{} ({reason})", one.file.path))
+                }
+                Ok(Verdict::NotScanned { reason }) => refused.push((blob, format!("not scanned: {reason}"))),
+                Err(reason) if settings.pass_when_down && may_pass => {
+                    unscanned.push(format!("{} ({reason})", one.file.path))
+                }
+                Err(reason) => return Err(self.waiting(format!("waiting for {scanner}: {reason}"))),
+            }
+        }
+        let bytes_max = (REASONS_BYTES_MAX / refused.len().max(1)).min(REASON_BYTES_MAX);
+        refused.iter_mut().for_each(|(_, reason)| reason.truncate(reason.floor_char_boundary(bytes_max)));
+        let failure = refused.first().map(|(_, reason)| format!("{reason}; the file is in the quarantine"));
+        self.change(RunChange::Scanned { refused }).await?;
+        match failure {
+            Some(message) => Err(StepFailure::permanent(message)),
+            None if unscanned.is_empty() => Ok(format!("clean: {}", listed(clean.iter()))),
+            None => Ok(format!("not scanned: {}", listed(unscanned.iter()))),
+        }
+    }
+
+    /// The inner error says why the scanner is down.
+    async fn verdict(&self, name: &str, file: &FileSubject) -> Result<Result<Verdict, String>, StepFailure> {
+        let scanner = match self.steps.services.scanner(name) {
+            Ok(scanner) => scanner,
+            Err(error) => return Ok(Err(error.to_string())),
+        };
+        let contents = self.source(file).read_from(0).await.map_err(StepFailure::internal)?;
+        match scanner.scan(file.path.file_name(), file.length, contents).await {
+            Err(ScanError::Contents(error)) => Err(StepFailure::internal(error)),
+            verdict => {
+                self.steps.services.note(name, &verdict);
+                Ok(verdict.map_err(|error| error.to_string()))
+            }
+        }
+    }
+}

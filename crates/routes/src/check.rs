@@ -1,0 +1,296 @@
+//! Steps are checked when a route is set, so that a mistake does not wait for the first file.
+
+use flotilla_client::api::{Action, OnFailureStep, ScanStep, Service, WhenStep};
+use flotilla_client::settings::{SettingError, without_defaults};
+use flotilla_model::{
+    AccountName, ActionKind, BlobId, FilePath, FileSubject, Integration, KindPattern, RUN_FILES_MAX, Selector, Sha256,
+    State, Step, TimeWindow, TransferId, WorkFile,
+};
+
+use crate::schedule::zone;
+use crate::{Naming, Placeholders, Times};
+
+/// Settings go along with each event that waits.
+const SETTINGS_BYTES_MAX: usize = 8 << 10;
+const DAYS: [&str; 7] = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"];
+/// A worker waits through this time.
+const STABLE_MS_MAX: u64 = 600_000;
+
+/// The step as people have written it; `None` for the basic kinds.
+pub fn action_of(step: &Step) -> Option<Action> {
+    match step {
+        Step::Action { settings, .. } | Step::When { settings, .. } => serde_json::from_str(settings).ok(),
+        Step::Scan { scanner } => Some(Action::Scan(ScanStep { scanner: scanner.to_string() })),
+        Step::OnFailure => Some(Action::OnFailure(OnFailureStep {})),
+        _ => None,
+    }
+}
+
+/// Checks a step and gives its form in the state.
+pub fn step_of(action: &Action) -> Result<Step, SettingError> {
+    let settings = without_defaults(action).to_string();
+    if settings.len() > SETTINGS_BYTES_MAX {
+        return Err(SettingError::new(
+            "type",
+            format!("the settings of a step have at most {SETTINGS_BYTES_MAX} bytes"),
+        ));
+    }
+    check_values(action)?;
+    check_patterns(action)?;
+    for Reference { field, name, .. } in references(action) {
+        name_at(field, name)?;
+    }
+    let kind = match action {
+        Action::When(step) => return Ok(Step::When { selector: Box::new(selector(step)?), settings }),
+        Action::Scan(step) => return Ok(Step::Scan { scanner: name_at("scanner", &step.scanner)? }),
+        Action::OnFailure(_) => return Ok(Step::OnFailure),
+        Action::Schedule(_) => ActionKind::Schedule,
+        Action::Select(_) => ActionKind::Select,
+        Action::WaitFor(_) => ActionKind::WaitFor,
+        Action::Copy(_) => ActionKind::Copy,
+        Action::Move(_) => ActionKind::Move,
+        Action::Rename(_) => ActionKind::Rename,
+        Action::Delete(_) => ActionKind::Delete,
+        Action::Compress(_) => ActionKind::Compress,
+        Action::Decompress(_) => ActionKind::Decompress,
+        Action::Encrypt(_) => ActionKind::Encrypt,
+        Action::Decrypt(_) => ActionKind::Decrypt,
+        Action::Sign(_) => ActionKind::Sign,
+        Action::Verify(_) => ActionKind::Verify,
+        Action::Send(_) => ActionKind::Send,
+        Action::Fetch(_) => ActionKind::Fetch,
+        Action::Notify(_) => ActionKind::Notify,
+    };
+    Ok(Step::Action { kind, settings })
+}
+
+fn name_at(field: &str, name: &str) -> Result<AccountName, SettingError> {
+    AccountName::parse(name).map_err(|error| SettingError::new(field, error))
+}
+
+fn check_values(action: &Action) -> Result<(), SettingError> {
+    let (field, message) = match action {
+        Action::Schedule(step) => return Times::new(step, Default::default()).map(drop),
+        Action::WaitFor(step) if step.names.is_empty() => ("names", "name at least one file"),
+        Action::Encrypt(step) if step.to.is_empty() => ("to", "name at least one key"),
+        Action::Decrypt(step) if step.keys.is_empty() => ("keys", "name at least one key"),
+        Action::Verify(step) if step.signed_by.is_empty() => ("signed_by", "name at least one key"),
+        Action::Notify(step) if step.to.is_empty() => ("to", "name at least one address"),
+        Action::Rename(step) if step.name.is_none() => ("name", "the new name is missing"),
+        Action::Copy(step) | Action::Move(step) if [&step.account, &step.folder, &step.name] == [&None; 3] => {
+            ("folder", "give an account, a folder or a name")
+        }
+        Action::Sign(step) if step.detached && step.deletes_original => {
+            ("deletes_original", "a detached signature needs its file")
+        }
+        Action::Verify(step) if step.signature.is_some() && step.deletes_original => {
+            ("deletes_original", "the file itself is the result")
+        }
+        Action::Decompress(step) if step.max_files > Some(RUN_FILES_MAX as u32) => {
+            ("max_files", "at most 10000 are possible")
+        }
+        Action::Fetch(step) if step.stable_for.as_ref().is_some_and(|time| time.milliseconds() > STABLE_MS_MAX) => {
+            ("stable_for", "at most 10m are possible")
+        }
+        _ => return Ok(()),
+    };
+    Err(SettingError::new(field, message))
+}
+
+pub(crate) fn example(path: &str) -> Option<WorkFile> {
+    let (account, path) = (AccountName::parse("account").ok()?, FilePath::parse(path).ok()?);
+    Some(WorkFile {
+        account,
+        file: FileSubject { path, blob: BlobId(0), length: 0, sha256: Sha256([0; 32]), transfer: TransferId(0) },
+    })
+}
+
+fn check_patterns(action: &Action) -> Result<(), SettingError> {
+    let files = example(&format!("in/{}a.csv", "a-".repeat(20)));
+    let values = Placeholders { account: "account", files: files.as_slice(), ..Placeholders::default() };
+    for (field, pattern) in action.pairs() {
+        let filled = match field.as_str() {
+            "names" if pattern.split('{').next().is_some_and(|plain| plain.contains('/')) => {
+                Err("a pattern is for names; set the folder apart".to_owned())
+            }
+            _ if matches!(action, Action::When(_)) => continue,
+            "folder" | "into" => values.folder(&pattern, 0),
+            "name" | "names" | "signature" | "subject" | "body" => values.fill(&pattern, 0),
+            _ => continue,
+        };
+        filled.map_err(|message| SettingError::new(&field, message))?;
+    }
+    Naming::of(action, 1).paths(&values).map(drop).map_err(|message| SettingError::new("name", message))
+}
+
+fn selector(step: &WhenStep) -> Result<Selector, SettingError> {
+    let folder = step.folder.as_deref().unwrap_or_default().trim_matches('/').to_owned();
+    if !folder.is_empty() {
+        FilePath::parse(&folder).map_err(|error| SettingError::new("folder", error))?;
+    }
+    let pair =
+        |text: &String| text.split_once('=').map(|(key, pattern)| (key.trim().to_owned(), pattern.trim().to_owned()));
+    let metadata = step.metadata.iter().map(pair).collect::<Option<_>>();
+    let metadata = metadata.ok_or_else(|| SettingError::new("metadata", "write something like protocol=sftp"))?;
+    let [min_bytes, max_bytes] = [&step.min_size, &step.max_size].map(|size| size.as_ref().map(|size| size.bytes()));
+    let days = if step.days.is_empty() {
+        Some(0x7f)
+    } else {
+        step.days.iter().try_fold(0, |all, text| Some(all | days(text)?))
+    };
+    let days = days.ok_or_else(|| SettingError::new("days", "write something like mon-fri or sat,sun"))?;
+    let hours = step.hours.as_deref().unwrap_or("0:00-24:00").split_once('-');
+    let hours = hours.and_then(|(from, until)| minute(from).zip(minute(until)));
+    let (from_minute, until_minute) =
+        hours.ok_or_else(|| SettingError::new("hours", "write something like 08:00-17:30"))?;
+    let window =
+        TimeWindow { zone_rule: zone(step.time_zone.as_deref())?.posix_rule(), days, from_minute, until_minute };
+    let window = (step.hours.is_some() || !step.days.is_empty()).then_some(window);
+    Ok(Selector { folder, names: step.names.clone(), min_bytes, max_bytes, metadata, window })
+}
+
+fn days(text: &str) -> Option<u8> {
+    let day = |text: &str| DAYS.iter().position(|day| day.eq_ignore_ascii_case(text.trim()));
+    let (first, last) = text.split_once('-').unwrap_or((text, text));
+    let (first, last) = (day(first)?, day(last)?);
+    Some((0..=(last + 7 - first) % 7).fold(0, |all, offset| all | 1 << ((first + offset) % 7)))
+}
+
+fn minute(text: &str) -> Option<u16> {
+    let (hour, minute) = text.trim().split_once(':')?;
+    let (hour, minute) = (u16::from(hour.parse::<u8>().ok()?), u16::from(minute.parse::<u8>().ok()?));
+    Some(hour * 60 + minute).filter(|all| minute < 60 && *all <= 24 * 60)
+}
+
+/// Whether each step can stand where it does. The error has the position of the first that cannot.
+pub fn check_order(kind: &KindPattern, steps: &[Step]) -> Result<(), (usize, String)> {
+    let (mut has_files, mut has_branch) = (kind.is_of_files(), false);
+    for (position, step) in steps.iter().enumerate() {
+        let starts_schedule = position == 0 && kind.schedule_name().is_some();
+        let problem = match step.kind() {
+            "schedule" if starts_schedule => continue,
+            _ if starts_schedule => "cannot come first: a schedule begins with the step schedule",
+            "schedule" => "can only be the first step of a schedule",
+            "when" if position > 0 || !kind.is_of_files() => "can only be the first step of a route for files",
+            "on-failure" if has_branch => "can appear only once",
+            "on-failure" if position == 0 || position + 1 == steps.len() => "needs steps before and after it",
+            "on-failure" | "select" | "wait-for" | "command" | "fetch" | "notify" | "webhook" | "log" => {
+                has_branch |= *step == Step::OnFailure;
+                has_files |=
+                    matches!(step, Step::CommandWithFiles { .. } | Step::Action { kind: ActionKind::Select, .. });
+                has_files |= matches!(action_of(step), Some(Action::WaitFor(step)) if step.include);
+                continue;
+            }
+            _ if has_files => continue,
+            _ if kind.schedule_name().is_some() => {
+                "needs a file: put select before it. Fetched files take the routes of the account"
+            }
+            _ => "needs a file, and events of this kind have none",
+        };
+        return Err((position, format!("{} {problem}", step.kind())));
+    }
+    Ok(())
+}
+
+/// An account or an integration that a step names.
+pub struct Reference<'a> {
+    pub field: &'static str,
+    pub name: &'a str,
+    /// The kind of the integration; `None` for an account.
+    pub kind: Option<&'static str>,
+}
+
+pub fn references(action: &Action) -> Vec<Reference<'_>> {
+    use std::slice::from_ref;
+    let key = Some(Integration::PGP_KEY);
+    let (kind, fields): (_, &[(&'static str, &[String])]) = match action {
+        Action::Copy(step) | Action::Move(step) | Action::Rename(step) => {
+            (None, &[("account", step.account.as_slice())])
+        }
+        Action::Schedule(step) => (Some(Integration::CALENDAR), &[("calendar", step.calendar.as_slice())]),
+        Action::Scan(step) => (Some(Integration::SCANNER), &[("scanner", from_ref(&step.scanner))]),
+        Action::Send(step) => (Some(Integration::SITE), &[("site", from_ref(&step.site))]),
+        Action::Fetch(step) => (Some(Integration::SITE), &[("site", from_ref(&step.site))]),
+        Action::Notify(step) => (Some(Integration::MAIL), &[("mail", from_ref(&step.mail))]),
+        Action::Encrypt(step) => (key, &[("to", step.to.as_slice()), ("sign_with", step.sign_with.as_slice())]),
+        Action::Decrypt(step) => (key, &[("keys", step.keys.as_slice()), ("signed_by", step.signed_by.as_slice())]),
+        Action::Sign(step) => (key, &[("key", from_ref(&step.key))]),
+        Action::Verify(step) => (key, &[("signed_by", step.signed_by.as_slice())]),
+        _ => (None, &[]),
+    };
+    fields.iter().flat_map(|&(field, names)| names.iter().map(move |name| Reference { field, name, kind })).collect()
+}
+
+impl Reference<'_> {
+    pub fn check(&self, state: &State) -> Result<(), SettingError> {
+        let name = name_at(self.field, self.name)?;
+        let row = state
+            .integrations
+            .get(&name)
+            .filter(|row| Service::of(row).is_some_and(|service| Some(service.kind()) == self.kind));
+        let message = match (self.kind, row) {
+            (None, _) if !state.accounts.contains(&name) => format!("there is no account {name}"),
+            (Some(kind), None) => format!("there is no {kind} {name}: add it under integrations first"),
+            (_, Some(row)) if matches!(self.field, "sign_with" | "keys" | "key") && row.secret.is_none() => {
+                format!("{name} is a public key, and a private key is needed")
+            }
+            _ => return Ok(()),
+        };
+        Err(SettingError::new(self.field, message))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    fn step(value: serde_json::Value) -> Result<Step, SettingError> {
+        step_of(&serde_json::from_value(value).unwrap())
+    }
+
+    #[test]
+    fn mistakes_name_their_setting() {
+        for (value, field) in [
+            (json!({"type": "send"}), "site"),
+            (json!({"type": "send", "site": "a", "folder": "../x"}), "folder"),
+            (json!({"type": "rename", "name": "{nmae}"}), "name"),
+            (json!({"type": "rename", "name": ".."}), "name"),
+            (json!({"type": "when", "days": ["someday"]}), "days"),
+            (json!({"type": "when", "hours": "8:00-24:01"}), "hours"),
+            (json!({"type": "when", "names": ["in/*.csv"]}), "names"),
+            (json!({"type": "schedule", "cron": "61 * * * *"}), "cron"),
+            (json!({"type": "schedule", "every": "1m", "time_zone": "Berlin"}), "time_zone"),
+        ] {
+            assert_eq!(step(value.clone()).unwrap_err().field, field, "{value}");
+        }
+    }
+
+    #[test]
+    fn ranges_of_days_wrap_around_the_week() {
+        assert_eq!([days("Mon-Fri"), days("sat-mon"), days("wed")], [Some(0b001_1111), Some(0b110_0001), Some(0b100)]);
+    }
+
+    #[test]
+    fn steps_stand_where_they_make_sense() {
+        for (kind, kinds, wrong) in [
+            ("file.received.a", "when delete on-failure delete", None),
+            ("file.scheduled.a", "schedule select delete", None),
+            ("file.scheduled.a", "schedule delete", Some(1)),
+            ("file.scheduled.a", "select", Some(0)),
+            ("file.received", "schedule", Some(0)),
+            ("file.received", "delete when", Some(1)),
+            ("file.received", "delete on-failure", Some(1)),
+        ] {
+            let value =
+                |kind| if kind == "schedule" { json!({"type": kind, "every": "1m"}) } else { json!({"type": kind}) };
+            let steps: Vec<_> = kinds.split(' ').map(|kind| step(value(kind)).unwrap()).collect();
+            assert_eq!(
+                check_order(&KindPattern::parse(kind).unwrap(), &steps).err().map(|(at, _)| at),
+                wrong,
+                "{kinds}"
+            );
+        }
+    }
+}

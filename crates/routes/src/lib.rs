@@ -1,0 +1,23 @@
+//! The meaning of steps, without I/O. The workers and the dry run both use it, so a preview shows what a run does.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `check` | settings, order and references of steps |
+//! | `placeholders`, `names` | the names of results |
+//! | `selection` | the files of `select` and `wait-for` |
+//! | `schedule` | times, and missed runs |
+//! | `plan` | the dry run |
+
+mod check;
+mod names;
+mod placeholders;
+mod plan;
+mod schedule;
+mod selection;
+
+pub use check::{Reference, action_of, check_order, references, step_of};
+pub use names::Naming;
+pub use placeholders::Placeholders;
+pub use plan::Plan;
+pub use schedule::Times;
+pub use selection::{SELECTED_MAX, awaited, matches_any, selected};

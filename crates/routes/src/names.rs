@@ -1,0 +1,126 @@
+//! Where the results of a step go.
+
+use flotilla_client::api::{Action, CompressionFormat};
+use flotilla_model::FilePath;
+
+use crate::Placeholders;
+
+const SAME_FOLDER: &str = "{folder}";
+const PGP_EXTENSIONS: [&str; 3] = ["pgp", "gpg", "asc"];
+
+/// The patterns for folder and name of a step's results.
+#[derive(Clone, Copy, Debug)]
+pub struct Naming<'a> {
+    pub folder: &'a str,
+    /// `None`: the file's name without the extension of OpenPGP.
+    pub name: Option<&'a str>,
+    /// All files together have one result.
+    is_joint: bool,
+}
+
+impl<'a> Naming<'a> {
+    /// `files` is the number of files that the step works on.
+    pub fn of(action: &'a Action, files: usize) -> Self {
+        let or = |own: &'a Option<String>, usual: &'a str| own.as_deref().unwrap_or(usual);
+        let mut is_joint = false;
+        let (folder, name) = match action {
+            Action::Copy(step) | Action::Move(step) | Action::Rename(step) => {
+                (or(&step.folder, SAME_FOLDER), Some(or(&step.name, "{name}")))
+            }
+            Action::Send(step) => (or(&step.folder, ""), Some(or(&step.name, "{name}"))),
+            Action::Compress(step) => {
+                is_joint = step.format.unwrap_or_default() == CompressionFormat::Zip;
+                let usual = match step.format.unwrap_or_default() {
+                    CompressionFormat::Zip if files > 1 => "{account}-{date}-{time}.zip",
+                    CompressionFormat::Zip => "{name}.zip",
+                    CompressionFormat::Gzip => "{name}.gz",
+                    CompressionFormat::Zstd => "{name}.zst",
+                };
+                (SAME_FOLDER, Some(or(&step.name, usual)))
+            }
+            Action::Encrypt(step) => {
+                (SAME_FOLDER, Some(or(&step.name, if step.armor { "{name}.asc" } else { "{name}.pgp" })))
+            }
+            Action::Sign(step) if step.armor => (SAME_FOLDER, Some("{name}.asc")),
+            Action::Sign(step) => (SAME_FOLDER, Some(if step.detached { "{name}.sig" } else { "{name}.pgp" })),
+            Action::Decrypt(step) => (SAME_FOLDER, step.name.as_deref()),
+            Action::Verify(step) => (SAME_FOLDER, step.signature.as_deref()),
+            Action::Decompress(step) => (or(&step.folder, SAME_FOLDER), None),
+            Action::Fetch(step) => (or(&step.into, ""), None),
+            _ => (SAME_FOLDER, None),
+        };
+        Self { folder, name, is_joint }
+    }
+
+    /// The key of the counter, if the names use one.
+    pub fn counter(&self) -> Option<String> {
+        let patterns = [self.name.unwrap_or_default(), self.folder];
+        patterns.into_iter().find(|pattern| pattern.contains("{counter")).map(str::to_owned)
+    }
+
+    /// How many results so many files have.
+    pub fn count(&self, files: usize) -> usize {
+        if self.is_joint { files.min(1) } else { files }
+    }
+
+    /// The paths of all results.
+    pub fn paths(&self, values: &Placeholders<'_>) -> Result<Vec<FilePath>, String> {
+        let path = |index| {
+            let is_pgp = PGP_EXTENSIONS.contains(&values.fill("{ext}", index)?.to_ascii_lowercase().as_str());
+            let name = self.name.unwrap_or(if is_pgp { "{stem}" } else { "{name}" });
+            self.path_of(&values.fill(name, index)?, values, index)
+        };
+        (0..self.count(values.files.len())).map(path).collect()
+    }
+
+    /// The path of a result whose name is known.
+    pub fn path_of(&self, name: &str, values: &Placeholders<'_>, index: usize) -> Result<FilePath, String> {
+        let path = format!("{}/{name}", values.folder(self.folder, index)?);
+        FilePath::parse(&path).map_err(|error| format!("{path:?} cannot be the name of a file: {error}"))
+    }
+}
+
+impl Placeholders<'_> {
+    /// A folder without slashes at its ends; empty for the top.
+    pub fn folder(&self, pattern: &str, index: usize) -> Result<String, String> {
+        let folder =
+            self.fill(pattern, index)?.split('/').filter(|part| !part.is_empty()).collect::<Vec<_>>().join("/");
+        match FilePath::parse(&folder) {
+            Err(error) if !folder.is_empty() => Err(format!("{folder:?} cannot be a folder: {error}")),
+            _ => Ok(folder),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::check::example;
+
+    fn paths(step: serde_json::Value, names: &[&str]) -> Result<String, String> {
+        let files: Vec<_> = names.iter().map(|name| example(name).unwrap()).collect();
+        let values = Placeholders { account: "ann", files: &files, ..Placeholders::default() };
+        let paths = Naming::of(&serde_json::from_value(step).unwrap(), files.len()).paths(&values)?;
+        Ok(paths.iter().map(FilePath::as_str).collect::<Vec<_>>().join(" "))
+    }
+
+    #[test]
+    fn results_are_named_after_their_files() {
+        for (step, expected) in [
+            (json!({"type": "decrypt"}), "in/a.csv b.txt"),
+            (json!({"type": "compress"}), "in/ann-1970-01-01-000000.zip"),
+            (json!({"type": "compress", "format": "gzip"}), "in/a.csv.GPG.gz b.txt.gz"),
+            (json!({"type": "move", "folder": "/old/{folder}/"}), "old/in/a.csv.GPG old/b.txt"),
+            (json!({"type": "send"}), "a.csv.GPG b.txt"),
+        ] {
+            assert_eq!(paths(step, &["in/a.csv.GPG", "b.txt"]).unwrap(), expected);
+        }
+    }
+
+    #[test]
+    fn a_partners_file_name_cannot_leave_the_folder() {
+        assert!(paths(json!({"type": "send", "folder": "in/{stem}"}), &["...csv"]).is_err());
+    }
+}

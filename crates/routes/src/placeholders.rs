@@ -1,0 +1,119 @@
+//! Placeholders in names and mails, such as `{stem}-{date:%Y%m%d}-{counter:4}.{ext}`. A value is never read as a pattern again.
+
+use flotilla_model::{EventKind, EventRecord, WorkFile};
+use flotilla_timetable::Zone;
+use jiff::Timestamp;
+
+const KNOWN: &str = "name, stem, ext, part:N, folder, path, size, sha256, transfer, account, event, date, time, counter, count, files, reason";
+/// Names that `{files}` lists.
+const LISTED_MAX: usize = 100;
+
+/// The values for one run.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Placeholders<'a> {
+    pub account: &'a str,
+    pub event: u64,
+    /// The arrival of the file, or the time for which the run was scheduled: the same in every attempt.
+    pub at_ms: u64,
+    pub files: &'a [WorkFile],
+    /// `{counter}` of the first file.
+    pub first_number: u64,
+    pub reason: &'a str,
+}
+
+impl<'a> Placeholders<'a> {
+    pub fn of(event: &'a EventRecord, files: &'a [WorkFile]) -> Self {
+        let at_ms = if let EventKind::Scheduled { due_ms, .. } = event.kind { due_ms } else { event.created_ms };
+        Self { account: event.account.as_str(), event: event.id.0, at_ms, files, ..Self::default() }
+    }
+
+    /// The text for the file at `index`. `{{` is a brace.
+    pub fn fill(&self, pattern: &str, index: usize) -> Result<String, String> {
+        let (mut text, mut rest) = (String::new(), pattern);
+        while let Some((before, behind)) = rest.split_once('{') {
+            text += before;
+            if let Some(behind) = behind.strip_prefix('{') {
+                text.push('{');
+                rest = behind;
+                continue;
+            }
+            let (placeholder, behind) = behind.split_once('}').ok_or("a placeholder is not closed with }")?;
+            text += &self.value(placeholder, index)?;
+            rest = behind;
+        }
+        Ok(text + rest)
+    }
+
+    fn value(&self, placeholder: &str, index: usize) -> Result<String, String> {
+        let file = self.files.get(index).map(|one| &one.file);
+        let path = file.map_or("", |file| file.path.as_str());
+        let (folder, name) = path.rsplit_once('/').unwrap_or(("", path));
+        let (stem, extension) = name.rsplit_once('.').filter(|(stem, _)| !stem.is_empty()).unwrap_or((name, ""));
+        let (head, zone) = placeholder.split_once('@').unwrap_or((placeholder, "UTC"));
+        let number = |text: &str| {
+            let number = text.parse::<usize>().ok().filter(|number| (1..=20).contains(number));
+            number.ok_or_else(|| format!("{{{placeholder}}} needs a number from 1 to 20"))
+        };
+        let counter = self.first_number + index as u64;
+        Ok(match head.split_once(':').unwrap_or((head, "")) {
+            ("name", "") => name.to_owned(),
+            ("stem", "") => stem.to_owned(),
+            ("ext", "") => extension.to_owned(),
+            ("part", place) => stem.split(['_', '-', '.', ' ']).nth(number(place)? - 1).unwrap_or_default().to_owned(),
+            ("folder", "") => folder.to_owned(),
+            ("path", "") => path.to_owned(),
+            ("size", "") => file.map(|file| file.length.to_string()).unwrap_or_default(),
+            ("sha256", "") => file.map(|file| file.sha256.to_string()).unwrap_or_default(),
+            ("transfer", "") => file.map(|file| file.transfer.to_string()).unwrap_or_default(),
+            ("account", "") => self.account.to_owned(),
+            ("event", "") => self.event.to_string(),
+            ("date", "") => self.time("%Y-%m-%d", zone)?,
+            ("time", "") => self.time("%H%M%S", zone)?,
+            ("date" | "time", format) => self.time(format, zone)?,
+            ("counter", "") => counter.to_string(),
+            ("counter", width) => format!("{counter:0width$}", width = number(width)?),
+            ("count", "") => self.files.len().to_string(),
+            ("files", "") => self.list(),
+            ("reason", "") => self.reason.to_owned(),
+            _ => return Err(format!("{{{placeholder}}} is not a placeholder; there are: {KNOWN}")),
+        })
+    }
+
+    fn time(&self, format: &str, zone: &str) -> Result<String, String> {
+        let zone = Zone::parse(zone).map_err(|error| error.to_string())?.time_zone();
+        let at = Timestamp::from_millisecond(self.at_ms as i64).unwrap_or_default().to_zoned(zone);
+        jiff::fmt::strtime::format(format, &at).map_err(|_| format!("{format:?} is not a format such as %Y%m%d"))
+    }
+
+    fn list(&self) -> String {
+        let lines =
+            self.files.iter().take(LISTED_MAX).map(|one| format!("{} ({} bytes)", one.file.path, one.file.length));
+        let more = (self.files.len() > LISTED_MAX).then(|| format!("and {} more", self.files.len() - LISTED_MAX));
+        lines.chain(more).collect::<Vec<_>>().join("\n")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::check::example;
+
+    #[test]
+    fn placeholders_are_filled_once() {
+        let files = [example("in/PAY_{date}-7.csv").unwrap(), example(".profile").unwrap()];
+        let at_ms = "2027-06-30T22:30:05Z".parse::<Timestamp>().unwrap().as_millisecond() as u64;
+        let values = Placeholders { account: "ann", files: &files, at_ms, first_number: 9, ..Placeholders::default() };
+        for (pattern, index, expected) in [
+            ("{folder}/{stem}.{ext}", 0, "in/PAY_{date}-7.csv"),
+            ("{part:1}{part:3}{part:4}", 0, "PAY7"),
+            ("{stem}|{ext}|{counter:4}", 1, ".profile||0010"),
+            ("{date} {time} {date:%d.%m. %H:%M@Europe/Berlin}", 0, "2027-06-30 223005 01.07. 00:30"),
+            ("{{{account}} {count}", 0, "{ann} 2"),
+        ] {
+            assert_eq!(values.fill(pattern, index).unwrap(), expected);
+        }
+        for wrong in ["{nmae}", "{name", "{part:0}", "{counter:999999}", "{date:%}", "{date@Mars}"] {
+            assert!(values.fill(wrong, 0).is_err(), "{wrong}");
+        }
+    }
+}

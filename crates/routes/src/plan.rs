@@ -1,0 +1,100 @@
+//! The dry run of actions: which files each would work on, and under which names.
+
+use flotilla_client::api::Action;
+use flotilla_model::{AccountName, FileSubject, State, WorkFile};
+
+use crate::{Naming, Placeholders, awaited, selected};
+
+/// A run that changes nothing.
+pub struct Plan<'a> {
+    state: &'a State,
+    account: &'a AccountName,
+    event: u64,
+    at_ms: u64,
+    /// The files for the next step. Results keep the size of their originals.
+    pub files: Vec<WorkFile>,
+}
+
+impl<'a> Plan<'a> {
+    pub fn new(
+        state: &'a State,
+        account: &'a AccountName,
+        file: Option<FileSubject>,
+        (event, at_ms): (u64, u64),
+    ) -> Self {
+        let files = file.into_iter().map(|file| WorkFile { account: account.clone(), file }).collect();
+        Self { state, account, event, at_ms, files }
+    }
+
+    /// Gives what the step does, its files on a line each, and why it would fail.
+    pub fn advance(&mut self, action: &Action) -> (String, Option<String>, Option<String>) {
+        match self.effect(action) {
+            Ok((does, names)) => match names.as_slice() {
+                [] => (does.replace("{files}", "no files"), None, None),
+                [name] => (does.replacen("{files}", name, 1), None, None),
+                _ => (does.replacen("{files}", &format!("{} files", names.len()), 1), Some(names.join("\n")), None),
+            },
+            Err(problem) => (action.in_words(), None, Some(problem)),
+        }
+    }
+
+    fn effect(&mut self, action: &Action) -> Result<(String, Vec<String>), String> {
+        let (files, naming) = (self.files.clone(), Naming::of(action, self.files.len()));
+        let last = naming.counter().and_then(|pattern| self.state.counters.get(&(self.account.clone(), pattern)));
+        let (account, event, at_ms, first_number) =
+            (self.account.as_str(), self.event, self.at_ms, last.unwrap_or(&0) + 1);
+        let values = Placeholders { account, event, at_ms, files: &files, first_number, reason: "" };
+        let results = files.iter().zip(naming.paths(&values)?);
+        let results = results
+            .map(|(one, path)| WorkFile { account: one.account.clone(), file: FileSubject { path, ..one.file } });
+        let results: Vec<_> = results.collect();
+        let of = |account: &Option<String>| account.as_ref().map(|name| format!(" of {name}")).unwrap_or_default();
+        let (does, shown, continues_with_them) = match action {
+            Action::When(_) | Action::Schedule(_) => (action.in_words(), Vec::new(), false),
+            Action::OnFailure(_) => {
+                ("ends the route; the steps below run only after a failure".to_owned(), Vec::new(), false)
+            }
+            Action::Select(step) => {
+                ("takes {files}".to_owned(), selected(self.state, self.account, step, &values, at_ms)?, true)
+            }
+            Action::WaitFor(step) => {
+                let (found, missing) = awaited(self.state, self.account, step, &values)?;
+                self.files.extend(found.iter().filter(|one| step.include && !files.contains(one)).cloned());
+                let waits =
+                    if missing.is_empty() { String::new() } else { format!(" and waits for {}", missing.join(", ")) };
+                (format!("finds {{files}}{waits}"), found, false)
+            }
+            Action::Scan(step) => (format!("scans {{files}} with {}", step.scanner), files.clone(), false),
+            Action::Copy(step) => (format!("copies to {{files}}{}", of(&step.account)), results, false),
+            Action::Move(step) | Action::Rename(step) => {
+                (format!("moves to {{files}}{}", of(&step.account)), results, true)
+            }
+            Action::Delete(_) => ("deletes {files}".to_owned(), files.clone(), false),
+            Action::Decompress(_) => {
+                ("unpacks {files}; in a real run, the next steps get the contents".to_owned(), files.clone(), false)
+            }
+            Action::Verify(step) if step.signature.is_some() => {
+                ("checks the signature in {files}".to_owned(), results, false)
+            }
+            Action::Sign(step) if step.detached => {
+                self.files.extend(results.iter().cloned());
+                ("writes {files}".to_owned(), results, false)
+            }
+            Action::Compress(_) | Action::Encrypt(_) | Action::Decrypt(_) | Action::Sign(_) | Action::Verify(_) => {
+                ("writes {files}".to_owned(), results, true)
+            }
+            Action::Send(step) => (format!("delivers {{files}} to {}", step.site), results, false),
+            Action::Fetch(step) => (
+                format!("fetches new files from {} into /{}", step.site, values.folder(naming.folder, 0)?),
+                Vec::new(),
+                false,
+            ),
+            Action::Notify(step) => (format!("sends a mail to {}", step.to.join(", ")), Vec::new(), false),
+        };
+        let names = shown.iter().map(|one| one.file.path.to_string()).collect();
+        if continues_with_them {
+            self.files = shown;
+        }
+        Ok((does, names))
+    }
+}

@@ -1,0 +1,91 @@
+//! When a schedule runs, and what becomes of the runs that it has missed.
+
+use flotilla_client::api::{Action, MissedRuns, ScheduleStep, Service};
+use flotilla_client::settings::SettingError;
+use flotilla_model::{AccountName, Firing, Route, State};
+use flotilla_timetable::{Holidays, Timetable, Zone};
+
+use crate::action_of;
+
+/// A run that starts within this time was not missed. An election takes far less.
+const LATE_MS: u64 = 60_000;
+
+/// The times of one schedule.
+pub struct Times {
+    timetable: Timetable,
+    missed: MissedRuns,
+    is_paused: bool,
+}
+
+pub(crate) fn zone(name: Option<&str>) -> Result<Zone, SettingError> {
+    Zone::parse(name.unwrap_or("UTC")).map_err(|error| SettingError::new("time_zone", error))
+}
+
+impl Times {
+    pub(crate) fn new(step: &ScheduleStep, holidays: Holidays) -> Result<Self, SettingError> {
+        let zone = zone(step.time_zone.as_deref())?;
+        let timetable = match (&step.cron, &step.every) {
+            (Some(cron), None) => {
+                Timetable::cron(cron, zone, holidays).map_err(|error| SettingError::new("cron", error))
+            }
+            (None, Some(every)) => {
+                Timetable::every(every.duration(), zone, holidays).map_err(|error| SettingError::new("every", error))
+            }
+            _ => Err(SettingError::new("cron", "a schedule needs either cron or every")),
+        };
+        Ok(Self { timetable: timetable?, missed: step.missed.unwrap_or_default(), is_paused: step.paused })
+    }
+
+    pub fn of(state: &State, route: &Route) -> Result<Self, SettingError> {
+        let Some(Action::Schedule(step)) = route.steps.first().and_then(action_of) else {
+            return Err(SettingError::new("steps", "the first step is not schedule"));
+        };
+        let Some(name) = &step.calendar else { return Self::new(&step, Holidays::default()) };
+        let row = AccountName::parse(name).ok().and_then(|name| state.integrations.get(&name));
+        let Some(Service::Calendar(calendar)) = row.and_then(Service::of) else {
+            return Err(SettingError::new("calendar", format!("there is no calendar {name}")));
+        };
+        Self::new(&step, Holidays::parse(&calendar.holidays).map_err(|error| SettingError::new("calendar", error))?)
+    }
+
+    pub fn next_after(&self, after_ms: u64) -> Option<u64> {
+        self.timetable.next_after(after_ms).filter(|_| !self.is_paused)
+    }
+
+    /// The firing to propose for a schedule that is settled up to `after_ms` and has no active run.
+    pub fn firing(&self, after_ms: u64, now_ms: u64) -> Option<Firing> {
+        let first_ms = self.next_after(after_ms).filter(|due_ms| *due_ms <= now_ms)?;
+        let due_ms =
+            if self.missed == MissedRuns::All { first_ms } else { self.timetable.last_within(after_ms, now_ms)? };
+        let is_skipped = self.missed == MissedRuns::Skip && now_ms - due_ms > LATE_MS;
+        Some(if is_skipped { Firing::Skipped { after_ms, due_ms } } else { Firing::Due { after_ms, due_ms } })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const HOUR: u64 = 3_600_000;
+
+    #[test]
+    fn missed_runs_follow_the_policy() {
+        let due = |hours| Some(Firing::Due { after_ms: HOUR, due_ms: hours * HOUR });
+        for (missed, paused, now_ms, expected) in [
+            (MissedRuns::Once, false, 2 * HOUR - 1, None),
+            (MissedRuns::Once, false, 6 * HOUR - 1, due(5)),
+            (MissedRuns::All, false, 6 * HOUR - 1, due(2)),
+            (MissedRuns::Skip, false, 6 * HOUR - 1, Some(Firing::Skipped { after_ms: HOUR, due_ms: 5 * HOUR })),
+            (MissedRuns::Skip, false, 5 * HOUR + LATE_MS, due(5)),
+            (MissedRuns::All, true, 6 * HOUR, None),
+        ] {
+            let step = ScheduleStep {
+                cron: Some("0 * * * *".to_owned()),
+                missed: Some(missed),
+                paused,
+                ..ScheduleStep::default()
+            };
+            assert_eq!(Times::new(&step, Holidays::default()).unwrap().firing(HOUR, now_ms), expected, "{missed:?}");
+        }
+    }
+}

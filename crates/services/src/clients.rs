@@ -1,0 +1,162 @@
+//! A client for each integration. It is kept until the settings change, since it holds the limits for connections and bandwidth.
+
+use std::collections::BTreeMap;
+use std::error::Error;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Instant;
+
+use flotilla_client::api::Service;
+use flotilla_directory::{HealthOfAll, secret_context};
+use flotilla_log::ReplicatedLog;
+use flotilla_mail::Mailer;
+use flotilla_model::{AccountName, Integration};
+use flotilla_openpgp::{PrivateKey, PublicKey};
+use flotilla_pki::{Purpose, ReceiverAuthorities, ReceiverTrust, SecretHandle};
+use flotilla_remote::{Site, SiteConfig};
+use flotilla_scanner::Scanner;
+use flotilla_tracking::Tracker;
+use parking_lot::Mutex;
+use zeroize::Zeroizing;
+
+/// Why there is no client for a name.
+#[derive(Debug, thiserror::Error)]
+pub enum ServiceError {
+    #[error("there is no {kind} {name}")]
+    Missing { kind: &'static str, name: String },
+    #[error("{name} cannot be used: {reason}")]
+    Unusable { name: String, reason: String },
+}
+
+#[derive(Clone)]
+enum ServiceClient {
+    Site(Arc<Site>),
+    Scanner(Arc<Scanner>),
+    Mail(Arc<Mailer>),
+    Tracking(Arc<Tracker>),
+}
+
+pub struct Services {
+    pub(crate) log: Arc<dyn ReplicatedLog>,
+    secrets: SecretHandle,
+    trust: ReceiverTrust,
+    /// The folder below which this node may use `file://` sites.
+    sites_dir: Option<PathBuf>,
+    /// With the version of their settings.
+    clients: Mutex<BTreeMap<AccountName, (u64, ServiceClient)>>,
+    pub(crate) health: HealthOfAll,
+    /// When each integration was last used, and with which version of its settings.
+    pub(crate) used: Mutex<BTreeMap<AccountName, (u64, Instant)>>,
+}
+
+fn unusable(name: &str, reason: impl ToString) -> ServiceError {
+    ServiceError::Unusable { name: name.to_owned(), reason: reason.to_string() }
+}
+
+macro_rules! client_of_kind {
+    ($($method:ident: $variant:ident, $client:ty, $kind:ident;)*) => {$(
+        pub fn $method(&self, name: &str) -> Result<Arc<$client>, ServiceError> {
+            match self.client(Integration::$kind, name)? {
+                ServiceClient::$variant(client) => Ok(client),
+                _ => Err(ServiceError::Missing { kind: Integration::$kind, name: name.to_owned() }),
+            }
+        }
+    )*};
+}
+
+impl Services {
+    pub fn new(
+        log: Arc<dyn ReplicatedLog>,
+        secrets: SecretHandle,
+        trust: ReceiverTrust,
+        sites_dir: Option<PathBuf>,
+    ) -> Self {
+        Self {
+            log,
+            secrets,
+            trust,
+            sites_dir,
+            clients: Mutex::default(),
+            health: HealthOfAll::default(),
+            used: Mutex::default(),
+        }
+    }
+
+    client_of_kind! {
+        site: Site, Site, SITE;
+        scanner: Scanner, Scanner, SCANNER;
+        mailer: Mail, Mailer, MAIL;
+        tracker: Tracking, Tracker, TRACKING;
+    }
+
+    pub fn public_key(&self, name: &str) -> Result<PublicKey, ServiceError> {
+        let Some(Service::PgpKey(settings)) = Service::of(&self.row(Integration::PGP_KEY, name)?.1) else {
+            return Err(unusable(name, "its settings cannot be read"));
+        };
+        PublicKey::parse(settings.public_key.as_bytes()).map_err(|error| unusable(name, error))
+    }
+
+    pub fn private_key(&self, name: &str) -> Result<PrivateKey, ServiceError> {
+        let (key, row) = self.row(Integration::PGP_KEY, name)?;
+        let secret = self.secret(&key, &row).map_err(|error| unusable(name, error))?;
+        PrivateKey::parse(secret.as_bytes(), None).map_err(|error| unusable(name, error))
+    }
+
+    pub(crate) fn row(&self, kind: &'static str, name: &str) -> Result<(AccountName, Arc<Integration>), ServiceError> {
+        let (state, key) = (self.log.view().state, AccountName::parse(name).ok());
+        let row = key.as_ref().and_then(|key| state.integrations.shared(key)).filter(|row| row.kind == kind).cloned();
+        key.zip(row).ok_or_else(|| ServiceError::Missing { kind, name: name.to_owned() })
+    }
+
+    fn client(&self, kind: &'static str, name: &str) -> Result<ServiceClient, ServiceError> {
+        let (key, row) = self.row(kind, name)?;
+        let mut clients = self.clients.lock();
+        if let Some((_, client)) = clients.get(&key).filter(|(version, _)| *version == row.version) {
+            return Ok(client.clone());
+        }
+        let client = self.build(&key, &row).map_err(|error| unusable(name, error))?;
+        clients.insert(key, (row.version, client.clone()));
+        Ok(client)
+    }
+
+    /// Closes the connections of integrations that were removed.
+    pub(crate) fn drop_removed(&self) {
+        let state = self.log.view().state;
+        self.clients.lock().retain(|name, _| state.integrations.contains(name));
+    }
+
+    fn secret(&self, name: &AccountName, row: &Integration) -> Result<Zeroizing<String>, &'static str> {
+        let Some(sealed) = &row.secret else { return Ok(Zeroizing::default()) };
+        let keys = self.secrets.current().keys(Purpose::SealedValues);
+        let opened = keys.iter().find_map(|key| key.open(&secret_context(name), &sealed.0).ok());
+        let opened = opened.ok_or("the cluster secret does not open its secret: set it again")?;
+        Ok(Zeroizing::new(String::from_utf8_lossy(&opened).into_owned()))
+    }
+
+    fn build(&self, name: &AccountName, row: &Integration) -> Result<ServiceClient, Box<dyn Error>> {
+        let (secret, urls, pem) = (self.secret(name, row)?, &row.urls, &row.authorities_pem);
+        let authorities =
+            if pem.is_empty() { ReceiverAuthorities::default() } else { ReceiverAuthorities::parse(pem.as_bytes())? };
+        let mut tls = self.trust.client_config(&authorities)?;
+        tls.alpn_protocols.clear();
+        Ok(match Service::of(row) {
+            Some(Service::Site(settings)) => {
+                let local_roots = self.sites_dir.iter().cloned().collect();
+                ServiceClient::Site(Arc::new(Site::new(SiteConfig {
+                    urls: urls.clone(),
+                    settings,
+                    secret,
+                    tls,
+                    local_roots,
+                })?))
+            }
+            Some(Service::Scanner(settings)) => ServiceClient::Scanner(Arc::new(Scanner::new(urls, settings, tls)?)),
+            Some(Service::Mail(settings)) => ServiceClient::Mail(Arc::new(Mailer::new(urls, settings, secret, pem)?)),
+            Some(Service::Tracking(settings)) => {
+                let cluster = format!("{:032x}", self.log.view().state.cluster().id);
+                ServiceClient::Tracking(Arc::new(Tracker::new(cluster, urls, settings, secret, tls)?))
+            }
+            _ => return Err("its settings cannot be read".into()),
+        })
+    }
+}

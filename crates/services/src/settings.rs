@@ -1,0 +1,121 @@
+//! Settings of services: checked before they are stored, and described for people.
+
+use flotilla_client::api::{Service, from_ms};
+use flotilla_client::settings::SettingError;
+use flotilla_model::{AccountName, Integration, State};
+use flotilla_openpgp::{PrivateKey, PublicKey};
+use flotilla_timetable::Holidays;
+
+/// Checks new settings, and completes those of a key. `former` is the row whose secret stays if no new one is given.
+pub fn check_service(
+    state: &State,
+    service: &mut Service,
+    urls: &[String],
+    secret: Option<&str>,
+    former: Option<&Integration>,
+) -> Result<(), SettingError> {
+    let has_secret = secret.is_some() || former.is_some_and(|row| row.secret.is_some());
+    let checked = match service {
+        Service::Site(settings) => flotilla_remote::check_site(urls, settings),
+        Service::Scanner(settings) => flotilla_scanner::check_scanner(urls, settings),
+        Service::Mail(settings) => flotilla_mail::check_mail(urls, settings),
+        Service::Tracking(_) if has_secret && urls.iter().any(|url| url.starts_with("http://")) => {
+            Err(("urls", "a token is sent over https:// only".to_owned()))
+        }
+        Service::Tracking(settings) => flotilla_tracking::check_tracker(urls, settings),
+        _ if !urls.is_empty() => Err(("urls", format!("a {} has no server of its own", service.kind()))),
+        Service::Calendar(settings) => {
+            Holidays::parse(&settings.holidays).map(drop).map_err(|error| ("holidays", error.to_string()))
+        }
+        Service::PgpKey(settings) => return complete_key(&mut settings.public_key, secret, former),
+        Service::Store(settings) if settings.older_than.is_none() && settings.larger_than.is_none() => {
+            Err(("older_than", "give an age, a size, or both".to_owned()))
+        }
+        Service::Store(settings) => {
+            let site = AccountName::parse(&settings.site).ok().and_then(|name| state.integrations.get(&name));
+            let is_bucket = |row: &&Integration| {
+                row.kind == Integration::SITE && matches!(&row.urls[..], [url] if url.starts_with("s3://"))
+            };
+            site.filter(is_bucket)
+                .map(drop)
+                .ok_or(("site", format!("{:?} is not a site with one s3:// address", settings.site)))
+        }
+    };
+    checked.map_err(|(field, message)| SettingError::new(field, message))
+}
+
+fn public_key(row: &Integration) -> Option<PublicKey> {
+    let Service::PgpKey(settings) = Service::of(row)? else { return None };
+    PublicKey::parse(settings.public_key.as_bytes()).ok()
+}
+
+fn complete_key(armored: &mut String, secret: Option<&str>, former: Option<&Integration>) -> Result<(), SettingError> {
+    let key = match secret {
+        Some(secret) => {
+            PrivateKey::parse(secret.as_bytes(), None).map_err(|error| SettingError::new("password", error))?.public()
+        }
+        None => PublicKey::parse(armored.as_bytes()).map_err(|error| SettingError::new("public_key", error))?,
+    };
+    // A private key cannot be read back, and files that were encrypted to it need it.
+    if former
+        .filter(|row| row.secret.is_some())
+        .and_then(public_key)
+        .is_some_and(|old| old.fingerprint() != key.fingerprint())
+    {
+        return Err(SettingError::new(
+            "name",
+            "another private key has this name: choose a new name, or remove that key first",
+        ));
+    }
+    *armored = key.armored().map_err(|error| SettingError::new("public_key", error))?;
+    Ok(())
+}
+
+/// Facts about a service that its settings do not show.
+pub fn detail(state: &State, name: &AccountName, row: &Integration) -> Option<String> {
+    match Service::of(row)? {
+        Service::PgpKey(_) => {
+            let (key, kind) = (public_key(row)?, if row.secret.is_some() { "private" } else { "public" });
+            let until = key.expires_ms().map(|at_ms| format!(", valid until {}", from_ms(at_ms).strftime("%Y-%m-%d")));
+            Some(format!("{kind} key {} of {}{}", key.fingerprint(), key.user(), until.unwrap_or_default()))
+        }
+        Service::Tracking(_) => {
+            Some(format!("entries to send: {}", state.feed_position() - state.feed_readers.get(name)?))
+        }
+        Service::Calendar(settings) => Some(format!("holidays: {}", settings.holidays.len())),
+        Service::Store(settings) => {
+            let own = state.objects.iter().filter(|(_, object)| object.site.as_str() == settings.site);
+            let contents = own.filter_map(|(blob, _)| state.blobs.get(blob));
+            let (all, only) =
+                contents.fold((0, 0), |(all, only), row| (all + 1, only + u64::from(row.holders.is_empty())));
+            Some(format!("files in the store: {all}, only there: {only}"))
+        }
+        _ => None,
+    }
+}
+
+/// Hosts and ports that a node dials for a service.
+pub fn hosts(row: &Integration) -> Vec<(String, u16)> {
+    let urls = match Service::of(row) {
+        Some(Service::Site(site)) => site.proxy.or(site.endpoint).map_or_else(|| row.urls.clone(), |url| vec![url]),
+        Some(_) => row.urls.clone(),
+        None => Vec::new(),
+    };
+    let host = |url: &String| {
+        let url = reqwest::Url::parse(url).ok()?;
+        let usual = match url.scheme() {
+            "sftp" => 22,
+            "icap" => 1344,
+            "icaps" => 11344,
+            "clamd" => 3310,
+            "smtp" if matches!(Service::of(row), Some(Service::Mail(mail)) if mail.without_tls) => 25,
+            "smtp" => 587,
+            "smtps" => 465,
+            "syslog+tls" => 6514,
+            "postgres" | "postgresql" => 5432,
+            _ => url.port_or_known_default()?,
+        };
+        Some((url.host_str()?.trim_matches(['[', ']']).to_owned(), url.port().unwrap_or(usual)))
+    };
+    urls.iter().filter_map(host).collect()
+}

@@ -1,0 +1,118 @@
+//! ClamAV, and c-icap in front of it.
+
+use std::fs;
+use std::net::{TcpStream, UdpSocket};
+use std::path::Path;
+use std::process::{Child, Command};
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result, ensure};
+use tempfile::TempDir;
+
+use crate::process::{reserve_port, write_certificates};
+
+/// A text that counts as the virus `Flotilla.Test.UNOFFICIAL` anywhere in a file.
+pub const VIRUS: &str = "FLOTILLA-TEST-VIRUS-7f3a";
+
+pub struct ClamAv {
+    icap: Option<Daemon>,
+    clamd: Option<Daemon>,
+    pub authority_pem: String,
+    /// Ports of clamd, ICAP, and ICAP over TLS.
+    ports: [(u16, UdpSocket); 3],
+    folder: TempDir,
+}
+
+impl ClamAv {
+    /// `options` are lines of clamd.conf. Without any, ClamAV scans up to 100 MiB.
+    pub async fn start(options: &str) -> Result<Self> {
+        let folder = tempfile::tempdir()?;
+        let (path, ports) = (folder.path().display().to_string(), [reserve_port()?, reserve_port()?, reserve_port()?]);
+        let [clamd, icap, icaps] = ports.each_ref().map(|(port, _)| *port);
+        let pattern = VIRUS.bytes().map(|byte| format!("{byte:02x}")).collect::<Vec<_>>().concat();
+        fs::write(format!("{path}/test.ndb"), format!("Flotilla.Test:0:*:{pattern}\n"))?;
+        // The hash matches EICAR only as a whole file, as real signatures do.
+        fs::write(format!("{path}/test.hdb"), "44d88612fea8a8f36de82e1278abb02f:68:Eicar-Test\n")?;
+        let configuration = format!(
+            "DatabaseDirectory {path}\nTemporaryDirectory {path}\nLocalSocket {path}/clamd.sock\n\
+             TCPSocket {clamd}\nTCPAddr 127.0.0.1\nForeground yes\n{options}\n"
+        );
+        fs::write(format!("{path}/clamd.conf"), configuration)?;
+        let configuration = format!(
+            "Port 127.0.0.1:{icap}\nTlsPort 127.0.0.1:{icaps} cert={path}/server.pem key={path}/server.key\n\
+             PidFile {path}/icap.pid\nCommandsSocket {path}/icap.ctl\nTmpDir {path}\nServerName test\n\
+             ServerLog {path}/server.log\nAccessLog {path}/access.log\nStartServers 1\nMaxServers 1\nThreadsPerChild 16\n\
+             TemplateDir /usr/share/c_icap/templates/\nLoadMagicFile /etc/c-icap/c-icap.magic\n\
+             Service echo srv_echo.so\nInclude /etc/c-icap/virus_scan.conf\n\
+             Module common clamd_mod.so\nclamd_mod.ClamdSocket {path}/clamd.sock\nvirus_scan.DefaultEngine clamd\n"
+        );
+        fs::write(format!("{path}/icap.conf"), configuration)?;
+        let mut server =
+            Self { icap: None, clamd: None, authority_pem: write_certificates(folder.path())?, ports, folder };
+        server.start_clamd().await?;
+        let mut command = Command::new("c-icap");
+        command.args(["-N", "-D", "-f", &format!("{path}/icap.conf")]);
+        let listens =
+            || TcpStream::connect(("127.0.0.1", icap)).is_ok() && server.folder.path().join("icap.ctl").exists();
+        server.icap = Some(Daemon::start(&mut command, &server.folder.path().join("icap.log"), listens).await?);
+        Ok(server)
+    }
+
+    pub fn clamd_url(&self) -> String {
+        format!("clamd://127.0.0.1:{}", self.ports[0].0)
+    }
+
+    /// Services: `avscan` is reliable, `virus_scan` passes files above 5 MiB unscanned, `echo` scans nothing.
+    pub fn icap_url(&self, service: &str) -> String {
+        format!("icap://127.0.0.1:{}/{service}", self.ports[1].0)
+    }
+
+    pub fn icaps_url(&self, service: &str) -> String {
+        format!("icaps://127.0.0.1:{}/{service}", self.ports[2].0)
+    }
+
+    pub fn stop_clamd(&mut self) {
+        if let Some(mut clamd) = self.clamd.take() {
+            let _ = clamd.0.kill();
+        }
+    }
+
+    pub async fn start_clamd(&mut self) -> Result<()> {
+        let folder = self.folder.path();
+        let mut command = Command::new("/usr/sbin/clamd");
+        command.arg("-c").arg(folder.join("clamd.conf"));
+        let listens = || std::os::unix::net::UnixStream::connect(folder.join("clamd.sock")).is_ok();
+        self.clamd = Some(Daemon::start(&mut command, &folder.join("clamd.log"), listens).await?);
+        Ok(())
+    }
+}
+
+/// A server's process, ended on drop.
+struct Daemon(Child);
+
+impl Daemon {
+    async fn start(command: &mut Command, log: &Path, is_ready: impl Fn() -> bool) -> Result<Self> {
+        let output = fs::File::create(log)?;
+        let child = command.stdout(output.try_clone()?).stderr(output).spawn();
+        let mut daemon = Self(child.with_context(|| {
+            format!("cannot start {:?}; install the packages of ClamAV and c-icap", command.get_program())
+        })?);
+        let (started, mut polls) = (Instant::now(), tokio::time::interval(Duration::from_millis(20)));
+        while !is_ready() {
+            let waiting = daemon.0.try_wait()?.is_none() && started.elapsed() < Duration::from_secs(60);
+            ensure!(waiting, "{:?} did not start: {}", command.get_program(), fs::read_to_string(log)?);
+            polls.tick().await;
+        }
+        Ok(daemon)
+    }
+}
+
+impl Drop for Daemon {
+    fn drop(&mut self) {
+        // SIGKILL would leave child processes and shared memory behind.
+        if matches!(self.0.try_wait(), Ok(None)) {
+            let _ = Command::new("sh").args(["-c", &format!("kill -TERM {}", self.0.id())]).status();
+        }
+        let _ = self.0.wait();
+    }
+}

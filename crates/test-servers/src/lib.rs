@@ -1,0 +1,19 @@
+//! Real servers of other makers on loopback, for tests. Each ends when it is dropped. `cargo xtask test` installs them.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `sshd`, `nginx`, `moto`, `tinyproxy` | sites over SFTP, WebDAV and S3, and a proxy |
+//! | `clamav` | ClamAV, with c-icap in front |
+//! | `smtp` | a mail server |
+//! | `postgres`, `rsyslog` | readers of the tracking feed |
+//! | `process` | ports, certificates, start |
+
+pub mod clamav;
+pub mod moto;
+pub mod nginx;
+pub mod postgres;
+mod process;
+pub mod rsyslog;
+pub mod smtp;
+pub mod sshd;
+pub mod tinyproxy;

@@ -1,0 +1,71 @@
+//! moto as an S3 server with one bucket. botocore checks signed requests; unsigned ones pass, for a test's own use.
+
+use std::net::UdpSocket;
+use std::path::PathBuf;
+
+use anyhow::{Context, Result};
+use tempfile::TempDir;
+use tokio::process::{Child, Command};
+
+use crate::process::{launch, reserve_port};
+
+const PROGRAM: &str = r#"
+import hashlib, io, sys
+from urllib.parse import quote
+from botocore.auth import S3SigV4Auth
+from botocore.awsrequest import AWSRequest
+from botocore.credentials import Credentials
+from moto.moto_server.werkzeug_app import create_backend_app
+from moto.s3.models import s3_backends
+from werkzeug import Request, Response
+from werkzeug.serving import run_simple
+s3_backends["123456789012"]["aws"].create_bucket(sys.argv[2], "us-east-1")
+moto = create_backend_app("s3")
+
+def is_signed_correctly(request, body):
+    fields = dict(field.strip().split("=") for field in request.headers["authorization"].split(","))
+    headers = {name: request.headers[name] for name in fields["SignedHeaders"].split(";")}
+    headers["x-amz-content-sha256"] = hashlib.sha256(body).hexdigest()
+    url = f"http://{request.host}{quote(request.path)}?{request.query_string.decode()}"
+    copy = AWSRequest(request.method, url, headers)
+    copy.context["timestamp"] = headers["x-amz-date"]
+    signer = S3SigV4Auth(Credentials("any", sys.argv[3]), "s3", "us-east-1")
+    return signer.signature(signer.string_to_sign(copy, signer.canonical_request(copy)), copy) == fields["Signature"]
+
+@Request.application
+def checked(request):
+    body = request.get_data()
+    request.environ["wsgi.input"] = io.BytesIO(body)
+    if "authorization" in request.headers and not is_signed_correctly(request, body):
+        return Response("<Error><Code>SignatureDoesNotMatch</Code></Error>", 403)
+    return moto
+
+run_simple("127.0.0.1", int(sys.argv[1]), checked, threaded=True)
+"#;
+
+pub struct Moto {
+    pub port: u16,
+    _process: Child,
+    _folder: TempDir,
+    _reservation: UdpSocket,
+}
+
+impl Moto {
+    pub const BUCKET: &str = "files";
+    /// The secret of every access key.
+    pub const SECRET: &str = "correct-horse";
+
+    pub async fn start() -> Result<Self> {
+        let (folder, (port, _reservation)) = (tempfile::tempdir()?, reserve_port()?);
+        let python = PathBuf::from(env!("CARGO_MANIFEST_DIR"))
+            .ancestors()
+            .map(|folder| folder.join("target/tools/services/bin/python"))
+            .find(|python| python.exists())
+            .context("moto is not installed in target/tools/services; run `cargo xtask test`")?;
+        let mut command = Command::new(python);
+        command.args(["-c", PROGRAM, &port.to_string(), Self::BUCKET, Self::SECRET]);
+        command.env_clear().env("AWS_EC2_METADATA_DISABLED", "true").env("HOME", folder.path());
+        let _process = launch(&mut command, port, folder.path().join("log")).await?;
+        Ok(Self { port, _process, _folder: folder, _reservation })
+    }
+}

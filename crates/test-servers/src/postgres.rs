@@ -1,0 +1,114 @@
+//! PostgreSQL with TLS and SCRAM. The role `flotilla` owns the database `reports`.
+
+use std::fs;
+use std::net::UdpSocket;
+use std::os::unix::fs::{MetadataExt, PermissionsExt, chown};
+use std::os::unix::process::CommandExt;
+use std::path::Path;
+use std::process::{Child, Command, Stdio};
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result, ensure};
+use tempfile::TempDir;
+
+use crate::process::{reserve_port, write_certificates};
+
+pub const PASSWORD: &str = "database-password";
+/// PostgreSQL refuses to run as root.
+const NOBODY: u32 = 65534;
+
+pub struct Postgres {
+    daemon: Option<Daemon>,
+    pub url: String,
+    pub authority_pem: String,
+    port: (u16, UdpSocket),
+    folder: TempDir,
+}
+
+impl Postgres {
+    pub async fn start() -> Result<Self> {
+        let (folder, port) = (tempfile::tempdir()?, reserve_port()?);
+        let (authority_pem, key) = (write_certificates(folder.path())?, folder.path().join("server.key"));
+        fs::set_permissions(&key, fs::Permissions::from_mode(0o600))?;
+        if key.metadata()?.uid() == 0 {
+            for path in [folder.path(), &key, &folder.path().join("server.pem")] {
+                chown(path, Some(NOBODY), Some(NOBODY))?;
+            }
+        }
+        let url = format!("postgres://flotilla@127.0.0.1:{}/reports", port.0);
+        let mut server = Self { daemon: None, url, authority_pem, port, folder };
+        let options = "-D data -U postgres -E UTF8 --no-locale --no-sync --auth-local=trust --auth-host=scram-sha-256";
+        output(server.command("initdb")?.args(options.split(' '))).await?;
+        server.restart().await?;
+        let role = format!("create role flotilla login password '{PASSWORD}'");
+        output(server.command("psql")?.args(["-X", "-c", &role, "-c", "create database reports owner flotilla"]))
+            .await?;
+        Ok(server)
+    }
+
+    /// Ends the server without a checkpoint, as in a crash.
+    pub fn stop(&mut self) {
+        self.daemon = None;
+    }
+
+    pub async fn restart(&mut self) -> Result<()> {
+        self.stop();
+        let mut command = self.command("postgres")?;
+        command.args("-D data -h 127.0.0.1 -F -l -B 16MB -k".split(' ')).arg(self.folder.path());
+        command.args(["--ssl_cert_file=../server.pem", "--ssl_key_file=../server.key"]);
+        let log = self.folder.path().join("log");
+        let is_ready = || fs::read_to_string(&log).is_ok_and(|text| text.contains("ready to accept connections"));
+        self.daemon = Some(Daemon::start(&mut command, &log, is_ready).await?);
+        Ok(())
+    }
+
+    /// Runs SQL in `reports` as the superuser. Returns a line for each row, with `|` between columns.
+    pub async fn sql(&self, statements: &str) -> Result<String> {
+        output(self.command("psql")?.args(["-XAtq", "-d", "reports", "-c", statements])).await
+    }
+
+    fn command(&self, program: &str) -> Result<Command> {
+        let versions = fs::read_dir("/usr/lib/postgresql").context("install postgresql")?;
+        let newest = versions.flatten().map(|entry| entry.path()).max().context("install postgresql")?;
+        let (mut command, owner) = (Command::new(newest.join("bin").join(program)), self.folder.path().metadata()?);
+        command.current_dir(&self.folder).uid(owner.uid()).gid(owner.gid()).env_clear();
+        command.env("PGHOST", self.folder.path()).env("PGPORT", self.port.0.to_string()).env("PGUSER", "postgres");
+        Ok(command)
+    }
+}
+
+async fn output(command: &mut Command) -> Result<String> {
+    let child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn()?;
+    let output = tokio::task::spawn_blocking(|| child.wait_with_output()).await??;
+    ensure!(output.status.success(), "{:?}: {}", command.get_program(), String::from_utf8_lossy(&output.stderr));
+    Ok(String::from_utf8(output.stdout)?.trim_end().to_owned())
+}
+
+/// A server's process, ended on drop.
+struct Daemon(Child);
+
+impl Daemon {
+    async fn start(command: &mut Command, log: &Path, is_ready: impl Fn() -> bool) -> Result<Self> {
+        let output = fs::File::create(log)?;
+        let child = command.stdout(output.try_clone()?).stderr(output).spawn();
+        let mut daemon =
+            Self(child.with_context(|| format!("cannot start {:?}; install postgresql", command.get_program()))?);
+        let (started, mut polls) = (Instant::now(), tokio::time::interval(Duration::from_millis(20)));
+        while !is_ready() {
+            let waiting = daemon.0.try_wait()?.is_none() && started.elapsed() < Duration::from_secs(60);
+            ensure!(waiting, "{:?} did not start: {}", command.get_program(), fs::read_to_string(log)?);
+            polls.tick().await;
+        }
+        Ok(daemon)
+    }
+}
+
+impl Drop for Daemon {
+    fn drop(&mut self) {
+        // SIGKILL would leave child processes and shared memory behind.
+        if matches!(self.0.try_wait(), Ok(None)) {
+            let _ = Command::new("sh").args(["-c", &format!("kill -QUIT {}", self.0.id())]).status();
+        }
+        let _ = self.0.wait();
+    }
+}

@@ -1,0 +1,87 @@
+//! rsyslog with TLS.
+
+use std::fs;
+use std::net::{TcpStream, UdpSocket};
+use std::path::Path;
+use std::process::{Child, Command};
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result, ensure};
+use tempfile::TempDir;
+
+use crate::process::{reserve_port, write_certificates};
+
+pub struct Rsyslog {
+    daemon: Option<Daemon>,
+    pub url: String,
+    pub authority_pem: String,
+    port: (u16, UdpSocket),
+    folder: TempDir,
+}
+
+impl Rsyslog {
+    /// `authentication` is `anon`, or `x509/certvalid` to require certificates of clients.
+    pub async fn start(authentication: &str) -> Result<Self> {
+        let (folder, port) = (tempfile::tempdir()?, reserve_port()?);
+        let (path, number) = (folder.path().display(), port.0);
+        let configuration = format!(
+            r#"global(maxMessageSize="64k" net.enableDNS="off" defaultNetstreamDriverCAFile="{path}/ca.pem"
+                defaultNetstreamDriverCertFile="{path}/server.pem" defaultNetstreamDriverKeyFile="{path}/server.key")
+            module(load="imtcp" streamDriver.name="gtls" streamDriver.mode="1" streamDriver.authMode="{authentication}")
+            input(type="imtcp" address="127.0.0.1" port="{number}")
+            template(name="fields" type="string" string="%pri-text% %hostname% %app-name% %msgid% %msg%\n")
+            local0.* action(type="omfile" file="{path}/messages" template="fields")
+            "#
+        );
+        fs::write(folder.path().join("rsyslog.conf"), configuration)?;
+        let (url, authority_pem) = (format!("syslog+tls://127.0.0.1:{number}"), write_certificates(folder.path())?);
+        let mut server = Self { daemon: None, url, authority_pem, port, folder };
+        server.restart().await?;
+        Ok(server)
+    }
+
+    pub fn stop(&mut self) {
+        self.daemon = None;
+    }
+
+    pub async fn restart(&mut self) -> Result<()> {
+        self.stop();
+        let mut command = Command::new("/usr/sbin/rsyslogd");
+        command.args(["-n", "-iNONE", "-f"]).arg(self.folder.path().join("rsyslog.conf"));
+        let listens = || TcpStream::connect(("127.0.0.1", self.port.0)).is_ok();
+        self.daemon = Some(Daemon::start(&mut command, &self.folder.path().join("log"), listens).await?);
+        Ok(())
+    }
+
+    /// Messages as `local0.info HOST flotilla TYPE JSON`.
+    pub fn messages(&self) -> Vec<String> {
+        let text = fs::read_to_string(self.folder.path().join("messages")).unwrap_or_default();
+        text.split_inclusive('\n').filter_map(|line| line.strip_suffix('\n')).map(String::from).collect()
+    }
+}
+
+/// A server's process, ended on drop.
+struct Daemon(Child);
+
+impl Daemon {
+    async fn start(command: &mut Command, log: &Path, is_ready: impl Fn() -> bool) -> Result<Self> {
+        let output = fs::File::create(log)?;
+        let child = command.stdout(output.try_clone()?).stderr(output).spawn();
+        let mut daemon =
+            Self(child.with_context(|| format!("cannot start {:?}; install rsyslog-gnutls", command.get_program()))?);
+        let (started, mut polls) = (Instant::now(), tokio::time::interval(Duration::from_millis(20)));
+        while !is_ready() {
+            let waiting = daemon.0.try_wait()?.is_none() && started.elapsed() < Duration::from_secs(60);
+            ensure!(waiting, "{:?} did not start: {}", command.get_program(), fs::read_to_string(log)?);
+            polls.tick().await;
+        }
+        Ok(daemon)
+    }
+}
+
+impl Drop for Daemon {
+    fn drop(&mut self) {
+        let _ = self.0.kill();
+        let _ = self.0.wait();
+    }
+}

@@ -1,0 +1,58 @@
+//! OpenSSH's server. Its user exists only in a mount namespace of its own, which needs root.
+
+use std::net::UdpSocket;
+use std::path::PathBuf;
+
+use anyhow::Result;
+use tempfile::TempDir;
+use tokio::process::{Child, Command};
+
+use crate::process::{launch, reserve_port};
+
+const PREPARE: &str = r#"set -e
+mkdir -p /run/sshd home pam.d
+chmod 755 .; chmod 777 home
+for name in host ca client; do ssh-keygen -q -t ed25519 -N '' -f $name; done
+ssh-keygen -q -t ecdsa -N '' -f second
+ssh-keygen -q -s ca -h -I host -n 127.0.0.1 -V -1h:+1d host.pub
+ssh-keygen -l -f host.pub | cut -d' ' -f2 > fingerprint
+{ grep -E '^(root|sshd):' /etc/passwd; echo "partner:$1:54321:54321::$PWD/home:/bin/sh"; } > passwd
+printf 'auth required pam_unix.so nodelay\naccount required pam_permit.so\nsession required pam_permit.so\n' > pam.d/sshd
+mount --bind passwd /etc/passwd
+mount --bind pam.d /etc/pam.d
+exec /usr/sbin/sshd -D -e -f "$PWD/config"
+"#;
+const PASSWORD_HASH: &str = "$5$flotilla$1rPhsp4XAwLZX3iz1WFYiFM2eONqRWaNhPMBavLiVU0";
+
+pub struct Sshd {
+    pub port: u16,
+    /// The user's home folder.
+    pub root: PathBuf,
+    pub fingerprint: String,
+    _process: Child,
+    /// Contains the keys `client`, `ca`, `host` and `second` (another host key), each also as `.pub`.
+    pub folder: TempDir,
+    _reservation: UdpSocket,
+}
+
+impl Sshd {
+    pub const USER: &str = "partner";
+    pub const PASSWORD: &str = "correct horse";
+
+    /// Starts a server; `options` are further lines of `sshd_config`.
+    pub async fn start(options: &str) -> Result<Self> {
+        let (folder, (port, _reservation)) = (tempfile::tempdir()?, reserve_port()?);
+        let (path, at) = (folder.path(), folder.path().display());
+        let config = format!(
+            "{options}\nListenAddress 127.0.0.1:{port}\nHostKey {at}/host\nHostKey {at}/second\n\
+             HostCertificate {at}/host-cert.pub\nAuthorizedKeysFile {at}/client.pub\nPidFile none\nStrictModes no\n\
+             UsePAM yes\nMaxStartups 200\nDisableForwarding yes\nSubsystem sftp internal-sftp\nForceCommand internal-sftp\n"
+        );
+        std::fs::write(path.join("config"), config)?;
+        let mut command = Command::new("unshare");
+        command.args(["--mount", "sh", "-c", PREPARE, "sh", PASSWORD_HASH]).current_dir(path);
+        let _process = launch(&mut command, port, path.join("log")).await?;
+        let fingerprint = std::fs::read_to_string(path.join("fingerprint"))?.trim().to_owned();
+        Ok(Self { port, root: path.join("home"), fingerprint, _process, folder, _reservation })
+    }
+}

@@ -1,0 +1,31 @@
+//! tinyproxy as an HTTP proxy.
+
+use std::net::UdpSocket;
+
+use anyhow::Result;
+use tempfile::TempDir;
+use tokio::process::{Child, Command};
+
+use crate::process::{launch, reserve_port};
+
+pub struct Tinyproxy {
+    pub port: u16,
+    _process: Child,
+    _folder: TempDir,
+    _reservation: UdpSocket,
+}
+
+impl Tinyproxy {
+    /// Starts a proxy that allows tunnels to one port only.
+    pub async fn start(allowed_port: u16) -> Result<Self> {
+        let (folder, (port, _reservation)) = (tempfile::tempdir()?, reserve_port()?);
+        let config = folder.path().join("config");
+        std::fs::write(
+            &config,
+            format!("Port {port}\nListen 127.0.0.1\nMaxClients 100\nConnectPort {allowed_port}\n"),
+        )?;
+        let _process =
+            launch(Command::new("tinyproxy").args(["-d", "-c"]).arg(config), port, folder.path().join("log")).await?;
+        Ok(Self { port, _process, _folder: folder, _reservation })
+    }
+}

@@ -1,0 +1,171 @@
+//! `flotilla schedule`
+
+use anyhow::{Context, Result};
+use clap::{ArgGroup, Args, Subcommand};
+use flotilla_client::api::{Action, DryRunRequest, RouteChange, ScheduleView, StepChange};
+use flotilla_model::KindPattern;
+
+use super::route::arguments::StepArguments;
+use super::{call, route};
+use crate::cli::ConnectionArguments;
+use crate::connection::connect;
+use crate::output::{Format, answer, or_dash, table};
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum ScheduleCommand {
+    /// Show the schedules with their next and last runs.
+    List {
+        #[command(flatten)]
+        connection: ConnectionArguments,
+        #[arg(long)]
+        account: Option<String>,
+    },
+    /// Show the steps of a schedule, and the results of its last run.
+    Show(ScheduleName),
+    /// Set a schedule: its times and its steps. It can send, fetch, archive or delete files.
+    #[command(mut_arg("steps", |steps| steps.required(true)))]
+    Set(Box<ScheduleArguments>),
+    /// Show the files that a run would take now, and what it would do with them.
+    Preview {
+        #[command(flatten)]
+        schedule: ScheduleName,
+        /// With --step: instead of the steps that are set.
+        #[command(flatten)]
+        steps: StepArguments,
+    },
+    /// Start a further run now.
+    Run(ScheduleName),
+    /// Stop the runs at fixed times.
+    Pause(ScheduleName),
+    /// Run at fixed times again. Runs during the pause are not caught up.
+    Resume(ScheduleName),
+    /// Remove a schedule. A run under way continues.
+    Remove(ScheduleName),
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct ScheduleName {
+    #[command(flatten)]
+    connection: ConnectionArguments,
+    account: String,
+    name: String,
+}
+
+#[derive(Debug, Args)]
+#[command(group(ArgGroup::new("times").required(true).args(["cron", "every"])))]
+pub(crate) struct ScheduleArguments {
+    #[command(flatten)]
+    schedule: ScheduleName,
+    /// Minute, hour, day, month and weekday, such as '30 6 * * mon-fri'.
+    #[arg(long)]
+    cron: Option<String>,
+    /// An interval instead, such as 5m.
+    #[arg(long)]
+    every: Option<String>,
+    /// Such as Europe/Berlin. [default: UTC]
+    #[arg(long)]
+    time_zone: Option<String>,
+    /// A calendar of holidays on which the schedule does not run.
+    #[arg(long)]
+    calendar: Option<String>,
+    /// For runs that could not start in time: catch up once, run them all, or skip them. [default: once]
+    #[arg(long, value_parser = ["once", "all", "skip"])]
+    missed: Option<String>,
+    /// Run only by `schedule run`, until `schedule resume`.
+    #[arg(long)]
+    paused: bool,
+    #[command(flatten)]
+    steps: StepArguments,
+}
+
+impl ScheduleName {
+    fn kind(&self) -> String {
+        format!("{}{}", KindPattern::SCHEDULE, self.name)
+    }
+
+    async fn show(&self, format: Format) -> Result<()> {
+        let all = call(connect(&self.connection)?.schedules(Some(self.account.clone())).await)?;
+        let row = all.iter().find(|row| row.name == self.name);
+        answer(format, row.with_context(|| format!("the account {} has no schedule {}", self.account, self.name))?, one)
+    }
+
+    async fn set_paused(&self, paused: bool, format: Format) -> Result<()> {
+        let client = connect(&self.connection)?;
+        let route = call(client.route(&self.account, Some(&self.kind())).await)?;
+        let mut steps: Vec<StepChange> = route.steps.into_iter().map(Into::into).collect();
+        if let Some(StepChange::Action(action)) = steps.first_mut()
+            && let Action::Schedule(times) = &mut **action
+        {
+            times.paused = paused;
+        }
+        let change = RouteChange { steps, lane: route.lane, priority: route.priority };
+        call(client.put_route(&self.account, Some(&route.kind), &change, Some(route.version)).await)?;
+        self.show(format).await
+    }
+}
+
+async fn set(arguments: ScheduleArguments, format: Format) -> Result<()> {
+    let ScheduleArguments { schedule, cron, every, time_zone, calendar, missed, paused, steps } = arguments;
+    let paused = Some(paused.to_string());
+    let pairs = [
+        ("cron", cron),
+        ("every", every),
+        ("time_zone", time_zone),
+        ("calendar", calendar),
+        ("missed", missed),
+        ("paused", paused),
+    ];
+    let times =
+        Action::from_pairs("schedule", &pairs.map(|(name, value)| (name.to_owned(), value.unwrap_or_default())))?;
+    let steps = [vec![StepChange::Action(Box::new(times))], route::read_steps(&steps)?].concat();
+    let change = RouteChange { steps, ..RouteChange::default() };
+    route::set(&connect(&schedule.connection)?, &schedule.account, &schedule.kind(), change).await?;
+    schedule.show(format).await
+}
+
+pub(super) async fn run(command: ScheduleCommand, format: Format) -> Result<()> {
+    match command {
+        ScheduleCommand::List { connection, account } => {
+            let line = |row: &ScheduleView| [row.account.clone(), row.name.clone(), next_run(row), last_run(row)];
+            let rows = call(connect(&connection)?.schedules(account).await)?;
+            answer(format, &rows, |rows| table(["account", "schedule", "next run", "last run"], rows.iter().map(line)))
+        }
+        ScheduleCommand::Show(schedule) => schedule.show(format).await,
+        ScheduleCommand::Set(arguments) => set(*arguments, format).await,
+        ScheduleCommand::Preview { schedule, steps } => {
+            let steps = Some(route::read_steps(&steps)?).filter(|steps| !steps.is_empty());
+            let request = DryRunRequest { schedule: Some(schedule.name), steps, ..DryRunRequest::default() };
+            answer(
+                format,
+                &call(connect(&schedule.connection)?.dry_run_route(&schedule.account, &request).await)?,
+                route::rehearsal,
+            )
+        }
+        ScheduleCommand::Run(ScheduleName { connection, account, name }) => {
+            let row = call(connect(&connection)?.run_schedule(&account, &name).await)?;
+            answer(format, &row, |_| format!("the run has started; see 'flotilla schedule show {account} {name}'"))
+        }
+        ScheduleCommand::Pause(schedule) => schedule.set_paused(true, format).await,
+        ScheduleCommand::Resume(schedule) => schedule.set_paused(false, format).await,
+        ScheduleCommand::Remove(schedule) => {
+            let done =
+                call(connect(&schedule.connection)?.delete_route(&schedule.account, Some(&schedule.kind())).await)?;
+            answer(format, &done, |_| format!("the schedule {} of {} is removed", schedule.name, schedule.account))
+        }
+    }
+}
+
+fn next_run(row: &ScheduleView) -> String {
+    row.problem.clone().or(row.next_run_at.map(|at| at.to_string())).unwrap_or_else(|| "paused".to_owned())
+}
+
+fn last_run(row: &ScheduleView) -> String {
+    or_dash(row.last_run.as_ref().map(|run| format!("{:.0}, event {}: {}", run.due_at, run.event, run.state)))
+}
+
+fn one(row: &ScheduleView) -> String {
+    let results: String =
+        row.last_run.iter().flat_map(|run| &run.results).map(|result| format!("\n  {result}")).collect();
+    let (steps, next, last) = (route::steps_table(&row.steps), next_run(row), last_run(row));
+    format!("schedule {} of {}\n{steps}\nnext run: {next}\nlast run: {last}{results}", row.name, row.account)
+}

@@ -1,0 +1,113 @@
+//! Transfers that run by themselves, against real servers.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `routes` | selection, steps on names, the branch for failures, retention, export |
+//! | `contents` | archives, OpenPGP, programs, and their memory |
+//! | `sites` | schedules and monitors while nodes die |
+//! | `scanning`, `tracking`, `object_store` | the company's other systems |
+
+mod contents;
+mod object_store;
+mod routes;
+mod scanning;
+mod sites;
+mod tracking;
+
+use std::path::Path;
+
+use anyhow::{Context, Result, ensure};
+use flotilla_local::wait_until;
+use flotilla_test_servers::moto::Moto;
+use serde_json::Value;
+
+use crate::common::{DEADLINE, Scene};
+
+impl Scene {
+    /// A cluster with the account `alice`, which retries without delay.
+    async fn automated(nodes: u16, environment: &[(String, String)]) -> Result<Self> {
+        let scene = Self::start_with(nodes, environment).await?;
+        scene.run("param set EventQueue.retryDelayInterval 1").await?;
+        scene.run("param set EventQueue.internalRetryDelayInterval 1").await?;
+        scene.partner("alice", &[]).await?;
+        Ok(scene)
+    }
+
+    /// A command as it is typed in a shell.
+    pub(crate) async fn run(&self, line: &str) -> Result<Value> {
+        self.run_with_secret(line, "").await
+    }
+
+    async fn run_with_secret(&self, line: &str, secret: &str) -> Result<Value> {
+        let words = shlex::split(line).context("a quotation mark is not closed")?;
+        let words: Vec<_> = words.iter().map(String::as_str).collect();
+        self.cluster.command_with_input(0, &words, secret).await
+    }
+
+    /// The error of a command that must fail.
+    async fn refusal(&self, line: &str) -> Result<String> {
+        Ok(format!("{:#}", self.run(line).await.err().with_context(|| format!("{line} has succeeded"))?))
+    }
+
+    /// Repeats a command until its JSON contains the text.
+    pub(crate) async fn shows(&self, line: &str, wanted: &str) -> Result<Value> {
+        wait_until(wanted, DEADLINE, async || {
+            let answer = self.run(line).await?;
+            ensure!(answer.to_string().contains(wanted), "{line}: {answer}");
+            Ok(Some(answer))
+        })
+        .await
+    }
+
+    /// Uploads a file of alice and gives the failure of its route; empty if there is none.
+    async fn process(&self, path: &str, body: impl Into<Vec<u8>>) -> Result<String> {
+        let transfer = self.upload(0, "alice", path, body.into()).await?;
+        Ok(self.ended(0, transfer).await?.failure.unwrap_or_default())
+    }
+
+    async fn paths(&self, account: &str) -> Result<Vec<String>> {
+        let page = self.run(&format!("files list --account {account} --limit 1000")).await?;
+        let rows = page["items"].as_array().context("no items")?;
+        let mut paths: Vec<_> = rows.iter().filter_map(|row| row["path"].as_str()).map(str::to_owned).collect();
+        paths.sort();
+        Ok(paths)
+    }
+
+    async fn add_bucket(&self, moto: &Moto) -> Result<Value> {
+        let line = format!(
+            "integration set site s3 --server s3://files user=key endpoint=http://127.0.0.1:{} --secret-stdin",
+            moto.port
+        );
+        self.run_with_secret(&line, Moto::SECRET).await
+    }
+
+    async fn crash(&mut self, index: usize) -> Result<()> {
+        self.cluster.nodes[index].kill()?;
+        self.cluster.start_node(index)?;
+        self.cluster.wait_ready(index).await
+    }
+}
+
+async fn object_keys(scene: &Scene, moto: &Moto) -> Result<Vec<String>> {
+    let listing = scene
+        .cluster
+        .client()
+        .get(format!("http://127.0.0.1:{}/files?list-type=2", moto.port))
+        .send()
+        .await?
+        .text()
+        .await?;
+    Ok(listing.split("<Key>").skip(1).filter_map(|rest| Some(rest.split_once('<')?.0.to_owned())).collect())
+}
+
+async fn shell(folder: &Path, script: &str) -> Result<Vec<u8>> {
+    let mut command = tokio::process::Command::new("bash");
+    let output =
+        command.args(["-eo", "pipefail", "-c", script]).current_dir(folder).env("GNUPGHOME", folder).output().await?;
+    ensure!(output.status.success(), "{script}: {}", String::from_utf8_lossy(&output.stderr));
+    Ok(output.stdout)
+}
+
+fn node_key(key: &str, folder: &Path) -> [(String, String); 1] {
+    [(format!("FLOTILLA_NODE__{key}"), folder.display().to_string())]
+}

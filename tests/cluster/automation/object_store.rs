@@ -1,0 +1,68 @@
+//! Contents move to an S3 server and come back on demand.
+
+use anyhow::Result;
+use flotilla_local::wait_until;
+use flotilla_test_servers::moto::Moto;
+use reqwest::StatusCode;
+
+use super::object_keys;
+use crate::common::{DEADLINE, PASSWORD, Scene, flotilla};
+
+#[tokio::test]
+async fn large_files_move_to_the_store_and_its_loss_spares_local_copies() -> Result<()> {
+    let (scene, moto) = tokio::try_join!(Scene::automated(3, &[]), Moto::start())?;
+    let body: Vec<u8> = (0..300_000_u32).map(|at| (at % 251) as u8).collect();
+    scene.add_bucket(&moto).await?;
+    for (path, length) in [("moved", 300_000), ("deleted", 200_000), ("small", 50_000)] {
+        scene.process(path, &body[..length]).await?;
+    }
+    let rule = "integration set store cold site=s3 larger_than=100kB keep_local";
+    scene.run(&format!("{rule}=1h")).await?;
+    scene.shows("integration show cold", "store: 2, only there: 0").await?;
+    // Damage is found before the nodes give up their copies.
+    for key in object_keys(&scene, &moto).await? {
+        let url = format!("http://127.0.0.1:{}/files/{key}", moto.port);
+        scene.cluster.client().delete(url).send().await?.error_for_status()?;
+    }
+    scene.run(&format!("{rule}=0s")).await?;
+    scene.shows("integration show cold", "store: 2, only there: 2").await?;
+    scene.converged().await?;
+    // One of the three nodes has never had a copy.
+    for index in 0..3 {
+        assert!(scene.get(index, "alice", "moved").await?.1 == body);
+        let part = scene.cluster.client().get(scene.file_url(index, "moved")).header("range", "bytes=1000-1999");
+        assert!(part.basic_auth("alice", Some(PASSWORD)).send().await?.bytes().await? == body[1000..2000]);
+        assert_eq!(scene.node_status(index).await?.files.under_replicated, 0);
+    }
+    let folder = tempfile::tempdir()?;
+    let archive = folder.path().join("backup").display().to_string();
+    scene.run(&format!("backup --out {archive}")).await?;
+    assert!(flotilla(&["backup", "--verify", &archive])?.status.success());
+    scene
+        .cluster
+        .client()
+        .delete(scene.file_url(0, "deleted"))
+        .basic_auth("alice", Some(PASSWORD))
+        .send()
+        .await?
+        .error_for_status()?;
+    wait_until("the object is deleted", DEADLINE, async || {
+        Ok((object_keys(&scene, &moto).await?.len() == 1).then_some(()))
+    })
+    .await?;
+
+    drop(moto);
+    scene.process("later", body.clone()).await?;
+    scene.refusal("integration test cold").await?;
+    scene.converged().await?;
+    let mut statuses = Vec::new();
+    for index in 0..3 {
+        assert!(scene.get(index, "alice", "later").await?.1 == body);
+        assert!(scene.metrics(index).await?.contains("flotilla_integration_up{integration=\"cold\"} 0"));
+        statuses.push(scene.get(index, "alice", "moved").await?.0);
+    }
+    assert!(statuses.contains(&StatusCode::SERVICE_UNAVAILABLE), "{statuses:?}");
+    scene.run("integration remove cold").await?;
+    assert!(scene.refusal("integration remove s3").await?.contains("only copy"));
+    Ok(())
+}

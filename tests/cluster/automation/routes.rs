@@ -1,0 +1,133 @@
+//! Several routes of one account, steps on names, failures, retention, and the exchange between clusters.
+
+use anyhow::Result;
+use flotilla_test_servers::smtp::SmtpServer;
+use serde_json::json;
+
+use super::shell;
+use crate::common::{Scene, binary};
+use crate::receiver::{Behaviour, Receiver};
+
+#[tokio::test]
+async fn files_take_the_first_route_that_selects_them() -> Result<()> {
+    let scene = Scene::automated(1, &[]).await?;
+    scene.partner("bob", &[]).await?;
+    scene.run("route set alice --step 'move folder=other'").await?;
+    scene
+        .run("route set alice --name 1-large --step 'when min_size=1kB metadata=protocol=https' --step delete")
+        .await?;
+    let steps =
+        "--step 'when folder=in names=*.csv' --step 'rename name={part:2}-{counter:3}.{ext}' --step publish=bob:new";
+    scene.run(&format!("route set alice --name 2-orders {steps}")).await?;
+    let plan = scene.run("route dry-run alice --file in/order_north.csv --size 10").await?;
+    assert_eq!(plan["kind"], "file.received.2-orders");
+    assert_eq!(plan["steps"][2]["does"], "gives the file to bob as new/north-001.csv");
+    for (path, length) in
+        [("in/order_north.csv", 9), ("in/order_south.CSV", 9), ("in/large.csv", 1000), ("inbox/a.csv", 9), ("a.csv", 8)]
+    {
+        assert_eq!(scene.process(path, vec![7; length]).await?, "");
+    }
+    assert_eq!(scene.paths("alice").await?, ["in/north-001.csv", "in/south-002.CSV", "other/a (2).csv", "other/a.csv"]);
+    assert_eq!(scene.paths("bob").await?, ["new/north-001.csv", "new/south-002.CSV"]);
+    for (step, reason) in [
+        ("send site=nowhere", "no site nowhere"),
+        ("copy account=eve", "no account eve"),
+        ("move dir=x", "no such setting"),
+    ] {
+        let refusal = scene.refusal(&format!("route set alice --step '{step}'")).await?;
+        assert!(refusal.contains(reason), "{refusal}");
+    }
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_route_waits_for_its_trigger_and_reports_a_failure_by_mail() -> Result<()> {
+    let (scene, smtp) = tokio::try_join!(Scene::automated(1, &[]), SmtpServer::start())?;
+    let receiver = Receiver::start(0, Behaviour::Answer("204 No Content"))?;
+    scene
+        .run(&format!("integration set mail relay --server {} from=ft@example.org without_tls", smtp.plain_url))
+        .await?;
+    scene.run("integration test relay").await?;
+    let route = |timeout: &str| {
+        let wait =
+            format!("--step 'when names=*.dat' --step 'wait-for folder=/ names={{stem}}.ok include timeout={timeout}'");
+        let branch = "--step on-failure --step 'move folder=failed' --step 'notify mail=relay to=ops@example.org'";
+        format!("route set alice {wait} --step 'move folder=done' --step webhook={} {branch}", receiver.url)
+    };
+    scene.run(&route("1h")).await?;
+    let transfer = scene.upload(0, "alice", "a.dat", vec![1]).await?;
+    scene.shows(&format!("transfers show {transfer}"), "waiting for a.ok").await?;
+    scene.upload(0, "alice", "a.ok", Vec::new()).await?;
+    assert_eq!(scene.ended(0, transfer).await?.failure, None);
+    let requests = receiver.requests();
+    let keys: Vec<_> =
+        requests.iter().filter_map(|text| text.lines().find(|line| line.starts_with("idempotency-key"))).collect();
+    assert!(
+        requests[0].contains("done/a.dat") && requests[1].contains("done/a.ok") && keys[0] != keys[1],
+        "{requests:?}"
+    );
+
+    scene.run(&route("0s")).await?;
+    assert_eq!(scene.process("b.dat", "b").await?, "wait-for: b.ok did not arrive in time");
+    let mails = smtp.mails();
+    assert!(
+        mails.len() == 1 && mails[0].contains("b.ok did not arrive") && mails[0].contains("failed/b.dat"),
+        "{mails:?}"
+    );
+    assert!(scene.refusal("integration remove relay").await?.contains("in use"));
+    scene.upload(0, "alice", "b.ok", Vec::new()).await?;
+    scene.run("queue retry 2").await?;
+    scene.drained(0).await?;
+    assert_eq!(scene.paths("alice").await?, ["done/a.dat", "done/a.ok", "done/b.dat", "done/b.ok"]);
+    Ok(())
+}
+
+#[tokio::test]
+async fn retention_does_what_its_preview_shows() -> Result<()> {
+    let scene = Scene::automated(1, &[]).await?;
+    for path in ["out/fetched", "out/unread", "keep"] {
+        scene.process(path, path).await?;
+    }
+    for path in ["out/fetched", "keep"] {
+        scene.get(0, "alice", path).await?;
+    }
+    let steps = "--step 'select folder=out fetched_before=0s' --step 'move folder=archive/{folder}'";
+    scene.run(&format!("schedule set alice fetched --every 1s --paused {steps}")).await?;
+    scene
+        .run("schedule set alice old --cron @daily --paused --step 'select recursive older_than=1d' --step delete")
+        .await?;
+    scene.shows("schedule preview alice fetched", "moves to archive/out/fetched").await?;
+    scene.run("schedule run alice old").await?;
+    scene.shows("schedule show alice old", "selected no files").await?;
+    assert_eq!(scene.paths("alice").await?, ["keep", "out/fetched", "out/unread"]);
+    scene.run("schedule resume alice fetched").await?;
+    scene.shows("transfers show 1", "moved to archive/out/fetched").await?;
+    assert_eq!(scene.paths("alice").await?, ["archive/out/fetched", "keep", "out/unread"]);
+    Ok(())
+}
+
+#[tokio::test]
+async fn an_export_makes_another_cluster_equal() -> Result<()> {
+    let (test, production, folder) = (Scene::automated(1, &[]).await?, Scene::start(1).await?, tempfile::tempdir()?);
+    let example = include_str!("../../../docs/examples/routes.toml")
+        .replace("calendar = \"holidays\"", "calendar = \"holidays\", paused = true");
+    let file = folder.path().join("routes.toml");
+    let utf16: Vec<u8> =
+        format!("\u{feff}{}", example.replace('\n', "\r\n")).encode_utf16().flat_map(u16::to_le_bytes).collect();
+    std::fs::write(&file, utf16)?;
+    let import = format!("route import {} --prune", file.display());
+    test.run(&import).await?;
+    test.run_with_secret("integration set-secret bank --secret-stdin", "hush hush").await?;
+    let config = test.cluster.nodes[0].config_file();
+    shell(folder.path(), &format!("{} route export --config {} > routes.toml", binary().display(), config.display()))
+        .await?;
+    assert!(!std::fs::read_to_string(&file)?.contains("hush"));
+    assert_eq!(test.run(&import).await?, json!([]));
+
+    assert!(production.refusal(&import).await?.contains("nothing was imported"));
+    production.partner("alice", &["checksum"]).await?;
+    let planned = production.run(&format!("{import} --dry-run")).await?;
+    assert_eq!(production.run(&import).await?, planned);
+    assert_eq!(production.run("route export").await?, test.run("route export").await?);
+    Ok(())
+}

@@ -1,0 +1,58 @@
+//! Uploads are held for c-icap and ClamAV.
+
+use anyhow::Result;
+use flotilla_test_servers::clamav::{ClamAv, VIRUS};
+use reqwest::StatusCode;
+
+use super::shell;
+use crate::common::{PASSWORD, Scene};
+
+#[tokio::test]
+async fn nobody_gets_a_file_before_the_scanner_has_released_it() -> Result<()> {
+    let (mut scene, mut clamav) = tokio::try_join!(Scene::automated(3, &[]), ClamAv::start("MaxFileSize 2M"))?;
+    let set = format!("integration set scanner av --server {}", clamav.icap_url("avscan"));
+    assert!(scene.refusal("account set alice --hold-until-scanned av").await?.contains("no scanner av"));
+    scene.run(&format!("{set} max_size=3MB")).await?;
+    scene.refusal("integration test av").await?;
+    scene.run(&format!("{set} max_size=1MB")).await?;
+    scene.run("integration test av").await?;
+    scene.partner("bob", &[]).await?;
+    scene.run("account set alice --hold-until-scanned av").await?;
+    scene.run("route set alice --step publish=bob: --step on-failure --step 'copy account=bob folder=failed'").await?;
+    assert!(scene.process("infected", VIRUS).await?.starts_with("scan: infected"));
+    assert!(scene.process("large", vec![1; 1_000_001]).await?.starts_with("scan: not scanned"));
+    assert_eq!(scene.get(0, "alice", "infected").await?.0, StatusCode::NOT_FOUND);
+
+    clamav.stop_clamd();
+    scene.run("param set EventQueue.maxRetryCount 0").await?;
+    let (node, folder) = (&scene.cluster.nodes[0], tempfile::tempdir()?);
+    let curl = format!("curl -sSk -u alice:{PASSWORD} sftp://{}", node.sftp_address());
+    let upload = format!("echo one > f; {curl}/w.part -T f; {curl}/w.part -aT f -Q '-rename /w.part /waits'");
+    assert_eq!(
+        shell(folder.path(), &format!("{upload}; {curl}/ -l | grep -c waits || :; ! {curl}/waits")).await?,
+        b"0\n"
+    );
+    scene.shows("transfers list", "waiting for av").await?;
+    assert_eq!(scene.get(0, "alice", "waits").await?.0, StatusCode::SERVICE_UNAVAILABLE);
+    assert!(scene.paths("bob").await?.is_empty());
+    scene.crash(0).await?;
+    scene.shows("integration show av", "failure").await?;
+    assert!(scene.metrics(0).await?.contains("flotilla_quarantined_files 2"));
+    clamav.start_clamd().await?;
+    scene.drained(0).await?;
+    assert_eq!(scene.get(0, "bob", "waits").await?.1, b"one\none\n");
+
+    let files = scene.run("quarantine list").await?;
+    scene.run(&format!("quarantine release {}", files[0]["id"])).await?;
+    scene.run(&format!("quarantine delete {}", files[1]["id"])).await?;
+    assert_eq!(scene.drained(0).await?.queue.dead, 0);
+    assert_eq!(scene.paths("bob").await?, ["large", "waits"]);
+    scene.shows("audit list", "quarantine.release").await?;
+
+    scene
+        .run(&format!("integration set scanner av --server {} max_size=1kB pass_unscanned", clamav.clamd_url()))
+        .await?;
+    assert_eq!(scene.process("marked", vec![1; 2000]).await?, "");
+    scene.shows("transfers list", "not scanned: marked").await?;
+    scene.converged().await
+}

@@ -1,0 +1,55 @@
+//! The pages with the settings of steps and of services, from the program's own help.
+
+use std::process::Command;
+
+use anyhow::{Result, ensure};
+use serde::Deserialize;
+
+use crate::build::built;
+
+const STEPS: &str = "# Steps
+
+The settings of the steps that [select and change files](../how-to/process-files.md). On the command line a step is its kind and its settings,
+such as `--step 'send site=bank folder=in replaces'`. In REST and in exported files it is an object with the kind as `type`.
+For `checksum`, `publish`, `webhook`, `command` and `log`, see [accounts and routes](../how-to/accounts-and-routes.md).
+";
+
+const SERVICES: &str = "# Services
+
+The settings of `flotilla integration set KIND NAME KEY=VALUE…`. Each call replaces all settings and keeps the stored secret.
+In REST they are `service.KIND` of `PUT /integrations/NAME`.
+";
+
+#[derive(Deserialize)]
+struct HelpRow {
+    name: String,
+    help: String,
+}
+
+fn rows(command: [&str; 2], kind: Option<&str>) -> Result<Vec<HelpRow>> {
+    let output = Command::new(built("flotilla")?).args(command).args(kind).arg("--json").output()?;
+    ensure!(output.status.success(), "{command:?}: {}", String::from_utf8_lossy(&output.stderr));
+    Ok(serde_json::from_slice(&output.stdout)?)
+}
+
+fn page(head: &str, command: [&str; 2]) -> Result<String> {
+    let mut page = head.to_owned();
+    for kind in rows(command, None)? {
+        page += &format!("\n## {}\n\n{}\n", kind.name, kind.help);
+        for (position, row) in rows(command, Some(&kind.name))?.iter().skip(1).enumerate() {
+            if position == 0 {
+                page += "\n| setting | meaning |\n|---|---|\n";
+            }
+            page += &format!("| `{}` | {} |\n", row.name.replace('|', "\\|"), row.help);
+        }
+    }
+    Ok(page)
+}
+
+pub(super) fn steps() -> Result<String> {
+    page(STEPS, ["route", "steps"])
+}
+
+pub(super) fn services() -> Result<String> {
+    page(SERVICES, ["integration", "settings"])
+}
