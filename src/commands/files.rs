@@ -141,7 +141,13 @@ fn rows(files: &FileList) -> String {
             file.path.clone(),
             bytes(file.size_bytes),
             file.modified_at.to_string(),
-            if file.is_available { list(&file.nodes) } else { format!("none runs: {}", list(&file.nodes)) },
+            if file.nodes.is_empty() {
+                "object store".to_owned()
+            } else if file.is_available {
+                list(&file.nodes)
+            } else {
+                format!("none runs: {}", list(&file.nodes))
+            },
         ]
     };
     let mut text = table(["account", "path", "size", "modified", "on nodes"], files.items.iter().map(line));

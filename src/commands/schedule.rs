@@ -166,6 +166,11 @@ fn last_run(row: &ScheduleView) -> String {
 fn one(row: &ScheduleView) -> String {
     let results: String =
         row.last_run.iter().flat_map(|run| &run.results).map(|result| format!("\n  {result}")).collect();
+    let warning = if row.repeats_files {
+        "\nwarning: no step moves or deletes the selected files, so each run takes them again"
+    } else {
+        ""
+    };
     let (steps, next, last) = (route::steps_table(&row.steps), next_run(row), last_run(row));
-    format!("schedule {} of {}\n{steps}\nnext run: {next}\nlast run: {last}{results}", row.name, row.account)
+    format!("schedule {} of {}\n{steps}\nnext run: {next}\nlast run: {last}{results}{warning}", row.name, row.account)
 }

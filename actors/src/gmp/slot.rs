@@ -38,8 +38,10 @@ impl Job {
 
     fn result(self, worker: WorkerId, mut outcome: WorkOutcome) -> (WorkResult, u64) {
         shorten(&mut outcome);
-        // A transfer's row keeps its steps; of another event nothing is kept once it is done.
-        if outcome.end == WorkEnd::Done && self.work.event.file().is_none() {
+        // Transfers and schedules keep their steps; of another event nothing is kept once it is done.
+        let has_files =
+            self.work.event.file().is_some() || self.work.event.route.steps.iter().any(|step| step.is_automation());
+        if outcome.end == WorkEnd::Done && !has_files {
             outcome.steps.clear();
         }
         let result = WorkResult {

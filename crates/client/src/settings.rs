@@ -93,7 +93,7 @@ impl Field {
 }
 
 impl Settings {
-    /// Of a kind of [`Action`] or of [`Service`]; their names differ.
+    /// The settings of a kind of [`Action`] or of [`Service`]; their names differ.
     pub fn of(kind: &str) -> Option<Self> {
         let schema: RefOr<Schema> = Action::schema(kind).or_else(|| Service::settings_schema(kind))?;
         let schema = json!(schema);

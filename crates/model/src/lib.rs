@@ -107,7 +107,7 @@ pub use planted::PlantedBug;
 pub use priority::Priority;
 pub use queue::{QueueBounds, QueueStatistics, Room};
 pub use request::RememberedRequest;
-pub use route_run::{FetchedFile, Inputs, RUN_FILES_MAX, RunChange, RunFailure, StepProgress, WorkFile};
+pub use route_run::{FetchedFile, Inputs, RUN_FILES_MAX, RemoteFate, RunChange, RunFailure, StepProgress, WorkFile};
 pub use selector::{Arrival, Selector, TimeWindow, matches_pattern};
 pub use shared_folder::SharedFolder;
 pub use snapshot::{PlacePayload, SnapshotError};

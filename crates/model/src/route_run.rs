@@ -35,7 +35,7 @@ pub struct StepProgress {
 /// The failure for which the steps behind [`crate::Step::OnFailure`] run.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct RunFailure {
-    /// Of the failed step: a retry continues there.
+    /// The progress of the failed step: a retry continues there.
     pub progress: StepProgress,
     pub reason: String,
     pub attempt: u32,
@@ -45,12 +45,14 @@ pub struct RunFailure {
 pub(crate) struct RouteRun {
     pub(crate) progress: StepProgress,
     pub(crate) failure: Option<RunFailure>,
+    /// Selected files stay reserved when results have taken their place in the run.
+    pub(crate) selected: std::sync::Arc<Vec<(FilePath, BlobId)>>,
 }
 
 /// The fate of the files from which a step has made its results.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Inputs {
-    /// They stay in their folders; later steps work on the results.
+    /// The files stay in their folders; later steps work on the results.
     Left,
     Removed,
     /// Later steps work on them and on the results.
@@ -68,7 +70,8 @@ pub enum RunChange {
     Place { account: Option<AccountName>, paths: Vec<FilePath>, moves: bool, replaces: bool },
     /// Ends the step.
     Delete,
-    /// Later steps work on those of these files that are unchanged and belong to no other run. Ends the step.
+    /// Later steps work on those of these files that are unchanged and belong to no other run. With `adds` it must be all of them.
+    /// Ends the step.
     Select { files: Vec<(FilePath, BlobId)>, adds: bool },
     /// Only moves forward, so that a delayed copy of an earlier command cannot take a doubt away.
     Progress { done: u32, is_in_doubt: bool },
@@ -80,8 +83,18 @@ pub enum RunChange {
     Scanned { refused: Vec<(BlobId, String)> },
     /// A `FileStored`, unless this version of the remote file was fetched before. All three are hashes.
     Fetched { source: Sha256, name: Sha256, version: Sha256, modified_ms: Option<u64>, file: EncodedCommand },
-    /// Remote files are gone. Each is named with the contents that it became, so that a newer row stays.
-    ForgetFetched { source: Sha256, files: Vec<(Sha256, BlobId)> },
+    /// News of fetched files. Each is named with the contents that it became, so that a newer row stays as it is.
+    SeenAtSite { source: Sha256, files: Vec<(Sha256, BlobId)>, fate: RemoteFate },
+}
+
+/// The state of a fetched file at its site.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub enum RemoteFate {
+    Present,
+    /// Not in the listing. The share may only be unmounted, so the row stays for a while.
+    Missing,
+    /// The row stays for a while too: another run may still be downloading the file.
+    Deleted,
 }
 
 /// A remote file that was fetched and may still be there.
@@ -89,6 +102,15 @@ pub enum RunChange {
 pub struct FetchedFile {
     pub version: Sha256,
     pub blob: BlobId,
+    pub fate: RemoteFate,
+    pub since_ms: u64,
+}
+
+impl FetchedFile {
+    /// Whether the file has been gone for a day. The next report that it is missing removes the row.
+    pub fn is_long_gone(&self, now_ms: u64) -> bool {
+        self.fate != RemoteFate::Present && self.since_ms + 86_400_000 <= now_ms
+    }
 }
 
 impl State {
@@ -110,7 +132,10 @@ impl State {
     /// Files of the account that unfinished runs work on. No other run selects them: they may have been delivered.
     pub fn reserved_files(&self, account: &AccountName) -> std::collections::BTreeSet<(FilePath, BlobId)> {
         let files = self.run_files.values().flatten().filter(|one| one.account == *account);
-        files.map(|one| (one.file.path.clone(), one.file.blob)).collect()
+        let runs =
+            self.runs.iter().filter(|(id, _)| self.events.get(id).is_some_and(|event| event.account == *account));
+        let selected = runs.flat_map(|(_, run)| run.selected.iter().cloned());
+        files.map(|one| (one.file.path.clone(), one.file.blob)).chain(selected).collect()
     }
 
     /// Files that were fetched from a remote folder, by the hashes of their names.

@@ -209,13 +209,13 @@ pub struct State {
     pub integrations: Table<AccountName, Integration>,
     pub(crate) directory_refusals: Table<AccountName, DirectoryRefusals>,
     pub(crate) runs: Table<EventId, RouteRun>,
-    /// Of runs whose files are others than the one that came in.
+    /// The files of runs that work on others than the one that came in.
     pub run_files: Table<EventId, Vec<WorkFile>>,
     /// Results of steps that have not ended, in their order.
     pub(crate) run_results: Table<(EventId, u32), WorkFile>,
     /// The last value of `{counter}`, by account and pattern of names.
     pub counters: Table<(AccountName, String), u64>,
-    pub(crate) fetched: Table<(Sha256, Sha256), FetchedFile>,
+    pub fetched: Table<(Sha256, Sha256), FetchedFile>,
     /// By the key of their route.
     pub schedules: Table<(AccountName, KindPattern), Schedule>,
     pub quarantine: Table<BlobId, QuarantinedFile>,

@@ -19,5 +19,5 @@ pub use check::{Reference, action_of, check_order, references, step_of};
 pub use names::Naming;
 pub use placeholders::Placeholders;
 pub use plan::Plan;
-pub use schedule::Times;
+pub use schedule::{Times, repeats_files};
 pub use selection::{SELECTED_MAX, awaited, matches_any, selected};

@@ -2,7 +2,7 @@
 
 use flotilla_client::api::{Action, MissedRuns, ScheduleStep, Service};
 use flotilla_client::settings::SettingError;
-use flotilla_model::{AccountName, Firing, Route, State};
+use flotilla_model::{AccountName, Firing, Route, State, Step};
 use flotilla_timetable::{Holidays, Timetable, Zone};
 
 use crate::action_of;
@@ -60,6 +60,35 @@ impl Times {
         let is_skipped = self.missed == MissedRuns::Skip && now_ms - due_ms > LATE_MS;
         Some(if is_skipped { Firing::Skipped { after_ms, due_ms } } else { Firing::Due { after_ms, due_ms } })
     }
+}
+
+/// Whether selected files stay where they are, so that each run takes them again.
+pub fn repeats_files(route: &Route) -> bool {
+    let mut are_left = false;
+    for step in route.steps.iter().take_while(|step| **step != Step::OnFailure) {
+        let deletes =
+            || action_of(step).is_some_and(|action| action.pairs().iter().any(|(name, _)| name == "deletes_original"));
+        match action_of(step) {
+            Some(Action::Move(_) | Action::Rename(_) | Action::Delete(_)) => are_left = false,
+            _ if deletes() => are_left = false,
+            Some(Action::Select(_)) if !are_left => are_left = true,
+            Some(Action::Sign(step)) if step.detached => {}
+            Some(Action::Verify(step)) if step.signature.is_some() => {}
+            // Later steps work on other files.
+            Some(
+                Action::Select(_)
+                | Action::Compress(_)
+                | Action::Decompress(_)
+                | Action::Encrypt(_)
+                | Action::Decrypt(_)
+                | Action::Sign(_)
+                | Action::Verify(_),
+            ) if are_left => return true,
+            None if are_left && matches!(step, Step::CommandWithFiles { .. }) => return true,
+            _ => {}
+        }
+    }
+    are_left
 }
 
 #[cfg(test)]

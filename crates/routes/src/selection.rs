@@ -71,14 +71,17 @@ pub fn selected(
         |name: &str| names.iter().any(|pattern| temporary.contain(pattern) && matches_pattern(pattern, name));
     let mut files =
         files_in(state, account, values.folder(step.folder.as_deref().unwrap_or_default(), 0)?, step.recursive);
+    if files.is_empty() {
+        return Ok(Vec::new());
+    }
+    let others = state.events.values().filter(|event| event.account == *account && event.id.0 != values.event);
+    let unfinished: std::collections::BTreeSet<_> = others.filter_map(|event| Some(event.file()?.blob)).collect();
     files.retain(|(path, row)| {
-        let event = state.transfers.get(&row.transfer).and_then(|transfer| state.events.get(&transfer.event?));
-        let other = event.filter(|event| event.id.0 != values.event && event.account == *account);
         matches_any(&names, path.file_name())
             && (!temporary.contain(path.file_name()) || takes_temporary(path.file_name()))
             && arrived_until_ms.is_none_or(|until| row.arrived_ms <= until)
             && fetched_until_ms.is_none_or(|until| row.fetched_ms.is_some_and(|fetched| fetched <= until))
-            && other.and_then(|event| event.file()).is_none_or(|file| file.path != *path)
+            && !unfinished.contains(&row.blob)
             && !reserved.contains(&(path.clone(), row.blob))
     });
     Ok(bounded(account, files))

@@ -35,7 +35,7 @@ impl Services {
         }
     }
 
-    /// Of the integrations that were used with their present settings.
+    /// The health of the integrations that were used with their present settings.
     pub fn health(&self) -> BTreeMap<AccountName, Health> {
         let (state, mut used) = (self.log.view().state, self.used.lock());
         used.retain(|name, (version, at)| {

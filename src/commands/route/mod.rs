@@ -229,6 +229,9 @@ pub(super) fn rehearsal(found: &DryRun) -> String {
     if let Some(name) = found.kind.strip_prefix(KindPattern::NAMED_ROUTE) {
         text += &format!(", by the route {name}");
     }
+    if let Some(name) = found.kind.strip_prefix(KindPattern::SCHEDULE) {
+        text = format!("schedule {name} of {}, if it started now", found.account);
+    }
     for step in &found.steps {
         text += &format!("\n{}. {}: {}", step.step + 1, step.kind, step.does);
         if let Some(sends) = &step.sends {

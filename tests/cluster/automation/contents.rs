@@ -36,7 +36,7 @@ async fn gnupg_and_zip_are_understood_in_both_directions() -> Result<()> {
     scene
         .run(&format!("schedule set alice out --every 1h --paused --step 'select folder=plain recursive' {steps}"))
         .await?;
-    scene.run("schedule run alice out").await?;
+    assert_eq!(scene.run("schedule run alice out").await?["repeats_files"], true);
     scene.shows("schedule show alice out", "completed").await?;
     for name in ["all.zip.pgp", "all.zip.pgp.sig"] {
         std::fs::write(folder.join(name), scene.get(0, "alice", name).await?.1)?;

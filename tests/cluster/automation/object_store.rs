@@ -21,12 +21,17 @@ async fn large_files_move_to_the_store_and_its_loss_spares_local_copies() -> Res
     scene.shows("integration show cold", "store: 2, only there: 0").await?;
     // Damage is found before the nodes give up their copies.
     for key in object_keys(&scene, &moto).await? {
-        let url = format!("http://127.0.0.1:{}/files/{key}", moto.port);
-        scene.cluster.client().delete(url).send().await?.error_for_status()?;
+        scene
+            .run(&format!(
+                "route set alice --step 'when names=junk' --step 'send site=s3 name={key} replaces' --step delete"
+            ))
+            .await?;
+        assert_eq!(scene.process("junk", "junk").await?, "");
     }
     scene.run(&format!("{rule}=0s")).await?;
     scene.shows("integration show cold", "store: 2, only there: 2").await?;
     scene.converged().await?;
+    assert_eq!(scene.run("files list --unavailable").await?["items"], serde_json::json!([]));
     // One of the three nodes has never had a copy.
     for index in 0..3 {
         assert!(scene.get(index, "alice", "moved").await?.1 == body);

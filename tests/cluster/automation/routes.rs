@@ -48,6 +48,9 @@ async fn a_route_waits_for_its_trigger_and_reports_a_failure_by_mail() -> Result
         .run(&format!("integration set mail relay --server {} from=ft@example.org without_tls", smtp.plain_url))
         .await?;
     scene.run("integration test relay").await?;
+    let by_name = smtp.plain_url.replace("127.0.0.1", "localhost");
+    scene.run(&format!("integration set mail named --server {by_name} from=ft@example.org without_tls")).await?;
+    scene.shows("doctor", "localhost resolves to").await?;
     let route = |timeout: &str| {
         let wait =
             format!("--step 'when names=*.dat' --step 'wait-for folder=/ names={{stem}}.ok include timeout={timeout}'");
@@ -91,13 +94,13 @@ async fn retention_does_what_its_preview_shows() -> Result<()> {
     for path in ["out/fetched", "keep"] {
         scene.get(0, "alice", path).await?;
     }
-    let steps = "--step 'select folder=out fetched_before=0s' --step 'move folder=archive/{folder}'";
+    let steps = "--step 'select folder=empty' --step delete --step 'select folder=out fetched_before=0s' --step 'move folder=archive/{folder}'";
     scene.run(&format!("schedule set alice fetched --every 1s --paused {steps}")).await?;
     scene
         .run("schedule set alice old --cron @daily --paused --step 'select recursive older_than=1d' --step delete")
         .await?;
     scene.shows("schedule preview alice fetched", "moves to archive/out/fetched").await?;
-    scene.run("schedule run alice old").await?;
+    assert_eq!(scene.run("schedule run alice old").await?["repeats_files"], false);
     scene.shows("schedule show alice old", "selected no files").await?;
     assert_eq!(scene.paths("alice").await?, ["keep", "out/fetched", "out/unread"]);
     scene.run("schedule resume alice fetched").await?;

@@ -39,8 +39,9 @@ async fn settle(scene: &Scene) -> Result<()> {
 /// Each firing sends a file that is named for its time, and a second delivery of a name would fail. Monitors fetch all files back.
 #[tokio::test]
 async fn each_of_200_firings_delivers_once_while_nodes_die() -> Result<()> {
+    let commands = node_key("COMMANDS_DIR", std::path::Path::new("/bin"));
     let (mut scene, sshd, nginx, moto) =
-        tokio::try_join!(Scene::automated(3, &[]), Sshd::start(""), Nginx::start(""), Moto::start())?;
+        tokio::try_join!(Scene::automated(3, &commands), Sshd::start(""), Nginx::start(""), Moto::start())?;
     let authority = sshd.folder.path().join("nginx.pem");
     std::fs::write(&authority, nginx.certificate.pem())?;
     let dav = format!(
@@ -54,7 +55,8 @@ async fn each_of_200_firings_delivers_once_while_nodes_die() -> Result<()> {
     scene.partner("bob", &[]).await?;
     // A slow run must not be given up for its lost workers.
     scene.run("param set EventQueue.poisonLimit 10").await?;
-    let body: Vec<u8> = (0..40_000_u32).map(|at| (at * 31 % 251) as u8).collect();
+    scene.upload(0, "alice", "original", shell(&sshd.root, "seq 9000").await?).await?;
+    let make = "--step command=sh --command-returns-files --command-argument -c --command-argument 'seq 9000 > $FLOTILLA_OUTPUT/f'";
     for site in SITES {
         assert_eq!(scene.run(&format!("integration test {site}")).await?.as_array().map(Vec::len), Some(3));
         scene
@@ -63,15 +65,8 @@ async fn each_of_200_firings_delivers_once_while_nodes_die() -> Result<()> {
             ))
             .await?;
         for name in (0..3).map(|number| format!("{site}{number}")) {
-            scene.upload(0, "alice", &format!("{name}/f"), body.clone()).await?;
-            // The copy lets later runs continue while one waits for an operator.
-            let copy = "--step 'compress format=gzip' --step 'decompress folder=work deletes_original'";
             let send = format!("--step 'send site={site} folder={name} name={{date:%s}}.bin' --step delete");
-            scene
-                .run(&format!(
-                    "schedule set alice {name} --every 2s --missed all --step 'select folder={name}' {copy} {send}"
-                ))
-                .await?;
+            scene.run(&format!("schedule set alice {name} --every 2s --missed all {make} {send}")).await?;
         }
     }
     for (round, wanted) in [60, 95, 130, 165, 200].into_iter().enumerate() {
@@ -101,7 +96,7 @@ async fn each_of_200_firings_delivers_once_while_nodes_die() -> Result<()> {
         found.sort_unstable();
         assert_eq!(found, (0..row.runs_total).map(|run| found[0] + 2 * run).collect::<Vec<_>>(), "{}", row.name);
     }
-    assert_eq!(scene.paths("alice").await?.len(), 9, "nothing half done remains");
+    assert_eq!(scene.paths("alice").await?, ["original"], "nothing half done remains");
     assert_eq!(shell(&sshd.root, &format!("find . {} -name '*.part'", nginx.root.display())).await?, b"");
     assert!(object_keys(&scene, &moto).await?.iter().all(|key| key.ends_with(".bin")));
     scene.converged().await

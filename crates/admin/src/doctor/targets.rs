@@ -45,6 +45,17 @@ pub(super) fn judge(node: NodeId, targets: &[TargetFacts], findings: &mut Vec<Fi
         findings.push(fine(node, "names", format!("{names} names resolve")));
         findings.push(fine(node, "ports", format!("{ports} ports answer")));
     }
+    findings.extend(targets.iter().filter_map(|target| back_of_integration(node, target)));
+}
+
+/// No warning: services behind aliases and load balancers rarely resolve back to their own names.
+fn back_of_integration(node: NodeId, target: &TargetFacts) -> Option<Finding> {
+    let is_named =
+        target.kind == TargetKind::Integration && target.proxy.is_none() && target.host.parse::<IpAddr>().is_err();
+    let address = target.addresses.as_ref().ok()?.first().filter(|_| is_named)?;
+    let back =
+        target.reverse.as_ref().map_or_else(|_| "which has no name".to_owned(), |name| format!("and back to {name}"));
+    Some(fine(node, "names", format!("{} resolves to {address}, {back}", target.host)))
 }
 
 fn name_of(target: &TargetFacts) -> String {

@@ -76,7 +76,8 @@ fn parse_cursor(text: &str) -> Result<(AccountName, FilePath), ApiError> {
 
 fn describe(state: &State, account: &AccountName, path: &FilePath, file: &FileRecord) -> FileView {
     let nodes = state.blobs.get(&file.blob).map_or_else(Vec::new, |blob| blob.holders.clone());
-    let is_available = nodes.iter().any(|node| state.members.get(node).is_some_and(|member| member.is_up()));
+    let is_available = state.objects.contains(&file.blob)
+        || nodes.iter().any(|node| state.members.get(node).is_some_and(|member| member.is_up()));
     FileView {
         account: account.to_string(),
         path: path.to_string(),

@@ -117,21 +117,9 @@ pub(crate) async fn change(
             ApiError::invalid("name", format!("{name} is a {} already", former.kind)).mend("choose another name")
         );
     }
-    let authorities_pem = match authorities_pem.trim() {
-        "" => String::new(),
-        text => {
-            let read = ReceiverAuthorities::parse(text.as_bytes());
-            read.map_err(|error| ApiError::invalid("authorities_pem", error.to_string()))?.to_pem()
-        }
-    };
-    let secret = match password {
-        Some(password) => {
-            let key = admin.parts().secrets.current().current().derive(Purpose::SealedValues);
-            let sealed = key.seal(&secret_context(&name), password.as_str().as_bytes());
-            Some(Sealed(sealed.map_err(|error| ApiError::internal(error.to_string()))?))
-        }
-        None => former.and_then(|row| row.secret.clone()),
-    };
+    let authorities_pem = read_authorities(&authorities_pem)?;
+    let secret = password.map(|password| seal(&admin, &name, &password)).transpose()?;
+    let secret = secret.or_else(|| former?.secret.clone());
     if secret.is_none() && !is_service(kind) {
         return Err(ApiError::invalid("password", "a new integration needs a password"));
     }
@@ -145,6 +133,20 @@ pub(crate) async fn change(
     };
     let command = Command::PutIntegration { name, integration, expected_version, now_ms: now_ms() };
     Ok(changed(&admin.change(&caller, command).await?))
+}
+
+fn read_authorities(pem: &str) -> Result<String, ApiError> {
+    if pem.trim().is_empty() {
+        return Ok(String::new());
+    }
+    let read = ReceiverAuthorities::parse(pem.trim().as_bytes());
+    Ok(read.map_err(|error| ApiError::invalid("authorities_pem", error.to_string()))?.to_pem())
+}
+
+fn seal(admin: &Admin, name: &AccountName, password: &Password) -> Result<Sealed, ApiError> {
+    let key = admin.parts().secrets.current().current().derive(Purpose::SealedValues);
+    let sealed = key.seal(&secret_context(name), password.as_str().as_bytes());
+    sealed.map(Sealed).map_err(|error| ApiError::internal(error.to_string()))
 }
 
 /// Lets a new Edge know this cluster. Gives its settings, and the key by which it knows the nodes.

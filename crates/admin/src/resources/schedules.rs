@@ -68,12 +68,18 @@ fn describe(state: &State, key: &(AccountName, KindPattern)) -> Option<ScheduleV
     let (row, route) = (state.schedules.get(key)?, state.kind_routes.get(key)?);
     let times = Times::of(state, route).map_err(|error| error.message);
     let times = if state.accounts.get(&key.0)?.enabled { times } else { Err("the account is disabled".to_owned()) };
+    let times = if row.is_suspended {
+        Err("suspended by a restore: check its files, then resume or save it".to_owned())
+    } else {
+        times
+    };
     Some(ScheduleView {
         account: key.0.to_string(),
         name: key.1.schedule_name()?.to_owned(),
         steps: route.steps.iter().map(steps::describe).collect(),
         next_run_at: times.as_ref().ok().and_then(|times| times.next_after(row.settled_ms.max(now_ms()))).map(from_ms),
         problem: times.err(),
+        repeats_files: flotilla_routes::repeats_files(route),
         runs_total: row.runs_total,
         last_run: row.last_run.as_ref().map(|run| describe_run(state, run)),
     })

@@ -97,7 +97,7 @@ pub struct ScheduleStep {
     pub paused: bool,
 }
 
-/// Takes files of the account for the next steps. Without any, the run ends.
+/// Takes files of the account for the next steps. Without any, the steps up to the next select or fetch are skipped.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct SelectStep {
@@ -137,7 +137,7 @@ pub struct ScanStep {
     pub scanner: String,
 }
 
-/// A further or another place for each file. No bytes are copied.
+/// Copies, moves or renames each file. A copy takes no further space on the disks.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct PlaceStep {
@@ -177,7 +177,7 @@ pub struct DecompressStep {
     pub folder: Option<String>,
     /// Default and maximum: 10000.
     pub max_files: Option<u32>,
-    /// Of all files of an archive together. Default: 10GB.
+    /// Largest size of all files of an archive together. Default: 10GB.
     pub max_size: Option<Size>,
     /// How many times larger than the archive its files may be. Default: 1000.
     pub max_ratio: Option<u32>,
@@ -255,7 +255,7 @@ pub struct SendStep {
     pub replaces: bool,
 }
 
-/// Fetches each new, complete file of a site's folder once. The files take the account's routes like uploads. Without any, the run ends.
+/// Fetches each new, complete file of a site's folder once. The files take the account's routes like uploads. Without any, the steps up to the next select or fetch are skipped.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct FetchStep {

@@ -17,6 +17,8 @@ pub struct ScheduleView {
     pub next_run_at: Option<Timestamp>,
     /// Why the schedule cannot run.
     pub problem: Option<String>,
+    /// No step moves or deletes the selected files, so each run takes them again.
+    pub repeats_files: bool,
     pub runs_total: u64,
     pub last_run: Option<ScheduleRunView>,
 }
@@ -73,6 +75,6 @@ pub struct FeedPage {
     pub events: Vec<serde_json::Value>,
     /// `after` of the next request.
     pub position: u64,
-    /// Of the newest entry on this node.
+    /// Position of the newest entry on this node.
     pub last_position: u64,
 }

@@ -16,7 +16,7 @@ pub struct FileView {
     /// Nodes that have a copy.
     #[schema(value_type = Vec<u64>)]
     pub nodes: Vec<NodeId>,
-    /// One of them runs.
+    /// A node with a copy runs, or an object store has one.
     pub is_available: bool,
 }
 

@@ -89,6 +89,11 @@ pub struct IntegrationCheck {
     pub took_ms: u64,
 }
 
+impl IntegrationCheck {
+    /// The test of a scanner sends files of the largest size.
+    pub const DEADLINE: std::time::Duration = std::time::Duration::from_secs(600);
+}
+
 /// An integration that has not answered a node, or a key that expires.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct IntegrationProblem {

@@ -191,7 +191,8 @@ impl Client {
     /// Every node logs in at every server.
     pub async fn test_integration(&self, name: &str) -> Result<Vec<IntegrationCheck>, ClientError> {
         let path = format!("integrations/{}/test", segment(name));
-        let page: Page<IntegrationCheck> = self.read(self.request(Method::POST, &path)).await?;
+        let request = self.request(Method::POST, &path).timeout(IntegrationCheck::DEADLINE + self.patience);
+        let page: Page<IntegrationCheck> = self.read(request).await?;
         Ok(page.items)
     }
 

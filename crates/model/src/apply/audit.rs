@@ -306,24 +306,21 @@ fn described(command: &Command) -> Option<Deed> {
         C::PutIntegration { name, .. } => deed("integration.put", name),
         C::RemoveIntegration { name, .. } => deed("integration.remove", name),
         C::RemoveAccount { name } => deed("account.remove", name.as_str()),
-        C::PutAdministrator { name, .. } => deed("administrator.put", name.as_str()),
-        C::PutDelegate { name, .. } => deed("administrator.put", name.as_str()),
+        C::PutAdministrator { name, .. } | C::PutDelegate { name, .. } => deed("administrator.put", name.as_str()),
         C::AddAdministratorCertificate { administrator, .. } => deed("administrator-certificate.add", administrator),
         C::RemoveAdministratorCertificate { administrator, .. } => {
             deed("administrator-certificate.remove", administrator)
         }
         C::RemoveAdministrator { name } => deed("administrator.remove", name.as_str()),
-        C::SetAdministratorEnabled { name, is_enabled, .. } => {
-            deed(if *is_enabled { "administrator.enable" } else { "administrator.disable" }, name.as_str())
-        }
+        C::SetAdministratorEnabled { name, is_enabled: true, .. } => deed("administrator.enable", name),
+        C::SetAdministratorEnabled { name, .. } => deed("administrator.disable", name),
         C::RemoveFile { account, path, .. } => deed("file.delete", format!("{path} of {account}")),
         C::ResubmitTransfer { transfer, .. } => deed("transfer.resubmit", format!("transfer {transfer}")),
         C::PutRoute { account, .. } => deed("route.put", account.as_str()),
         C::PutKindRoute { account, kind, .. } => deed("route.put", format!("{} of {account}", kind.as_str())),
         C::FireSchedule { account, kind, .. } => deed("schedule.run", format!("{kind} of {account}")),
-        C::EndQuarantine { blob, releases } => {
-            deed(if *releases { "quarantine.release" } else { "quarantine.delete" }, blob)
-        }
+        C::EndQuarantine { blob, releases: true } => deed("quarantine.release", blob),
+        C::EndQuarantine { blob, .. } => deed("quarantine.delete", blob),
         C::SetLane { lane, .. } => deed("lane.set", lane),
         C::ChangeEvents { events, action, .. } => {
             deed(action_name(action), format!("{} events: {}", events.len(), in_ranges(events)))

@@ -222,6 +222,10 @@ impl State {
         entry: &Entry,
         now_ms: u64,
     ) -> Result<(), Rejection> {
+        // Without its transfer, no scan could start. The file would be hidden for ever under its new name.
+        if entry.file().is_some_and(|file| self.is_held(file.blob) && !self.transfers.contains(&file.transfer)) {
+            return Err(Rejection::FileHeld { path: from.clone() });
+        }
         let Some(file) = entry.file().filter(|file| self.comes_in_by_name(from, to, file.transfer)) else {
             return Ok(());
         };

@@ -198,6 +198,13 @@ impl State {
 
     /// A step has failed for good: the route's steps for failures run once, then the event goes to the dead letters.
     fn give_up(&mut self, id: EventId, reason: &str) {
+        if let Some(event) = self.events.get(&id).filter(|event| self.is_delivery_in_doubt(event)) {
+            return self.hold_event(
+                id,
+                event.next_step,
+                &format!("a file may have been delivered, and the site cannot be asked: {reason}"),
+            );
+        }
         match self.end_failure_branch(id) {
             Some(first) => self.bury_event(id, &format!("{first}; the steps for failures failed too: {reason}")),
             None if self.begin_failure_branch(id, reason) => {}

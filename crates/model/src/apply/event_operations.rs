@@ -48,6 +48,11 @@ impl State {
     fn change_event(&mut self, id: EventId, action: &EventAction, route: Option<&Arc<Route>>) -> Result<(), Rejection> {
         use EventState as S;
         let event = self.events.get(&id).cloned().ok_or(Rejection::NoSuchEvent { event: id })?;
+        // Only a further attempt, or a person who was told of the doubt, may end it.
+        let is_told = matches!(event.state, S::OutcomeUnknown { .. });
+        if self.is_delivery_in_doubt(&event) && !is_told && *action != (EventAction::Retry { steps: None }) {
+            return Err(Rejection::WrongEventState { event: id, state: "in the middle of a delivery".to_owned() });
+        }
         match (action, &event.state) {
             (EventAction::Retry { .. }, S::Dead { .. } | S::Waiting { .. }) => {
                 self.revive_event(&event, if route.is_some() { 0 } else { event.next_step }, route);
@@ -62,9 +67,7 @@ impl State {
                 self.finish_event(id, EventEnd::Cancelled, Some("cancelled"));
             }
             // Its worker is stopped, what it reports is refused; not in a step that may have had an effect.
-            (EventAction::Cancel, S::Leased(_))
-                if event.doubtful_step().is_none() && !self.step_progress(id, event.next_step).is_in_doubt =>
-            {
+            (EventAction::Cancel, S::Leased(_)) if event.doubtful_step().is_none() => {
                 self.header.totals.leases_lost += 1;
                 self.finish_event(id, EventEnd::Cancelled, Some("cancelled"));
             }

@@ -27,7 +27,9 @@ impl State {
         if former.is_none() && similar >= limit {
             return Err(Rejection::TooManyIntegrations { limit: limit as u64 });
         }
-        if former.is_some_and(|former| former.kind != integration.kind) {
+        if former.is_some_and(|former| {
+            former.kind != integration.kind || (former.kind == Integration::SITE && former.urls != integration.urls)
+        }) {
             self.retire_integration(name)?;
         }
         if integration.kind == Integration::TRACKING && !self.feed_readers.contains(name) {

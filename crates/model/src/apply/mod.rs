@@ -12,6 +12,7 @@ mod delegates;
 mod entries;
 mod event_ends;
 mod event_operations;
+mod fetched;
 mod files;
 mod integrations;
 mod joined_uploads;

@@ -12,6 +12,8 @@ use crate::state::State;
 pub struct StoredObject {
     pub site: AccountName,
     pub since_ms: u64,
+    /// The store's version of the object when it was last read and found intact.
+    pub version: Option<String>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -20,7 +22,9 @@ pub enum ObjectChange {
         site: AccountName,
     },
     /// The nodes may delete their copies.
-    Evicted,
+    Evicted {
+        version: String,
+    },
     /// The object does not exist any more. Refused if it is the only copy of a file.
     Gone,
 }
@@ -39,10 +43,14 @@ impl State {
             }
             ObjectChange::Copied { site } if !self.objects.contains(&blob) => {
                 self.advance_clock(now_ms);
-                self.objects.insert(blob, StoredObject { site: site.clone(), since_ms: self.header.clock_ms });
+                self.objects
+                    .insert(blob, StoredObject { site: site.clone(), since_ms: self.header.clock_ms, version: None });
             }
-            ObjectChange::Evicted if self.objects.contains(&blob) && !self.blobs.carried().contains(&blob) => {
+            ObjectChange::Evicted { version }
+                if self.objects.contains(&blob) && !self.blobs.carried().contains(&blob) =>
+            {
                 self.blobs.change_holders(blob, Vec::clear);
+                self.objects.update(&blob, |object| object.version = Some(version.clone()));
             }
             ObjectChange::Gone if !is_evicted => drop(self.objects.remove(&blob)),
             _ => return Err(Rejection::ConditionFailed),

@@ -79,7 +79,15 @@ impl State {
 
     fn release_held(&mut self, blob: BlobId) -> Result<(), Rejection> {
         if let Some(row) = self.quarantine.get(&blob).cloned() {
-            self.give_name(row.original, None, false)?;
+            let placed = self.give_name(row.original.clone(), None, false)?;
+            // A newer file has taken its name meanwhile.
+            if let Some(event) = self.events.get(&row.event).filter(|_| placed != row.original) {
+                let files = self
+                    .work_files(event)
+                    .into_iter()
+                    .map(|one| if one == row.original { placed.clone() } else { one });
+                self.set_work_files(row.event, files.collect())?;
+            }
             self.quarantine.remove(&blob);
             self.release_content(blob);
         }

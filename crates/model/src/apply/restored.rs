@@ -67,9 +67,14 @@ impl State {
         self.blobs.drop_all_carried();
         // Objects belong to the former cluster, which may still delete them.
         self.objects = Table::default();
-        // The former cluster may have run the firings since the backup.
-        for key in self.schedules.iter().map(|(key, _)| key.clone()).collect::<Vec<_>>() {
-            self.schedules.update(&key, |row| row.settled_ms = row.settled_ms.max(home.now_ms));
+        if former.holds_steps {
+            for key in self.schedules.iter().map(|(key, _)| key.clone()).collect::<Vec<_>>() {
+                self.schedules.update(&key, |row| row.is_suspended = true);
+            }
+            // The question is about all remaining files of a step now, not about one.
+            for event in self.runs.iter().map(|(event, _)| *event).collect::<Vec<_>>() {
+                self.runs.update(&event, |run| run.progress.is_in_doubt = false);
+            }
         }
         let contents: Vec<_> = self.blobs.iter().map(|(id, _)| *id).collect();
         for content in contents {

@@ -1,15 +1,16 @@
 //! Steps change files: all of a step's changes happen in the command that ends it, or none does.
 
-use crate::audit::EncodedCommand;
+use std::collections::BTreeSet;
+
 use crate::command::Command;
 use crate::event::{EventRecord, EventState, FileSubject};
 use crate::file::{BlobRecord, FileRecord};
 use crate::folder::Entry;
-use crate::ids::{BlobId, EventId, NodeId, Sha256};
+use crate::ids::{BlobId, EventId, NodeId};
 use crate::names::{AccountName, FilePath};
 use crate::outcome::{Outcome, Rejection};
 use crate::party::Step;
-use crate::route_run::{FetchedFile, Inputs, RUN_FILES_MAX, RouteRun, RunChange, RunFailure, StepProgress, WorkFile};
+use crate::route_run::{Inputs, RUN_FILES_MAX, RouteRun, RunChange, RunFailure, StepProgress, WorkFile};
 use crate::state::State;
 
 /// Beyond so many files of one name, the search for a free number skips ahead.
@@ -70,24 +71,36 @@ impl State {
             RunChange::Progress { .. } | RunChange::TakeNumbers { .. } => {}
             RunChange::Scanned { refused } => self.scanned(event, refused)?,
             RunChange::Fetched { source, name, version, modified_ms, file } => {
-                self.store_fetched((*source, *name), *version, *modified_ms, file)?;
+                self.store_fetched(event, (*source, *name), *version, *modified_ms, file)?;
                 progress.done = 1;
-            }
-            RunChange::ForgetFetched { source, files } => {
-                for (name, blob) in files {
-                    if self.fetched.get(&(*source, *name)).is_some_and(|row| row.blob == *blob) {
-                        self.fetched.remove(&(*source, *name));
-                    }
+                // An earlier step has found nothing; this one has.
+                if self.run_files.get(&event.id).is_some_and(Vec::is_empty) {
+                    self.drop_work_files(event.id);
                 }
             }
+            RunChange::SeenAtSite { source, files, fate } => self.seen_at_site(*source, files, *fate),
         }
         self.set_progress(event.id, progress);
         Ok(())
     }
 
     pub(super) fn set_progress(&mut self, event: EventId, progress: StepProgress) {
-        let failure = self.run_failure(event).cloned();
-        self.runs.insert(event, RouteRun { progress, failure });
+        self.update_run(event, |run| run.progress = progress);
+    }
+
+    fn update_run(&mut self, event: EventId, change: impl FnOnce(&mut RouteRun)) {
+        let mut run = self.runs.get(&event).cloned().unwrap_or_default();
+        change(&mut run);
+        self.runs.insert(event, run);
+    }
+
+    /// Whether a file of the event's `send` step may have reached its site.
+    pub(super) fn is_delivery_in_doubt(&self, event: &EventRecord) -> bool {
+        let is_send = matches!(
+            event.route.steps.get(event.next_step as usize),
+            Some(Step::Action { kind: crate::ActionKind::Send, .. })
+        );
+        is_send && self.step_progress(event.id, event.next_step).is_in_doubt
     }
 
     fn hold_result(&mut self, event: EventId, result: &WorkFile, holders: &[NodeId]) -> Result<(), Rejection> {
@@ -141,12 +154,14 @@ impl State {
         if moves {
             files.iter().for_each(|one| self.remove_name(one));
         }
-        let (mut placed, mut taken) = (Vec::new(), std::collections::BTreeSet::new());
+        let (mut placed, mut taken) = (Vec::new(), BTreeSet::new());
         for ((mut one, path), original) in files.into_iter().zip(paths).zip(originals) {
             one.account = account.cloned().unwrap_or(one.account);
             one.file.path = path.clone();
-            // Files of one step never replace each other.
-            let one = self.give_name(one, original, replaces && !taken.contains(path))?;
+            // Files of one step never replace each other, and a run that was overtaken does not replace a newer file.
+            let is_overtaken =
+                self.file(&one.account, path).is_some_and(|there| self.came_after(event, &one.file, there));
+            let one = self.give_name(one, original, replaces && !is_overtaken && !taken.contains(path))?;
             taken.insert(one.file.path.clone());
             placed.push(one);
         }
@@ -159,37 +174,37 @@ impl State {
         wanted: &[(FilePath, BlobId)],
         adds: bool,
     ) -> Result<(), Rejection> {
-        let mut files = if adds { self.work_files(event) } else { Vec::new() };
-        let mut reserved = self.reserved_files(&event.account);
-        reserved.extend(files.iter().map(|one| (one.file.path.clone(), one.file.blob)));
-        for (path, blob) in wanted.iter().filter(|one| reserved.insert((*one).clone())) {
-            let row = self.file(&event.account, path).filter(|row| row.blob == *blob);
-            files.extend(row.map(|row| WorkFile { account: event.account.clone(), file: row.subject(path.clone()) }));
+        if adds && self.run_files.get(&event.id).is_some_and(Vec::is_empty) {
+            return Ok(());
         }
+        let mut files = if adds { self.work_files(event) } else { Vec::new() };
+        let reserved = self.reserved_files(&event.account);
+        let mut own: BTreeSet<_> = files.iter().map(|one| (one.file.path.clone(), one.file.blob)).collect();
+        for key @ (path, blob) in wanted.iter().filter(|one| own.insert((*one).clone())) {
+            let row = self.file(&event.account, path).filter(|row| row.blob == *blob && !reserved.contains(key));
+            let file = row.map(|row| row.subject(path.clone()));
+            if adds {
+                self.take_over(event, file.as_ref().ok_or(Rejection::ConditionFailed)?)?;
+            }
+            files.extend(file.map(|file| WorkFile { account: event.account.clone(), file }));
+        }
+        let selected = files.iter().map(|one| (one.file.path.clone(), one.file.blob));
+        self.update_run(event.id, |run| std::sync::Arc::make_mut(&mut run.selected).extend(selected));
         self.set_work_files(event.id, files)
     }
 
-    fn store_fetched(
-        &mut self,
-        key: (Sha256, Sha256),
-        version: Sha256,
-        modified_ms: Option<u64>,
-        file: &EncodedCommand,
-    ) -> Result<(), Rejection> {
-        let mut command = file.decode().ok_or(Rejection::NestedCommand)?;
-        let Command::FileStored { account, path, blob, .. } = &mut command else {
-            return Err(Rejection::NestedCommand);
+    /// Each file of a set may have started the same waiting route. One run takes the set, and the others end without files.
+    fn take_over(&mut self, event: &EventRecord, file: &FileSubject) -> Result<(), Rejection> {
+        let other = self.transfers.get(&file.transfer).and_then(|row| self.events.get(&row.event?));
+        let waits_first =
+            event.route.steps.iter().map(Step::kind).find(|kind| !matches!(*kind, "scan" | "when")) == Some("wait-for");
+        let is_twin = |other: &&EventRecord| {
+            other.id != event.id && other.route.version == event.route.version && !self.run_files.contains(&other.id)
         };
-        if self.fetched.get(&key).is_some_and(|row| row.version == version) {
-            return Ok(());
+        match other.filter(is_twin).map(|other| other.id) {
+            Some(other) if waits_first => self.set_work_files(other, Vec::new()),
+            _ => Ok(()),
         }
-        self.fetched.insert(key, FetchedFile { version, blob: *blob });
-        // The route is chosen by the name that the file has at its source.
-        let (account, wanted) = (account.clone(), path.clone());
-        *path = self.unused_name(&account, &wanted, *blob);
-        let target = self.check_file_named(&command, &wanted, 0, false)?;
-        self.record_file(&command, target.completed().modified_at(modified_ms));
-        Ok(())
     }
 
     fn record_of(&self, one: &WorkFile) -> Option<&FileRecord> {
@@ -203,7 +218,7 @@ impl State {
         }
     }
 
-    fn unused_name(&self, account: &AccountName, wanted: &FilePath, blob: BlobId) -> FilePath {
+    pub(super) fn unused_name(&self, account: &AccountName, wanted: &FilePath, blob: BlobId) -> FilePath {
         let numbers = (2..NUMBERED_MAX).chain(self.header.last_event.max(NUMBERED_MAX)..);
         let mut names = std::iter::once(wanted.clone()).chain(numbers.map(|number| wanted.numbered(number)));
         let is_same = |entry: &Entry| entry.file().is_some_and(|there| there.blob == blob);
@@ -231,10 +246,11 @@ impl State {
         Ok(one)
     }
 
-    fn set_work_files(&mut self, event: EventId, files: Vec<WorkFile>) -> Result<(), Rejection> {
+    pub(super) fn set_work_files(&mut self, event: EventId, files: Vec<WorkFile>) -> Result<(), Rejection> {
         check_count(files.len())?;
         files.iter().for_each(|one| self.blobs.refer_to(one.file.blob));
         self.drop_work_files(event);
+        self.update_run(event, |_| ());
         self.run_files.insert(event, files);
         Ok(())
     }
@@ -270,7 +286,7 @@ impl State {
             reason: reason.to_owned(),
             attempt: event.attempt,
         };
-        self.runs.insert(id, RouteRun { progress: StepProgress::default(), failure: Some(failure) });
+        self.update_run(id, |run| (run.progress, run.failure) = (StepProgress::default(), Some(failure)));
         let since_ms = self.header.clock_ms;
         self.set_event_state(id, |event| {
             (event.next_step, event.failures, event.lost_leases) = (marker as u32 + 1, 0, 0);
@@ -282,7 +298,7 @@ impl State {
     /// Returns to the failed step and gives its reason; `None` if the steps for failures were not running.
     pub(super) fn end_failure_branch(&mut self, id: EventId) -> Option<String> {
         let RunFailure { progress, reason, .. } = self.run_failure(id)?.clone();
-        self.runs.insert(id, RouteRun { progress, failure: None });
+        self.update_run(id, |run| (run.progress, run.failure) = (progress, None));
         self.events.update(&id, |event| event.next_step = progress.step);
         Some(reason)
     }

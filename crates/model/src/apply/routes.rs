@@ -37,12 +37,16 @@ impl State {
         if old.is_none() && !is_of_files && self.kinds_of(account).count() >= MAX_KINDS {
             return Err(Rejection::TooManyRoutes { limit: MAX_KINDS as u64 });
         }
+        let is_suspended = self.schedules.get(&key).is_some_and(|row| row.is_suspended);
         if steps.is_empty() {
             self.schedules.remove(&key);
-        } else if kind.schedule_name().is_some() && old.is_none_or(|old| old.steps.first() != steps.first()) {
+        } else if kind.schedule_name().is_some()
+            && (is_suspended || old.is_none_or(|old| old.steps.first() != steps.first()))
+        {
             // New times count from now: their past firings were not missed.
             let mut row = self.schedules.get(&key).cloned().unwrap_or_default();
             row.settled_ms = row.settled_ms.max(self.header.clock_ms);
+            row.is_suspended = false;
             self.schedules.insert(key.clone(), row);
         }
         let version = self.next_version();

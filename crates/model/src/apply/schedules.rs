@@ -16,6 +16,8 @@ pub struct Schedule {
     /// Every firing up to this time has started a run or was skipped.
     pub settled_ms: u64,
     pub runs_total: u64,
+    /// After a restore, until the schedule is set again: the former cluster may have delivered the files that it would select.
+    pub is_suspended: bool,
     pub last_run: Option<ScheduleRun>,
 }
 

@@ -208,7 +208,7 @@ impl State {
     }
 
     /// Whether `other` came in after this file and after its event: who submits a file again wants it to take the place of later ones.
-    fn came_after(&self, event: &EventRecord, file: &FileSubject, other: &FileRecord) -> bool {
+    pub(super) fn came_after(&self, event: &EventRecord, file: &FileSubject, other: &FileRecord) -> bool {
         let is_after_event = match self.transfers.get(&other.transfer) {
             Some(later) => later.event.is_none_or(|later| later > event.id),
             // Rows go when there are too many: then the clocks have to do.

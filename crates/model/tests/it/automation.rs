@@ -189,10 +189,9 @@ fn a_newer_file_of_the_same_name_is_not_deleted() {
 }
 
 #[test]
-fn a_doubt_survives_the_steps_for_failures_and_an_answer_is_about_one_file() {
+fn progress_survives_the_steps_for_failures_and_a_doubt_needs_an_answer_about_one_file() {
     let mut state = cluster(vec![action(ActionKind::Send), Step::OnFailure, action(ActionKind::Notify)]);
     let event = arrives(&mut state, "x", 1);
-    change(&mut state, event, RunChange::Progress { done: 3, is_in_doubt: true });
     change(&mut state, event, RunChange::Progress { done: 3, is_in_doubt: false });
     ended(&mut state, event, failed());
     claimed(&mut state, 1, 1);
@@ -202,8 +201,12 @@ fn a_doubt_survives_the_steps_for_failures_and_an_answer_is_about_one_file() {
     assert_eq!(state_name(&state, event), "dead");
     apply(&mut state, [operate(event, EventAction::Retry { steps: None })]);
     claimed(&mut state, 1, 1);
-    assert!(state.step_progress(event, 0).is_in_doubt);
-    ended(&mut state, event, WorkEnd::OutcomeUnknown { step: 0, reason: String::new() });
+    assert_eq!(state.step_progress(event, 0).done, 3);
+    change(&mut state, event, RunChange::Progress { done: 3, is_in_doubt: true });
+    change(&mut state, event, RunChange::Progress { done: 3, is_in_doubt: false });
+    apply(&mut state, [operate(event, EventAction::Cancel)]);
+    ended(&mut state, event, failed());
+    assert_eq!(state_name(&state, event), "outcome-unknown");
     apply(&mut state, [operate(event, EventAction::Resolve(ResolveAnswer::Happened))]);
     assert_eq!(state.events.get(&event).unwrap().next_step, 0);
     assert_eq!(state.step_progress(event, 0), StepProgress { done: 4, ..StepProgress::default() });
@@ -247,6 +250,8 @@ fn a_firing_runs_once_and_does_not_take_the_files_of_a_failed_run() {
     assert!(matches!(state.apply(&due(1)), Err(Rejection::WrongEventState { .. })));
     let first = claimed(&mut state, 1, 9)[0];
     change(&mut state, first, select());
+    change(&mut state, first, result("x.pgp", 2));
+    change(&mut state, first, RunChange::ReleaseResults { inputs: Inputs::Left });
     ended(&mut state, first, failed());
     assert_eq!(state.apply(&due(0)), Err(Rejection::ConditionFailed));
     apply(&mut state, [due(1)]);
@@ -262,7 +267,76 @@ fn each_version_of_a_remote_file_comes_in_once() {
     for (version, blob) in [(1, 2), (1, 3), (2, 4)] {
         change(&mut state, event, fetched(version, blob));
     }
+    let seen = |fate, blob| RunChange::SeenAtSite {
+        source: Sha256([1; 32]),
+        files: vec![(Sha256([2; 32]), BlobId(blob))],
+        fate,
+    };
+    // An unmounted share, and a run that has downloaded the file before another one deleted it.
+    for fate in [RemoteFate::Missing, RemoteFate::Deleted] {
+        change(&mut state, event, seen(fate, 4));
+        change(&mut state, event, fetched(2, 5));
+    }
     assert_eq!(names(&state, "b"), ["got", "got (2)"]);
+    passes(&mut state, 1);
+    let later = arrives(&mut state, "y", 6);
+    change(&mut state, later, fetched(2, 7));
+    assert_eq!(names(&state, "b").len(), 3, "the partner has put it there again");
+    for rows in [1, 0] {
+        change(&mut state, later, seen(RemoteFate::Missing, 7));
+        assert_eq!(state.fetched.len(), rows);
+        passes(&mut state, 86_400_000);
+    }
+}
+
+#[test]
+fn an_overtaken_run_does_not_replace_a_newer_file() {
+    let mut state = cluster(vec![action(ActionKind::Move)]);
+    let (older, newer) = (arrives(&mut state, "x", 1), arrives(&mut state, "x", 2));
+    for event in [newer, older] {
+        change(
+            &mut state,
+            event,
+            RunChange::Place { account: None, paths: vec![path("y")], moves: true, replaces: true },
+        );
+    }
+    assert_eq!(["y", "y (2)"].map(|file| state.file(&name("a"), &path(file)).unwrap().blob.0), [2, 1]);
+}
+
+#[test]
+fn one_run_takes_a_set_whose_files_all_start_the_route() {
+    let mut state = cluster(vec![action(ActionKind::WaitFor)]);
+    let events = [arrives(&mut state, "x", 1), arrives(&mut state, "y", 2)];
+    for event in events {
+        change(
+            &mut state,
+            event,
+            RunChange::Select { files: vec![(path("x"), BlobId(1)), (path("y"), BlobId(2))], adds: true },
+        );
+    }
+    assert_eq!(events.map(|event| state.run_files.get(&event).unwrap().len()), [2, 0]);
+}
+
+#[test]
+fn a_restore_suspends_schedules_until_they_are_set_again() {
+    let mut state = cluster(Vec::new());
+    let [name, mesh_address, admin_url, transfer_url] = ["n", "n:1", "https://n:2", "https://n:3"].map(str::to_owned);
+    let (authority, now_ms) = (authority("new"), CREATED_MS + 1);
+    let home = NewHome {
+        cluster_id: 8,
+        name,
+        mesh_address,
+        admin_url,
+        transfer_url,
+        authority,
+        runs_pending_steps: false,
+        is_stopped: false,
+        now_ms,
+    };
+    state.settle(&home).unwrap();
+    assert!(state.schedules.first().unwrap().1.is_suspended);
+    apply(&mut state, [route("a", "file.scheduled.s", vec![action(ActionKind::Schedule)])]);
+    assert!(!state.schedules.first().unwrap().1.is_suspended);
 }
 
 #[test]
@@ -283,8 +357,14 @@ fn the_feed_waits_for_a_reader_up_to_its_bound() {
 fn the_only_copy_of_a_file_is_never_forgotten() {
     let mut state = cluster(Vec::new());
     apply(&mut state, [stored("a", "x", 1, 1)]);
-    assert!(state.apply(&object(1, ObjectChange::Evicted)).is_err());
-    apply(&mut state, [object(1, ObjectChange::Copied { site: name("site") }), object(1, ObjectChange::Evicted)]);
+    assert!(state.apply(&object(1, ObjectChange::Evicted { version: String::new() })).is_err());
+    apply(
+        &mut state,
+        [
+            object(1, ObjectChange::Copied { site: name("site") }),
+            object(1, ObjectChange::Evicted { version: String::new() }),
+        ],
+    );
     assert_eq!(state.contents_short_of_copies(), 0);
     assert!(state.apply(&object(1, ObjectChange::Gone)).is_err());
     assert!(state.apply(&Command::RemoveIntegration { name: name("site"), expected_version: None }).is_err());

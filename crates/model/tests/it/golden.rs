@@ -138,7 +138,10 @@ fn steps_and_ends_of_work_keep_their_form() {
     keeps(WorkEnd::Waiting { reason: "no".to_owned(), delay_ms: 300 }, "06026e6fac02");
     keeps(Step::Scan { scanner: name("a") }, "0a0161");
     keeps(Step::Action { kind: ActionKind::Notify, settings: "{}".to_owned() }, "080f027b7d");
-    keeps(RunChange::ForgetFetched { source: Sha256([0; 32]), files: Vec::new() }, &format!("0a{}", "00".repeat(33)));
+    keeps(
+        RunChange::SeenAtSite { source: Sha256([0; 32]), files: Vec::new(), fate: RemoteFate::Deleted },
+        &format!("0a{}02", "00".repeat(33)),
+    );
 }
 
 #[test]

@@ -7,7 +7,7 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use async_trait::async_trait;
 use flotilla_actors::ports::ReplicatedLog;
 use flotilla_client::api::Service;
@@ -26,7 +26,7 @@ use crate::content_source::ContentReader;
 const KEEP_LOCAL_MS: u64 = 3_600_000;
 /// Downloads and backups under way may still read the object of a deleted file.
 const DELETION_DELAY_MS: u64 = 600_000;
-/// Of each kind in one round.
+/// Most tasks of each kind in one round.
 const TASKS_MAX: usize = 1000;
 /// A round walks through all files; the pause keeps that to a hundredth of a processor.
 const PAUSE_FACTOR: u32 = 100;
@@ -43,9 +43,14 @@ pub(crate) struct ObjectReader {
 }
 
 impl ObjectReader {
-    async fn read(&self, site: &str, path: &str, range: Range<u64>) -> Result<ChunkStream> {
+    async fn read(&self, state: &State, site: &str, blob: BlobId, range: Range<u64>) -> Result<ChunkStream> {
+        let path = &object_path(state, blob);
         let session = self.services.site(site)?.connect().await?;
         let object = session.stat(path).await?.with_context(|| format!("the object {path} is missing"))?;
+        // The reader checks whole contents by their hash. A part can only be judged by the object's version.
+        let is_whole = state.blobs.get(&blob).is_some_and(|row| range == (0..row.length));
+        let verified = state.objects.get(&blob).and_then(|row| row.version.as_ref());
+        ensure!(is_whole || verified.is_none_or(|version| *version == object.version), "the object {path} has changed");
         Ok(Box::pin(session.read(&object, range).map_err(|error| StreamError::Aborted(error.to_string()))))
     }
 }
@@ -59,7 +64,7 @@ impl ObjectSource for ObjectReader {
     async fn get(&self, blob: BlobId, range: Range<u64>) -> Result<ChunkStream, StreamError> {
         let state = self.log.view().state;
         let site = state.objects.get(&blob).map_or("", |object| object.site.as_str());
-        let opened = self.read(site, &object_path(&state, blob), range).await;
+        let opened = self.read(&state, site, blob, range).await;
         self.services.note(site, &opened);
         opened.map_err(|error| StreamError::Aborted(error.to_string()))
     }
@@ -175,21 +180,23 @@ impl Automation {
                 committed.map_err(|(CommitError::NotDone(error) | CommitError::Unknown(error))| error)?;
                 ObjectChange::Copied { site: AccountName::parse(site)? }
             }
-            (Task::Evict, Some(row)) if is_intact(session, &path, row.sha256.0).await? => ObjectChange::Evicted,
-            (Task::Evict, Some(_)) => {
-                tracing::warn!(%blob, site, "the store has lost or changed an object; it is copied again");
-                ObjectChange::Gone
-            }
+            (Task::Evict, Some(row)) => match intact_version(session, &path, row.sha256.0).await? {
+                Some(version) => ObjectChange::Evicted { version },
+                None => {
+                    tracing::warn!(%blob, site, "the store has lost or changed an object; it is copied again");
+                    ObjectChange::Gone
+                }
+            },
             _ => return Ok(None),
         }))
     }
 }
 
-async fn is_intact(session: &Session, path: &str, sha256: [u8; 32]) -> Result<bool> {
-    let Some(object) = session.stat(path).await? else { return Ok(false) };
+async fn intact_version(session: &Session, path: &str, sha256: [u8; 32]) -> Result<Option<String>> {
+    let Some(object) = session.stat(path).await? else { return Ok(None) };
     let (mut chunks, mut hash) = (session.read(&object, 0..object.length), digest::Context::new(&digest::SHA256));
     while let Some(chunk) = chunks.try_next().await? {
         hash.update(&chunk);
     }
-    Ok(hash.finish().as_ref() == sha256)
+    Ok((hash.finish().as_ref() == sha256).then_some(object.version))
 }

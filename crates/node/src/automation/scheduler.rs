@@ -31,7 +31,8 @@ impl KnownTimes {
             .filter(|member| member.is_full() && member.is_up())
             .map(|member| member.id)
             .collect();
-        let mut idle: Vec<_> = state.schedules.iter().filter(|(_, row)| state.active_run(row).is_none()).collect();
+        let mut idle: Vec<_> =
+            state.schedules.iter().filter(|(_, row)| !row.is_suspended && state.active_run(row).is_none()).collect();
         idle.sort_by_key(|(_, row)| row.settled_ms);
         let commands = idle.into_iter().filter_map(|(key, row)| {
             state.accounts.get(&key.0).filter(|account| account.enabled)?;

@@ -88,8 +88,11 @@ impl Steps {
         let is_basic = !route.steps.iter().any(Step::is_automation) && !work.event.file().is_some_and(is_held);
         for (index, step) in route.steps.iter().enumerate().skip(work.event.next_step as usize) {
             let index = index as u32;
-            if !is_basic && self.ends_before(&work, step) {
+            if matches!(step, Step::OnFailure) {
                 break;
+            }
+            if !is_basic && self.is_skipped(&work, step) {
+                continue;
             }
             progress.may_begin().await;
             if let Some(report) = self.held_back(&work, index, step, worker) {
@@ -137,11 +140,12 @@ impl Steps {
         WorkOutcome { steps: progress.ended(), end: WorkEnd::Done }
     }
 
-    /// A run ends at the steps for failures, and when a step has found no files.
-    fn ends_before(&self, work: &WorkItem, step: &Step) -> bool {
+    /// After a step that has found no files, nothing runs until the next step that looks for some.
+    fn is_skipped(&self, work: &WorkItem, step: &Step) -> bool {
         let (state, event) = (self.log.view().state, work.event.id);
-        *step == Step::OnFailure
-            || (state.run_files.get(&event).is_some_and(Vec::is_empty) && state.run_failure(event).is_none())
+        !matches!(step.kind(), "select" | "fetch")
+            && state.run_files.get(&event).is_some_and(Vec::is_empty)
+            && state.run_failure(event).is_none()
     }
 
     fn end_of(&self, failure: StepFailure, index: u32, step: &Step) -> WorkEnd {

@@ -34,7 +34,12 @@ impl NodeOperations for AnyNode {
 /// Asks another node than this one.
 pub(super) async fn ask_other(mesh: &Mesh, node: NodeId, request: &NodeRequest) -> Result<NodeAnswer, NodeProblem> {
     let body = encode_json(request).map_err(|error| NodeProblem::internal(error.to_string()))?;
-    let answer = mesh.call(node, Lane::Control, tagged(OPERATION, &body), DEADLINE).await;
+    let deadline = if matches!(request, NodeRequest::TestIntegration { .. }) {
+        flotilla_client::api::IntegrationCheck::DEADLINE
+    } else {
+        DEADLINE
+    };
+    let answer = mesh.call(node, Lane::Control, tagged(OPERATION, &body), deadline).await;
     let answer = answer.map_err(|error| problem(node, &error))?;
     let unreadable = |error| NodeProblem::internal(format!("the answer of node {node} cannot be read: {error}"));
     serde_json::from_slice::<Result<NodeAnswer, NodeProblem>>(&answer).map_err(unreadable)?

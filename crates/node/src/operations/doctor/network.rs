@@ -40,6 +40,10 @@ async fn look_at_receiver(host: String, port: u16, receiver: &Receiver, http: &H
     let proxy = receiver.proxy();
     let dialled = proxy.as_ref().map_or_else(|| host.clone(), |(host, _)| host.clone());
     let (resolved, connected) = tokio::join!(resolve(&dialled), receiver.connect(http));
+    let reverse = match resolved.as_deref() {
+        Ok([address, ..]) if proxy.is_none() => look_up_back(*address).await,
+        _ => Err("not looked up".to_owned()),
+    };
     let refused_certificate = connected.as_ref().is_err_and(|unreached| unreached.refused_certificate);
     TargetFacts {
         kind: TargetKind::Integration,
@@ -47,8 +51,7 @@ async fn look_at_receiver(host: String, port: u16, receiver: &Receiver, http: &H
         host,
         port,
         addresses: resolved.map(texts),
-        // Nobody looks for a receiver by its address.
-        reverse: Err("not looked up".to_owned()),
+        reverse,
         connected: connected.map_err(|Unreached { reason, .. }| reason),
         proxy: proxy.map(|(host, port)| HostPort { host, port }.to_string()),
         refused_certificate,

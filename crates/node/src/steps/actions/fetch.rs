@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use flotilla_client::api::FetchStep;
 use flotilla_clock::now_ms;
-use flotilla_model::{BlobId, Command, EncodedCommand, FetchedFile, Protocol, PutCondition, RunChange, Sha256};
+use flotilla_model::{Command, EncodedCommand, FetchedFile, Protocol, PutCondition, RemoteFate, RunChange, Sha256};
 use flotilla_remote::{RemoteFile, Session};
 use flotilla_routes::{Naming, matches_any};
 use ring::digest::{SHA256, digest};
@@ -13,8 +13,8 @@ use ring::digest::{SHA256, digest};
 use super::{Report, StepFailure, StepRun, listed};
 
 const STABLE_FOR: Duration = Duration::from_secs(5);
-/// Rows that one command forgets.
-const FORGOTTEN_MAX: usize = 2000;
+/// Rows that one command changes.
+const NOTED_MAX: usize = 2000;
 
 fn hash(text: &str) -> Sha256 {
     let mut hash = Sha256([0; 32]);
@@ -25,6 +25,10 @@ fn hash(text: &str) -> Sha256 {
 /// The ETag of S3 stays the same when equal contents are uploaded again.
 fn version_of(file: &RemoteFile) -> Sha256 {
     hash(&format!("{} {}", file.version, file.modified_ms.unwrap_or(0)))
+}
+
+fn is_of(row: &FetchedFile, file: &RemoteFile) -> bool {
+    row.version == version_of(file) && row.fate != RemoteFate::Deleted
 }
 
 struct Fetching<'a> {
@@ -41,6 +45,12 @@ impl StepRun<'_> {
     pub(super) async fn fetch(&self, step: &FetchStep, naming: Naming<'_>) -> Report {
         let folder =
             self.values().folder(step.folder.as_deref().unwrap_or_default(), 0).map_err(StepFailure::permanent)?;
+        if self.state().objects.values().any(|object| object.site.as_str() == step.site) {
+            return Err(StepFailure::permanent(format!(
+                "{} is the bucket of an object store: fetch from another site",
+                step.site
+            )));
+        }
         let event = &self.work.event;
         let created_ms = self.state().accounts.get(&event.account).map_or(0, |row| row.created_ms);
         let source = hash(&format!("{} {created_ms} {} {} {folder}", event.account, step.site, step.recursive));
@@ -51,7 +61,7 @@ impl StepRun<'_> {
             if step.required {
                 return Err(StepFailure::permanent(format!("{} has no new file", step.site)));
             }
-            if event.route.steps.len() > self.index as usize + 1 {
+            if self.files.is_empty() && event.route.steps.len() > self.index as usize + 1 {
                 self.take(Vec::new(), false).await?;
             }
         }
@@ -63,10 +73,10 @@ impl Fetching<'_> {
     async fn all(&self) -> Result<Vec<String>, StepFailure> {
         let mut session = self.run.connect(&self.step.site).await?;
         let files = self.run.answer_of(&self.step.site, session.list(&self.folder, self.step.recursive).await)?;
-        self.forget_missing(&files).await?;
+        self.note_listing(&files).await?;
         let files = self.wanted(files)?;
         let stable_for = self.step.stable_for.as_ref().map_or(STABLE_FOR, |time| time.duration());
-        if !stable_for.is_zero() && files.iter().any(|file| self.earlier(file).is_none()) {
+        if !stable_for.is_zero() && files.iter().any(|file| !self.is_known(file)) {
             // Other steps may use the connection's slot meanwhile.
             drop(session);
             tokio::time::sleep(stable_for).await;
@@ -89,9 +99,8 @@ impl Fetching<'_> {
         failure.map_or(Ok(fetched), |message| Err(StepFailure::retryable(message)))
     }
 
-    /// The contents that this version of the file became.
-    fn earlier(&self, file: &RemoteFile) -> Option<BlobId> {
-        self.known.get(&hash(&file.path)).filter(|row| row.version == version_of(file)).map(|row| row.blob)
+    fn is_known(&self, file: &RemoteFile) -> bool {
+        self.known.get(&hash(&file.path)).is_some_and(|row| is_of(row, file))
     }
 
     /// Files to fetch or still to delete, oldest first.
@@ -102,38 +111,53 @@ impl Fetching<'_> {
             let name = file.path.rsplit('/').next().unwrap_or_default();
             matches_any(&names, name)
                 && !state.temporary_names().contain(name)
-                && (self.step.deletes || self.earlier(file).is_none())
+                && (self.step.deletes || !self.is_known(file))
         });
         files.sort_by(|a, b| (a.modified_ms, &a.path).cmp(&(b.modified_ms, &b.path)));
         Ok(files)
     }
 
-    async fn forget_missing(&self, files: &[RemoteFile]) -> Result<(), StepFailure> {
-        let there: BTreeSet<_> = files.iter().map(|file| hash(&file.path)).collect();
-        let gone: Vec<_> =
-            self.known.iter().filter(|(name, _)| !there.contains(name)).map(|(name, row)| (*name, row.blob)).collect();
-        for files in gone.chunks(FORGOTTEN_MAX) {
-            self.run.change(RunChange::ForgetFetched { source: self.source, files: files.to_vec() }).await?;
+    async fn note_listing(&self, files: &[RemoteFile]) -> Result<(), StepFailure> {
+        let (there, now_ms) = (files.iter().map(|file| hash(&file.path)).collect::<BTreeSet<_>>(), now_ms());
+        let news = |name: &Sha256, row: &FetchedFile| match (there.contains(name), row.fate) {
+            (true, RemoteFate::Missing) => Some(RemoteFate::Present),
+            (false, fate) if fate == RemoteFate::Present || row.is_long_gone(now_ms) => Some(RemoteFate::Missing),
+            _ => None,
+        };
+        for fate in [RemoteFate::Present, RemoteFate::Missing] {
+            let changed: Vec<_> = self
+                .known
+                .iter()
+                .filter(|(name, row)| news(name, row) == Some(fate))
+                .map(|(name, row)| (*name, row.blob))
+                .collect();
+            for files in changed.chunks(NOTED_MAX) {
+                self.run.change(RunChange::SeenAtSite { source: self.source, files: files.to_vec(), fate }).await?;
+            }
         }
         Ok(())
     }
 
     async fn one(&self, session: &Session, file: &RemoteFile) -> Result<(), StepFailure> {
-        let blob = match self.earlier(file) {
-            Some(blob) => blob,
-            None => self.download(session, file).await?,
-        };
+        if !self.is_known(file) {
+            self.download(session, file).await?;
+        }
+        let (source, name) = (self.source, hash(&file.path));
+        let stored =
+            self.run.state().fetched.get(&(source, name)).copied().filter(|row| self.step.deletes && is_of(row, file));
         // A newer file of the same name stays for the next run.
-        if self.step.deletes && session.stat(&file.path).await?.is_some_and(|now| now.version == file.version) {
+        if let Some(row) = stored
+            && session.stat(&file.path).await?.is_some_and(|now| now.version == file.version)
+        {
             session.remove(&file.path).await?;
             self.run
-                .change(RunChange::ForgetFetched { source: self.source, files: vec![(hash(&file.path), blob)] })
+                .change(RunChange::SeenAtSite { source, files: vec![(name, row.blob)], fate: RemoteFate::Deleted })
                 .await?;
         }
         Ok(())
     }
 
-    async fn download(&self, session: &Session, file: &RemoteFile) -> Result<BlobId, StepFailure> {
+    async fn download(&self, session: &Session, file: &RemoteFile) -> Result<(), StepFailure> {
         let (run, started_ms, account) = (self.run, now_ms(), self.run.work.event.account.clone());
         let name = file.path.strip_prefix(&self.folder).unwrap_or(&file.path).trim_start_matches('/');
         let path = run.spelled(&account, self.naming.path_of(name, &run.values(), 0).map_err(StepFailure::permanent)?);
@@ -154,8 +178,6 @@ impl Fetching<'_> {
             now_ms: now_ms(),
         };
         let (source, name, version, modified_ms) = (self.source, hash(&file.path), version_of(file), file.modified_ms);
-        run.change(RunChange::Fetched { source, name, version, modified_ms, file: EncodedCommand::new(&command) })
-            .await?;
-        Ok(blob)
+        run.change(RunChange::Fetched { source, name, version, modified_ms, file: EncodedCommand::new(&command) }).await
     }
 }

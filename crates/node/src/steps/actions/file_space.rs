@@ -26,19 +26,21 @@ impl StepRun<'_> {
         let event = &self.work.event;
         let (found, missing) =
             awaited(&self.state(), &event.account, step, &self.values()).map_err(StepFailure::permanent)?;
-        if !missing.is_empty() {
-            let (names, timeout_ms) =
-                (listed(missing.iter()), step.timeout.as_ref().map_or(WAIT_MS, |time| time.milliseconds()));
+        let wait = |names: String| {
+            let timeout_ms = step.timeout.as_ref().map_or(WAIT_MS, |time| time.milliseconds());
             if now_ms() >= event.created_ms.saturating_add(timeout_ms) {
                 return Err(StepFailure::permanent(format!("{names} did not arrive in time")));
             }
-            return Err(self.waiting(format!("waiting for {names}")));
+            Err(self.waiting(format!("waiting for {names}")))
+        };
+        if !missing.is_empty() {
+            return wait(listed(missing.iter()));
         }
-        let detail = format!("found {}", listed(found.iter().map(|one| &one.file.path)));
-        if step.include {
-            self.take(found, true).await?;
+        let names = listed(found.iter().map(|one| &one.file.path));
+        match if step.include { self.take(found, true).await } else { Ok(()) } {
+            Err(StepFailure::Failed { .. }) => wait(format!("a set of {names} that no other run has taken")),
+            taken => taken.map(|()| format!("found {names}")),
         }
-        Ok(detail)
     }
 
     pub(super) async fn take(&self, files: Vec<WorkFile>, adds: bool) -> Result<(), StepFailure> {

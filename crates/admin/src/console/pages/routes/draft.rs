@@ -43,7 +43,7 @@ pub(super) struct DraftStep {
     pub(super) arguments: String,
     pub(super) message: String,
     pub(super) returns_files: bool,
-    /// Of an action.
+    /// The settings of an action.
     settings: Vec<(String, String)>,
 }
 

@@ -74,7 +74,7 @@ struct Which {
     account: String,
     #[serde(default)]
     kind: String,
-    /// Of a further route for files, or of a schedule.
+    /// The name of a further route for files, or of a schedule.
     #[serde(default)]
     name: String,
     /// What is put into the field for a dry run.

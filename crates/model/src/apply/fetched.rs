@@ -1,0 +1,56 @@
+//! Files from sites: each version is stored once.
+
+use crate::audit::EncodedCommand;
+use crate::command::Command;
+use crate::event::{EventRecord, EventState};
+use crate::ids::{BlobId, Sha256};
+use crate::outcome::Rejection;
+use crate::route_run::{FetchedFile, RemoteFate};
+use crate::state::State;
+
+impl State {
+    pub(super) fn store_fetched(
+        &mut self,
+        event: &EventRecord,
+        key: (Sha256, Sha256),
+        version: Sha256,
+        modified_ms: Option<u64>,
+        file: &EncodedCommand,
+    ) -> Result<(), Rejection> {
+        let mut command = file.decode().ok_or(Rejection::NestedCommand)?;
+        let Command::FileStored { account, path, blob, .. } = &mut command else {
+            return Err(Rejection::NestedCommand);
+        };
+        // Only an attempt that began after the deletion has certainly seen a new file.
+        let is_sent_again = |row: &FetchedFile| {
+            row.fate == RemoteFate::Deleted
+                && matches!(event.state, EventState::Leased(lease) if lease.granted_ms > row.since_ms)
+        };
+        if self.fetched.get(&key).is_some_and(|row| row.version == version && !is_sent_again(row)) {
+            return Ok(());
+        }
+        self.fetched.insert(
+            key,
+            FetchedFile { version, blob: *blob, fate: RemoteFate::Present, since_ms: self.header.clock_ms },
+        );
+        // The route is chosen by the name that the file has at its source.
+        let (account, wanted) = (account.clone(), path.clone());
+        *path = self.unused_name(&account, &wanted, *blob);
+        let target = self.check_file_named(&command, &wanted, 0, false)?;
+        self.record_file(&command, target.completed().modified_at(modified_ms));
+        Ok(())
+    }
+
+    pub(super) fn seen_at_site(&mut self, source: Sha256, files: &[(Sha256, BlobId)], fate: RemoteFate) {
+        let since_ms = self.header.clock_ms;
+        for (name, blob) in files {
+            let key = (source, *name);
+            let Some(row) = self.fetched.get(&key).copied().filter(|row| row.blob == *blob) else { continue };
+            if fate == RemoteFate::Missing && row.is_long_gone(since_ms) {
+                self.fetched.remove(&key);
+            } else if row.fate != fate && row.fate != RemoteFate::Deleted {
+                self.fetched.insert(key, FetchedFile { fate, since_ms, ..row });
+            }
+        }
+    }
+}
