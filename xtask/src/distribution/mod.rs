@@ -63,13 +63,15 @@ pub(crate) fn package(options: &Options) -> Result<()> {
             let folded = ["--", "-C", "link-arg=-Wl,--icf=all"];
             let build = ["rustc", "--locked", "--profile", "dist", "--bin", "flotilla"];
             run("build", cargo(&[&build[..], &folded].concat()))?;
-            let program = stripped(Path::new("target/dist/flotilla"))?;
-            let size = fs::metadata(&program)?.len();
-            ensure!(size <= PROGRAM_MAX_BYTES, "the program has {size} bytes, more than {PROGRAM_MAX_BYTES}");
-            program
+            stripped(Path::new("target/dist/flotilla"))?
         }
     };
     make_all(&program, options.fast)?;
+    let size = fs::metadata(&program)?.len();
+    ensure!(
+        options.binary.is_some() || size <= PROGRAM_MAX_BYTES,
+        "the packages are in {FOLDER}, but the program has {size} bytes, more than {PROGRAM_MAX_BYTES}"
+    );
     if options.check { check::check(Path::new(FOLDER)) } else { Ok(()) }
 }
 
