@@ -37,7 +37,7 @@ fn bash_takes_the_completions_and_offers_commands_and_options() -> Result<()> {
     let script = dir.path().join("flotilla");
     std::fs::write(&script, text_of(flotilla(&["completions", "bash"])?)?)?;
     let commands = completed_by_bash(&script, &["flotilla", "qu"])?;
-    assert_eq!(commands, ["queue".to_owned()].into());
+    assert_eq!(commands, ["quarantine", "queue"].map(str::to_owned).into());
     let below = completed_by_bash(&script, &["flotilla", "queue", "re"])?;
     assert_eq!(below, ["resolve", "resume", "retry"].map(str::to_owned).into());
     let options = completed_by_bash(&script, &["flotilla", "status", "--wa"])?;

@@ -67,6 +67,7 @@ async fn large_files_move_to_the_store_and_its_loss_spares_local_copies() -> Res
         statuses.push(scene.get(index, "alice", "moved").await?.0);
     }
     assert!(statuses.contains(&StatusCode::SERVICE_UNAVAILABLE), "{statuses:?}");
+    scene.run("route remove alice").await?;
     scene.run("integration remove cold").await?;
     assert!(scene.refusal("integration remove s3").await?.contains("only copy"));
     Ok(())
