@@ -1,6 +1,6 @@
 //! Routes: what is done with each file that an account sends, and with its applications' events.
 
-use serde::de::Error;
+use serde::de::{Error, MapAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::Value;
 use utoipa::{IntoParams, ToSchema};
@@ -192,6 +192,41 @@ pub enum StepChange {
     Action(Box<Action>),
 }
 
+/// The `type` of a step. It is checked while it is read, so that an error names this field.
+struct KnownKind(String);
+
+impl<'de> Deserialize<'de> for KnownKind {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let (kind, known) = (String::deserialize(deserializer)?, [&StepChange::BASIC_KINDS, Action::KINDS].concat());
+        if known.contains(&kind.as_str()) {
+            return Ok(Self(kind));
+        }
+        Err(D::Error::custom(format!("unknown variant `{kind}`, expected one of {}", known.join(", "))))
+    }
+}
+
+struct StepFields;
+
+impl<'de> Visitor<'de> for StepFields {
+    type Value = Value;
+
+    fn expecting(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        formatter.write_str("a step")
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Value, A::Error> {
+        let mut fields = serde_json::Map::new();
+        while let Some(name) = map.next_key::<String>()? {
+            let value =
+                if name == "type" { Value::String(map.next_value::<KnownKind>()?.0) } else { map.next_value()? };
+            if fields.insert(name.clone(), value).is_some() {
+                return Err(A::Error::custom(format!("duplicate field `{name}`")));
+            }
+        }
+        Ok(Value::Object(fields))
+    }
+}
+
 /// Actions are variants like the others in JSON. An untagged variant would lose the reasons of errors.
 macro_rules! with_actions {
     ($($name:ident),*) => {$(
@@ -206,13 +241,9 @@ macro_rules! with_actions {
 
         impl<'de> Deserialize<'de> for $name {
             fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-                let value = Value::Object(Deserialize::deserialize(deserializer)?);
+                let value = deserializer.deserialize_map(StepFields)?;
                 let read = match value["type"].as_str() {
                     Some(kind) if Action::KINDS.contains(&kind) => serde_json::from_value(value).map(Self::Action),
-                    Some(kind) if !StepChange::BASIC_KINDS.contains(&kind) => {
-                        let known = [&StepChange::BASIC_KINDS, Action::KINDS].concat().join(", ");
-                        return Err(D::Error::custom(format!("unknown variant `{kind}`, expected one of {known}")));
-                    }
                     _ => Self::deserialize(value),
                 };
                 read.map_err(D::Error::custom)
