@@ -89,10 +89,6 @@ fn keepers(state: &State, present: &BTreeSet<NodeId>) -> BTreeSet<NodeId> {
 
 /// The nodes that should make copies of a content: as many as are missing, spread by its id.
 fn helpers(blob: BlobId, record: &BlobRecord, keepers: &BTreeSet<NodeId>, needed: usize) -> Vec<NodeId> {
-    // Contents without holders are in an object store.
-    if record.holders.is_empty() {
-        return Vec::new();
-    }
     let copies = record.holders.iter().filter(|node| keepers.contains(node)).count();
     let mut others: Vec<NodeId> = keepers.iter().copied().filter(|node| !record.holders.contains(node)).collect();
     if !others.is_empty() {
@@ -185,8 +181,9 @@ impl Replication {
         let needed = state.needed_replicas().min(keepers.len());
         let (mut lost, mut surplus, mut is_hopeless) = (Vec::new(), Vec::new(), false);
         let (mut unusable, mut unusable_for_good) = (0, 0);
-        // The loop `carried-contents` takes care of the contents that the state carries.
-        for (blob, record) in state.blobs.iter().filter(|(blob, _)| !state.blobs.carried().contains(blob)) {
+        // The loop `carried-contents` takes care of the contents that the state carries. Those without holders are in an object store.
+        let on_disks = state.blobs.iter().filter(|(_, record)| !record.holders.is_empty());
+        for (blob, record) in on_disks.filter(|(blob, _)| !state.blobs.carried().contains(blob)) {
             let helpers = helpers(*blob, record, &keepers, needed);
             let is_lacking = self.lacks(*blob, record);
             if helpers.is_empty() && !is_lacking {
@@ -265,7 +262,7 @@ impl Replication {
         let present = present(&view.state, now_ms());
         let keepers = keepers(&view.state, &present);
         let needed = view.state.needed_replicas().min(keepers.len());
-        let Some(record) = view.state.blobs.get(&blob) else { return true };
+        let Some(record) = view.state.blobs.get(&blob).filter(|row| !row.holders.is_empty()) else { return true };
         let is_needed = helpers(blob, record, &keepers, needed).contains(&self.node);
         !is_needed || self.copy(blob, record, &present).await
     }

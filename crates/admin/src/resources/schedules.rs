@@ -10,7 +10,7 @@ use crate::Admin;
 use crate::error::ApiError;
 use crate::interface::{Routes, Tag};
 use crate::problems::Code;
-use crate::server::{OperateOf, ReadOf, now_ms};
+use crate::server::{Operate, ReadOf, now_ms};
 
 pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Routes);
@@ -39,11 +39,10 @@ pub(crate) async fn list(
 
 pub(crate) async fn run(
     admin: web::Data<Admin>,
-    OperateOf(caller, scope): OperateOf,
+    Operate(caller): Operate,
     path: web::Path<(String, String)>,
 ) -> Result<web::Json<ScheduleView>, ApiError> {
     let (account, name) = (name_in_path(&path.0)?, &path.1);
-    scope.require(&account)?;
     let missing = || ApiError::not_found(format!("the account {account} has no schedule {name:?}"));
     let kind = KindPattern::parse(&format!("{}{name}", KindPattern::SCHEDULE)).map_err(|_| missing())?;
     let (key, state) = ((account.clone(), kind.clone()), admin.fresh_view().await?.state);

@@ -96,7 +96,7 @@ async fn what_is_described_is_served_and_nothing_else() {
 }
 
 /// Operations that let delegates in: for what belongs to their accounts, and for what is their own.
-const FOR_DELEGATES: [&str; 48] = [
+const FOR_DELEGATES: [&str; 49] = [
     "addAdministratorCertificate",
     "addSshKeys",
     "cancelAccountUpload",
@@ -131,6 +131,7 @@ const FOR_DELEGATES: [&str; 48] = [
     "listEvents",
     "listFiles",
     "listRoutes",
+    "listSchedules",
     "listSshKeys",
     "listTransfers",
     "patchAccount",

@@ -39,7 +39,6 @@ async fn list(visitor: Visitor, which: web::Query<WhichSchedule>) -> Answer {
 }
 
 async fn run(Form { visitor, fields }: Form<WhichSchedule>) -> Answer {
-    schedules::run(visitor.admin.clone(), visitor.operate_of()?, web::Path::from((fields.account, fields.name)))
-        .await?;
+    schedules::run(visitor.admin.clone(), visitor.operate()?, web::Path::from((fields.account, fields.name))).await?;
     Ok(see_other("/console/schedules?done=schedule-started"))
 }
