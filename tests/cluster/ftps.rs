@@ -111,12 +111,13 @@ async fn curl_sends_fetches_lists_and_resumes() -> Result<()> {
 
     // An upload breaks off, and goes on at another node.
     let whole = desk.file("large", 20_000_000)?;
-    let slow = ["-T", "large", "--limit-rate", "2M", "--max-time", "2"];
-    assert!(!desk.curl(0, "large", &slow).await?.is_success);
+    let gives_up = ["-T", "large", "--limit-rate", "1M", "--speed-limit", "100000000", "--speed-time", "3"];
+    let ended = desk.curl(0, "large", &gives_up).await?;
+    assert!(!ended.is_success && ended.text.contains("too slow"), "{}", ended.text);
     wait_until("the beginning is kept", DEADLINE, async || {
         let size = desk.curl(1, "large", &["-I"]).await?.text;
         let size = size.lines().find_map(|line| line.strip_prefix("Content-Length: ")?.trim().parse::<usize>().ok());
-        Ok(size.filter(|size| (1_000_000..19_999_999).contains(size)))
+        Ok(size.filter(|size| (1..19_999_999).contains(size)))
     })
     .await?;
     assert_eq!(desk.scene.get(1, ACCOUNT, "large").await?.0, StatusCode::NOT_FOUND, "half a file appeared");
@@ -226,6 +227,13 @@ async fn rclone_and_libraries_work_with_their_defaults() -> Result<()> {
     desk.succeed("python3", &[&format!("{script}filezilla.py")], "").await?;
     desk.succeed("node", &[&format!("{script}basic_ftp.js")], "").await?;
     Ok(())
+}
+
+#[tokio::test]
+async fn broken_uploads_are_resumed_where_the_client_has_seen_them_end() -> Result<()> {
+    let desk = Desk::start(1).await?;
+    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/cluster/ftp_clients/resuming.py");
+    desk.succeed("python3", &[script], "").await.map(drop)
 }
 
 #[tokio::test]

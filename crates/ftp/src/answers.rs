@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use flotilla_model::{Replaces, Right};
-use flotilla_partners::partner::{Attributes, Beginning, Mode, Partner, Seen, below_the_top, resolve};
+use flotilla_partners::partner::{Beginning, Mode, Partner, Seen, below_the_top, resolve};
 use flotilla_partners::{Problem, add, check_right, now_ms};
 use tokio_util::sync::CancellationToken;
 
@@ -176,11 +176,7 @@ impl Session {
         if command.verb == "STAT" && command.argument.is_empty() {
             return Ok(Reply::new(211, "no transfer is under way"));
         }
-        let (_, path, seen) = partner.find(&self.path(without_options(&command.argument))?).await?;
-        let failed = || Reply::new(550, format!("the upload of /{path} has failed"));
-        let under_way = &partner.partners.under_way;
-        let is_its_own = |attributes: &Attributes| !under_way.is_mistakable(&partner.account, &path, attributes.length);
-        let attributes = seen.attributes().filter(is_its_own).ok_or_else(failed)?;
+        let (path, attributes) = partner.stat(&self.path(without_options(&command.argument))?).await?;
         match command.verb.as_str() {
             "SIZE" if attributes.is_folder => Err(Reply::new(550, format!("/{path} is a folder"))),
             "SIZE" => Ok(Reply::new(213, attributes.length)),
@@ -314,10 +310,11 @@ impl Session {
     async fn receive_file(&mut self, partner: &Arc<Partner>, argument: &[u8], is_append: bool) -> Result<Reply, Reply> {
         let (offset, announced) = (std::mem::take(&mut self.offset), self.announced.take());
         let (path, under_way) = (self.path(argument)?, &partner.partners.under_way);
-        let mode = Mode { is_append, is_truncate: !is_append && offset == 0, is_exclusive: false };
+        let spelled = partner.spelled(&partner.partners.state(), &path);
+        let told = partner.take_told_length(&spelled);
+        let mode = Mode { is_append, is_truncate: !is_append && offset == 0, is_exclusive: false, told };
         if !mode.is_truncate {
             // The client may have lost its connection, which this node does not know yet.
-            let spelled = partner.spelled(&partner.partners.state(), &path);
             under_way.end_others(&partner.account, &spelled, partner.connection).await;
         }
         let state = partner.latest().await;

@@ -42,10 +42,10 @@ pub struct FtpConfig {
     pub public_address: Option<Ipv4Addr>,
     /// Connections beyond this are closed as they come.
     pub connections_max: usize,
-    /// Connections before their log-in, together and from one address.
+    /// Connections before their login, together and from one address.
     pub waiting_max: usize,
     pub waiting_by_address_max: usize,
-    /// From the connection to the log-in.
+    /// From the connection to the login.
     pub login_timeout: Duration,
     /// A connection without commands and transfers ends after this.
     pub idle_timeout: Duration,
@@ -231,7 +231,7 @@ async fn serve(shared: Arc<Shared>, stream: TcpStream, peer: SocketAddr, is_impl
     let config = &shared.config;
     let Some(place) = shared.room.enter(client.ip(), config.waiting_max, config.waiting_by_address_max) else {
         add(&shared.metrics.connections_refused, 1);
-        return tracing::debug!(%client, "too many connections wait for their log-in");
+        return tracing::debug!(%client, "too many connections wait for their login");
     };
     let stream: Box<dyn Duplex> = if is_implicit {
         match timeout(config.login_timeout, shared.control_tls.accept(stream)).await {

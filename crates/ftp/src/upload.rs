@@ -15,15 +15,16 @@ use flotilla_partners::partner::{Beginning, Entry, Mode, Partner, Seen, Shown};
 use flotilla_partners::storage::{IncomingFile, NewFile, appear, discard, receive};
 use flotilla_partners::{Direction, Problem, add, new_id, now_ms, pressure};
 use futures::{StreamExt, stream};
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
 use crate::control::Reply;
 use crate::data::{Data, End};
 use crate::download::broken;
 
-/// Between the ends of the two connections of a client that gives up. It ends TLS on the data connection in order, as after a complete file.
-const LEAVING: Duration = Duration::from_millis(5);
+/// Bounds of [`leaving_time`].
+const LEAVING_MIN: Duration = Duration::from_millis(5);
+const LEAVING_MAX: Duration = Duration::from_millis(250);
 /// An upload over an older file that takes longer than this is noted in the log: if this node dies, the client must not add the rest to the older
 /// file.
 const NOTED_AFTER: Duration = Duration::from_secs(1);
@@ -44,11 +45,20 @@ struct Source {
     before: Option<ChunkStream>,
     data: Data,
     abort: CancellationToken,
+    /// Cancelled when the client resumes the upload on another connection.
+    stop: CancellationToken,
     /// The newest bytes, until others follow.
     held: Option<Bytes>,
     shown: Arc<Shown>,
     end: Option<End>,
     is_complete: Completeness,
+    began: Instant,
+}
+
+/// How long the control connection has to outlive the data connection. A client that gives up ends TLS on the data connection in order, as after
+/// a complete file, and closes the control connection next. Clients give up after seconds, so only long uploads pay for a safe margin.
+fn leaving_time(upload_took: Duration) -> Duration {
+    (upload_took / 5).clamp(LEAVING_MIN, LEAVING_MAX)
 }
 
 /// Rule for an end of which TLS says nothing.
@@ -79,6 +89,7 @@ impl Source {
             let read = tokio::select! {
                 read = self.data.read() => read,
                 () = self.abort.cancelled() => Err(End::Broken),
+                () = self.stop.cancelled() => Err(End::Broken),
             };
             match read {
                 Ok(bytes) => {
@@ -91,7 +102,8 @@ impl Source {
                 }
                 Err(end) => {
                     let mut end = self.is_complete.judge(end, self.shown.length.load(Ordering::Relaxed));
-                    if end == End::Complete && timeout(LEAVING, self.abort.cancelled()).await.is_ok() {
+                    let leaving = leaving_time(self.began.elapsed());
+                    if end == End::Complete && timeout(leaving, self.abort.cancelled()).await.is_ok() {
                         end = End::Broken;
                     }
                     self.end = Some(end);
@@ -142,10 +154,12 @@ impl Upload {
             before: beginning.open(partners, &state, &partner.account).await?,
             data,
             abort,
+            stop: entry.stop(),
             held: None,
             shown: entry.shown(),
             end: None,
             is_complete: Completeness { announced, is_lenient },
+            began: Instant::now(),
         };
         source.shown.length.store(beginning.length(), Ordering::Relaxed);
         let (noted, must_note) = (UploadId(new_id()), matches!(former, Seen::File(_)));

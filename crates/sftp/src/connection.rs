@@ -1,4 +1,4 @@
-//! One SSH connection: the log-in, and a session for each channel.
+//! One SSH connection: the login, and a session for each channel.
 
 use std::collections::HashMap;
 use std::net::SocketAddr;
@@ -34,7 +34,7 @@ struct Shown {
 pub(crate) struct Connection {
     shared: Arc<Shared>,
     peer: SocketAddr,
-    /// Until the log-in.
+    /// Until the login.
     place: Option<Place>,
     /// A key or a password, behind which a one-time code is asked for.
     half: Option<Shown>,
@@ -175,7 +175,7 @@ impl Handler for Connection {
         Ok(match self.password(user, password).await {
             Ok(shown) => self.accept(shown),
             Err(problem) => {
-                tracing::debug!(%problem, "a log-in was refused");
+                tracing::debug!(%problem, "a login was refused");
                 Self::refused()
             }
         })

@@ -41,10 +41,10 @@ pub struct SftpConfig {
     pub listen: SocketAddr,
     /// Connections beyond this are closed as they come.
     pub connections_max: usize,
-    /// Connections before their log-in, together and from one address.
+    /// Connections before their login, together and from one address.
     pub waiting_max: usize,
     pub waiting_by_address_max: usize,
-    /// From the connection to the log-in: people type passwords.
+    /// From the connection to the login: people type passwords.
     pub login_timeout: Duration,
     /// A connection on which nothing moves ends after this.
     pub idle_timeout: Duration,
@@ -286,7 +286,7 @@ async fn serve(shared: Arc<Shared>, stream: TcpStream, peer: SocketAddr) {
     let place = shared.room.enter(client.ip(), config.waiting_max, config.waiting_by_address_max);
     let Some(place) = place else {
         add(&shared.metrics.connections_refused, 1);
-        return tracing::debug!(%client, "too many connections wait for their log-in");
+        return tracing::debug!(%client, "too many connections wait for their login");
     };
     let Some(ssh) = shared.ssh() else {
         return tracing::info!(%client, reason = not_ready().detail(), "a connection was refused");

@@ -348,13 +348,8 @@ impl Session {
     async fn stat(&mut self, id: u32, raw: &[u8]) -> Result<(), Problem> {
         let path = resolve(raw)?;
         self.settle(&path).await;
-        let (_, path, seen) = self.partner.find(&path).await?;
-        let (account, under_way) = (&self.partner.account, &self.partner.partners.under_way);
-        let is_its_own = |attributes: &Attributes| !under_way.is_mistakable(account, &path, attributes.length);
-        match seen.attributes().filter(is_its_own) {
-            Some(attributes) => self.answers.attributes(id, attributes),
-            None => return Err(Problem::new(&codes::NOT_FOUND, format!("the upload of /{path} has failed"))),
-        }
+        let (_, attributes) = self.partner.stat(&path).await?;
+        self.answers.attributes(id, attributes);
         Ok(())
     }
 
@@ -440,15 +435,16 @@ impl Session {
 
     async fn open_for_writing(&self, path: &str, flags: u32, wanted: Wanted) -> Result<Upload, Problem> {
         let partner = &self.partner;
+        let partners = &partner.shared.partners;
+        let spelled = partner.spelled(&partners.state(), path);
         let mode = Mode {
             is_append: flags & APPEND != 0,
             is_truncate: flags & TRUNCATE != 0,
             is_exclusive: flags & EXCLUSIVE != 0,
+            told: partner.take_told_length(&spelled),
         };
-        let partners = &partner.shared.partners;
         if !mode.is_truncate {
             // The client may have lost its connection, which this node does not know yet.
-            let spelled = partner.spelled(&partners.state(), path);
             partner.partners.under_way.end_others(&partner.account, &spelled, partner.connection).await;
         }
         let is_new = flags & CREATE != 0 && mode.is_truncate && !mode.is_exclusive;

@@ -240,7 +240,8 @@ impl SignOns {
         let is_logout = claims.get("events").is_some_and(|events| events.get(BACK_CHANNEL).is_some());
         let subject = text(&claims, "sub").filter(|_| is_logout && !claims.contains_key("nonce"));
         let subject = subject.ok_or_else(|| ProviderError::Answer("the token ends no session".to_owned()))?;
-        let state = self.log.view().state;
+        // The session may have been opened a moment ago, through another node.
+        let state = self.log.latest().await.map_err(|_| SignOnError::NotRecorded)?.state;
         for command in ends_of(&state, name, subject) {
             self.propose(command).await?;
         }

@@ -11,6 +11,8 @@ const provider = new Provider(issuer, {
   clients: [JSON.parse(process.env.CLIENT)],
   claims: { openid: ['sub'], profile: ['preferred_username', 'groups'], email: ['email'] },
   features: { devInteractions: { enabled: true }, backchannelLogout: { enabled: true }, rpInitiatedLogout: { enabled: true } },
+  // A busy test machine may need more than the usual 2.5 s for a logout.
+  httpOptions: () => ({ signal: AbortSignal.timeout(30000) }),
   findAccount: async (_context, id) => ({
     accountId: id,
     claims: async () => ({ sub: id, preferred_username: id, groups: groups[id] ?? [], email: `${id}@example.org` }),

@@ -127,6 +127,8 @@ async fn people_log_in_at_the_companys_provider_and_out_again() -> Result<()> {
     // The provider ends the session on all nodes.
     olga.open(&format!("{}/session/end", provider.url())).await?;
     olga.click("button[value=yes], button[autofocus]").await?;
+    // Opening another page any earlier would cancel the form.
+    olga.arrives_at("/session/end/success").await?;
     wait_until("the session has ended", DEADLINE, async || {
         olga.open(&console(0, "overview")).await?;
         Ok((olga.path().await? == "/console/login").then_some(()))

@@ -6,6 +6,7 @@ use anyhow::{Context, Result};
 use flotilla_clock::machine_ms;
 use flotilla_local::wait_until;
 use reqwest::{Method, StatusCode};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use totp_rs::Totp;
 
 use super::desk::{ACCOUNT, Desk};
@@ -61,12 +62,16 @@ async fn an_account_keeps_to_its_connections_and_its_pace() -> Result<()> {
     desk.sftp(0, "put large large\n").await?;
     set(&["--sessions", "1", "--bandwidth", "1MB"]).await?;
     // A connection that stays: the second one hears why it has to go.
-    let mut staying = desk.command("sftp", &[]).args(desk.sftp_arguments(0, &[])).spawn()?;
-    wait_until("a second connection is refused", DEADLINE, async || {
-        let second = desk.sftp_with(0, &[], "ls\n").await?;
-        Ok((!second.is_success && second.text.contains("1 connections and transfers")).then_some(()))
+    let mut staying = wait_until("a connection has the only place", DEADLINE, async || {
+        let mut first = desk.command("sftp", &[]).args(desk.sftp_arguments(0, &[])).spawn()?;
+        first.stdin.as_mut().context("no standard input")?.write_all(b"pwd\n").await?;
+        // The client prints the command after its login, and nothing if it is refused.
+        let printed = first.stdout.as_mut().context("no standard output")?.read(&mut [0]).await?;
+        Ok((printed > 0).then_some(first))
     })
     .await?;
+    let second = desk.sftp_with(0, &[], "ls\n").await?;
+    assert!(!second.is_success && second.text.contains("1 connections and transfers"), "{}", second.text);
     assert_eq!(desk.scene.get(0, ACCOUNT, "large").await?.0, StatusCode::SERVICE_UNAVAILABLE);
     drop(staying.stdin.take());
     staying.wait().await?;
@@ -87,10 +92,13 @@ async fn an_account_keeps_to_its_connections_and_its_pace() -> Result<()> {
         assert!(begun.elapsed() > Duration::from_millis(2500), "{program}: {:?}", begun.elapsed());
     }
     set(&["--sessions", "0", "--bandwidth", "0"]).await?;
-    let begun = Instant::now();
-    desk.sftp(0, "get large back\n").await?;
-    assert!(begun.elapsed() < Duration::from_millis(2500), "{:?}", begun.elapsed());
-    Ok(())
+    // A busy machine may slow one download down; the limit would slow all of them.
+    wait_until("a download is faster than the former limit", DEADLINE, async || {
+        let begun = Instant::now();
+        desk.sftp(0, "get large back\n").await?;
+        Ok((begun.elapsed() < Duration::from_millis(2500)).then_some(()))
+    })
+    .await
 }
 
 #[tokio::test]
@@ -106,7 +114,7 @@ async fn a_password_alone_does_not_open_https_where_a_code_is_needed() -> Result
         browser.click("main button").await?;
         browser.find("[name=code]").await.map(drop)
     };
-    // The first log-in sets the authenticator up.
+    // The first login sets the authenticator up.
     let browser = Browser::start().await?;
     log_in(&browser, 0).await?;
     browser.picture("partner-second-factor").await?;

@@ -18,6 +18,16 @@ pub struct Mode {
     pub is_truncate: bool,
     /// The name must be new.
     pub is_exclusive: bool,
+    /// The length that the client has asked for before.
+    pub told: Option<ToldLength>,
+}
+
+/// The length of a file as a client knows it. A client that resumes by appending names no offset: it sends what follows this length, although
+/// the broken connection may have delivered more bytes since.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ToldLength {
+    pub bytes: u64,
+    pub is_unfinished: bool,
 }
 
 impl Mode {
@@ -42,10 +52,18 @@ impl Beginning {
         if mode.is_truncate {
             return Ok(Self::Nothing);
         }
+        // FTP appends without an offset, and `curl -a` with offsets from 0.
+        let offset = match (mode.told, former) {
+            _ if !mode.is_append || offset > 0 => offset,
+            (Some(told), Seen::Part(_)) => told.bytes,
+            (Some(told), _) if told.is_unfinished && told.bytes == 0 => 0,
+            (Some(told), _) if told.is_unfinished => {
+                let detail = "the unfinished upload has ended meanwhile: send the whole file";
+                return Err(Problem::new(&codes::PARTIAL_PUT, detail));
+            }
+            _ => former.attributes().map_or(0, |former| former.length),
+        };
         match former {
-            // `curl -a` appends with offsets from 0.
-            Seen::Part(part) if mode.is_append && offset == 0 => Ok(Self::OfPart(part.clone(), part.parts_bytes())),
-            Seen::File(file) if mode.is_append && offset == 0 => Ok(Self::OfFile(file.clone(), file.length)),
             _ if offset == 0 => Ok(Self::Nothing),
             // The client has seen so many bytes, and more of them may have come since.
             Seen::Part(part) if offset <= part.parts_bytes() => Ok(Self::OfPart(part.clone(), offset)),
@@ -76,7 +94,7 @@ impl Beginning {
             Self::Nothing => Ok(None),
             Self::OfPart(part, length) => Ok(Some(open_parts(partners, state, part, *length))),
             // The longer file is held in its turn, so nothing escapes the scanner.
-            Self::OfFile(file, length) if state.options_of(account).hold_until_scanned().is_some() => {
+            Self::OfFile(file, length) if state.scanner_of(account).is_some() => {
                 Ok(Some(open_even_if_held(partners, state, file, 0..*length).await?.chunks))
             }
             Self::OfFile(file, length) => Ok(Some(open(partners, state, file, 0..*length).await?.chunks)),
@@ -114,7 +132,14 @@ mod tests {
         });
         let (keep, append) = (Mode::default(), Mode { is_append: true, ..Mode::default() });
         let truncate = Mode { is_truncate: true, ..Mode::default() };
+        let told = |bytes, is_unfinished| Mode { told: Some(ToldLength { bytes, is_unfinished }), ..append };
         for (mode, former, offset, expected) in [
+            (told(7, true), &part, 0, Some(7)),
+            (told(0, false), &part, 0, Some(0)),
+            (told(11, true), &part, 0, None),
+            (told(7, true), &file, 0, None),
+            (told(7, true), &Seen::Nothing, 0, None),
+            (told(7, false), &file, 0, Some(10)),
             (truncate, &file, 0, Some(0)),
             (truncate, &part, 3, Some(0)),
             (keep, &Seen::Nothing, 0, Some(0)),

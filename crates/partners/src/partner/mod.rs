@@ -22,9 +22,10 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use flotilla_model::{Account, AccountName, Protocol, State};
+use parking_lot::Mutex;
 
 pub use attributes::Attributes;
-pub use beginning::{Beginning, Mode};
+pub use beginning::{Beginning, Mode, ToldLength};
 pub use listing::Listing;
 pub use names::{below_the_top, resolve};
 pub use parts::incomplete;
@@ -49,12 +50,14 @@ pub struct Partner {
     pub protocol: Protocol,
     /// The number of the connection on this node.
     pub connection: u64,
+    /// The last path whose length the client has asked for, and the answer.
+    told: Mutex<Option<(String, ToldLength)>>,
     /// Counts among the connections that the account may have.
     _presence: Presence,
 }
 
 impl Partner {
-    /// After the log-in. Fails if the account has too many connections. `state`: the one in which the partner was let in.
+    /// After the login. Fails if the account has too many connections. `state`: the one in which the partner was let in.
     pub fn enter(
         partners: &Arc<Partners>,
         state: &State,
@@ -68,6 +71,7 @@ impl Partner {
             peer,
             protocol,
             connection: partners.under_way.next_connection(),
+            told: Mutex::default(),
             _presence: partners.enter(state, &account)?,
             account,
         })

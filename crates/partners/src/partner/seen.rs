@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use flotilla_model::{AccountName, Entry, FileRecord, LENGTH_UNKNOWN, PartialUpload, State, UploadId};
 
-use super::{Attributes, Partner};
+use super::{Attributes, Partner, ToldLength};
 use crate::codes;
 use crate::problem::Problem;
 use crate::spelling::spelled;
@@ -78,6 +78,29 @@ impl Partner {
             Seen::Nothing => Err(Problem::new(&codes::NOT_FOUND, format!("there is no /{path}"))),
             seen => Ok((state, path, seen)),
         }
+    }
+
+    /// Answers a question for the attributes of a path, and returns the path as the account has it.
+    pub async fn stat(&self, path: &str) -> Result<(String, Attributes), Problem> {
+        let state = self.latest().await;
+        let path = self.spelled(&state, path);
+        let seen = self.look(&state, &path);
+        let is_mistakable =
+            |found: &Attributes| self.partners.under_way.is_mistakable(&self.account, &path, found.length);
+        let found = match seen.attributes() {
+            None => Err(format!("there is no /{path}")),
+            Some(found) if is_mistakable(&found) => Err(format!("the upload of /{path} has failed")),
+            Some(found) => Ok(found),
+        };
+        let bytes = found.as_ref().map_or(0, |found| found.length);
+        let is_unfinished = matches!(seen, Seen::Part(_) | Seen::Receiving(_));
+        *self.told.lock() = Some((path.clone(), ToldLength { bytes, is_unfinished }));
+        found.map(|found| (path, found)).map_err(|detail| Problem::new(&codes::NOT_FOUND, detail))
+    }
+
+    /// The length that [`Partner::stat`] has last reported for this path. It counts for one upload.
+    pub fn take_told_length(&self, path: &str) -> Option<ToldLength> {
+        self.told.lock().take_if(|(told, _)| told == path).map(|(_, length)| length)
     }
 }
 
