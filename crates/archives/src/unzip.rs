@@ -9,8 +9,8 @@ use zip::{
 
 use crate::{ArchiveError, blocks::Blocks, names::Names};
 
-/// The end record with the longest comment, and the zip64 locator before it.
-const TAIL_BYTES: u64 = 66_000;
+/// Each zip64 locator costs a read. An archive has one, and so has each zip64 archive that is stored near its end.
+const LOCATORS_MAX: usize = 1000;
 /// The library keeps the directory in memory. Its limit is a base and an average for each permitted file.
 const DIRECTORY_BASE_BYTES: u64 = 1 << 20;
 const DIRECTORY_FILE_BYTES: u64 = 512;
@@ -39,7 +39,7 @@ pub(crate) fn unzip(input: Blocks<'_>, files_max: u32, deliver: &mut Deliver<'_>
 
 fn open(mut input: Blocks<'_>, files_max: u32) -> Result<ZipArchive<Blocks<'_>>, ArchiveError> {
     let directory_bytes_max = DIRECTORY_BASE_BYTES + DIRECTORY_FILE_BYTES * u64::from(files_max);
-    if announced_zip64_entries(&mut input)? > directory_bytes_max / DIRECTORY_ENTRY_BYTES_MIN {
+    if announced_zip64_entries(&mut input, directory_bytes_max)? > directory_bytes_max / DIRECTORY_ENTRY_BYTES_MIN {
         return Err(ArchiveError::TooManyFiles(files_max));
     }
     let allowance = input.allowance;
@@ -56,14 +56,19 @@ fn open(mut input: Blocks<'_>, files_max: u32) -> Result<ZipArchive<Blocks<'_>>,
     Ok(archive)
 }
 
-/// The library reserves memory for the announced number before it reads an entry (APPNOTE 4.3.14 and 4.3.15).
-fn announced_zip64_entries(input: &mut Blocks<'_>) -> Result<u64, ArchiveError> {
+/// The library reserves memory for the announced number before it reads an entry (APPNOTE 4.3.14 and 4.3.15). It looks for the end record in as many
+/// bytes as it may read.
+fn announced_zip64_entries(input: &mut Blocks<'_>, tail_bytes: u64) -> Result<u64, ArchiveError> {
     let number = |bytes: &[u8], at: usize| {
         bytes.get(at..).and_then(<[u8]>::first_chunk).map_or(0, |bytes| u64::from_le_bytes(*bytes))
     };
-    let tail = input.bytes_at(input.length.saturating_sub(TAIL_BYTES), TAIL_BYTES)?;
+    let tail = input.bytes_at(input.length.saturating_sub(tail_bytes), tail_bytes)?;
     let mut entries = 0;
-    for locator in tail.windows(24).filter(|bytes| bytes.starts_with(b"PK\x06\x07") && bytes.ends_with(b"PK\x05\x06")) {
+    let locators = tail.windows(24).filter(|bytes| bytes.starts_with(b"PK\x06\x07") && bytes.ends_with(b"PK\x05\x06"));
+    for (count, locator) in locators.enumerate() {
+        if count == LOCATORS_MAX {
+            return Err(ArchiveError::damaged("it has too many end records"));
+        }
         let record = input.bytes_at(number(locator, 8), 40)?;
         if record.starts_with(b"PK\x06\x06") {
             entries = entries.max(number(&record, 32));

@@ -314,7 +314,16 @@ impl State {
         AccountOptions { own, groups: Some(&self.partner_groups) }
     }
 
-    /// Whether a log-in needs a one-time code beside key or password. Over HTTPS, an account without a second factor gets one; SFTP has no
+    /// The scanner for which the account's uploads are held: its own, or that of an account whose shared folder it may write to. The path of an
+    /// upload does not matter, since the file can be moved into that folder afterwards.
+    pub fn scanner_of(&self, account: &AccountName) -> Option<&AccountName> {
+        let options = self.options_of(account);
+        let mut writable = options.shared_folders().filter(|folder| folder.rights.contains(&Right::Write));
+        let of_owner = || writable.find_map(|folder| self.options_of(&folder.owner).hold_until_scanned());
+        options.hold_until_scanned().or_else(of_owner)
+    }
+
+    /// Whether a login needs a one-time code beside key or password. Over HTTPS, an account without a second factor gets one; SFTP has no
     /// place to show it, and lets such an account in.
     pub fn asks_for_code(&self, account: &AccountName, protocol: Protocol) -> bool {
         let protocols = self.options_of(account).code_protocols();

@@ -122,16 +122,16 @@ impl FilePath {
         self.0.rsplit('/').next().unwrap_or(&self.0)
     }
 
-    /// The same name with a number before its extension: `a/b.txt` gives `a/b (2).txt`.
+    /// The same name with a number before its extension: `a/b.txt` gives `a/b (2).txt`. The result is a valid path: a long name is cut, and
+    /// a path that has no room for the number loses its last folders.
     pub fn numbered(&self, number: u64) -> Self {
-        let name = self.file_name();
-        let folder = &self.0[..self.0.len() - name.len()];
-        let at = name.rfind('.').filter(|at| *at > 0).unwrap_or(name.len());
-        let (mut stem, extension) = name.split_at(at);
-        let addition = format!(" ({number})");
-        while stem.len() + addition.len() + extension.len() > Self::MAX_COMPONENT_LENGTH && !stem.is_empty() {
-            stem = &stem[..stem.char_indices().next_back().map_or(0, |(at, _)| at)];
-        }
+        let (name, addition) = (self.file_name(), format!(" ({number})"));
+        let mut ends = self.0.match_indices('/').map(|(at, _)| at + 1);
+        let folder = &self.0[..ends.rfind(|end| end + addition.len() <= Self::MAX_LENGTH).unwrap_or(0)];
+        let room = Self::MAX_COMPONENT_LENGTH.min(Self::MAX_LENGTH - folder.len()) - addition.len();
+        let (stem, extension) = name.split_at(name.rfind('.').filter(|at| *at > 0).unwrap_or(name.len()));
+        let extension = &extension[..extension.floor_char_boundary(room)];
+        let stem = &stem[..stem.floor_char_boundary(room - extension.len())];
         Self(format!("{folder}{stem}{addition}{extension}").into())
     }
 
@@ -344,6 +344,21 @@ mod tests {
         assert_eq!([numbered(".hidden"), numbered("x")], [".hidden (2)", "x (2)"]);
         let long = numbered(&format!("{}.csv", "ä".repeat(125)));
         assert!(long.len() <= 255 && long.ends_with("ä (2).csv"), "{long}");
+    }
+
+    /// A path that cannot be parsed would make the snapshot that contains it unreadable.
+    #[test]
+    fn numbered_paths_are_valid_and_distinct_at_every_length() {
+        let deep = format!("{}/", "d".repeat(254)).repeat(15);
+        for length in 1..=253 {
+            let (letters, umlauts) = ("x".repeat(length), "ä".repeat(length / 2));
+            let at_the_limit = format!("{deep}{}/{}/{letters}", "e".repeat(15), "f".repeat(254 - length));
+            for text in [format!("a.{letters}"), format!("{umlauts}.a"), format!("a.{umlauts}"), at_the_limit] {
+                let numbered = [2, 3, u64::MAX].map(|number| FilePath::parse(&text).unwrap().numbered(number));
+                assert!(numbered.iter().all(|path| FilePath::parse(path.as_str()).as_ref() == Ok(path)), "{text}");
+                assert_ne!(numbered[0], numbered[1]);
+            }
+        }
     }
 
     #[test]

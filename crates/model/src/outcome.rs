@@ -196,7 +196,7 @@ pub enum Rejection {
     ApiTokenRole { owner: AccountName },
     #[error("there is no session {id}")]
     NoSuchLoginSession { id: LoginSessionId },
-    #[error("the log-in of {name:?} is locked: an administrator unlocks it with 'flotilla admin unlock'")]
+    #[error("the login of {name:?} is locked: an administrator unlocks it with 'flotilla admin unlock'")]
     LoginLocked { name: AccountName },
     #[error("{name:?} has to show a code of their second factor too")]
     SecondFactorMissing { name: AccountName },

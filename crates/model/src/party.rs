@@ -169,7 +169,7 @@ pub enum Step {
         program: String,
         arguments: Vec<String>,
         timeout_ms: u64,
-        /// A second run does no harm, so that a doubtful one may be repeated.
+        /// A second run does no harm, so that an unclear one may be repeated.
         idempotent: bool,
     },
     /// Writes a line to the node's log.

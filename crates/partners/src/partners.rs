@@ -31,7 +31,7 @@ const CARRIED_MAX_BYTES: usize = 16 << 10;
 /// Longer a "not found" does not wait for a cluster without a primary; an election takes less.
 const LATEST_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Where partners are served instead, while this node only stands by (`Cluster.mode` is passive and another node leads); an empty text if
+/// Where partners are served instead, while this node only stands by (`Cluster.mode` is passive and another node is the primary); an empty text if
 /// that is not known at the moment.
 pub type Standby = Arc<dyn Fn() -> Option<String> + Send + Sync>;
 
@@ -142,7 +142,7 @@ impl Partners {
     pub fn refuse_on_standby(&self) -> Result<(), Problem> {
         let detail = match (self.standby)() {
             None => return Ok(()),
-            Some(url) if url.is_empty() => "no node leads at the moment".to_owned(),
+            Some(url) if url.is_empty() => "there is no primary at the moment".to_owned(),
             Some(url) => format!("partners are served at {url}"),
         };
         Err(Problem::new(&codes::STANDBY, detail).retry_after_s(1))

@@ -38,7 +38,7 @@ impl Pressure {
 
     /// For an upload: only those that start an event fill the queue.
     fn of_upload(state: &State, account: &AccountName) -> Self {
-        let is_held = state.options_of(account).hold_until_scanned().is_some();
+        let is_held = state.scanner_of(account).is_some();
         if is_held || state.file_routes(account).next().is_some() { Self::of(state) } else { Self::None }
     }
 }

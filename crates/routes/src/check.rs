@@ -174,6 +174,9 @@ pub fn check_order(kind: &KindPattern, steps: &[Step]) -> Result<(), (usize, Str
             "when" if position > 0 || !kind.is_of_files() => "can only be the first step of a route for files",
             "on-failure" if has_branch => "can appear only once",
             "on-failure" if position == 0 || position + 1 == steps.len() => "needs steps before and after it",
+            _ if has_branch && changes_the_set_of_files(step) => {
+                "cannot follow on-failure: a retry has to find the files of the failed step. Move them to another account, and let its route do that"
+            }
             "on-failure" | "select" | "wait-for" | "command" | "fetch" | "notify" | "webhook" | "log" => {
                 has_branch |= *step == Step::OnFailure;
                 has_files |=
@@ -190,6 +193,17 @@ pub fn check_order(kind: &KindPattern, steps: &[Step]) -> Result<(), (usize, Str
         return Err((position, format!("{} {problem}", step.kind())));
     }
     Ok(())
+}
+
+fn changes_the_set_of_files(step: &Step) -> bool {
+    match action_of(step) {
+        Some(Action::WaitFor(step)) => step.include,
+        Some(Action::Verify(step)) => step.signature.is_none(),
+        _ => {
+            matches!(step, Step::CommandWithFiles { .. })
+                || ["select", "fetch", "compress", "decompress", "encrypt", "decrypt", "sign"].contains(&step.kind())
+        }
+    }
 }
 
 /// An account or an integration that a step names.
@@ -282,6 +296,8 @@ mod tests {
             ("file.received", "schedule", Some(0)),
             ("file.received", "delete when", Some(1)),
             ("file.received", "delete on-failure", Some(1)),
+            ("file.received", "compress on-failure compress", Some(2)),
+            ("file.scheduled.a", "schedule select on-failure select", Some(3)),
         ] {
             let value =
                 |kind| if kind == "schedule" { json!({"type": kind, "every": "1m"}) } else { json!({"type": kind}) };

@@ -69,13 +69,18 @@ pub fn selected(
     // A pattern such as `*.part` asks for leftovers by name.
     let takes_temporary =
         |name: &str| names.iter().any(|pattern| temporary.contain(pattern) && matches_pattern(pattern, name));
-    let mut files =
-        files_in(state, account, values.folder(step.folder.as_deref().unwrap_or_default(), 0)?, step.recursive);
+    let folder = values.folder(step.folder.as_deref().unwrap_or_default(), 0)?;
+    let owner = state.owner_of(account, &folder);
+    let mut files = files_in(state, account, folder, step.recursive);
     if files.is_empty() {
         return Ok(Vec::new());
     }
-    let others = state.events.values().filter(|event| event.account == *account && event.id.0 != values.event);
-    let unfinished: std::collections::BTreeSet<_> = others.filter_map(|event| Some(event.file()?.blob)).collect();
+    // A file in a shared folder has its event under the account that has sent it.
+    let others = state.events.values().filter(|event| event.id.0 != values.event).filter_map(|event| {
+        let file = event.file()?;
+        (event.account == *account || state.owner_of(&event.account, file.path.as_str()) == owner).then_some(file.blob)
+    });
+    let unfinished: std::collections::BTreeSet<_> = others.collect();
     files.retain(|(path, row)| {
         matches_any(&names, path.file_name())
             && (!temporary.contain(path.file_name()) || takes_temporary(path.file_name()))

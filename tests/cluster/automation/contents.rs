@@ -73,6 +73,16 @@ async fn a_program_returns_files_and_a_failed_step_leaves_none() -> Result<()> {
     let bomb = shell(folder.path(), "echo a > a; head -c 9M /dev/zero > b; zip -q x.zip a b; cat x.zip").await?;
     assert!(scene.process("bomb.zip", bomb).await?.starts_with("decompress: "));
     assert_eq!(scene.paths("alice").await?, ["bomb.zip", "lines", "link", "parts/xaa", "parts/xab"]);
+
+    // Each archive fits into the quota, and the step stops when they do not fit together.
+    scene.run("route remove alice").await?;
+    scene.run("account set alice --quota-bytes 1MB").await?;
+    for name in ["one", "two"] {
+        scene.process(&format!("many/{name}.gz"), shell(folder.path(), "head -c 700k /dev/zero | gzip").await?).await?;
+    }
+    scene.run("schedule set alice unpack --every 1h --paused --step 'select folder=many' --step decompress").await?;
+    scene.run("schedule run alice unpack").await?;
+    scene.shows("schedule show alice unpack", "the results are larger than the account's quota").await?;
     Ok(())
 }
 

@@ -70,5 +70,7 @@ async fn large_files_move_to_the_store_and_its_loss_spares_local_copies() -> Res
     scene.run("route remove alice").await?;
     scene.run("integration remove cold").await?;
     assert!(scene.refusal("integration remove s3").await?.contains("only copy"));
+    let elsewhere = "integration set site s3 --server s3://files user=key endpoint=http://127.0.0.1:9";
+    assert!(scene.refusal(elsewhere).await?.contains("only copy"));
     Ok(())
 }

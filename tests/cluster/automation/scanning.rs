@@ -20,6 +20,7 @@ async fn nobody_gets_a_file_before_the_scanner_has_released_it() -> Result<()> {
     scene.run("account set alice --hold-until-scanned av").await?;
     scene.run("route set alice --step publish=bob: --step on-failure --step 'copy account=bob folder=failed'").await?;
     assert!(scene.process("infected", VIRUS).await?.starts_with("scan: infected"));
+    scene.shows("transfers list", "skipped: the virus scanner has not released infected").await?;
     assert!(scene.process("large", vec![1; 1_000_001]).await?.starts_with("scan: not scanned"));
     assert_eq!(scene.get(0, "alice", "infected").await?.0, StatusCode::NOT_FOUND);
 
@@ -54,5 +55,17 @@ async fn nobody_gets_a_file_before_the_scanner_has_released_it() -> Result<()> {
         .await?;
     assert_eq!(scene.process("marked", vec![1; 2000]).await?, "");
     scene.shows("transfers list", "not scanned: marked").await?;
+
+    // A member of a group has no hold of its own, and sends to a folder of alice.
+    scene.partner("member", &[]).await?;
+    scene.run("group set dealers --share orders=alice/orders=upload-only").await?;
+    scene.run("account set member --group dealers").await?;
+    let transfer = scene.upload(0, "member", "orders/infected", VIRUS.into()).await?;
+    assert!(scene.ended(0, transfer).await?.failure.is_some_and(|failure| failure.starts_with("scan: infected")));
+
+    scene.run(&format!("integration set scanner av --server {} pass_when_down", clamav.clamd_url())).await?;
+    clamav.stop_clamd();
+    assert_eq!(scene.process("passed", "harmless").await?, "");
+    scene.shows("transfers list", "not scanned: passed").await?;
     scene.converged().await
 }

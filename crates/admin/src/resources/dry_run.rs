@@ -121,10 +121,7 @@ impl Subject {
             return (self.kind.clone(), route.cloned());
         };
         let kind = state.matching_route(&self.account, &arrival).map_or(self.kind.as_str(), |(kind, _)| kind);
-        (
-            kind.to_owned(),
-            state.route_for(&self.account, &arrival, state.options_of(&self.account).hold_until_scanned()),
-        )
+        (kind.to_owned(), state.route_for(&self.account, &arrival, state.scanner_of(&self.account)))
     }
 
     fn mismatch(&self, state: &State, step: &Step) -> Option<String> {

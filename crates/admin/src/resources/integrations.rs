@@ -100,6 +100,7 @@ pub(crate) async fn change(
                 password.as_ref().map(Password::as_str),
                 former,
             )?;
+            check_endpoint(&state, &name, &service)?;
             (service.kind(), urls, serde_json::to_string(&flotilla_client::settings::without_defaults(&service)))
         }
         _ => {
@@ -248,6 +249,23 @@ pub(crate) async fn remove(
         return Err(flotilla_model::Rejection::IntegrationInUse { name, by }.into());
     }
     Ok(done(&admin.change(&caller, Command::RemoveIntegration { name, expected_version }).await?))
+}
+
+/// The endpoint is part of a bucket's address, which the state does not let change while the bucket has the only copy of a file.
+fn check_endpoint(state: &State, name: &AccountName, new: &Service) -> Result<(), ApiError> {
+    let (Some(Service::Site(former)), Service::Site(new)) = (state.integrations.get(name).and_then(Service::of), new)
+    else {
+        return Ok(());
+    };
+    let is_only_copy = |blob| state.blobs.get(blob).is_some_and(|row| row.holders.is_empty());
+    if former.endpoint != new.endpoint
+        && state.objects.iter().any(|(blob, row)| row.site == *name && is_only_copy(blob))
+    {
+        let error =
+            ApiError::new(Code::WrongState, format!("{name} has the only copy of files at its present endpoint"));
+        return Err(error.at("endpoint").mend("keep the endpoint, and add another site for the new one"));
+    }
+    Ok(())
 }
 
 /// A route, an account or a store that would stop working without the integration.

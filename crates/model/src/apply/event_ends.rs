@@ -229,9 +229,11 @@ impl State {
         let reason = reason.to_owned();
         let Some(event) = self.events.get(&id) else { return };
         if let Some(transfer) = event.file().map(|file| file.transfer) {
+            // People count from 1. Nodes before release 0.8 count from 0, and all nodes must store the same text.
+            let number = step.saturating_add(u32::from(self.formats().has(crate::Feature::Automation)));
             self.transfers.update(&transfer, |row| {
                 row.state = TransferState::Paused;
-                row.failure = Some(format!("outcome of step {step} unknown: {reason}"));
+                row.failure = Some(format!("outcome of step {number} unknown: {reason}"));
             });
             self.track(transfer, TransferChange::OutcomeUnknown);
         }

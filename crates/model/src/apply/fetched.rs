@@ -8,6 +8,9 @@ use crate::outcome::Rejection;
 use crate::route_run::{FetchedFile, RemoteFate};
 use crate::state::State;
 
+/// Rows that each fetched file examines, so that old rows go faster than new ones come.
+const EXAMINED_ROWS: usize = 8;
+
 impl State {
     pub(super) fn store_fetched(
         &mut self,
@@ -29,6 +32,7 @@ impl State {
         if self.fetched.get(&key).is_some_and(|row| row.version == version && !is_sent_again(row)) {
             return Ok(());
         }
+        self.forget_deleted_files(version);
         self.fetched.insert(
             key,
             FetchedFile { version, blob: *blob, fate: RemoteFate::Present, since_ms: self.header.clock_ms },
@@ -39,6 +43,15 @@ impl State {
         let target = self.check_file_named(&command, &wanted, 0, false)?;
         self.record_file(&command, target.completed().modified_at(modified_ms));
         Ok(())
+    }
+
+    /// A folder that is named by its date is never listed again, so no listing removes its rows. Keys are hashes: any hash is a random place.
+    fn forget_deleted_files(&mut self, place: Sha256) {
+        let rows = self.fetched.range((place, place)..).chain(self.fetched.range(..(place, place))).take(EXAMINED_ROWS);
+        let old = rows.filter(|(_, row)| row.fate == RemoteFate::Deleted && row.is_long_gone(self.header.clock_ms));
+        for key in old.map(|(key, _)| *key).collect::<Vec<_>>() {
+            self.fetched.remove(&key);
+        }
     }
 
     pub(super) fn seen_at_site(&mut self, source: Sha256, files: &[(Sha256, BlobId)], fate: RemoteFate) {

@@ -118,7 +118,7 @@ impl State {
         }
         // What follows on the upload begins with the final name.
         let is_final = !self.has_folders() || !self.temporary_names().contain(path.file_name());
-        let scanner = self.options_of(account).hold_until_scanned().filter(|_| *length > 0).cloned();
+        let scanner = self.scanner_of(account).filter(|_| *length > 0).cloned();
         let properties = old.as_ref().map_or(&None, |old| &old.properties);
         let arrival = Arrival { path: name, length: *length, protocol: *protocol, remote, properties, at_ms: *now_ms };
         let route = self.route_for(account, &arrival, scanner.as_ref()).filter(|_| is_final);

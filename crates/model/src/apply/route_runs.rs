@@ -196,6 +196,9 @@ impl State {
     /// Each file of a set may have started the same waiting route. One run takes the set, and the others end without files.
     fn take_over(&mut self, event: &EventRecord, file: &FileSubject) -> Result<(), Rejection> {
         let other = self.transfers.get(&file.transfer).and_then(|row| self.events.get(&row.event?));
+        if other.is_some_and(|other| other.id != event.id && awaits_its_scan(other)) {
+            return Err(Rejection::ConditionFailed);
+        }
         let waits_first =
             event.route.steps.iter().map(Step::kind).find(|kind| !matches!(*kind, "scan" | "when")) == Some("wait-for");
         let is_twin = |other: &&EventRecord| {
@@ -302,6 +305,12 @@ impl State {
         self.events.update(&id, |event| event.next_step = progress.step);
         Some(reason)
     }
+}
+
+/// Whether the event has a scan ahead that it will reach without waiting for other files.
+fn awaits_its_scan(event: &EventRecord) -> bool {
+    let before_waiting = event.route.steps.iter().take_while(|step| step.kind() != "wait-for");
+    before_waiting.skip(event.next_step as usize).any(|step| step.scanner().is_some())
 }
 
 fn check_count(files: usize) -> Result<(), Rejection> {

@@ -207,6 +207,8 @@ fn progress_survives_the_steps_for_failures_and_a_doubt_needs_an_answer_about_on
     apply(&mut state, [operate(event, EventAction::Cancel)]);
     ended(&mut state, event, failed());
     assert_eq!(state_name(&state, event), "outcome-unknown");
+    let failure = state.transfers.values().last().unwrap().failure.clone().unwrap();
+    assert!(failure.starts_with("outcome of step 1 unknown"), "{failure}");
     apply(&mut state, [operate(event, EventAction::Resolve(ResolveAnswer::Happened))]);
     assert_eq!(state.events.get(&event).unwrap().next_step, 0);
     assert_eq!(state.step_progress(event, 0), StepProgress { done: 4, ..StepProgress::default() });
@@ -315,6 +317,40 @@ fn one_run_takes_a_set_whose_files_all_start_the_route() {
         );
     }
     assert_eq!(events.map(|event| state.run_files.get(&event).unwrap().len()), [2, 0]);
+}
+
+#[test]
+fn a_set_waits_for_the_scans_of_all_its_files() {
+    let mut state = cluster(vec![Step::Scan { scanner: name("scanner") }, action(ActionKind::WaitFor)]);
+    let [first, second] = [arrives(&mut state, "x", 1), arrives(&mut state, "y", 2)];
+    let at_wait_for = |state: &State, event, change| {
+        let mut command = change_of(state, event, change);
+        let Command::ChangeRun { step, .. } = &mut command else { unreachable!() };
+        *step = 1;
+        command
+    };
+    let set = RunChange::Select { files: vec![(path("y"), BlobId(2))], adds: true };
+    let take = at_wait_for(&state, first, set);
+    assert_eq!(state.apply(&take), Err(Rejection::ConditionFailed));
+    let passed = at_wait_for(&state, second, RunChange::NotDelivered);
+    apply(&mut state, [passed, take]);
+    assert_eq!([first, second].map(|event| state.run_files.get(&event).unwrap().len()), [2, 0]);
+}
+
+#[test]
+fn rows_of_deleted_files_go_although_their_folder_is_not_listed_again() {
+    let mut state = cluster(vec![action(ActionKind::Fetch)]);
+    let event = arrives(&mut state, "x", 1);
+    change(&mut state, event, fetched(1, 2));
+    let files = vec![(Sha256([2; 32]), BlobId(2))];
+    change(&mut state, event, RunChange::SeenAtSite { source: Sha256([1; 32]), files, fate: RemoteFate::Deleted });
+    ended(&mut state, event, WorkEnd::Done);
+    passes(&mut state, 86_400_000);
+    let (event, mut elsewhere) = (arrives(&mut state, "y", 3), fetched(2, 4));
+    let RunChange::Fetched { source, .. } = &mut elsewhere else { unreachable!() };
+    *source = Sha256([9; 32]);
+    change(&mut state, event, elsewhere);
+    assert_eq!(state.fetched.iter().map(|((source, _), _)| source.0[0]).collect::<Vec<_>>(), [9]);
 }
 
 #[test]

@@ -45,6 +45,6 @@ impl Steps {
         if length != file.length || context.finish().as_ref() != file.sha256.0.as_slice() {
             return Err(StepFailure::internal("the bytes differ from those that came in"));
         }
-        Ok(format!("SHA-256 of {length} bytes is right"))
+        Ok(format!("the checksum of {length} bytes is correct"))
     }
 }

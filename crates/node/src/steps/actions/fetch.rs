@@ -162,7 +162,7 @@ impl Fetching<'_> {
         let name = file.path.strip_prefix(&self.folder).unwrap_or(&file.path).trim_start_matches('/');
         let path = run.spelled(&account, self.naming.path_of(name, &run.values(), 0).map_err(StepFailure::permanent)?);
         run.state().check_target(&account, &path, file.length).map_err(StepFailure::retryable)?;
-        let (blob, stored) = run.store(Some(file.length), session.read(file, 0..file.length)).await?;
+        let (blob, stored) = run.store(Some(file.length), u64::MAX, session.read(file, 0..file.length)).await?;
         let command = Command::FileStored {
             account,
             path,

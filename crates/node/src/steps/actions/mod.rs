@@ -64,7 +64,14 @@ impl<'a> StepRun<'a> {
     pub(super) async fn run(&self, step: &Step, seen: &StepWatch) -> Report {
         let held = self.files.iter().find(|one| self.state().is_held(one.file.blob));
         if let Some(one) = held.filter(|_| !FOR_HELD_FILES.contains(&step.kind())) {
-            return Err(StepFailure::permanent(format!("the virus scanner has not released {}", one.file.path)));
+            let reason = format!("the virus scanner has not released {}", one.file.path);
+            // Later steps for failures, such as a mail, still have to run.
+            let is_for_failures = self.state().run_failure(self.work.event.id).is_some();
+            return if is_for_failures {
+                Ok(format!("skipped: {reason}"))
+            } else {
+                Err(StepFailure::permanent(reason))
+            };
         }
         match step {
             Step::CommandWithFiles { program, arguments, timeout_ms } => {

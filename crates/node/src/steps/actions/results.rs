@@ -143,8 +143,11 @@ impl StepRun<'_> {
         let (inputs, (sender, mut results)) = (self.files.iter().map(input).collect(), mpsc::channel(1));
         // The thread ends at its next write when this future is dropped.
         let thread = tokio::task::spawn_blocking(move || make(inputs, &Results(sender)));
+        // Held results count against no quota yet, and many small archives may unpack to any size.
+        let account = self.files.first().map_or(&self.work.event.account, |one| &one.account);
+        let mut room_bytes = self.state().quota_bytes(account).unwrap_or(u64::MAX);
         while let Some(result) = results.recv().await {
-            self.hold(result).await?;
+            room_bytes -= self.hold(result, room_bytes).await?;
         }
         let made = thread.await.map_err(StepFailure::permanent)?;
         match failure.get() {
@@ -153,21 +156,26 @@ impl StepRun<'_> {
         }
     }
 
-    async fn hold(&self, NewResult { input, path, chunks }: NewResult) -> Result<(), StepFailure> {
+    /// Returns the length of the result.
+    async fn hold(&self, NewResult { input, path, chunks }: NewResult, room_bytes: u64) -> Result<u64, StepFailure> {
         let chunks = futures::stream::try_unfold(chunks, |mut chunks| async move {
             let chunk = chunks.recv().await.ok_or(io::ErrorKind::BrokenPipe)?;
             Ok(chunk.map(|chunk| (chunk, chunks)))
         });
-        let (blob, stored) = match self.store(None, chunks.boxed()).await {
+        let (blob, stored) = match self.store(None, room_bytes, chunks.boxed()).await {
             // The thread has failed, and its error says why.
-            Err(UploadError::Source(_)) => return Ok(()),
+            Err(UploadError::Source(_)) => return Ok(0),
+            Err(UploadError::TooLarge { limit_bytes }) if limit_bytes == room_bytes => {
+                return Err(StepFailure::permanent("the results are larger than the account's quota"));
+            }
             stored => stored?,
         };
         let input = self.files.get(input);
         let account = input.map_or(&self.work.event.account, |one| &one.account).clone();
         let (path, transfer) = (self.spelled(&account, path), input.map_or(TransferId(0), |one| one.file.transfer));
         let file = FileSubject { path, blob, length: stored.length, sha256: stored.sha256, transfer };
-        self.change(RunChange::HoldResult { result: WorkFile { account, file }, holders: stored.nodes }).await
+        self.change(RunChange::HoldResult { result: WorkFile { account, file }, holders: stored.nodes }).await?;
+        Ok(stored.length)
     }
 
     /// Names from archives and sites follow the same rule as those from partners.
@@ -176,14 +184,19 @@ impl StepRun<'_> {
     }
 
     /// Syncs new contents on as many nodes as an upload. The sweep removes them if no command names them.
-    pub(super) async fn store(&self, length: Option<u64>, chunks: Chunks) -> Result<(BlobId, StoredBlob), UploadError> {
+    pub(super) async fn store(
+        &self,
+        length: Option<u64>,
+        bytes_max: u64,
+        chunks: Chunks,
+    ) -> Result<(BlobId, StoredBlob), UploadError> {
         let (blob, node) = (BlobId(new_id()), self.steps.node);
         let request = {
             let state = self.state();
             let too_few = |_| UploadError::TooFewNodes { wanted: state.needed_replicas(), reached: 1 };
             let copies = Copies::plan(&state, node).map_err(too_few)?;
             let parameters = Parameters(|name: &str| state.parameter(name, Some(node)).map(|row| row.value.clone()));
-            let (limit_bytes, candidates) = (parameters.files_size_max_bytes(), copies.rotated(blob));
+            let (limit_bytes, candidates) = (parameters.files_size_max_bytes().min(bytes_max), copies.rotated(blob));
             UploadRequest {
                 blob,
                 length,

@@ -30,7 +30,7 @@ impl StepRun<'_> {
                     unscanned.push(format!("{} ({reason})", one.file.path))
                 }
                 Ok(Verdict::NotScanned { reason }) => refused.push((blob, format!("not scanned: {reason}"))),
-                Err(reason) if settings.pass_when_down && may_pass => {
+                Err(reason) if settings.pass_when_down && may_pass && self.is_down(scanner).await => {
                     unscanned.push(format!("{} ({reason})", one.file.path))
                 }
                 Err(reason) => return Err(self.waiting(format!("waiting for {scanner}: {reason}"))),
@@ -44,6 +44,14 @@ impl StepRun<'_> {
             Some(message) => Err(StepFailure::permanent(message)),
             None if unscanned.is_empty() => Ok(format!("clean: {}", listed(clean.iter()))),
             None => Ok(format!("not scanned: {}", listed(unscanned.iter()))),
+        }
+    }
+
+    /// A running scanner may fail on one file, which is no reason to let that file pass.
+    async fn is_down(&self, name: &str) -> bool {
+        match self.steps.services.scanner(name) {
+            Ok(scanner) => scanner.probe().await.is_err(),
+            Err(_) => true,
         }
     }
 
