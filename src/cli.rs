@@ -193,7 +193,7 @@ pub(crate) enum Command {
     /// The keys by which SFTP clients recognise the cluster.
     #[command(subcommand)]
     HostKey(HostKeyCommand),
-    /// What partners did: log-ins, downloads and changes of names.
+    /// What partners did: logins, downloads and changes of names.
     #[command(subcommand)]
     Activity(ActivityCommand),
     /// The audit log: who changed what.

@@ -102,8 +102,8 @@ groups:
           description: Both run, and do not reach each other. Copies and proposals between them fail or take another way.
           runbook_url: docs/runbooks/link-down.md
 
-      # One fail-over changes the term once or twice, a node that starts anew sees one change more. A fourth in a quarter of an hour means
-      # that the lead does not stay where it is.
+      # One fail-over changes the term once or twice, a node that restarts sees one change more. A fourth in a quarter of an hour means
+      # that the primary keeps changing.
       - alert: FlotillaElections
         expr: max by (job) (changes(flotilla_term[15m])) > 3
         labels: {severity: warning}
@@ -117,18 +117,18 @@ groups:
         expr: resets(flotilla_up_seconds[1h]) > 2
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} of {{ $labels.job }} was started anew {{ $value }} times in an hour"
+          summary: "{{ $labels.instance }} of {{ $labels.job }} was restarted {{ $value }} times in an hour"
           description: Its process ends and is started again. Each time its work goes to others and its connections are cut.
           runbook_url: docs/runbooks/process-restarts.md
 
       # One failure may be chance. The eleventh within a minute of an actor that the node cannot do without ends the process; another one stands still
-      # until the node is started anew. Workers are left out: theirs is FlotillaWorkersReplaced.
+      # until the node is restarted. Workers are left out: theirs is FlotillaWorkersReplaced.
       - alert: FlotillaActorRestarts
         expr: delta(flotilla_actor_restarts{actor!~"gmp-worker-.*"}[15m]) > 3 or flotilla_actor_failed == 1
         labels: {severity: warning}
         annotations:
           summary: Actor {{ $labels.actor }} of {{ $labels.instance }} fails again and again, or stands still
-          description: It was started anew more than three times in 15 minutes, or was given up. What it does is late or is not done on this node.
+          description: It was restarted more than three times in 15 minutes, or was given up. What it does is late or is not done on this node.
           runbook_url: docs/runbooks/actor-restarts.md
 
   - name: flotilla-log
@@ -208,7 +208,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }} has {{ $value }} dead letters"
-          description: A step of them has failed for good. They wait for a person.
+          description: A step of them has failed for good. They need attention.
           runbook_url: docs/runbooks/dead-letters.md
       # More than one in ten ends badly: not a file, but a receiver, a route or a program is broken. Ten, so that one of five is no alarm.
       - alert: FlotillaDeadLetters
@@ -315,7 +315,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} of {{ $labels.job }} has found damaged contents"
-          description: Bytes on a disk are not those that were written. A damaged copy is made anew while there is a good one.
+          description: Bytes on a disk are not those that were written. A damaged copy is replaced while there is a good one.
           runbook_url: docs/runbooks/files-damaged.md
 
       # 15 % leaves time to order a disk.
@@ -385,7 +385,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} administrators of {{ $labels.job }} are locked out"
-          description: Too many log-ins under their names have failed, theirs or somebody else's.
+          description: Too many logins under their names have failed, theirs or somebody else's.
           runbook_url: docs/runbooks/administrator-locked.md
 
       # Twice Access.maxLoginFailures within Access.lockoutWindow: more than one name, or names that nobody has, which no lock counts.
@@ -395,7 +395,7 @@ groups:
             + increase(flotilla_admin_logins_limited_total[10m])) > 20
         labels: {severity: warning}
         annotations:
-          summary: "{{ printf \"%.0f\" $value }} log-ins of administrators of {{ $labels.job }} were refused in ten minutes"
+          summary: "{{ printf \"%.0f\" $value }} logins of administrators of {{ $labels.job }} were refused in ten minutes"
           description: A program with an old password or token, or a guesser.
           runbook_url: docs/runbooks/admin-logins-refused.md
 

@@ -70,7 +70,7 @@ pub(crate) enum AccountCommand {
     /// One-time codes, for SFTP.
     #[command(subcommand)]
     SecondFactor(AccountFactorCommand),
-    /// Log-ins on the partner's page.
+    /// Logins on the partner's page.
     #[command(subcommand)]
     Session(AccountSessionCommand),
     /// Uploads in parts.

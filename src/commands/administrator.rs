@@ -45,7 +45,7 @@ pub(crate) enum AdministratorCommand {
         /// Read the password from the first line of standard input.
         #[arg(long)]
         password_stdin: bool,
-        /// The password is good for one log-in, at which they set another one.
+        /// The password is good for one login, at which they set another one.
         #[arg(long)]
         must_change: bool,
     },
@@ -57,7 +57,7 @@ pub(crate) enum AdministratorCommand {
         /// Read the password from the first line of standard input.
         #[arg(long)]
         password_stdin: bool,
-        /// The password is good for one log-in, at which they set another one.
+        /// The password is good for one login, at which they set another one.
         #[arg(long)]
         must_change: bool,
     },
@@ -186,7 +186,7 @@ pub(super) async fn run(command: AdministratorCommand, format: Format) -> Result
         AdministratorCommand::Disable { connection, name } => {
             let done = call(connect(&connection)?.set_administrator_enabled(&name, false).await)?;
             answer(format, &done, |_| {
-                format!("administrator {name} is shut out; their sessions and API tokens are over")
+                format!("administrator {name} is disabled; their sessions and API tokens have ended")
             })
         }
         AdministratorCommand::Enable { connection, name } => {
@@ -204,7 +204,7 @@ pub(super) async fn run(command: AdministratorCommand, format: Format) -> Result
 
 fn list(rows: &[AdministratorView]) -> String {
     let line = |row: &AdministratorView| [row.name.clone(), role(row), log_in(row).to_owned(), standing(row)];
-    table(["administrator", "role", "log-in", ""], rows.iter().map(line))
+    table(["administrator", "role", "login", ""], rows.iter().map(line))
 }
 
 fn role(row: &AdministratorView) -> String {

@@ -46,7 +46,7 @@ pub(crate) enum IntegrationCommand {
         connection: ConnectionArguments,
         name: String,
     },
-    /// Remove an integration. People who log in through it are shut out.
+    /// Remove an integration. Its people can no longer log in.
     Remove {
         #[command(flatten)]
         connection: ConnectionArguments,

@@ -252,7 +252,7 @@ fn check_name(config: &NodeConfig) -> Result<()> {
     addresses.map_err(|error| {
         coded(CHECK_FAILED, format!("node.name: {name} does not resolve: {error}; add it to DNS or to /etc/hosts"))
     })?;
-    print("the configuration is right\n")
+    print("the configuration is valid\n")
 }
 
 /// Memory of what is over goes back to the system while the node has nothing to do.

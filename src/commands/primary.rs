@@ -20,7 +20,7 @@ pub(crate) enum PrimaryCommand {
         #[command(flatten)]
         watch: WatchArguments,
     },
-    /// Hand the lead over, with no request failing: to a node, or to the first of the servers list that has caught up.
+    /// Hand the primary role over without failing a request: to a node, or to the first of the servers list that has caught up.
     Handover {
         #[command(flatten)]
         connection: ConnectionArguments,
@@ -40,7 +40,7 @@ pub(super) async fn run(command: PrimaryCommand, format: Format) -> Result<()> {
             let node = member_if_named(&client, node.as_ref()).await?;
             let done = call(client.hand_over(node).await)?;
             answer(format, &done, |done| {
-                format!("node {} leads now, node {} does no more ({} ms)", done.to, done.from, done.took_ms)
+                format!("node {} is now the primary instead of node {} ({} ms)", done.to, done.from, done.took_ms)
             })
         }
     }
@@ -52,8 +52,8 @@ fn shown(view: &PrimaryView) -> String {
         [row.node.to_string(), row.name.clone(), able]
     };
     let leads = match (&view.node, &view.name) {
-        (Some(node), Some(name)) => format!("node {node} ({name}) leads in term {}", view.term),
-        _ => format!("no node leads in term {}", view.term),
+        (Some(node), Some(name)) => format!("node {node} ({name}) is the primary in term {}", view.term),
+        _ => format!("there is no primary in term {}", view.term),
     };
     let table = table(["node", "name", "could lead"], view.order.iter().map(line));
     format!("{leads}; fail-back is {}\n{table}", view.failback)

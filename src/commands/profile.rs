@@ -271,7 +271,7 @@ fn list(views: &[View]) -> String {
         let mark = if view.is_default { "in use" } else { "" }.to_owned();
         [view.name.clone(), mark, view.profile.urls.join(" "), login(&view.profile)]
     };
-    table(["profile", "", "nodes", "log-in"], views.iter().map(line))
+    table(["profile", "", "nodes", "login"], views.iter().map(line))
 }
 
 fn one(view: &View) -> String {

@@ -46,7 +46,7 @@ pub(crate) enum ServersCommand {
         /// The member, named by its id or its host.
         node: NodeName,
         /// First have others take over what it has: its contents are copied, its work ends. Without it a member that alone
-        /// holds some contents is refused, and its work is begun anew by others.
+        /// holds some contents is refused, and other nodes restart its work.
         #[arg(long)]
         wait: bool,
         /// How long to wait for that, in seconds or with a unit, such as 30m. Then the member keeps leaving: repeat the command, or `servers keep`.

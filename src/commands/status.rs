@@ -147,7 +147,7 @@ fn quorum_warning(node: &NodeStatus) -> String {
     }
     let since = match node.consensus.quorum_heard_ms_ago {
         Some(ms) => format!("for {} s", ms / 1000),
-        None => "since it leads".to_owned(),
+        None => "since it became the primary".to_owned(),
     };
     format!("NO QUORUM: no majority has answered the primary, node {}, {since}; nothing can be changed\n", node.node)
 }

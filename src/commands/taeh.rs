@@ -62,7 +62,7 @@ pub(crate) enum TaehCommand {
     Finish {
         #[command(flatten)]
         connection: ConnectionArguments,
-        /// Say that it is meant.
+        /// Confirm the operation.
         #[arg(long, required = true)]
         force: bool,
     },

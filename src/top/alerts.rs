@@ -17,10 +17,8 @@ pub(super) struct Alert {
 
 /// Findings that only repeat that a node is down.
 fn is_told(cluster: &ClusterStatus, finding: &Finding) -> bool {
-    cluster.nodes.iter().filter(|node| !node.is_up).any(|node| {
-        finding.node == node.node && finding.check == "reach"
-            || finding.detail.contains(&format!(" of node {} does not answer", node.node))
-    })
+    alerts::is_closed_port_of_dead_node(cluster, finding)
+        || finding.check == "reach" && cluster.nodes.iter().any(|node| !node.is_up && node.node == finding.node)
 }
 
 /// The worst first.

@@ -1,6 +1,6 @@
 //! Asks the cluster, round after round: one node for what all of them know, each node for itself.
 //!
-//! It goes on with another node when the one that it asks fails, as far as the log-in is good there: a member's own token is
+//! It goes on with another node when the one that it asks fails, as far as the login is good there: a member's own token is
 //! good for that member only.
 
 use std::collections::BTreeMap;

@@ -1,5 +1,7 @@
 //! A real browser: Debian's Chromium, led through WebDriver (W3C).
 
+mod keyboard;
+
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
@@ -49,7 +51,7 @@ fn wishes() -> Value {
         "--no-sandbox",
         "--disable-gpu",
         "--disable-dev-shm-usage",
-        "--window-size=1360,900",
+        "--window-size=1440,900",
     ];
     json!({
         // The certificates of a cluster are of its own CAs.
@@ -194,16 +196,27 @@ impl Browser {
         Ok(file)
     }
 
-    /// As its owner has set it for all pages: `light` or `dark`.
-    pub(crate) async fn likes(&self, scheme: &'static str) -> Result<()> {
+    /// The width of a telephone or of a desktop, and the colours that its owner has set for all pages: `light` or `dark`.
+    pub(crate) async fn looks(&self, is_narrow: bool, scheme: &str) -> Result<()> {
+        let (width, height) = if is_narrow { (390, 844) } else { (1440, 900) };
+        let parameters = json!({"width": width, "height": height, "deviceScaleFactor": 1, "mobile": is_narrow});
+        self.develop("Emulation.setDeviceMetricsOverride", parameters).await?;
         let parameters = json!({"features": [{"name": "prefers-color-scheme", "value": scheme}]});
         self.develop("Emulation.setEmulatedMedia", parameters).await
     }
 
-    /// As wide as a telephone is.
-    pub(crate) async fn narrow(&self) -> Result<()> {
-        let parameters = json!({"width": 390, "height": 844, "deviceScaleFactor": 1, "mobile": true});
-        self.develop("Emulation.setDeviceMetricsOverride", parameters).await
+    /// A telephone widens `innerWidth` to a page that is too wide, but not `clientWidth`.
+    pub(crate) async fn scrolls_sideways(&self) -> Result<bool> {
+        Ok(self.run("const page = document.documentElement; return page.scrollWidth > page.clientWidth").await? == true)
+    }
+
+    pub(crate) async fn gets_no_scripts(&self) -> Result<()> {
+        self.develop("Network.enable", json!({})).await?;
+        self.develop("Network.setBlockedURLs", json!({"urls": ["*.js*"]})).await
+    }
+
+    pub(crate) async fn is_in_zone(&self, zone: &str) -> Result<()> {
+        self.develop("Emulation.setTimezoneOverride", json!({"timezoneId": zone})).await
     }
 
     /// Sends so many bytes in a second at most; `None`: as many as it can.

@@ -4,6 +4,7 @@ mod accounts;
 mod automation;
 mod certificates;
 mod configuration;
+mod forms;
 mod members;
 mod people;
 mod routes;
@@ -11,6 +12,7 @@ mod secret;
 mod setup;
 mod statistics;
 mod tasks;
+mod without_mouse;
 mod work;
 
 use anyhow::{Result, ensure};
@@ -117,7 +119,7 @@ async fn the_cluster_is_watched_while_a_node_dies_and_the_lead_moves() -> Result
     browser.click("tbody tr:nth-child(2) form[action$=handover] button").await?;
     let question = browser.confirm().await?;
     ensure!(question.contains("the primary? Partners will not notice"), "{question}");
-    browser.reads("[role=status]", "The primary was changed").await?;
+    browser.reads("[role=status]", "The primary is now node 2").await?;
     browser.reads("tbody tr:nth-child(2)", "primary").await?;
     let primary = scene.status_of(2).await?.nodes.into_iter().find(|node| node.role == NodeRole::Primary);
     assert_eq!(primary.map(|node| node.node.0), Some(2));
@@ -220,7 +222,15 @@ async fn who_may_only_look_sees_no_buttons_and_is_refused() -> Result<()> {
 }
 
 /// The pages of the console, in a cluster with one file of `alice`.
-const PAGES: [&str; 35] = [
+const PAGES: [&str; 43] = [
+    "activity",
+    "groups",
+    "groups/dealers",
+    "schedules",
+    "quarantine",
+    "integrations/new",
+    "integrations/new-sign-on",
+    "integrations/new-edge",
     "overview",
     "attention",
     "search?q=a",
@@ -264,30 +274,24 @@ async fn every_page_is_for_everybody_in_light_and_dark() -> Result<()> {
     let receiver = Receiver::start(0, Behaviour::Answer("404 Not Found"))?;
     scene.partner("alice", &["checksum", &format!("webhook={}", receiver.url)]).await?;
     scene.upload(0, "alice", "a.txt", b"hello".to_vec()).await?;
+    scene.run("group set dealers").await?;
     let browser = Browser::start().await?;
     browser.open(&console(&scene, 0, "login")).await?;
     let mut barriers = browser.barriers().await?;
     log_in(&browser, ADAS_PASSWORD).await?;
     browser.arrives_at("/console/overview").await?;
-    for scheme in ["light", "dark"] {
-        browser.likes(scheme).await?;
+    // On a telephone, tables scroll in their panels, and the page itself does not.
+    for (is_narrow, scheme, look) in [(false, "light", "wide-light"), (true, "dark", "narrow-dark")] {
+        browser.looks(is_narrow, scheme).await?;
         for page in PAGES {
             browser.open(&console(&scene, 0, page)).await?;
+            browser.picture(&format!("{}-{look}", picture_name(page))).await?;
             browser.unfold().await?;
             let found = browser.barriers().await?;
-            barriers.extend(found.into_iter().map(|barrier| format!("{page} ({scheme}): {barrier}")));
-            browser.picture(&format!("{}-{scheme}", picture_name(page))).await?;
-        }
-    }
-    // On a telephone tables scroll in their panels, and the page itself does not.
-    browser.narrow().await?;
-    for page in PAGES {
-        browser.open(&console(&scene, 0, page)).await?;
-        browser.unfold().await?;
-        browser.picture(&format!("{}-narrow", picture_name(page))).await?;
-        let wider = browser.run("return document.documentElement.scrollWidth - window.innerWidth").await?;
-        if wider.as_i64() > Some(0) {
-            barriers.push(format!("{page} is {wider} pixels wider than a telephone"));
+            barriers.extend(found.into_iter().map(|barrier| format!("{page} ({look}): {barrier}")));
+            if browser.scrolls_sideways().await? {
+                barriers.push(format!("{page} ({look}) scrolls sideways"));
+            }
         }
     }
     ensure!(barriers.is_empty(), "{barriers:#?}");

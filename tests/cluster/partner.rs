@@ -254,8 +254,8 @@ async fn the_page_is_for_everybody() -> Result<()> {
         .await?;
     scene.upload(0, "alice", "in/b.txt", vec![1; 123_456]).await?;
     let browser = at(&scene, 0).await?;
-    for scheme in ["light", "dark"] {
-        browser.likes(scheme).await?;
+    for (is_narrow, scheme) in [(false, "light"), (true, "dark")] {
+        browser.looks(is_narrow, scheme).await?;
         for (path, name) in [
             ("web/login", "login"),
             ("web/files/", "top"),
@@ -268,13 +268,9 @@ async fn the_page_is_for_everybody() -> Result<()> {
             browser.unfold().await?;
             let barriers = browser.barriers().await?;
             ensure!(barriers.is_empty(), "{path}, {scheme}: {barriers:#?}");
+            ensure!(!browser.scrolls_sideways().await?, "{path} scrolls sideways");
             browser.picture(&format!("partner-{name}-{scheme}")).await?;
         }
     }
-    browser.narrow().await?;
-    browser.open(&page(&scene, 0, "web/files/in/")).await?;
-    let overflow = browser.run("return document.documentElement.scrollWidth - window.innerWidth").await?;
-    ensure!(overflow.as_i64().is_some_and(|pixels| pixels <= 0), "the page is too wide for a telephone: {overflow}");
-    browser.picture("partner-telephone").await?;
     browser.close().await
 }

@@ -146,7 +146,7 @@ async fn states_are_compared_and_a_repair_is_made_or_refused_while_nothing_is_wr
     assert_eq!(repaired["node"], third as u64 + 1);
     assert!(verify(&scene, other).await?.is_equal);
     let leader_id = (leader + 1).to_string();
-    for (node, part) in [(leader_id.as_str(), "hand the lead over first"), ("9", "there is no member 9")] {
+    for (node, part) in [(leader_id.as_str(), "make another node primary first"), ("9", "there is no member 9")] {
         let refused = scene.cluster.command(other, &["sync", "repair", node]).await.unwrap_err().to_string();
         assert!(refused.contains(part), "{part} is missing in {refused}");
     }

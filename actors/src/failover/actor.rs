@@ -49,7 +49,7 @@ impl FailoverActor {
         self.levels.retain(|node, _| links.iter().any(|link| link.node == *node));
         for LinkView { node, level, last_error, .. } in links {
             if self.levels.insert(*node, *level) != Some(*level) {
-                tracing::info!(%node, ?level, error = last_error.as_deref(), "the link to a peer changed");
+                tracing::info!(%node, link = level.name(), error = last_error.as_deref(), "the link to a peer changed");
             }
         }
     }
@@ -66,7 +66,7 @@ impl FailoverActor {
                 ctx.offload(async move { raft.campaign().await }, |_, answer, _| log_failure("election", answer));
             }
             Effect::TransferLeadership { to, reason } => {
-                tracing::warn!(%to, reason, "handing the lead over");
+                tracing::warn!(%to, reason, "handing the primary role over");
                 let transfer = async move { raft.transfer_leadership(to).await };
                 ctx.offload(transfer, |_, answer, _| log_failure("hand-over", answer));
             }

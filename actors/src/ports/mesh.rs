@@ -51,6 +51,16 @@ pub enum LinkLevel {
 }
 
 impl LinkLevel {
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Self::Connecting { .. } => "connecting",
+            Self::Connected { .. } => "connected",
+            Self::Gone { .. } => "gone",
+            Self::Left { .. } => "left",
+            Self::Silent { .. } => "silent",
+        }
+    }
+
     /// Whether signs of life come in time.
     pub fn is_connected(self) -> bool {
         matches!(self, Self::Connected { .. })

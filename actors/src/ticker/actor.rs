@@ -52,7 +52,7 @@ impl Supervised for TickerActor {
                     "this node's clock is wrong, most others' differ from it: set it, best by NTP"
                 );
             }
-            None if was_wrong => tracing::info!("this node's clock is right again"),
+            None if was_wrong => tracing::info!("this node's clock is in sync again"),
             _ => {}
         }
         if let Some(now_ms) = tick_ms {

@@ -197,21 +197,21 @@ pub const CATALOGUE: &[Parameter] = &[
         (1, DAY_S),
         "900",
         Unit::Seconds,
-        "How long an administrator is locked out after too many failed log-ins.",
+        "How long an administrator is locked out after too many failed logins.",
     ),
     integer(
         LOCKOUT_WINDOW,
         (1, DAY_S),
         "600",
         Unit::Seconds,
-        "Time within which failed log-ins of an administrator are counted together.",
+        "Time within which failed logins of an administrator are counted together.",
     ),
     integer(
         LOGIN_FAILURES,
         (0, 1000),
         "10",
         Unit::None,
-        "Failed log-ins of an administrator before the log-in is locked; 0: it never is.",
+        "Failed logins of an administrator before the login is locked; 0: it never is.",
     ),
     integer(
         SESSION_IDLE_TIMEOUT,
@@ -279,7 +279,7 @@ pub const CATALOGUE: &[Parameter] = &[
         CLUSTER_FAIL_BACK,
         Kind::Choice(&["manual", "auto"]),
         "manual",
-        "Whether a node earlier in the servers list takes the lead back when it has caught up.",
+        "Whether a node earlier in the servers list becomes the primary again when it has caught up.",
     ),
     word(
         CLUSTER_MODE,

@@ -2,6 +2,8 @@
 "use strict";
 
 const EVERY_MS = 2000;
+// A form that takes longer shows a progress bar.
+const SLOW_MS = 400;
 
 // Times are shown in the browser's zone, those of today without the date; UTC when the pointer rests on them.
 const zoned = new Intl.DateTimeFormat(undefined, { year: "numeric", month: "2-digit", day: "2-digit", hour: "2-digit", minute: "2-digit", second: "2-digit", hourCycle: "h23" });
@@ -13,6 +15,20 @@ function localTimes(root) {
     time.title = time.textContent;
     time.textContent = (at.toDateString() === today ? clock : zoned).format(at);
   }
+}
+
+// Filters take times in the browser's zone, too. The address keeps them in UTC.
+function localFilter(form) {
+  const inputs = [...form.querySelectorAll("[type=datetime-local]")];
+  const toMinute = (ms) => new Date(ms).toISOString().slice(0, 16);
+  for (const input of inputs.filter((one) => one.value)) {
+    const at = new Date(`${input.value}Z`);
+    input.value = toMinute(at - at.getTimezoneOffset() * 60000);
+  }
+  for (const note of form.querySelectorAll("[data-utc]")) note.hidden = true;
+  form.addEventListener("formdata", ({ formData }) => {
+    for (const input of inputs.filter((one) => one.value)) formData.set(input.name, toMinute(input.value));
+  });
 }
 
 // Seconds to a point in time, counted down between the refreshes of a live part.
@@ -52,10 +68,14 @@ function complain(form, field, text, code) {
   const input = field && [...form.elements].find((one) => one.name === field && one.type !== "hidden");
   if (!input) {
     const note = element("p", form, text, "error");
+    note.tabIndex = -1;
+    // The next refresh would replace a live part, and the note with it.
+    form.closest("[data-live]")?.before(note);
     note.dataset.code = code ?? "";
     note.setAttribute("role", "alert");
     return;
   }
+  input.closest("details")?.setAttribute("open", "");
   const note = element("span", input.closest("label") ?? input.parentNode, text, "error");
   note.id = `error-${field}`;
   note.dataset.code = code ?? "";
@@ -63,11 +83,12 @@ function complain(form, field, text, code) {
   input.setAttribute("aria-describedby", note.id);
 }
 function forgive(form) {
+  for (const note of document.querySelectorAll("p.error")) note.remove();
   for (const note of form.querySelectorAll(".error")) note.remove();
   for (const input of form.querySelectorAll("[aria-invalid]")) { input.removeAttribute("aria-invalid"); input.removeAttribute("aria-describedby"); }
 }
 function focusFirst(form) {
-  (form.querySelector("[aria-invalid]") ?? form.querySelector(".error"))?.focus();
+  (form.querySelector("[aria-invalid]") ?? document.querySelector("p.error"))?.focus();
 }
 
 function save(name, contents) {
@@ -79,16 +100,17 @@ function save(name, contents) {
 }
 
 // The answer to a form takes the place of the page, as if the browser had sent it.
-function show(text, url) {
+function show(text, url, isRedirected) {
   const page = new DOMParser().parseFromString(text, "text/html");
   const main = page.getElementById("main");
   if (!page.body.classList.contains("app") || !main) return window.location.assign(url);
-  window.history.pushState(null, "", url);
+  // The address of a form cannot be loaded again.
+  if (isRedirected) window.history.pushState(null, "", url);
   document.title = page.title;
   document.querySelector(".side nav").replaceWith(page.querySelector(".side nav"));
   document.getElementById("main").replaceWith(main);
   begin(main);
-  const place = window.location.hash && document.getElementById(window.location.hash.slice(1));
+  const place = document.getElementById(new URL(url).hash.slice(1));
   if (place) place.scrollIntoView(); else window.scrollTo(0, 0);
   main.focus({ preventScroll: true });
 }
@@ -101,7 +123,9 @@ async function send(form, button) {
   const fields = new FormData(form, button);
   const target = new URL(button?.getAttribute("formaction") ?? form.getAttribute("action") ?? window.location.href, window.location.href);
   if (button) button.disabled = true;
-  form.setAttribute("aria-busy", "true");
+  const progress = document.createElement("progress");
+  progress.setAttribute("aria-label", "In progress");
+  const slow = setTimeout(() => (button ?? form).after(progress), SLOW_MS);
   try {
     const answer = await fetch(target, { method: "POST", body: isUpload ? fields : new URLSearchParams(fields) });
     const name = /attachment; filename="([^"]+)"/.exec(answer.headers.get("Content-Disposition") ?? "");
@@ -109,20 +133,21 @@ async function send(form, button) {
     const text = await answer.text();
     const problem = new DOMParser().parseFromString(text, "text/html");
     const reasons = problem.querySelectorAll(".reasons [data-field]");
-    if (answer.ok || reasons.length === 0) return show(text, answer.redirected ? answer.url : target);
+    if (answer.ok || reasons.length === 0) return show(text, answer.redirected ? answer.url : target, answer.redirected);
     for (const reason of reasons) complain(form, reason.dataset.field, reason.querySelector(".reason").textContent, reason.dataset.code);
     focusFirst(form);
   } catch {
     complain(form, "", "The node did not answer. Check whether the change was made before you repeat it.");
   } finally {
     if (button) button.disabled = false;
-    form.removeAttribute("aria-busy");
+    clearTimeout(slow);
+    progress.remove();
   }
 }
 
 document.addEventListener("submit", async (event) => {
   const [form, button] = [event.target, event.submitter];
-  // The log-out may lead to another site, which only the browser itself can open.
+  // The logout may lead to another site, which only the browser itself can open.
   if (form.method !== "post" || !document.body.classList.contains("app") || "leaves" in form.dataset) return;
   event.preventDefault();
   forgive(form);
@@ -132,8 +157,10 @@ document.addEventListener("submit", async (event) => {
     if (wrong.length > 0) return focusFirst(form);
   }
   const question = button?.dataset.confirm ?? form.dataset.confirm;
-  if (question && !await ask(question, button?.textContent ?? "OK", button?.classList.contains("danger"))) return;
-  await send(form, button);
+  // A live part keeps this form until it is answered.
+  form.setAttribute("aria-busy", "true");
+  if (!question || await ask(question, button?.textContent ?? "OK", button?.classList.contains("danger"))) await send(form, button);
+  form.removeAttribute("aria-busy");
 });
 
 // Back to a form that was refused. A link to its page would be a new one; the browser may have kept what was typed.
@@ -196,6 +223,9 @@ function readable(chart) {
 function prepare(root) {
   localTimes(root);
   countDown();
+  for (const form of root.querySelectorAll(".filter:has([data-utc])")) localFilter(form);
+  // The keyboard has to reach a table in order to scroll it.
+  for (const box of root.querySelectorAll(".scroll:not(:has(a, button))")) box.tabIndex = 0;
   for (const chart of root.querySelectorAll(".chart")) readable(chart);
   for (const form of root.querySelectorAll("form[method=post]")) form.noValidate = true;
   for (const button of root.querySelectorAll("[data-copy]")) {
@@ -232,6 +262,18 @@ function isInUse(part) {
 }
 
 const seen = new WeakMap();
+// The last answer must not stay green while the node is gone.
+function showNoConnection(part) {
+  seen.delete(part);
+  part.querySelector(".health").className = "health bad";
+  part.querySelector("ul").replaceChildren();
+  element("li", part.querySelector("ul"), "This node does not answer. Any other node has the same console.", "muted");
+  const summary = part.querySelector("summary");
+  summary.replaceChildren();
+  element("span", summary, "", "dot bad");
+  summary.append(" No connection");
+}
+
 async function refresh(part) {
   const offline = document.querySelector("[data-offline]");
   try {
@@ -249,6 +291,7 @@ async function refresh(part) {
     replace(part, text);
   } catch {
     if (offline) offline.hidden = false;
+    if (part.id === "health") showNoConnection(part);
   }
   const attention = document.querySelector("[data-attention]")?.dataset.attention;
   for (const count of document.querySelectorAll("[data-count]")) {

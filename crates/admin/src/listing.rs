@@ -1,21 +1,25 @@
 //! Lists as people read them: counted, sorted by a column, in numbered pages, and as tables for spreadsheets.
 
-use std::cmp::Ordering;
-
 use actix_web::HttpResponse;
 
 use crate::error::ApiError;
 
+/// Rows of one table for spreadsheets: some 15 MB.
+pub(crate) const TABLE_ROWS_MAX: usize = 100_000;
+
 /// Which rows of a list.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Part {
     pub(crate) skip: usize,
     pub(crate) take: usize,
+    /// The name of a column, with `-` before it for descending order. Empty: rows stay in the order in which they come.
+    pub(crate) sort: String,
 }
 
 impl Part {
-    /// For a table: some 15 MB.
-    pub(crate) const TABLE: Self = Self { skip: 0, take: 100_000 };
+    pub(crate) fn first(take: usize) -> Self {
+        Self { skip: 0, take, sort: String::new() }
+    }
 }
 
 /// A part of a list, and how long the whole list is.
@@ -31,12 +35,20 @@ impl<T> Found<T> {
     }
 }
 
-/// How to compare two rows; `None`: they stay in the order in which they come.
-pub(crate) type Order<R> = Option<fn(&R, &R) -> Ordering>;
+/// The value by which a row is sorted.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum SortKey<'a> {
+    Number(u64),
+    Text(&'a str),
+}
 
-/// Counts all rows, and keeps a part of them.
-pub(crate) fn select<'a, R>(rows: impl Iterator<Item = &'a R>, order: Order<R>, part: Part) -> Found<&'a R> {
-    let Some(compare) = order else {
+/// Counts all rows, and keeps a part of them. `key` gives the value of a row in a column.
+pub(crate) fn select<R>(
+    rows: impl Iterator<Item = R>,
+    part: &Part,
+    key: impl for<'a> Fn(&'a R, &str) -> SortKey<'a>,
+) -> Found<R> {
+    if part.sort.is_empty() {
         let (mut items, mut total) = (Vec::new(), 0);
         for row in rows {
             if total >= part.skip && items.len() < part.take {
@@ -45,11 +57,18 @@ pub(crate) fn select<'a, R>(rows: impl Iterator<Item = &'a R>, order: Order<R>, 
             total += 1;
         }
         return Found { items, total };
-    };
-    let mut all: Vec<&R> = rows.collect();
-    all.sort_by(|one, other| compare(one, other));
-    let total = all.len();
-    Found { items: all.into_iter().skip(part.skip).take(part.take).collect(), total }
+    }
+    let mut all: Vec<Option<R>> = rows.map(Some).collect();
+    let column = part.sort.trim_start_matches('-');
+    let places = sorted_places(all.iter().flatten().map(|row| key(row, column)).zip(0..).collect(), part);
+    Found { total: all.len(), items: places.into_iter().filter_map(|place| all[place].take()).collect() }
+}
+
+/// Rows with equal keys keep their order.
+fn sorted_places(mut keys: Vec<(SortKey<'_>, usize)>, part: &Part) -> Vec<usize> {
+    let is_descending = part.sort.starts_with('-');
+    keys.sort_by(|(one, _), (other, _)| if is_descending { other.cmp(one) } else { one.cmp(other) });
+    keys.into_iter().skip(part.skip).take(part.take).map(|(_, place)| place).collect()
 }
 
 /// By which Excel knows that a file is UTF-8.
@@ -84,14 +103,18 @@ mod tests {
 
     #[test]
     fn a_part_is_taken_and_all_are_counted() {
-        let rows = [3, 1, 2, 5, 4];
-        let part = Part { skip: 1, take: 2 };
-        assert_eq!(select(rows.iter(), None, part), Found { items: vec![&1, &2], total: 5 });
-        assert_eq!(
-            select(rows.iter(), Some(|one, other| other.cmp(one)), part),
-            Found { items: vec![&4, &3], total: 5 }
-        );
-        assert_eq!(select(rows.iter(), None, Part { skip: 9, take: 2 }), Found { items: vec![], total: 5 });
+        let found = |skip, sort: &str| {
+            let part = Part { skip, take: 2, sort: sort.to_owned() };
+            select([3, 1, 2, 5, 4].into_iter(), &part, |row, column| match column {
+                "parity" => SortKey::Number(row % 2),
+                _ => SortKey::Number(*row),
+            })
+        };
+        assert_eq!(found(1, ""), Found { items: vec![1, 2], total: 5 });
+        assert_eq!(found(1, "value").items, [2, 3]);
+        assert_eq!(found(1, "-value").items, [4, 3]);
+        assert_eq!(found(0, "-parity").items, [3, 1]);
+        assert_eq!(found(9, "value"), Found { items: vec![], total: 5 });
     }
 
     #[test]

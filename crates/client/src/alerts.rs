@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use flotilla_model::Integration;
 use jiff::Timestamp;
 
-use crate::api::{ClusterNode, ClusterStatus, FindingLevel, IntegrationProblem, NodeRole, NodeStatus, to_ms};
+use crate::api::{ClusterNode, ClusterStatus, Finding, FindingLevel, IntegrationProblem, NodeRole, NodeStatus, to_ms};
 
 /// Entries of the log that a node may be behind before it is mentioned.
 const LAG_ENTRIES_MAX: u64 = 10_000;
@@ -66,10 +66,21 @@ fn is_down(node: &ClusterNode) -> bool {
     !node.is_up || node.role == NodeRole::Down
 }
 
+/// Whether a finding of the doctor only repeats that a node is down.
+pub fn is_closed_port_of_dead_node(cluster: &ClusterStatus, finding: &Finding) -> bool {
+    let mut down = cluster.nodes.iter().filter(|node| is_down(node));
+    down.any(|node| finding.detail.contains(&format!(" of node {} does not answer", node.node)))
+}
+
 fn of_node(cluster: &ClusterStatus, node: &ClusterNode, has_quorum: bool, now: Timestamp) -> Option<Alert> {
     let (name, page) = (cluster.label(node.node), format!("cluster/nodes/{}", node.node));
     if node.version.is_empty() {
-        return Some(alert(Warning, format!("{name} has joined and was never started."), "", page));
+        return Some(alert(
+            Warning,
+            format!("{name} has joined and was never started."),
+            "It serves no partners yet.",
+            page,
+        ));
     }
     if is_down(node) {
         // Without a majority the log declares nobody lost, and its time is that of the last start.
@@ -84,14 +95,24 @@ fn of_node(cluster: &ClusterStatus, node: &ClusterNode, has_quorum: bool, now: T
     if let Some(link) = node.link.as_ref().filter(|link| !link.is_connected) {
         let seer = cluster.label(cluster.answered_by);
         let why = link.failure.as_deref().map_or_else(String::new, |why| format!(": {why}"));
-        return Some(alert(Failed, format!("{name} cannot be reached from {seer}{why}."), "", page));
+        return Some(alert(
+            Failed,
+            format!("{name} cannot be reached from {seer}{why}."),
+            "New files get their copies on other nodes.",
+            page,
+        ));
     }
     if let Some(index) = node.differs_at_index {
         let text = format!("The data of {name} differs from that of the other nodes since log index {index}.");
         return Some(alert(Failed, text, "Repair it on the page Synchronisation.", "cluster/sync"));
     }
     let lag = node.lag_entries.filter(|lag| *lag > LAG_ENTRIES_MAX)?;
-    Some(alert(Warning, format!("{name} is {lag} log entries behind."), "", page))
+    Some(alert(
+        Warning,
+        format!("{name} is {lag} log entries behind."),
+        "Partners who use it may wait for their answers.",
+        page,
+    ))
 }
 
 /// Nodes that serve partners while others are down.
@@ -161,6 +182,8 @@ fn of_integrations(nodes: &[&NodeStatus]) -> Vec<Alert> {
             Integration::TRACKING => "Transfers continue; their records are sent later.",
             Integration::STORE => "Files that have moved there cannot be downloaded.",
             Integration::PGP_KEY => "An expired key neither encrypts nor signs.",
+            "directory" | "sign-on" => "Its people cannot log in. Local accounts and open sessions keep working.",
+            "edge" => "Partners may be unable to connect through it.",
             _ => "",
         };
         let text = format!("The integration {} has a problem: {}.", row.name, row.problem);

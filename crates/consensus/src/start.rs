@@ -109,7 +109,7 @@ fn open_storage(disk: Arc<dyn Disk>, settings: LogSettings, payloads: &PayloadSt
         _ => {
             // The file that is there stays good if there is no room for the next.
             if is_in_place && let Err(error) = restored::record(disk.as_ref()) {
-                tracing::warn!(%error, "the data directory cannot be marked anew");
+                tracing::warn!(%error, "the data directory cannot be marked again");
             }
             Ok(Storage { log, snapshots, machine, is_in_place })
         }

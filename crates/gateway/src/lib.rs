@@ -1,7 +1,7 @@
 //! HTTPS for partners: their files with HTTP Basic, folder listings and as much WebDAV as rclone needs; resumable uploads (tus 1.0.0);
 //! events of applications, published and followed; a page for browsers.
 //!
-//! A [`Gateway`] reads HTTP and writes answers. Log-ins, the file space and uploads are those of [`flotilla_partners`], as for every
+//! A [`Gateway`] reads HTTP and writes answers. Logins, the file space and uploads are those of [`flotilla_partners`], as for every
 //! protocol.
 //!
 //! The phases of a request, in order:
@@ -11,7 +11,7 @@
 //! | accept, TLS, bounds and timeouts of the connection | `server/{listener,connections,connection}` |
 //! | `Expect: 100-continue`: a PUT is refused before its body | `server/service`, `files/upload` |
 //! | dispatch by path and method | `server/service` |
-//! | log-in: password or session, with a limit for wrong passwords | `access` |
+//! | login: password or session, with a limit for wrong passwords | `access` |
 //! | path, headers and conditions are read | `request` |
 //! | a file: upload, download, listing, removal | `files` |
 //! | a resumable upload | `resumable` |

@@ -36,7 +36,7 @@ pub(crate) fn own_credentials(pki: &Store) -> Result<Credentials> {
     Ok(Credentials::new_unproven(CredentialsParts { local: own.parts().local.clone(), trust, revoked })?)
 }
 
-/// A node that starts with a wrong clock may issue itself a certificate that is of no use once the clock is right. The others refuse
+/// A node that starts with a wrong clock may issue itself a certificate that is of no use once the clock is in sync. The others refuse
 /// it then, and renewals wait until the log says that the node is there: so while it starts, this looks after its certificate.
 pub(crate) async fn follow_clock(pki: &Store, ports: &PortCredentials) -> Infallible {
     loop {

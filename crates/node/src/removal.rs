@@ -60,7 +60,7 @@ impl Removal {
             refused_rounds = if is_refused_by_all(&links) { refused_rounds + 1 } else { 0 };
             if LOOK_EVERY * refused_rounds == WARN_AFTER {
                 tracing::error!(
-                    "every other node refuses this one: if it was removed from the cluster, it has to join anew with an \
+                    "every other node refuses this one: if it was removed from the cluster, it has to join again with an \
                      empty folder; else compare secret and CAs ('flotilla doctor')"
                 );
             }

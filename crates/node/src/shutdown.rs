@@ -174,7 +174,7 @@ async fn leave_leadership(consensus: &flotilla_consensus::Consensus, id: NodeId)
     };
     let Some(successor) = view.state.servers().iter().copied().find(is_able) else { return };
     if let Err(error) = consensus.transfer_leadership(successor).await {
-        tracing::info!(%error, "the lead is not handed over");
+        tracing::info!(%error, "the primary role is not handed over");
         return;
     }
     let mut changes = consensus.watch_status();

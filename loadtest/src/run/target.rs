@@ -139,7 +139,7 @@ impl Target {
     /// Number of the node that leads, as most recent as any node knows.
     pub(crate) async fn find_primary(&self) -> Result<u16> {
         let status = self.ask(Client::cluster).await?;
-        let leads = status.primary.context("no node leads at the moment")?;
+        let leads = status.primary.context("there is no primary at the moment")?;
         let node = status.nodes.iter().find(|node| node.node == leads).context("the primary is no member")?;
         let entrances = self.entrances();
         let primary = entrances.iter().find(|entrance| entrance.administrator.url() == node.admin_url);

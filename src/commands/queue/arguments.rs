@@ -67,7 +67,7 @@ pub(crate) enum QueueCommand {
         #[command(flatten)]
         selection: SelectionArguments,
     },
-    /// Give dead, doubtful or waiting events up.
+    /// Discard failed, unclear or waiting events.
     ///
     /// With --all: those of --state dead, unless it says otherwise.
     #[command(after_help = exit_codes::CHANGES)]

@@ -19,7 +19,7 @@ CPU         of its process; 100 % is one processor
 transfers   uploads and downloads that run now
 depth       events that are ready, wait, are blocked or in work
 alerts      ! does not work   ~ may not for long
--           not known: a node's own numbers need a log-in that is
+-           not known: a node's own numbers need a login that is
             good on every node, and its CA";
 
 pub(super) fn draw(frame: &mut Frame<'_>, area: Rect) {

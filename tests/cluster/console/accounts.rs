@@ -55,7 +55,7 @@ async fn a_session_and_an_upload_of_a_partner_are_seen_and_ended() -> Result<()>
     ensure!(question.contains("has to log in again"), "{question}");
     browser.reads("[role=status]", "The session was ended").await?;
     browser.reads("#sessions .empty", "Nobody is logged in").await?;
-    wait_until("the partner is led to the log-in", DEADLINE, async || {
+    wait_until("the partner is led to the login", DEADLINE, async || {
         alice.open(&partner::page(&scene, 2, "web/files/")).await?;
         Ok((alice.path().await? == "/web/login").then_some(()))
     })
@@ -67,8 +67,8 @@ async fn a_session_and_an_upload_of_a_partner_are_seen_and_ended() -> Result<()>
 /// With rows in both tables, which [`super::every_page_is_for_everybody_in_light_and_dark`] does not see.
 async fn is_for_everybody(browser: &Browser, url: &str) -> Result<()> {
     for scheme in ["dark", "light"] {
-        browser.likes(scheme).await?;
-        // Anew: on a page that is shown already, the colours of buttons are on their way for a moment.
+        browser.looks(false, scheme).await?;
+        // Loaded again: on a page that is shown already, the colours of buttons are on their way for a moment.
         browser.open(url).await?;
         let barriers = browser.barriers().await?;
         ensure!(barriers.is_empty(), "{scheme}: {barriers:#?}");

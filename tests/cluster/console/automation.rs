@@ -9,11 +9,8 @@ use crate::common::Scene;
 
 async fn look(browser: &Browser, name: &str) -> Result<()> {
     browser.picture(name).await?;
-    let (barriers, wider) = (
-        browser.barriers().await?,
-        browser.run("return document.documentElement.scrollWidth > window.innerWidth").await?,
-    );
-    ensure!(barriers.is_empty() && wider == false, "{name}: {barriers:#?}, scrolls sideways: {wider}");
+    let (barriers, wider) = (browser.barriers().await?, browser.scrolls_sideways().await?);
+    ensure!(barriers.is_empty() && !wider, "{name}: {barriers:#?}, scrolls sideways: {wider}");
     Ok(())
 }
 
@@ -60,6 +57,15 @@ async fn a_scanner_and_a_schedule_are_set_up_in_forms() -> Result<()> {
     browser.click("tbody button").await?;
     scene.shows("schedule show alice archive", "moved to old/<b>.exe").await?;
 
+    // A run that an operator discards has no page any more.
+    scene.run("schedule set alice empty --every 1h --paused --step 'select folder=none required'").await?;
+    let event = scene.run("schedule run alice empty").await?["last_run"]["event"].clone();
+    scene.shows("schedule show alice empty", "dead").await?;
+    browser.open(&console(&scene, 0, &format!("queue/events/{event}"))).await?;
+    browser.click(".deeds button.danger").await?;
+    browser.confirm().await?;
+    browser.reads("tbody tr:nth-child(2)", "discarded").await?;
+
     scene.run("pgp generate ours --user-id bank").await?;
     for form in ["wide", "narrow"] {
         for page in
@@ -68,8 +74,7 @@ async fn a_scanner_and_a_schedule_are_set_up_in_forms() -> Result<()> {
             browser.open(&console(&scene, 0, page)).await?;
             look(&browser, &format!("{}-{form}", picture_name(page))).await?;
         }
-        browser.narrow().await?;
-        browser.likes("dark").await?;
+        browser.looks(true, "dark").await?;
     }
     browser.close().await
 }

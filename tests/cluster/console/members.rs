@@ -1,4 +1,4 @@
-//! Servers join and leave from the browser; their states are compared and mended.
+//! Servers join and leave from the browser; their states are compared and repaired.
 
 use std::path::Path;
 

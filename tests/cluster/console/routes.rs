@@ -69,7 +69,7 @@ async fn a_route_is_tried_on_a_file_before_it_is_set() -> Result<()> {
     scene.converged().await?;
     browser.click("button[value=set]").await?;
     browser.confirm().await?;
-    browser.reads(".alert.bad:not([hidden])", "Somebody else has changed this").await?;
+    browser.reads("p.error", "Somebody else has changed this").await?;
     browser.open(&console(&scene, 2, "routes/edit?account=alice")).await?;
     browser.click("button[value=remove]").await?;
     browser.confirm().await?;

@@ -37,9 +37,10 @@ async fn three_servers_are_set_up_by_hand() -> Result<()> {
         processes.push(run(&config)?);
     }
     browser.open(&console(&scene, 0, "setup")).await?;
-    browser.reads(".note", "14 of 14").await?;
+    browser.reads("[data-live] .checklist:not(:has(.warn, .bad))", "3 nodes run").await?;
     // The hosts are looked at when the page is opened: all servers are up by now.
     browser.open(&console(&scene, 0, "setup")).await?;
+    browser.reads(".note", "15 of 15").await?;
     browser.reads(".checklist li.ok", "forward and reverse").await?;
     browser.picture("setup-by-hand").await?;
     browser.open(&console(&scene, 0, "cluster")).await?;
@@ -52,19 +53,19 @@ async fn three_servers_are_set_up_by_hand() -> Result<()> {
 async fn the_checklist_follows_what_is_done() -> Result<()> {
     let scene = Scene::with_administrator(3, "operator").await?;
     let browser = at(&scene, 0, "setup").await?;
-    browser.reads(".note", "14 of 14").await?;
+    browser.reads(".note", "15 of 15").await?;
     browser.reads(".checklist li.ok", "forward and reverse").await?;
     browser.picture("setup").await?;
     // The page is not loaded again for this.
     scene.cluster.command(1, &["tm", "stop", "2"]).await?;
     browser.reads(".checklist li.warn", "Stopped on").await?;
-    browser.reads(".note", "13 of 14").await?;
+    browser.reads(".note", "14 of 15").await?;
     browser.click(".checklist li.warn a").await?;
     browser.arrives_at("/console/control").await?;
     browser.click("tbody tr:nth-child(2) button.primary").await?;
     browser.reads("[role=status]", "processes events again").await?;
     browser.open(&console(&scene, 0, "setup")).await?;
-    browser.reads(".note", "14 of 14").await?;
+    browser.reads(".note", "15 of 15").await?;
     let alias = "a[href='/console/parameters/Cluster.Crypto.Alias']";
     ensure!(browser.has(alias).await?, "the alias has no page");
     browser.close().await

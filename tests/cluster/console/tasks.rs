@@ -1,6 +1,6 @@
 //! The tasks of an operator's day, each as short as it can be.
 
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
 use flotilla_local::wait_until;
@@ -60,8 +60,7 @@ async fn a_partner_is_added_with_a_drawn_password_and_logs_in_with_it() -> Resul
     let scene = Scene::with_administrator(1, "administrator").await?;
     // On a telephone, in the dark.
     let browser = at(&scene, 0, "overview").await?;
-    browser.narrow().await?;
-    browser.likes("dark").await?;
+    browser.looks(true, "dark").await?;
     browser.click("a[href='/console/new-partner']").await?;
     browser.fill("[name=name]", "nordic wind").await?;
     browser.fill("[name=quota_mb]", "a lot").await?;
@@ -91,20 +90,34 @@ async fn a_partner_is_added_with_a_drawn_password_and_logs_in_with_it() -> Resul
 
 #[tokio::test]
 async fn a_dead_node_is_told_on_every_open_page() -> Result<()> {
-    let mut scene = Scene::with_administrator(3, "auditor").await?;
+    let mut scene = Scene::with_administrator(3, "operator").await?;
     let browser = at(&scene, 0, "accounts").await?;
     browser.reads("#health summary", "Healthy").await?;
-    let begun = Instant::now();
-    scene.cluster.nodes[2].kill()?;
-    browser.reads("#health summary", "1 of 3 nodes down").await?;
-    eprintln!("an open page told it after {} ms", begun.elapsed().as_millis());
+    // A busy machine may delay one try.
+    let mut times = Vec::new();
+    loop {
+        let begun = Instant::now();
+        scene.cluster.nodes[2].kill()?;
+        browser.reads("#health summary", "1 of 3 nodes down").await?;
+        times.push(begun.elapsed());
+        if begun.elapsed() < Duration::from_secs(2) {
+            break;
+        }
+        ensure!(times.len() < 4, "the page took {times:?}");
+        scene.cluster.start_node(2)?;
+        browser.reads("#health summary", "Healthy").await?;
+    }
     browser.click("#health summary").await?;
     browser.picture("health").await?;
     scene.cluster.nodes[1].kill()?;
     browser.reads("#health summary", "No majority").await?;
+    browser.open(&console(&scene, 0, "cluster")).await?;
+    ensure!(!browser.has("form[action$=handover]").await?, "a dead node is offered as the primary");
     scene.cluster.start_node(1)?;
     scene.cluster.start_node(2)?;
     browser.reads("#health summary", "Healthy").await?;
+    scene.cluster.nodes[0].kill()?;
+    browser.reads("#health .bad summary", "No connection").await?;
     browser.close().await
 }
 

@@ -3,7 +3,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `desk` | a partner's folder, key and list of hosts, and the programs in it |
-//! | `openssh` | `sftp` and `scp`: files, resumed uploads, log-ins, what is refused |
+//! | `openssh` | `sftp` and `scp`: files, resumed uploads, logins, what is refused |
 //! | `programs` | rclone, curl, lftp, psftp, sshfs |
 //! | `libraries` | paramiko, asyncssh, ssh2 for Node.js, JSch of 2016 |
 //! | `failures` | a node that is killed, a cluster that has lost its majority |

@@ -63,6 +63,26 @@ pub(super) fn sentence(text: &str, _: &dyn Values) -> askama::Result<String> {
     Ok(first.into_iter().flatten().chain(letters).chain(['.']).collect())
 }
 
+/// The states of events, as REST and as people name them.
+pub(super) const EVENT_STATES: [(&str, &str); 6] = [
+    ("ready", "ready"),
+    ("waiting", "waiting"),
+    ("blocked", "blocked"),
+    ("leased", "in progress"),
+    ("dead", "failed"),
+    ("outcome-unknown", "outcome unclear"),
+];
+
+pub(super) fn state_name(state: &str) -> &str {
+    EVENT_STATES.iter().find(|(known, _)| *known == state).map_or(state, |(_, name)| name)
+}
+
+/// The state of an event.
+#[askama::filter_fn]
+pub(super) fn event_state(state: &str, _: &dyn Values) -> askama::Result<String> {
+    Ok(state_name(state).to_owned())
+}
+
 /// `0.42 ms`
 #[askama::filter_fn]
 pub(super) fn micros<T: Number>(us: T, _: &dyn Values) -> askama::Result<String> {
@@ -73,7 +93,7 @@ pub(super) fn micros<T: Number>(us: T, _: &dyn Values) -> askama::Result<String>
     })
 }
 
-fn grouped(count: u64) -> String {
+pub(super) fn grouped(count: u64) -> String {
     let digits = count.to_string();
     let mut shown = String::with_capacity(digits.len() + digits.len() / 3);
     for (place, digit) in digits.chars().enumerate() {

@@ -4,7 +4,7 @@ use std::future::Future;
 use std::pin::Pin;
 
 use actix_web::dev::Payload;
-use actix_web::{FromRequest, HttpRequest, web};
+use actix_web::{FromRequest, HttpMessage, HttpRequest, web};
 use flotilla_config::text::{self, SecretTextError};
 use flotilla_config::{Mismatch, parse_seconds};
 use flotilla_credentials::random_bytes;
@@ -13,6 +13,7 @@ use serde::de::DeserializeOwned;
 
 use super::Visitor;
 use super::refusal::Refusal;
+use super::refused_form::SentFields;
 use crate::error::ApiError;
 use crate::problems::Code;
 use crate::server::{Credential, Precondition, identify_with, read_body};
@@ -37,7 +38,9 @@ impl<T: DeserializeOwned + 'static> FromRequest for Form<T> {
         let (request, body) = (request.clone(), fields_of(request, payload));
         Box::pin(async move {
             let text = body.await?;
-            Ok(Self { visitor: visitor_of(&request, &text).await?, fields: read(&text)? })
+            let form = Self { visitor: visitor_of(&request, &text).await?, fields: read(&text)? };
+            request.extensions_mut().insert(SentFields(read(&text)?));
+            Ok(form)
         })
     }
 }
@@ -101,8 +104,8 @@ pub(super) fn name_taken(error: ApiError) -> ApiError {
     if error.code != Code::VersionConflict {
         return error;
     }
-    let taken = ApiError::new(Code::NameTaken, "this name is taken");
-    taken.at("name").mend("choose another name")
+    let taken = ApiError::new(Code::NameTaken, "this name exists already");
+    taken.at("name").mend("choose another name, or open the existing entry from its list")
 }
 
 /// A file that somebody chose, as text.

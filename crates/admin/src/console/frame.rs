@@ -128,7 +128,7 @@ pub(super) struct Frame {
     /// What they see of the event queue begins here.
     pub(super) queue_path: &'static str,
     pub(super) csrf: String,
-    pub(super) notice: Option<&'static str>,
+    pub(super) notice: Option<String>,
     /// Text of the search field.
     pub(super) search: String,
 }

@@ -1,27 +1,112 @@
-//! Lists in numbered pages: where one is, how many rows there are, and the way in both directions.
+//! Lists in numbered pages. The address says which page is shown, in which order, or that the list is wanted as a table for spreadsheets.
 
-use crate::listing::Part;
+use std::future::{Ready, ready};
+
+use actix_web::dev::Payload;
+use actix_web::{FromRequest, HttpRequest};
+use askama::Template;
+use serde::Deserialize;
+
+use super::download::download;
+use super::{Answer, Refusal, filters, form};
+use crate::listing::{self, Part, TABLE_ROWS_MAX};
 
 const ROWS_SHOWN: usize = 50;
+
+/// Page, order and form of a list, as its address has them.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(super) struct ListRequest {
+    /// Counts from 1.
+    page: Option<usize>,
+    /// As in [`Part`].
+    sort: String,
+    /// `csv`: as a table.
+    #[serde(rename = "as")]
+    form: String,
+    #[serde(skip)]
+    query: String,
+}
+
+impl FromRequest for ListRequest {
+    type Error = Refusal;
+    type Future = Ready<Result<Self, Refusal>>;
+
+    fn from_request(request: &HttpRequest, _: &mut Payload) -> Self::Future {
+        ready(Self::of(request.query_string()))
+    }
+}
+
+impl ListRequest {
+    fn of(query: &str) -> Result<Self, Refusal> {
+        Ok(Self { query: query.to_owned(), ..form::read(query)? })
+    }
+
+    pub(super) fn is_table(&self) -> bool {
+        self.form == "csv"
+    }
+
+    fn page(&self) -> usize {
+        self.page.unwrap_or(1).clamp(1, usize::MAX / ROWS_SHOWN)
+    }
+
+    pub(super) fn part(&self) -> Part {
+        let (skip, take) =
+            if self.is_table() { (0, TABLE_ROWS_MAX) } else { ((self.page() - 1) * ROWS_SHOWN, ROWS_SHOWN) };
+        Part { skip, take, sort: self.sort.clone() }
+    }
+
+    /// `usual`: the order that the rows have if the address names none.
+    pub(super) fn pager(&self, path: &str, usual: &'static str, total: usize) -> Pager {
+        let is_filter = |pair: &&str| {
+            let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
+            !value.is_empty() && !["page", "sort", "done", "as"].contains(&name)
+        };
+        let filters = self.query.split('&').filter(is_filter).map(|pair| format!("{pair}&")).collect();
+        let sort = self.sort.chars().filter(|c| c.is_ascii_lowercase() || *c == '-').collect();
+        Pager { total, page: self.page(), path: path.to_owned(), filters, sort, usual }
+    }
+}
+
+/// A list as a file for spreadsheets.
+pub(super) fn table<const N: usize>(name: &str, names: [&str; N], rows: impl Iterator<Item = [String; N]>) -> Answer {
+    Ok(download(&format!("{name}.csv"), "text/csv; charset=utf-8", listing::table(names, rows)?))
+}
 
 /// Where a page stands in its list.
 pub(super) struct Pager {
     pub(super) total: usize,
     page: usize,
-    /// Address of the list, to which a page can be added.
-    base: String,
+    path: String,
+    /// Each ends with `&`.
+    filters: String,
+    pub(super) sort: String,
+    usual: &'static str,
+}
+
+/// The head of a column, which sorts by it.
+#[derive(Template)]
+#[template(
+    source = r#"<a href="{{ link }}">{{ name }}{% if let Some((arrow, order)) = order %}<span aria-hidden="true"> {{ arrow }}</span><span class="hidden">, {{ order }}</span>{% endif %}</a>"#,
+    ext = "html"
+)]
+pub(super) struct Heading {
+    name: &'static str,
+    link: String,
+    order: Option<(char, &'static str)>,
+}
+
+#[derive(Template)]
+#[template(
+    source = r#"<a class="button" href="{{ link }}" download>{% if let Some(rows) = cut %}Export the first {{ rows|number }} as CSV{% else %}Export CSV{% endif %}</a>"#,
+    ext = "html"
+)]
+pub(super) struct ExportButton {
+    link: String,
+    cut: Option<u64>,
 }
 
 impl Pager {
-    /// `page` counts from 1.
-    pub(super) fn part(page: Option<usize>) -> Part {
-        Part { skip: (page.unwrap_or(1).max(1) - 1).saturating_mul(ROWS_SHOWN), take: ROWS_SHOWN }
-    }
-
-    pub(super) fn new(path: &str, query: &str, page: Option<usize>, total: usize) -> Self {
-        Self { total, page: page.unwrap_or(1).max(1), base: with(path, query, &["page", "done", "as"]) }
-    }
-
     fn pages(&self) -> usize {
         self.total.div_ceil(ROWS_SHOWN).max(1)
     }
@@ -30,49 +115,94 @@ impl Pager {
         self.pages() > 1 || self.page > 1
     }
 
+    /// Filters and order, to which another field can be added.
+    fn kept(&self) -> String {
+        if self.sort.is_empty() { self.filters.clone() } else { format!("{}sort={}&", self.filters, self.sort) }
+    }
+
+    /// For the live part that shows this page.
+    pub(super) fn query(&self) -> String {
+        format!("{}page={}", self.kept(), self.page)
+    }
+
+    fn link(&self, page: usize) -> String {
+        format!("{}?{}page={page}", self.path, self.kept())
+    }
+
     pub(super) fn previous(&self) -> Option<String> {
-        (self.page > 1).then(|| format!("{}page={}", self.base, self.page - 1))
+        (self.page > 1).then(|| self.link((self.page - 1).min(self.pages())))
     }
 
     pub(super) fn next(&self) -> Option<String> {
-        (self.page < self.pages()).then(|| format!("{}page={}", self.base, self.page + 1))
+        (self.page < self.pages()).then(|| self.link(self.page + 1))
     }
 
-    /// `51–100 of 4,812`
+    /// `51–100 of 4812`
     pub(super) fn place(&self) -> String {
         let first = (self.page - 1) * ROWS_SHOWN + 1;
         format!("{first}–{} of {}", (self.page * ROWS_SHOWN).min(self.total).max(first), self.total)
     }
 
-    /// The same list as a table for spreadsheets.
-    pub(super) fn table(&self) -> String {
-        format!("{}as=csv", self.base)
+    /// `1 file`, `18 files`
+    pub(super) fn counted(&self, one: &str, many: &str) -> String {
+        format!("{} {}", filters::grouped(self.total as u64), if self.total == 1 { one } else { many })
     }
-}
 
-/// The address of a page with what is in its query, but for some fields; another can be added.
-pub(super) fn with(path: &str, query: &str, without: &[&str]) -> String {
-    let is_kept = |pair: &&str| {
-        let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
-        !value.is_empty() && !without.contains(&name)
-    };
-    let kept: String = query.split('&').filter(is_kept).map(|pair| format!("{pair}&")).collect();
-    format!("{path}?{kept}")
+    /// `first`: the order after the first click. The next click reverses it.
+    pub(super) fn heading(&self, name: &'static str, first: &str) -> Heading {
+        let (now, column) = (if self.sort.is_empty() { self.usual } else { &self.sort }, first.trim_start_matches('-'));
+        let (next, order) = match now.strip_prefix('-') {
+            Some(now) if now == column => (column.to_owned(), Some(('↓', "descending"))),
+            None if now == column => (format!("-{column}"), Some(('↑', "ascending"))),
+            _ => (first.to_owned(), None),
+        };
+        Heading { name, link: format!("{}?{}sort={next}", self.path, self.filters), order }
+    }
+
+    pub(super) fn export(&self) -> ExportButton {
+        let cut = (self.total > TABLE_ROWS_MAX).then_some(TABLE_ROWS_MAX as u64);
+        ExportButton { link: format!("{}?{}as=csv", self.path, self.kept()), cut }
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
+    fn pager(query: &str, total: usize) -> Pager {
+        ListRequest::of(query).unwrap().pager("/a", "-time", total)
+    }
+
     #[test]
-    fn a_page_knows_its_neighbours_and_keeps_the_filters() {
-        let first = Pager::new("/a", "state=dead&name=&page=9&done=x", None, 120);
-        assert_eq!((first.previous(), first.next().as_deref()), (None, Some("/a?state=dead&page=2")));
-        let last = Pager::new("/a", "", Some(3), 120);
+    fn a_page_knows_its_neighbours_and_keeps_filters_and_order() {
+        let first = pager("state=dead&name=&sort=size&done=x", 120);
+        assert_eq!((first.previous(), first.next().as_deref()), (None, Some("/a?state=dead&sort=size&page=2")));
+        let last = pager("page=3", 120);
         assert_eq!((last.previous().as_deref(), last.next()), (Some("/a?page=2"), None));
-        assert_eq!((last.place().as_str(), last.table().as_str()), ("101–120 of 120", "/a?as=csv"));
-        assert!(!Pager::new("/a", "", None, 50).is_needed());
-        assert_eq!(Pager::part(Some(3)), Part { skip: 100, take: 50 });
-        assert_eq!(Pager::part(Some(0)), Part { skip: 0, take: 50 });
+        assert_eq!(last.place(), "101–120 of 120");
+        assert_eq!(pager(&format!("page={}", usize::MAX), 120).previous().as_deref(), Some("/a?page=3"));
+        assert!(!pager("", 50).is_needed());
+        for (query, skip, take) in [("page=3", 100, 50), ("page=0", 0, 50), ("page=3&as=csv", 0, TABLE_ROWS_MAX)] {
+            assert_eq!(ListRequest::of(query).unwrap().part(), Part { skip, take, sort: String::new() });
+        }
+    }
+
+    #[test]
+    fn a_second_click_reverses_the_order() {
+        for (query, column, link, arrow) in [
+            ("page=2", "-time", "/a?sort=time", Some('↓')),
+            ("x=1", "-size", "/a?x=1&sort=-size", None),
+            ("sort=-size", "-size", "/a?sort=size", Some('↓')),
+            ("sort=size", "-size", "/a?sort=-size", Some('↑')),
+        ] {
+            let heading = pager(query, 1).heading("", column);
+            assert_eq!((heading.link.as_str(), heading.order.map(|(arrow, _)| arrow)), (link, arrow), "{query}");
+        }
+    }
+
+    #[test]
+    fn an_export_that_leaves_rows_out_says_so() {
+        assert!(pager("", TABLE_ROWS_MAX).export().to_string().contains(">Export CSV<"));
+        assert!(pager("", TABLE_ROWS_MAX + 1).export().to_string().contains(">Export the first 100,000 as CSV<"));
     }
 }

@@ -15,6 +15,7 @@ mod listed;
 mod notice;
 mod pages;
 mod refusal;
+mod refused_form;
 mod settings_form;
 mod shown_once;
 mod tone;
@@ -22,7 +23,7 @@ mod units;
 mod upload;
 mod visitor;
 
-use actix_web::middleware::DefaultHeaders;
+use actix_web::middleware::{DefaultHeaders, from_fn};
 use actix_web::{HttpResponse, web};
 
 use crate::error::ApiError;
@@ -55,6 +56,7 @@ pub(crate) fn configure(config: &mut web::ServiceConfig) {
         .add(("Cross-Origin-Opener-Policy", "same-origin"))
         .add(("Referrer-Policy", "same-origin"));
     let scope = web::scope("/console")
+        .wrap(from_fn(refused_form::within_frame))
         .wrap(headers)
         .service(web::resource(["", "/"]).get(start))
         .configure(assets::configure)

@@ -1,5 +1,8 @@
 //! Notices after a form was carried out. The address has the notice's name, not its text, so a link cannot put text on the page.
 
+use flotilla_client::api::ClusterStatus;
+use flotilla_model::{LaneName, NodeId, State};
+
 /// Behind `?done=`.
 const NOTICES: &[(&str, &str)] = &[
     ("account-removed", "The account was removed."),
@@ -26,10 +29,8 @@ const NOTICES: &[(&str, &str)] = &[
     ("file-deleted", "The file was deleted."),
     ("file-released", "The file is back in its folder, and its route continues."),
     ("schedule-started", "The run has started."),
-    ("handed-over", "The primary was changed."),
     ("key-added", "The SSH key was added."),
     ("key-removed", "The SSH key was removed."),
-    ("lane-changed", "The lane was changed."),
     ("manager-started", "The Transaction Manager processes events again."),
     ("manager-stopped", "The Transaction Manager takes no new events. Steps in progress can finish."),
     ("moved", "The order of promotion was changed."),
@@ -55,19 +56,39 @@ const NOTICES: &[(&str, &str)] = &[
     ("upload-cancelled", "The upload was cancelled, and the received part was deleted."),
 ];
 
-pub(super) fn of(query: &str) -> Option<&'static str> {
-    let name = query.split('&').find_map(|pair| pair.strip_prefix("done="))?;
+/// The name of the notice in an address.
+pub(super) fn name(query: &str) -> Option<String> {
+    query.split('&').find_map(|pair| pair.strip_prefix("done=")).map(str::to_owned)
+}
+
+/// Some names end with `:` and their subject, which has to exist in the cluster.
+pub(super) fn text(name: &str, state: &State, cluster: &ClusterStatus) -> Option<String> {
+    match name.split_once(':') {
+        Some(("handed-over", node)) => {
+            let node = node.parse().ok().map(NodeId).filter(|node| state.members.contains(node))?;
+            Some(format!("The primary is now {}.", cluster.label(node)))
+        }
+        Some(("lane-changed", lane)) => {
+            let (_, lane) = state.lane(&LaneName::parse(lane).ok()?)?;
+            Some(format!("Lane {} is {}.", lane.name, if lane.is_paused { "paused" } else { "running" }))
+        }
+        _ => fixed(name).map(str::to_owned),
+    }
+}
+
+fn fixed(name: &str) -> Option<&'static str> {
     NOTICES.iter().find(|(known, _)| *known == name).map(|(_, text)| *text)
 }
 
 #[cfg(test)]
 mod tests {
-    use super::of;
+    use super::{fixed, name};
 
     #[test]
     fn only_texts_of_ours_are_shown() {
-        assert_eq!(of("state=dead&done=lane-changed"), Some("The lane was changed."));
-        for query in ["", "done=", "done=<script>", "undone=lane-changed"] {
+        let of = |query| fixed(&name(query)?);
+        assert_eq!(of("state=dead&done=file-deleted"), Some("The file was deleted."));
+        for query in ["", "done=", "done=<script>", "undone=file-deleted"] {
             assert_eq!(of(query), None, "{query}");
         }
     }

@@ -11,7 +11,7 @@ use crate::problems::Code;
 
 #[derive(Debug)]
 pub(super) enum Refusal {
-    /// To the log-in, and back to this path afterwards.
+    /// To the login, and back to this path afterwards.
     LogIn {
         then: String,
     },
@@ -31,6 +31,14 @@ impl From<ApiError> for Refusal {
 }
 
 impl Refusal {
+    pub(super) fn errors(&self) -> &[ApiError] {
+        match self {
+            Self::Problem(error) => std::slice::from_ref(error),
+            Self::Fields(errors) => errors,
+            _ => &[],
+        }
+    }
+
     /// For a page that somebody wanted to see.
     pub(super) fn of_page(request: &HttpRequest, error: ApiError) -> Self {
         let is_get = request.method() == Method::GET;
@@ -65,7 +73,6 @@ impl std::fmt::Display for Refusal {
 #[template(path = "problem.html")]
 struct ProblemPage<'a> {
     assets: &'static Assets,
-    status: u16,
     title: &'a str,
     /// The first one names the kind of all.
     errors: &'a [ApiError],
@@ -106,7 +113,7 @@ impl ResponseError for Refusal {
 }
 
 /// In the words of a form, which has no conditions and no resources.
-fn in_words(error: &ApiError) -> ApiError {
+pub(super) fn in_words(error: &ApiError) -> ApiError {
     match error.code {
         Code::VersionConflict => {
             let detail = "Somebody else has changed this, and your change was not saved";
@@ -121,7 +128,7 @@ fn problem(errors: &[ApiError]) -> HttpResponse {
     let (status, title) = errors
         .first()
         .map_or((StatusCode::BAD_REQUEST, "The form is not complete"), |error| (error.status, error.code.title()));
-    html(status, &ProblemPage { assets: &ASSETS, status: status.as_u16(), title, errors: &errors })
+    html(status, &ProblemPage { assets: &ASSETS, title, errors: &errors })
 }
 
 /// A page, or in the worst case a line of text.

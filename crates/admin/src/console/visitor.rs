@@ -4,7 +4,7 @@ use std::future::Future;
 use std::pin::Pin;
 
 use actix_web::dev::Payload;
-use actix_web::{FromRequest, HttpRequest, web};
+use actix_web::{FromRequest, HttpMessage, HttpRequest, web};
 use flotilla_model::AdministratorRole;
 
 use super::health::{Health, attention};
@@ -17,12 +17,13 @@ use crate::server::{
     Administer, AdministerOf, Anybody, Caller, Operate, OperateOf, Read, ReadOf, identify, session_of,
 };
 
-/// An administrator who is logged in. Anybody else is led to the log-in.
+/// An administrator who is logged in. Anybody else is led to the login.
+#[derive(Clone)]
 pub(super) struct Visitor {
     pub(super) admin: web::Data<Admin>,
     pub(super) caller: Caller,
     csrf: String,
-    notice: Option<&'static str>,
+    notice: Option<String>,
 }
 
 impl Visitor {
@@ -30,7 +31,10 @@ impl Visitor {
         let admin = request.app_data::<web::Data<Admin>>();
         let admin = admin.ok_or_else(|| ApiError::internal("the server has no context"))?.clone();
         let csrf = session_of(&admin, request).map(|opened| opened.cookie.csrf_text()).unwrap_or_default();
-        Ok(Self { admin, caller, csrf, notice: notice::of(request.query_string()) })
+        let visitor = Self { admin, caller, csrf, notice: notice::name(request.query_string()) };
+        // A refusal gets the menu of this visitor.
+        request.extensions_mut().insert(visitor.clone());
+        Ok(visitor)
     }
 
     pub(super) fn frame(&self, title: impl Into<String>, section: Section) -> Frame {
@@ -51,7 +55,7 @@ impl Visitor {
             is_delegate,
             queue_path: self.queue_path(),
             csrf: self.csrf.clone(),
-            notice: self.notice,
+            notice: self.notice.as_deref().and_then(|name| notice::text(name, &state, &cluster)),
             search: String::new(),
         }
     }

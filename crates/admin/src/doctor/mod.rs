@@ -32,9 +32,12 @@ pub(crate) fn diagnose(nodes: &[Examined]) -> Vec<Finding> {
                 own::judge(one, found, &mut findings);
                 targets::judge(one.node, &found.targets, &mut findings);
             }
-            Err(reason) => {
-                findings.push(failed(one.node, "reach", format!("gives no answer: {reason}"), Some("flotilla status")))
-            }
+            Err(reason) => findings.push(failed(
+                one.node,
+                "reach",
+                format!("gives no answer: {reason}"),
+                Some("start the node, or check the network to it"),
+            )),
         }
     }
     chains::judge(nodes, &mut findings);

@@ -39,7 +39,7 @@ fn clock(one: &Examined, found: &Examination) -> Finding {
     match skew_ms {
         SKEW_FAILED_MS.. => failed(one.node, "clock", detail, mend),
         SKEW_WARNING_MS.. => warning(one.node, "clock", detail, mend),
-        _ => fine(one.node, "clock", "the clock is right".to_owned()),
+        _ => fine(one.node, "clock", "the clock is in sync".to_owned()),
     }
 }
 

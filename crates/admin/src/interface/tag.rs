@@ -27,14 +27,14 @@ macro_rules! tags {
 }
 
 tags! {
-    Cluster "cluster" "The nodes, who leads, and whether their states are equal.";
+    Cluster "cluster" "The nodes, the primary, and whether their states are equal.";
     Servers "servers" "The members in order of promotion; how members come and go.";
     Work "transaction manager" "Which nodes work on events.";
     Parameters "parameters" "Settings that can be changed while the cluster runs.";
     Accounts "accounts" "The partners.";
     Integrations "integrations" "Services of the company that the cluster works with.";
     Routes "routes" "What is done with the files that an account sends, and with its applications' events.";
-    Events "events" "The event queue: what waits, what is worked on, what needs a person.";
+    Events "events" "The event queue: what waits, what is worked on, what needs attention.";
     Lanes "lanes" "The shares of the queue.";
     Logs "logs" "What came in and what was done with it; who changed what.";
     Certificates "certificates" "The certificates of the nodes, and what is refused.";

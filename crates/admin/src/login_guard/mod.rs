@@ -60,12 +60,12 @@ impl LoginGuard {
             return Ok(());
         }
         self.limited_total.fetch_add(1, Ordering::Relaxed);
-        let detail = "too many log-ins under this name, or from this address, have failed on this node";
+        let detail = "too many logins under this name, or from this address, have failed on this node";
         let error = ApiError::new(Code::TooManyRequests, detail);
         Err(error.mend("nothing was checked; wait a minute"))
     }
 
-    /// A log-in was refused. `counted`: the administrator for whom it counts; `None` for a name that nobody has or that is locked.
+    /// A login was refused. `counted`: the administrator for whom it counts; `None` for a name that nobody has or that is locked.
     pub(crate) fn refused(&self, tried: &str, counted: Option<&AccountName>, remote: &str, now: Instant) {
         self.refused_total.fetch_add(1, Ordering::Relaxed);
         {
@@ -73,7 +73,7 @@ impl LoginGuard {
             failures.names.add(&tried, now);
             failures.addresses.add(&remote, now);
         }
-        tracing::warn!(name = %tried.chars().take(64).collect::<String>().escape_debug(), remote, "administrator log-in refused");
+        tracing::warn!(name = %tried.chars().take(64).collect::<String>().escape_debug(), remote, "administrator login refused");
         if let Some(name) = counted {
             self.reports.note(name, remote);
         }

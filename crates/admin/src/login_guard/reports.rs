@@ -47,7 +47,7 @@ impl Reports {
             let command = Command::RecordFailedLogins { failed, now_ms: now_ms() };
             if let Err(error) = self.log.propose(command).await {
                 // Without a majority nobody counts together; this node's own limits hold, and no session is opened.
-                tracing::warn!(%error, "refused log-ins could not be counted cluster-wide");
+                tracing::warn!(%error, "refused logins could not be counted cluster-wide");
             }
             tokio::time::sleep(REPORT_EVERY).await;
         }

@@ -119,7 +119,7 @@ codes! {
     TooManyApiTokens "too-many-api-tokens" [CONFLICT] "There are too many API tokens",
         "a cluster has 1000 at most: `flotilla api-token list`, revoke those that are not needed";
     TooManyRequests "too-many-requests" [TOO_MANY_REQUESTS] "Too many requests",
-        "join requests are limited to 5 a second, failed log-ins by name and address: wait a minute", see "reference/rest.md";
+        "join requests are limited to 5 a second, failed logins by name and address: wait a minute", see "reference/rest.md";
     Unavailable "unavailable" [SERVICE_UNAVAILABLE] "The cluster cannot do this now",
         "nothing was changed; try again or ask another node. If this does not help, there is no primary", see "runbooks/no-primary.md";
     VersionConflict "version-conflict" [PRECONDITION_FAILED] "Somebody else has changed this",

@@ -17,7 +17,7 @@ pub(super) fn add(routes: &mut Routes) {
         .named("listAccountSessions", "Who is logged in on the partner's page with this account, newest first");
     routes
         .delete("/accounts/{name}/sessions/{id}", end)
-        .named("endAccountSession", "Ends a log-in on the partner's page")
+        .named("endAccountSession", "Ends a login on the partner's page")
         .explained("On every node at once. Another password for the account ends all of its sessions.");
 }
 

@@ -11,7 +11,7 @@ use super::{MakeCommand, amend, changed, done, if_version, name_in_path, page_si
 use crate::Admin;
 use crate::error::ApiError;
 use crate::interface::{Routes, Tag};
-use crate::listing::{Found, Part};
+use crate::listing::{Found, Part, SortKey, select};
 use crate::problems::Code;
 use crate::server::{
     Administer, AdministerOf, Body, IfMatch, MergePatch, Patch, Precondition, ReadOf, Scope, Tagged, Versioned, now_ms,
@@ -59,36 +59,18 @@ pub(crate) async fn list(
     Ok(web::Json(Page { items, next_cursor: None }))
 }
 
-/// How people sort them.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub(crate) enum AccountOrder {
-    #[default]
-    Name,
-    Files,
-    Bytes,
-    Newest,
-}
-
 /// For people: a part of the list, with the number of all that fit. Case does not matter.
-pub(crate) fn search(
-    admin: &Admin,
-    ReadOf(scope): &ReadOf,
-    part_of_name: &str,
-    order: AccountOrder,
-    part: Part,
-) -> Found<AccountView> {
+pub(crate) fn search(admin: &Admin, ReadOf(scope): &ReadOf, part_of_name: &str, part: &Part) -> Found<AccountView> {
     let (state, wanted) = (admin.view().state, part_of_name.trim().to_lowercase());
     let is_wanted =
         |row: &&Account| scope.covers(&row.name) && row.name.as_str().to_lowercase().contains(wanted.as_str());
-    let mut found: Vec<_> = state.accounts.values().filter(is_wanted).map(|row| describe(row, &state)).collect();
-    match order {
-        AccountOrder::Name => {}
-        AccountOrder::Files => found.sort_by_key(|row| std::cmp::Reverse(row.used_files)),
-        AccountOrder::Bytes => found.sort_by_key(|row| std::cmp::Reverse(row.used_bytes)),
-        AccountOrder::Newest => found.sort_by_key(|row| std::cmp::Reverse(row.created_at)),
-    }
-    let total = found.len();
-    Found { items: found.into_iter().skip(part.skip).take(part.take).collect(), total }
+    let rows = state.accounts.values().filter(is_wanted).map(|row| describe(row, &state));
+    select(rows, part, |row, column| match column {
+        "files" => SortKey::Number(row.used_files),
+        "size" => SortKey::Number(row.used_bytes),
+        "time" => SortKey::Number(flotilla_client::api::to_ms(row.created_at)),
+        _ => SortKey::Text(&row.name),
+    })
 }
 
 pub(crate) async fn show(

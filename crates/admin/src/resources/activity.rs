@@ -9,11 +9,8 @@ use super::{checked_limit, page_size};
 use crate::Admin;
 use crate::error::ApiError;
 use crate::interface::{Routes, Tag};
-use crate::listing::{self, Found, Part};
+use crate::listing::{self, Found, Part, SortKey, TABLE_ROWS_MAX, select};
 use crate::server::{ReadOf, Scope};
-
-/// Rows of one export.
-const EXPORTED_ROWS_MAX: usize = Part::TABLE.take;
 
 pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Logs);
@@ -51,14 +48,14 @@ pub(crate) async fn search(
     let (state, wanted) = (admin.view().state, Wanted::new(query, scope)?);
     let found = move || {
         let rows = state.activity.iter().rev().filter(|(_, row)| wanted.fits(row));
-        let (mut items, mut total) = (Vec::new(), 0);
-        for (id, row) in rows {
-            if total >= part.skip && items.len() < part.take {
-                items.push(describe(*id, row));
-            }
-            total += 1;
-        }
-        Found { items, total }
+        let found = select(rows, &part, |(id, row), column| match column {
+            "account" => SortKey::Text(row.account.as_str()),
+            "kind" => SortKey::Text(row.kind.name()),
+            "name" => SortKey::Text(&row.path),
+            "size" => SortKey::Number(row.bytes),
+            _ => SortKey::Number(**id),
+        });
+        found.map(|(id, row)| describe(*id, row))
     };
     web::block(found).await.map_err(|error| ApiError::internal(error.to_string()))
 }
@@ -68,7 +65,7 @@ async fn export(
     ReadOf(scope): ReadOf,
     query: web::Query<ActivityQuery>,
 ) -> Result<HttpResponse, ApiError> {
-    let limit = checked_limit(query.limit.unwrap_or(EXPORTED_ROWS_MAX), EXPORTED_ROWS_MAX)?;
+    let limit = checked_limit(query.limit.unwrap_or(TABLE_ROWS_MAX), TABLE_ROWS_MAX)?;
     let (state, wanted) = (admin.fresh_view().await?.state, Wanted::new(query.into_inner(), scope)?);
     let table = move || {
         let first = wanted.query.cursor.map_or(0, |last| last.saturating_add(1));
@@ -130,9 +127,10 @@ fn describe(id: u64, row: &Activity) -> ActivityView {
 }
 
 /// Its columns, and the cells of a row.
-const COLUMNS: [&str; 10] = ["id", "at", "account", "kind", "protocol", "remote", "path", "target", "bytes", "failure"];
+pub(crate) const COLUMNS: [&str; 10] =
+    ["id", "at", "account", "kind", "protocol", "remote", "path", "target", "bytes", "failure"];
 
-fn cells(row: ActivityView) -> [String; 10] {
+pub(crate) fn cells(row: ActivityView) -> [String; 10] {
     [
         row.id.to_string(),
         row.at.to_string(),

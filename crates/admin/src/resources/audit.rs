@@ -9,7 +9,7 @@ use super::{SCANNED_ROWS_MAX, checked_limit, page_size};
 use crate::Admin;
 use crate::error::ApiError;
 use crate::interface::{Routes, Tag};
-use crate::listing::{Found, Part, select};
+use crate::listing::{Found, Part, SortKey, select};
 use crate::server::Read;
 
 pub(super) fn add(routes: &mut Routes) {
@@ -57,7 +57,12 @@ pub(crate) async fn search(
     let state = admin.view().state;
     let found = move || {
         let rows = state.audit.iter().rev().map(|(_, row)| row).filter(|row| is_wanted(row, &query));
-        select(rows, None, part).map(describe)
+        let found = select(rows, &part, |row, column| match column {
+            "who" => SortKey::Text(&row.origin.who),
+            "operation" => SortKey::Text(&row.operation),
+            _ => SortKey::Number(row.id.0),
+        });
+        found.map(describe)
     };
     web::block(found).await.map_err(|error| ApiError::internal(error.to_string()))
 }

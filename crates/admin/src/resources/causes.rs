@@ -100,8 +100,12 @@ fn group(rows: &[&EventRecord]) -> Option<Group> {
     Some(Group { view, ids: rows.iter().map(|row| row.id.0).collect() })
 }
 
+pub(super) fn cause_of(row: &EventRecord) -> Option<String> {
+    trouble(row).map(|(reason, ..)| cause(reason))
+}
+
 /// A reason without the numbers that name one case.
-fn cause(reason: &str) -> String {
+pub(super) fn cause(reason: &str) -> String {
     let mut cause = String::with_capacity(reason.len());
     let mut digits = String::new();
     for character in reason.chars().chain(['\0']) {

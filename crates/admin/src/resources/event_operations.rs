@@ -26,7 +26,7 @@ pub(super) fn add(routes: &mut Routes) {
         .refuses(&[Code::Forbidden, Code::WrongState]);
     routes
         .post("/events/operations/discard", discard_many)
-        .named("discardEvents", "Gives dead, doubtful or waiting events up");
+        .named("discardEvents", "Discards failed, unclear or waiting events");
     routes
         .post("/events/operations/cancel", cancel_many)
         .named("cancelEvents", "Ends events that are not wanted any more");
@@ -39,7 +39,7 @@ pub(super) fn add(routes: &mut Routes) {
         .refuses(&one);
     routes
         .post("/events/{id}/operations/discard", discard)
-        .named("discardEvent", "Gives a dead, doubtful or waiting event up")
+        .named("discardEvent", "Discards a failed, unclear or waiting event")
         .refuses(&one);
     routes
         .post("/events/{id}/operations/cancel", cancel)

@@ -9,7 +9,7 @@ use serde_json::value::RawValue;
 use super::{steps, transfers};
 use crate::error::ApiError;
 
-/// Why it is dead or doubtful, or why its last try failed.
+/// Why it is dead or its outcome is unknown, or why its last try failed.
 pub(super) fn reason_of<'a>(state: &'a State, row: &'a EventRecord) -> Option<&'a str> {
     match &row.state {
         EventState::Dead { reason, .. } | EventState::OutcomeUnknown { reason, .. } => Some(reason),
@@ -80,7 +80,7 @@ pub(super) fn describe_in_full(state: &State, row: &EventRecord) -> Result<Event
 }
 
 /// Since when it is in its state; of one that waits for its time, until when.
-fn state_ms(state: &EventState) -> u64 {
+pub(super) fn state_ms(state: &EventState) -> u64 {
     match state {
         EventState::Waiting { not_before_ms } => *not_before_ms,
         EventState::Leased(lease) => lease.granted_ms,

@@ -11,7 +11,7 @@ use super::{causes, checked_limit, event_operations, event_view, page_size, queu
 use crate::Admin;
 use crate::error::ApiError;
 use crate::interface::{Routes, Tag};
-use crate::listing::{Found, Part, select};
+use crate::listing::{Found, Part, SortKey, select};
 use crate::problems::Code;
 use crate::server::{Read, ReadOf, Scope};
 
@@ -45,16 +45,28 @@ pub(crate) async fn list(
     Ok(web::Json(Page { items, next_cursor }))
 }
 
-/// For people: a part of the list, oldest first, with the number of all that fit.
+/// For people: a part of the list, newest first, with the number of all that fit. `cause`: only events whose reason is like this one.
 pub(crate) async fn search(
     admin: &Admin,
     ReadOf(scope): ReadOf,
     query: EventQuery,
-    part: Part,
+    cause: Option<String>,
+    mut part: Part,
 ) -> Result<Found<EventView>, ApiError> {
     let (state, filter) = (admin.view().state, EventFilter::read(&query, scope)?);
+    if part.sort.is_empty() {
+        "-event".clone_into(&mut part.sort);
+    }
     let found = move || {
-        let found = select(event_scan::all(&state, &filter), None, part);
+        let cause = cause.as_deref().map(causes::cause);
+        let rows = event_scan::all(&state, &filter).filter(|row| cause.is_none() || causes::cause_of(row) == cause);
+        let found = select(rows, &part, |row, column| match column {
+            "account" => SortKey::Text(row.account.as_str()),
+            "state" => SortKey::Text(row.state.name()),
+            "since" => SortKey::Number(event_view::state_ms(&row.state)),
+            "attempts" => SortKey::Number(row.attempt.into()),
+            _ => SortKey::Number(row.id.0),
+        });
         found.map(|row| event_view::describe(&state, row))
     };
     web::block(found).await.map_err(|error| ApiError::internal(error.to_string()))

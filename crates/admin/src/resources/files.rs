@@ -8,6 +8,7 @@ use super::{SCANNED_ROWS_MAX, done, name_in_path, page_size};
 use crate::Admin;
 use crate::error::ApiError;
 use crate::interface::{Routes, Tag};
+use crate::listing::{Found, Part, SortKey, select};
 use crate::problems::Code;
 use crate::server::{OperateOf, ReadOf};
 
@@ -50,6 +51,28 @@ pub(crate) async fn list(
         page.next_cursor = None;
     }
     Ok(web::Json(page))
+}
+
+/// For people: a part of an account's files, with the number of all that fit. Case does not matter.
+pub(crate) async fn search(
+    admin: &Admin,
+    ReadOf(scope): ReadOf,
+    (account, part_of_path): (&str, &str),
+    part: Part,
+) -> Result<Found<FileView>, ApiError> {
+    let (account, wanted, state) = (name_in_path(account)?, part_of_path.trim().to_lowercase(), admin.view().state);
+    scope.require(&account)?;
+    let found = move || {
+        let rows = state.files_after(Some(&account), None);
+        let rows = rows.filter(|(_, path, _)| wanted.is_empty() || path.as_str().to_lowercase().contains(&wanted));
+        let found = select(rows, &part, |(_, path, file), column| match column {
+            "size" => SortKey::Number(file.length),
+            "time" => SortKey::Number(file.modified_ms()),
+            _ => SortKey::Text(path.as_str()),
+        });
+        found.map(|(owner, path, file)| describe(&state, owner, &path, file))
+    };
+    web::block(found).await.map_err(|error| ApiError::internal(error.to_string()))
 }
 
 pub(crate) async fn remove(

@@ -37,7 +37,7 @@ pub(super) fn queue(registry: &mut Registry, state: &State) {
     gauge(registry, "queue_blocked", "Events behind others of their ordering key", queue.blocked);
     gauge(registry, "queue_leased", "Events that workers have", queue.leased);
     gauge(registry, "queue_dead", "Dead letters", queue.dead);
-    gauge(registry, "queue_outcome_unknown", "Events that wait for a person", queue.outcome_unknown);
+    gauge(registry, "queue_outcome_unknown", "Events that need attention", queue.outcome_unknown);
     let age_s = queue.oldest_ready_age_ms as f64 / 1000.0;
     gauge(registry, "queue_oldest_ready_age_seconds", "Age of the oldest ready event", age_s);
     gauge(registry, "queue_events_max", "Events that the queue may hold", bounds.events);

@@ -8,6 +8,7 @@ use super::{SCANNED_ROWS_MAX, done, if_version, page_size};
 use crate::Admin;
 use crate::error::ApiError;
 use crate::interface::{Routes, Tag};
+use crate::listing::{Found, Part, SortKey, select};
 use crate::server::{Body, IfMatch, Operate, Read, Tagged, now_ms};
 
 pub(super) fn add(routes: &mut Routes) {
@@ -48,6 +49,18 @@ pub(crate) async fn list(
         page.next_cursor = None;
     }
     Ok(web::Json(page))
+}
+
+/// For people: a part of the list, with the number of all.
+pub(crate) fn search(admin: &Admin, _: Read, part: &Part) -> Found<LaneView> {
+    let state = admin.view().state;
+    let found = select(state.lanes_from(LaneId(0)), part, |(_, lane, counts), column| match column {
+        "ready" => SortKey::Number(counts.ready),
+        "failed" => SortKey::Number(counts.dead + counts.outcome_unknown),
+        "completed" => SortKey::Number(lane.totals.completed),
+        _ => SortKey::Text(lane.name.as_str()),
+    });
+    found.map(|(id, lane, counts)| describe(&state, id, lane, counts))
 }
 
 async fn show(admin: web::Data<Admin>, _: Read, name: web::Path<String>) -> Result<Tagged<LaneView>, ApiError> {

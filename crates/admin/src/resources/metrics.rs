@@ -54,13 +54,13 @@ fn access(registry: &mut Registry, admin: &Admin, view: &View) {
     counter(
         registry,
         "admin_logins_refused",
-        "Log-ins of administrators that this node has refused",
+        "Logins of administrators that this node has refused",
         guard.refused_total(),
     );
-    let help = "Log-ins of administrators that this node has not looked at, after too many failures";
+    let help = "Logins of administrators that this node has not looked at, after too many failures";
     counter(registry, "admin_logins_limited", help, guard.limited_total());
     let locked = state.login_failures.iter().filter(|(name, _)| state.locked_until(name, now_ms).is_some()).count();
-    gauge(registry, "administrators_locked", "Administrators whose log-in is locked", locked as u64);
+    gauge(registry, "administrators_locked", "Administrators whose login is locked", locked as u64);
     gauge(registry, "admin_sessions", "Sessions of administrators", state.login_sessions.len() as u64);
     gauge(registry, "api_tokens", "API tokens", state.api_tokens.len() as u64);
 }
@@ -111,7 +111,7 @@ fn node(registry: &mut Registry, status: &NodeStatus, is_ready: bool) {
 fn certificates(registry: &mut Registry, status: &CertificateStatus) {
     let help = "1 when the certificate and the trust in force are those that the log asks for";
     gauge(registry, "certificate_current", help, u64::from(status.is_current));
-    counter(registry, "certificate_renewals", "Certificates that this node has issued anew", status.renewed_total);
+    counter(registry, "certificate_renewals", "Certificates that this node has renewed", status.renewed_total);
     let help = "Certificates of this node whose end comes near: days of the limit that is passed";
     let warnings = Family::<WarningLabels, Gauge>::default();
     for warning in &status.warnings {

@@ -14,10 +14,10 @@ use crate::server::{Body, Operate, Read};
 
 pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Cluster);
-    routes.get("/cluster/primary", show).named("getPrimary", "Who leads, and who could, in order of promotion");
+    routes.get("/cluster/primary", show).named("getPrimary", "The primary, and the other nodes in order of promotion");
     routes
         .post("/cluster/primary/handover", hand_over)
-        .named("handOverPrimary", "Hands the lead over; answers when the other one leads")
+        .named("handOverPrimary", "Hands the primary role over; answers when the other node has it")
         .refuses(&[Code::NotFound, Code::WrongState]);
 }
 
@@ -66,7 +66,7 @@ pub(crate) async fn hand_over(
         .status()
         .consensus
         .primary
-        .ok_or_else(|| ApiError::new(Code::Unavailable, "no node leads at the moment").mend("try again"))?;
+        .ok_or_else(|| ApiError::new(Code::Unavailable, "there is no primary at the moment").mend("try again"))?;
     let noted = Command::RecordOperation {
         operation: "primary.hand-over".to_owned(),
         subject: "the cluster".to_owned(),

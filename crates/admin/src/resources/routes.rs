@@ -1,5 +1,7 @@
 //! `routes`: what is done with the files that an account sends, and with its applications' events.
 
+use std::sync::Arc;
+
 use actix_web::web;
 use flotilla_client::api::{Done, Page, RouteChange, RoutePatch, RouteQuery, RouteView, RoutesQuery, StepChange};
 use flotilla_model::{AccountName, Command, EventKind, KindPattern, LaneName, Priority, Rejection, Route, State, Step};
@@ -9,6 +11,7 @@ use super::{MakeCommand, amend, changed, done, name_in_path, page_size, steps};
 use crate::Admin;
 use crate::error::ApiError;
 use crate::interface::{Routes, Tag};
+use crate::listing::{Found, Part, SortKey, select};
 use crate::problems::Code;
 use crate::server::{Administer, Body, IfMatch, MergePatch, Patch, Precondition, ReadOf, Versioned};
 
@@ -43,10 +46,7 @@ pub(crate) async fn list(
     let account = query.account.as_deref().map(AccountName::parse).transpose();
     let account = account.map_err(|error| ApiError::invalid("account", error.to_string()))?;
     let state = admin.view().state;
-    let of_files = state.routes.iter().map(|(account, route)| (account, EventKind::FILE_RECEIVED, route));
-    let of_kinds = state.kind_routes.iter().map(|((account, kind), route)| (account, kind.as_str(), route));
-    let mut found: Vec<_> = of_files
-        .chain(of_kinds)
+    let mut found: Vec<_> = all(&state)
         .filter(|(owner, ..)| scope.covers(owner) && account.as_ref().is_none_or(|account| account == *owner))
         .filter(|(owner, ..)| query.after.as_deref().is_none_or(|after| owner.as_str() > after))
         .collect();
@@ -59,6 +59,26 @@ pub(crate) async fn list(
     }
     let items = found.into_iter().map(|(account, kind, route)| describe(account, kind, route)).collect();
     Ok(web::Json(Page { items, next_cursor: None }))
+}
+
+/// Those for files first.
+fn all(state: &State) -> impl Iterator<Item = (&AccountName, &str, &Arc<Route>)> {
+    let of_files = state.routes.iter().map(|(account, route)| (account, EventKind::FILE_RECEIVED, route));
+    of_files.chain(state.kind_routes.iter().map(|((account, kind), route)| (account, kind.as_str(), route)))
+}
+
+/// For people: a part of the list, with the number of all that fit. Case does not matter.
+pub(crate) fn search(admin: &Admin, ReadOf(scope): &ReadOf, part_of_account: &str, mut part: Part) -> Found<RouteView> {
+    let (state, wanted) = (admin.view().state, part_of_account.trim().to_lowercase());
+    if part.sort.is_empty() {
+        "account".clone_into(&mut part.sort);
+    }
+    let rows = all(&state).filter(|(owner, ..)| scope.covers(owner) && owner.as_str().to_lowercase().contains(&wanted));
+    let found = select(rows, &part, |(owner, kind, _), column| match column {
+        "kind" => SortKey::Text(kind),
+        _ => SortKey::Text(owner.as_str()),
+    });
+    found.map(|(account, kind, route)| describe(account, kind, route))
 }
 
 pub(crate) async fn show(

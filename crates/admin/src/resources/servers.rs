@@ -256,7 +256,7 @@ async fn remove_one(admin: &Admin, caller: &Caller, node: NodeId) -> Result<web:
         && let Err(error) = admin.ask(node, NodeRequest::HandOver { to: None }).await
     {
         // The others elect one when it ends; the hand-over would only have been smoother.
-        tracing::info!(%node, detail = %error.detail, "the lead could not be handed over before the removal");
+        tracing::info!(%node, detail = %error.detail, "the primary role could not be handed over before the removal");
     }
     let has_begun = give_up_vote(admin, caller, &state, node).await?;
     // It ends by itself when it knows; a node that is away cannot be told, and need not be.

@@ -1,4 +1,4 @@
-//! `sessions`: log-ins of administrators in browsers.
+//! `sessions`: logins of administrators in browsers.
 
 use std::time::Instant;
 

@@ -29,6 +29,14 @@ pub(super) fn read_all(
     changes.into_iter().enumerate().map(|(position, step)| read(step, position, former, secrets)).collect()
 }
 
+/// The first error of one step, for forms that report all steps together. Whether a key can be kept shows when the route is set.
+pub(crate) fn check(change: StepChange, position: usize, secrets: &SecretHandle) -> Result<(), ApiError> {
+    match read(change, position, &[], secrets) {
+        Err(error) if !error.field.as_ref().is_some_and(|field| field.ends_with(".keep_key")) => Err(error),
+        _ => Ok(()),
+    }
+}
+
 /// `position` is for errors.
 fn read(change: StepChange, position: usize, former: &[Step], secrets: &SecretHandle) -> Result<Step, ApiError> {
     let field = |name: &str| format!("steps[{position}].{name}");

@@ -2,13 +2,13 @@
 
 use actix_web::web;
 use flotilla_client::api::{DeliveryView, Page, Resubmitted, StepRunView, TransferQuery, TransferView, from_ms, to_ms};
-use flotilla_model::{Command, Outcome, StepReport, StepResult, Transfer, TransferId, TransferState};
+use flotilla_model::{AccountName, Command, Outcome, StepReport, StepResult, Transfer, TransferId, TransferState};
 
 use super::page_size;
 use crate::Admin;
 use crate::error::ApiError;
 use crate::interface::{Routes, Tag};
-use crate::listing::{Found, Order, Part, select};
+use crate::listing::{Found, Part, SortKey, select};
 use crate::problems::Code;
 use crate::server::{Operate, ReadOf, Scope, now_ms};
 
@@ -19,7 +19,7 @@ pub(super) fn add(routes: &mut Routes) {
     routes
         .post("/logs/transfers/{id}/operations/resubmit", resubmit)
         .named("resubmitTransfer", "Runs the account's route again on the file, from its beginning")
-        .explained("As the route is now. A dead letter begins anew; a transfer that has ended gets a new event, if its contents are \
+        .explained("As the route is now. A dead letter starts again; a transfer that has ended gets a new event, if its contents are \
             still there. Receivers get what they may have got before under another idempotency key.")
         .refuses(&[Code::WrongState]);
 }
@@ -43,41 +43,21 @@ pub(crate) async fn list(
     web::block(found).await.map(web::Json).map_err(|error| ApiError::internal(error.to_string()))
 }
 
-/// How people sort them.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub(crate) enum TransferOrder {
-    #[default]
-    Newest,
-    Oldest,
-    Largest,
-    Smallest,
-    Name,
-    Account,
-}
-
-impl TransferOrder {
-    fn compare(self) -> Order<Transfer> {
-        match self {
-            Self::Newest => None,
-            Self::Oldest => Some(|one, other| one.id.cmp(&other.id)),
-            Self::Largest => Some(|one, other| other.length.cmp(&one.length)),
-            Self::Smallest => Some(|one, other| one.length.cmp(&other.length)),
-            Self::Name => Some(|one, other| one.path.as_str().cmp(other.path.as_str())),
-            Self::Account => Some(|one, other| one.account.cmp(&other.account)),
-        }
-    }
-}
-
 /// For people: a part of the list, with the number of all that fit, and how many of them failed.
 pub(crate) async fn search(
     admin: &Admin,
     ReadOf(scope): ReadOf,
     query: TransferQuery,
-    order: TransferOrder,
     part: Part,
 ) -> Result<(Found<TransferView>, usize), ApiError> {
     let (state, mut wanted) = (admin.view().state, Wanted::new(query, scope)?);
     wanted.is_for_people = true;
+    let is_account = |name: &str| {
+        AccountName::parse(name).is_ok_and(|name| state.accounts.contains(&name) && wanted.scope.covers(&name))
+    };
+    if !wanted.query.account.as_deref().is_some_and(is_account) {
+        wanted.part_of_account = wanted.query.account.take().map(|part| part.to_lowercase());
+    }
     let found = move || {
         let failed = std::cell::Cell::new(0);
         let note = |row: &&Transfer| {
@@ -85,8 +65,13 @@ pub(crate) async fn search(
             failed.set(failed.get() + usize::from(has_failed));
         };
         let rows = state.transfers.iter().rev().map(|(_, row)| row).filter(|row| wanted.fits(row)).inspect(note);
-        let found = select(rows, order.compare(), part).map(describe);
-        (found, failed.get())
+        let found = select(rows, &part, |row, column| match column {
+            "name" => SortKey::Text(row.path.as_str().rsplit('/').next().unwrap_or_default()),
+            "account" => SortKey::Text(row.account.as_str()),
+            "size" => SortKey::Number(row.length),
+            _ => SortKey::Number(row.id.0),
+        });
+        (found.map(describe), failed.get())
     };
     web::block(found).await.map_err(|error| ApiError::internal(error.to_string()))
 }
@@ -104,6 +89,8 @@ struct Wanted {
     scope: Scope,
     /// A search for a name also finds the number of a transfer and the beginning of a SHA-256.
     is_for_people: bool,
+    /// In lower case. People may enter a part of an account's name.
+    part_of_account: Option<String>,
 }
 
 impl Wanted {
@@ -114,7 +101,7 @@ impl Wanted {
         if !sha256.bytes().all(|byte| byte.is_ascii_hexdigit()) {
             return Err(ApiError::invalid("sha256", "a SHA-256 has hexadecimal digits only"));
         }
-        Ok(Self { query, states, contains, sha256, scope, is_for_people: false })
+        Ok(Self { query, states, contains, sha256, scope, is_for_people: false, part_of_account: None })
     }
 
     /// The cheapest questions first.
@@ -125,6 +112,7 @@ impl Wanted {
             && query.until.is_none_or(|until| row.stored_ms < to_ms(until))
             && query.account.as_deref().is_none_or(|account| row.account.as_str() == account)
             && self.scope.covers(&row.account)
+            && self.part_of_account.as_deref().is_none_or(|part| row.account.as_str().to_lowercase().contains(part))
             && query.remote.as_deref().is_none_or(|part| row.remote.contains(part))
             && (self.sha256.is_empty() || row.sha256.to_string().starts_with(&self.sha256))
             && (self.contains.is_empty()

@@ -1,4 +1,4 @@
-//! What accounts' holders are at: their log-ins in browsers and their uploads in parts.
+//! What accounts' holders are at: their logins in browsers and their uploads in parts.
 
 use flotilla_client::api::AuditQuery;
 use flotilla_model::{AccountName, BlobId, Command, FilePath, LoginSessionId, NodeId, PutCondition, Sha256, UploadId};

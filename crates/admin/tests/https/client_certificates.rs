@@ -153,7 +153,7 @@ async fn a_browser_that_has_one_is_not_tricked() {
     let own = harness.url();
     assert_eq!(ask(&[("sec-fetch-site", "same-origin"), ("origin", &own)]).await, StatusCode::OK);
     assert_eq!(ask(&[]).await, StatusCode::OK, "a program");
-    // The console is for sessions: the certificate alone leads to its log-in.
+    // The console is for sessions: the certificate alone leads to its login.
     let builder = reqwest::Client::builder().redirect(reqwest::redirect::Policy::none());
     let page = builder.tls_backend_preconfigured(tls(&harness, &shown)).no_proxy().build().unwrap();
     let page = page.get(format!("{}/console/cluster", harness.url())).send().await.unwrap();

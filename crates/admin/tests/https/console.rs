@@ -121,7 +121,7 @@ async fn who_makes_an_account_changes_none() {
     let refused = make("ann", PASSWORD).await;
     assert_eq!(refused.status(), StatusCode::CONFLICT);
     let text = refused.text().await.unwrap();
-    assert!(text.contains("this name is taken") && !text.contains("condition"), "{text}");
+    assert!(text.contains("this name exists already") && !text.contains("condition"), "{text}");
     assert_eq!(account(&harness, "ann"), ann);
     // Administrators are made in the same way.
     let fields = [("name", "auditor"), ("role", "administrator"), ("password", PASSWORD)];

@@ -20,6 +20,6 @@ async fn nodes_that_give_no_answer_are_named() {
     assert_eq!(harness.local().history(&of_one).await.unwrap().nodes.len(), 1);
     let of_nobody = HistoryQuery { node: Some(NodeId(9)), ..HistoryQuery::default() };
     assert_eq!(code(harness.local().history(&of_nobody).await), "not-found");
-    assert!(harness.client(Login::None).history(&HistoryQuery::default()).await.is_err(), "it takes a log-in");
+    assert!(harness.client(Login::None).history(&HistoryQuery::default()).await.is_err(), "it takes a login");
     harness.stop().await;
 }

@@ -17,7 +17,7 @@ fn is_locked(state: &State, name: &str) -> bool {
     state.locked_until(&AccountName::parse(name).unwrap(), 0).is_some()
 }
 
-/// A log-in that fails, as its administrator sees it.
+/// A login that fails, as its administrator sees it.
 async fn guess(harness: &Harness, name: &str) -> String {
     code(harness.with_password(name, "wrong password").cluster().await)
 }

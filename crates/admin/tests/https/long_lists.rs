@@ -80,7 +80,12 @@ async fn pages_of_long_lists_are_short() {
         "/console/accounts?name=099999",
         "/console/accounts?page=900",
         "/console/routes",
-        "/console/routes?after=partner-050000",
+        "/console/routes?page=1000&sort=-account",
+        "/console/files?contains=99&account=PLA&sort=-name",
+        "/console/accounts/plain?page=900&sort=-size",
+        "/console/attention",
+        "/console/search?q=9",
+        "/console/schedules",
         "/console/routes/edit?account=partner-000000",
         "/console/queue",
         "/console/cluster",
@@ -95,6 +100,9 @@ async fn pages_of_long_lists_are_short() {
         assert!(body.len() < PAGE_BYTES_MAX, "{path} has {} bytes", body.len());
         assert!(body.matches("<tr>").count() <= PAGE_ROWS + 1, "{path} has {} rows", body.matches("<tr>").count());
     }
+    let table = ask("/console/files?account=plain&sort=-name&as=csv".to_owned()).await.unwrap().text().await.unwrap();
+    assert_eq!(table.lines().count() as u64, ROWS / 2 + 1);
+    assert!(table.lines().nth(1).unwrap().contains(",in/99999.csv,"));
     let page = |path: &str| ask(format!("/api/v2.0/{path}"));
     let text = page("accounts?limit=2&after=partner-000008&contains=9").await.unwrap().text().await.unwrap();
     let found: Page<AccountView> = serde_json::from_str(&text).unwrap();

@@ -39,7 +39,7 @@ async fn wrong_queries_are_refused_by_field() {
             other => panic!("{query:?}: {other:?}"),
         }
     }
-    assert!(harness.client(Login::None).server_log(&none()).await.is_err(), "it takes a log-in");
+    assert!(harness.client(Login::None).server_log(&none()).await.is_err(), "it takes a login");
     harness.stop().await;
 }
 

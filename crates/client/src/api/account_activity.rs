@@ -1,4 +1,4 @@
-//! What an account's holder is at: log-ins in browsers, uploads that have not all come.
+//! What an account's holder is at: logins in browsers, uploads that have not all come.
 
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};

@@ -4,7 +4,7 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
-/// A log-in, a download, or a change of names. Uploads are in the transfer log.
+/// A login, a download, or a change of names. Uploads are in the transfer log.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ActivityView {
     pub id: u64,
@@ -15,7 +15,7 @@ pub struct ActivityView {
     pub protocol: String,
     /// Address of the client.
     pub remote: String,
-    /// Empty for a log-in.
+    /// Empty for a login.
     pub path: String,
     /// The new name, or that of the copy.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -22,7 +22,7 @@ pub struct AdministratorView {
     /// Of a delegate: the accounts that they look after.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub accounts: Option<Vec<String>>,
-    /// Whether a log-in needs a code beside the password.
+    /// Whether a login needs a code beside the password.
     #[serde(default)]
     pub has_second_factor: bool,
 }

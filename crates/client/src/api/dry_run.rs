@@ -56,7 +56,7 @@ pub struct DryStep {
     /// The text that its receiver would get, or the files that it would work on.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sends: Option<String>,
-    /// A doubtful run is repeated by itself; of the others a person is asked.
+    /// If true, a run with an unknown outcome is repeated automatically; otherwise an operator decides.
     pub is_repeatable: bool,
     /// Why it would fail, as far as that can be told beforehand.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -45,7 +45,7 @@ pub struct EventView {
     pub state: String,
     /// Since when, or until when it waits.
     pub state_at: Timestamp,
-    /// Why it is dead or doubtful, or why its last try failed.
+    /// Why it is dead or its outcome is unknown, or why its last try failed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
     /// The step, counted from 0, that may or may not have happened.

@@ -4,10 +4,10 @@ use flotilla_model::NodeId;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-/// Who leads, and who would be next.
+/// The primary, and the nodes that would follow it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct PrimaryView {
-    /// Absent while nobody leads, as far as the answering node hears.
+    /// Absent while the answering node knows no primary.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<u64>)]
     pub node: Option<NodeId>,
@@ -26,7 +26,7 @@ pub struct PromotionView {
     #[schema(value_type = u64)]
     pub node: NodeId,
     pub name: String,
-    /// Whether it could take the lead now.
+    /// Whether it could become the primary now.
     pub is_able: bool,
     /// Why it could not.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -43,7 +43,7 @@ pub struct HandOverRequest {
     pub to: Option<NodeId>,
 }
 
-/// The lead was handed over.
+/// The primary role was handed over.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct HandOverAnswer {
     #[schema(value_type = u64)]

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-/// `application/problem+json`: what is wrong, where, and how to mend it.
+/// `application/problem+json`: what is wrong, where, and how to fix it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Problem {
     /// A link to the page of the code, on the server that answers: `/api/v2.0/problems/<code>`.

@@ -163,7 +163,7 @@ pub enum StepChange {
         keep_key: bool,
         #[serde(default = "default_timeout_ms")]
         timeout_ms: u64,
-        /// The receiver honours the idempotency key, so that a doubtful delivery may be repeated.
+        /// The receiver honours the idempotency key, so that an unclear delivery may be repeated.
         #[serde(default)]
         idempotent: bool,
         /// CA certificates in PEM, or the receiver's own one: trusted for this step besides the CAs of the cluster and of the nodes'
@@ -179,7 +179,7 @@ pub enum StepChange {
         arguments: Vec<String>,
         #[serde(default = "default_command_timeout_ms")]
         timeout_ms: u64,
-        /// A second run does no harm, so that a doubtful one may be repeated.
+        /// A second run does no harm, so that an unclear one may be repeated.
         #[serde(default)]
         idempotent: bool,
         /// The files that the program writes to the folder `$FLOTILLA_OUTPUT` are the step's results. Implies `idempotent`.

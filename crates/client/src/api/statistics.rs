@@ -32,7 +32,7 @@ pub struct TransferStatistics {
 pub struct EventCounts {
     pub published: u64,
     pub completed: u64,
-    /// Dead letters that wait for a person.
+    /// Dead letters that need attention.
     pub failed: u64,
     pub discarded: u64,
     pub expired: u64,

@@ -69,7 +69,7 @@ pub struct RepairRequest {
     pub node: NodeId,
 }
 
-/// A node has made its state anew.
+/// A node has rebuilt its state.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Repaired {
     #[schema(value_type = u64)]

@@ -14,7 +14,7 @@ pub enum ManagerState {
     /// It was stopped and lets what it has begun end.
     Draining,
     Stopped,
-    /// The cluster is passive and another node leads.
+    /// The cluster is passive and another node is the primary.
     Standby,
     /// The node is a witness: it has none.
     None,

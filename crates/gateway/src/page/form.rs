@@ -17,7 +17,7 @@ use flotilla_partners::codes;
 /// The encoded names of all files on a page.
 const BYTES_MAX: usize = 512 << 10;
 
-/// The fields that every form has after the log-in.
+/// The fields that every form has after the login.
 #[derive(Deserialize)]
 struct Signature {
     csrf: String,

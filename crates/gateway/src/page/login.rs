@@ -1,4 +1,4 @@
-//! Log-in and log-out.
+//! Login and logout.
 
 use actix_web::HttpResponse;
 use actix_web::http::StatusCode;
@@ -64,7 +64,7 @@ pub(super) fn show(context: &Context, head: Head<'_>) -> HttpResponse {
     html(StatusCode::OK, &LoginPage { frame, name: "", next: &next, notice, error: None, sign_ons: offered(context) })
 }
 
-/// To the log-in, and afterwards back to the page that was wanted. What a form would have done has not happened.
+/// To the login, and afterwards back to the page that was wanted. What a form would have done has not happened.
 pub(super) fn first(head: Head<'_>) -> HttpResponse {
     let wanted = head.uri.path();
     if head.method != "GET" {
@@ -83,7 +83,7 @@ pub(super) fn local(next: &str) -> &str {
 /// A page of another site must not log anybody in: what they send then would be that site's.
 pub(super) fn refuse_other_sites(head: Head<'_>) -> Result<(), Problem> {
     if is_from_other_site(head.headers.get(SITE_HEADER).map(|value| value.as_bytes())) {
-        return Err(Problem::new(&codes::CROSS_SITE, "a log-in begins on the page of the log-in"));
+        return Err(Problem::new(&codes::CROSS_SITE, "start at the login page"));
     }
     Ok(())
 }
@@ -193,7 +193,7 @@ pub(super) async fn log_out(
     })
 }
 
-/// To the log-in, without the cookie.
+/// To the login, without the cookie.
 pub(super) fn left(notice: &str) -> HttpResponse {
     without_cookie(see_other(&format!("{LOGIN}?notice={notice}")))
 }

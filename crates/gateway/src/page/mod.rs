@@ -7,9 +7,9 @@
 //! | file | subject |
 //! |---|---|
 //! | `target` | addresses of pages |
-//! | `sign_on` | log-in at an OpenID provider |
+//! | `sign_on` | login at an OpenID provider |
 //! | `second_factor` | the code after the password |
-//! | `login`, `password`, `keys` | log-in and log-out, change of the password and of SSH keys |
+//! | `login`, `password`, `keys` | login and logout, change of the password and of SSH keys |
 //! | `browse` | the listing of a folder |
 //! | `send`, `fields` | upload by a form |
 //! | `change` | files are deleted and renamed, folders are made |

@@ -47,7 +47,7 @@ pub(super) fn show(context: &Context, session: &Session) -> HttpResponse {
     html(StatusCode::OK, &PasswordPage::new(context, session, None))
 }
 
-/// A change of the password ends all sessions of the account, this one too: the log-in follows.
+/// A change of the password ends all sessions of the account, this one too: the login follows.
 pub(super) async fn change(
     context: &Context,
     head: Head<'_>,

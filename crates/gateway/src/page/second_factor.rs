@@ -1,4 +1,4 @@
-//! The second half of a log-in: a one-time code, after the password was right. Partners without an authenticator set it up here.
+//! The second half of a login: a one-time code, after the password was right. Partners without an authenticator set it up here.
 
 use actix_web::HttpResponse;
 use actix_web::http::{StatusCode, header};
@@ -80,7 +80,7 @@ async fn show(
     half: &Half,
     problem: Option<(StatusCode, String)>,
 ) -> Result<HttpResponse, Problem> {
-    let internal = || Problem::new(&codes::INTERNAL, "the log-in cannot be sealed");
+    let internal = || Problem::new(&codes::INTERNAL, "the login cannot be sealed");
     let authenticator = match state.partner_factor(&half.account) {
         Some(_) => None,
         None => {

@@ -1,4 +1,4 @@
-//! Log-in at the company's OpenID provider.
+//! Login at the company's OpenID provider.
 
 use actix_web::HttpResponse;
 use actix_web::http::{StatusCode, header};

@@ -19,7 +19,7 @@ pub(crate) enum Target {
     Login,
     /// The one-time code that follows the password.
     Code,
-    /// Log-in at an OpenID provider.
+    /// Login at an OpenID provider.
     SignOn,
     Logout,
     Files,

@@ -1,4 +1,4 @@
-//! Log-in with names and passwords.
+//! Login with names and passwords.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;

@@ -40,7 +40,7 @@ async fn a_load_balancer_names_the_client_by_the_proxy_protocol() {
     let rig = rig_with(1, |config| config.proxy_protocol = vec!["127.0.0.0/8".parse().unwrap()]).await;
     let answer = after(&rig, b"PROXY TCP4 192.0.2.7 10.0.0.1 12345 8443\r\n").await.unwrap();
     assert!(answer.starts_with("HTTP/1.1 200"), "{answer}");
-    wait_until("the log-in is recorded", || !activity(&rig).is_empty()).await;
+    wait_until("the login is recorded", || !activity(&rig).is_empty()).await;
     assert_eq!(activity(&rig)[0].remote, "192.0.2.7");
     assert!(after(&rig, b"").await.is_none(), "from a load balancer the header must come");
 }
@@ -51,7 +51,7 @@ async fn nobody_else_names_another_client() {
     assert!(after(&rig, b"PROXY TCP4 192.0.2.7 10.0.0.1 12345 8443\r\n").await.is_none());
     let asked = rig.ask("GET", "/files/").header("x-forwarded-for", "192.0.2.7").send().await.unwrap();
     assert_eq!(asked.status(), StatusCode::OK);
-    wait_until("the log-in is recorded", || !activity(&rig).is_empty()).await;
+    wait_until("the login is recorded", || !activity(&rig).is_empty()).await;
     assert_eq!(activity(&rig)[0].remote, "127.0.0.1");
 }
 

@@ -7,7 +7,7 @@
 //! | `resumable`, `tus_extensions` | resumable uploads |
 //! | `events` | events of applications |
 //! | `page` | the page for browsers |
-//! | `access`, `connections` | log-in, limits of connections, the ordered stop |
+//! | `access`, `connections` | login, limits of connections, the ordered stop |
 //! | `clients_address` | load balancers, and pages of other web sites |
 //! | `outcome` | changes while the log fails |
 //! | `curl`, `rclone` | the real clients |

@@ -5,7 +5,7 @@ use flotilla_client::api::{
 };
 use flotilla_model::State;
 
-/// Totals count up; only in a state that was made anew from another node's may they have gone back.
+/// Totals count up; only in a state that was rebuilt from another node's may they have gone back.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Reading {
     pub(super) at_ms: u64,

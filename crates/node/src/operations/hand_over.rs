@@ -43,11 +43,14 @@ impl Operations {
         };
         if tokio::time::timeout(DEADLINE, taken).await.is_err() {
             let leader = self.consensus.status().leader;
-            let leads = leader.map_or_else(|| "there is no primary".to_owned(), |node| format!("node {node} leads"));
-            return Err(NodeProblem::unknown(format!("node {to} did not take the lead in {DEADLINE:?}: {leads}")));
+            let leads =
+                leader.map_or_else(|| "there is no primary".to_owned(), |node| format!("node {node} is the primary"));
+            return Err(NodeProblem::unknown(format!(
+                "node {to} did not become the primary within {DEADLINE:?}: {leads}"
+            )));
         }
         let took_ms = begun.elapsed().as_millis() as u64;
-        tracing::info!(%to, took_ms, "the lead was handed over");
+        tracing::info!(%to, took_ms, "the primary role was handed over");
         Ok(NodeAnswer::HandedOver { from: self.node, to, took_ms })
     }
 }
@@ -58,7 +61,7 @@ fn may_lead(to: NodeId, own: NodeId, status: &Status, state: &State) -> Result<(
         return Err(NodeProblem::not_found(format!("there is no member {to}")).mend("see flotilla servers list"));
     };
     if to == own {
-        return Err(NodeProblem::wrong_state(format!("node {to} leads already")));
+        return Err(NodeProblem::wrong_state(format!("node {to} is the primary already")));
     }
     if !status.voters.contains_key(&to) {
         return Err(NodeProblem::wrong_state(format!("node {to} does not vote, so it cannot lead")));
@@ -67,7 +70,9 @@ fn may_lead(to: NodeId, own: NodeId, status: &Status, state: &State) -> Result<(
         return Err(NodeProblem::wrong_state(format!("node {to} is down")));
     }
     if !member.is_full() {
-        return Err(NodeProblem::wrong_state(format!("node {to} is a witness: it leads only when no other node can")));
+        return Err(NodeProblem::wrong_state(format!(
+            "node {to} is a witness: it becomes the primary only when no other node can"
+        )));
     }
     let last = status.last_log_index.unwrap_or(0);
     let has = status.peers.get(&to).and_then(|peer| peer.matched_index).unwrap_or(0);

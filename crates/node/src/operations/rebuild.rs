@@ -15,8 +15,8 @@ use crate::wiring::{StateHeader, state_request};
 impl Operations {
     pub(super) async fn rebuild(&self, from: NodeId) -> Result<NodeAnswer, NodeProblem> {
         if self.consensus.status().role == Role::Primary {
-            return Err(NodeProblem::wrong_state(format!("node {} leads", self.node))
-                .mend("hand the lead over first: flotilla primary handover"));
+            return Err(NodeProblem::wrong_state(format!("node {} is the primary", self.node))
+                .mend("make another node primary first: flotilla primary handover"));
         }
         let (index, state) = self.fetch(from).await?;
         let at = self.consensus.replace_state(index, state).await.map_err(|error| match error {
@@ -26,7 +26,7 @@ impl Operations {
             ReplaceError::Log(_) => NodeProblem::internal(error.to_string()),
         })?;
         let digest = self.consensus.view().digest;
-        tracing::warn!(%from, index = at, "the state of this node was made anew from another node's");
+        tracing::warn!(%from, index = at, "the state of this node was rebuilt from another node's");
         Ok(NodeAnswer::Rebuilt { from, index: at, digest: format!("{digest:016x}") })
     }
 

@@ -35,6 +35,7 @@ pub(in crate::console) const PERIODS: [Period; 4] = [
 impl Period {
     pub(in crate::console) const HOUR: Self = PERIODS[0];
     pub(in crate::console) const DAY: Self = PERIODS[1];
+    pub(in crate::console) const MONTH_BY_DAY: Self = Self { step_ms: DAY_MS, ..PERIODS[3] };
 
     /// The last hour, if there is none of this name.
     pub(in crate::console) fn of_value(value: &str) -> Self {

@@ -1,6 +1,6 @@
-//! *Partner activity*: log-ins, downloads and changes of names.
+//! *Partner activity*: logins, downloads and changes of names.
 
-use actix_web::{HttpRequest, web};
+use actix_web::web;
 use askama::Template;
 use flotilla_client::api::{ActivityQuery, ActivityView};
 use flotilla_model::ActivityKind;
@@ -8,7 +8,7 @@ use serde::Deserialize;
 
 use super::time;
 use crate::console::form::filled;
-use crate::console::listed::Pager;
+use crate::console::listed::{ListRequest, Pager, table};
 use crate::console::{Answer, Frame, Section, Visitor, filters, page};
 use crate::resources::activity;
 
@@ -25,7 +25,6 @@ struct Filter {
     remote: String,
     since: String,
     until: String,
-    page: Option<usize>,
 }
 
 #[derive(Template)]
@@ -36,11 +35,9 @@ struct ActivityPage {
     kinds: [ActivityKind; ActivityKind::ALL.len()],
     rows: Vec<ActivityView>,
     pager: Pager,
-    /// The same search as a table for spreadsheets.
-    export: String,
 }
 
-async fn list(visitor: Visitor, request: HttpRequest, filter: web::Query<Filter>) -> Answer {
+async fn list(visitor: Visitor, list: ListRequest, filter: web::Query<Filter>) -> Answer {
     let filter = filter.into_inner();
     let query = ActivityQuery {
         account: filled(&filter.account),
@@ -51,15 +48,15 @@ async fn list(visitor: Visitor, request: HttpRequest, filter: web::Query<Filter>
         until: time("until", &filter.until)?,
         ..ActivityQuery::default()
     };
-    let export = serde_urlencoded::to_string(&query).unwrap_or_default();
-    let part = Pager::part(filter.page);
-    let found = activity::search(&visitor.admin, visitor.read_of()?, query, part).await?;
+    let found = activity::search(&visitor.admin, visitor.read_of()?, query, list.part()).await?;
+    if list.is_table() {
+        return table("activity", activity::COLUMNS, found.items.into_iter().map(activity::cells));
+    }
     Ok(page(&ActivityPage {
         frame: visitor.frame("Partner activity", Section::Activity),
-        pager: Pager::new("/console/activity", request.query_string(), filter.page, found.total),
+        pager: list.pager("/console/activity", "-time", found.total),
         filter,
         kinds: ActivityKind::ALL,
         rows: found.items,
-        export: format!("/api/v2.0/logs/activity/export?{export}"),
     }))
 }

@@ -2,11 +2,13 @@
 
 use actix_web::web;
 use askama::Template;
-use flotilla_client::api::CauseView;
+use flotilla_client::api::{CauseView, to_ms};
 
 pub(super) use super::bulk::digest;
+use crate::console::listed::{ListRequest, Pager, table};
 use crate::console::{Answer, Frame, Section, Visitor, filters, page};
 use crate::error::ApiError;
+use crate::listing::{Found, Part, SortKey, select};
 use crate::resources::causes;
 
 pub(super) fn configure(config: &mut web::ServiceConfig) {
@@ -24,6 +26,7 @@ struct AttentionPage {
 #[template(path = "attention_live.html")]
 struct Live {
     causes: Vec<Cause>,
+    pager: Pager,
     may_operate: bool,
     csrf: String,
 }
@@ -34,21 +37,44 @@ pub(super) struct Cause {
     pub(super) counted: String,
 }
 
-/// Causes of one account, or of all that the visitor sees; the largest first.
-pub(super) async fn read(visitor: &Visitor, account: Option<&str>) -> Result<Vec<Cause>, ApiError> {
-    let groups = causes::all(&visitor.admin, visitor.read_of()?).await?.into_iter();
-    let is_wanted = |group: &causes::Group| account.is_none_or(|account| group.view.account == account);
-    Ok(groups.filter(is_wanted).map(|group| Cause { counted: digest(&group.ids), view: group.view }).collect())
+/// Causes of one account, or of all that the visitor sees, the largest first; and the number of their events.
+pub(super) async fn read(
+    visitor: &Visitor,
+    account: Option<&str>,
+    part: &Part,
+) -> Result<(Found<Cause>, u64), ApiError> {
+    let mut groups = causes::all(&visitor.admin, visitor.read_of()?).await?;
+    groups.retain(|group| account.is_none_or(|account| group.view.account == account));
+    let events = groups.iter().map(|group| group.view.count).sum();
+    let found = select(groups.into_iter(), part, |group, column| match column {
+        "account" => SortKey::Text(&group.view.account),
+        "time" => SortKey::Number(to_ms(group.view.since)),
+        _ => SortKey::Number(group.view.count),
+    });
+    Ok((found.map(|group| Cause { counted: digest(&group.ids), view: group.view }), events))
 }
 
-async fn show(visitor: Visitor) -> Answer {
+async fn read_live(visitor: &Visitor, frame: &Frame, list: &ListRequest) -> Result<Live, ApiError> {
+    let (found, _) = read(visitor, None, &list.part()).await?;
+    let pager = list.pager("/console/attention", "-events", found.total);
+    Ok(Live { causes: found.items, pager, may_operate: frame.may_operate, csrf: frame.csrf.clone() })
+}
+
+async fn show(visitor: Visitor, list: ListRequest) -> Answer {
     let frame = visitor.frame("Needs attention", Section::Attention);
-    let live = Live { causes: read(&visitor, None).await?, may_operate: frame.may_operate, csrf: frame.csrf.clone() };
+    let live = read_live(&visitor, &frame, &list).await?;
+    if list.is_table() {
+        let cells = |Cause { view, .. }| {
+            let step = view.step.unwrap_or_default();
+            [view.account, view.state, view.count.to_string(), view.since.to_string(), step, view.reason]
+        };
+        let names = ["account", "state", "events", "since", "step", "reason"];
+        return table("causes", names, live.causes.into_iter().map(cells));
+    }
     Ok(page(&AttentionPage { frame, live }))
 }
 
-async fn live(visitor: Visitor) -> Answer {
+async fn live(visitor: Visitor, list: ListRequest) -> Answer {
     let frame = visitor.frame("Needs attention", Section::Attention);
-    let causes = read(&visitor, None).await?;
-    Ok(page(&Live { causes, may_operate: frame.may_operate, csrf: frame.csrf }))
+    Ok(page(&read_live(&visitor, &frame, &list).await?))
 }

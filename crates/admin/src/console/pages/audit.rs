@@ -1,15 +1,14 @@
 //! *Audit log*: who changed what.
 
-use actix_web::{HttpRequest, web};
+use actix_web::web;
 use askama::Template;
 use flotilla_client::api::{AuditQuery, AuditView};
 use serde::Deserialize;
 
 use super::time;
 use crate::console::form::filled;
-use crate::console::listed::Pager;
+use crate::console::listed::{ListRequest, Pager, table};
 use crate::console::{Answer, Frame, Section, Visitor, deeds, filters, page};
-use crate::listing::{self, Part};
 use crate::resources::audit;
 
 pub(super) fn configure(config: &mut web::ServiceConfig) {
@@ -24,10 +23,6 @@ struct Filter {
     subject: String,
     since: String,
     until: String,
-    page: Option<usize>,
-    /// `csv`: as a table.
-    #[serde(rename = "as")]
-    form: String,
 }
 
 #[derive(Template)]
@@ -53,7 +48,7 @@ impl AuditPage {
     }
 }
 
-async fn list(visitor: Visitor, request: HttpRequest, filter: web::Query<Filter>) -> Answer {
+async fn list(visitor: Visitor, list: ListRequest, filter: web::Query<Filter>) -> Answer {
     let filter = filter.into_inner();
     let query = AuditQuery {
         who: filled(&filter.who),
@@ -63,15 +58,13 @@ async fn list(visitor: Visitor, request: HttpRequest, filter: web::Query<Filter>
         until: time("until", &filter.until)?,
         ..AuditQuery::default()
     };
-    let is_table = filter.form == "csv";
-    let part = if is_table { Part::TABLE } else { Pager::part(filter.page) };
-    let found = audit::search(&visitor.admin, visitor.read()?, query, part).await?;
-    if is_table {
-        return Ok(listing::csv_answer(listing::table(COLUMNS, found.items.into_iter().map(cells))?));
+    let found = audit::search(&visitor.admin, visitor.read()?, query, list.part()).await?;
+    if list.is_table() {
+        return table("audit", COLUMNS, found.items.into_iter().map(cells));
     }
     Ok(page(&AuditPage {
         frame: visitor.frame("Audit log", Section::Audit),
-        pager: Pager::new("/console/audit", request.query_string(), filter.page, found.total),
+        pager: list.pager("/console/audit", "-time", found.total),
         filter,
         rows: found.items,
     }))

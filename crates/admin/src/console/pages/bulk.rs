@@ -105,7 +105,7 @@ impl Selection {
     /// In words, for the question.
     fn conditions(&self) -> Vec<(&'static str, &str)> {
         let all = [
-            ("state", self.state.as_str()),
+            ("state", filters::state_name(&self.state)),
             ("account", &self.account),
             ("lane", &self.lane),
             ("kind", &self.kind),

@@ -2,6 +2,7 @@
 
 use actix_web::web;
 use askama::Template;
+use flotilla_client::alerts::is_closed_port_of_dead_node;
 use flotilla_client::api::{Diagnosis, DoctorQuery, Finding, FindingLevel};
 
 use crate::console::{Answer, Frame, Section, Tone, Visitor, page};
@@ -30,8 +31,9 @@ struct Cause {
 
 async fn examine(visitor: Visitor) -> Answer {
     let query = web::Query(DoctorQuery::default());
-    let diagnosis = doctor::examine(visitor.admin.clone(), visitor.operate()?, query).await?.into_inner();
+    let mut diagnosis = doctor::examine(visitor.admin.clone(), visitor.operate()?, query).await?.into_inner();
     let cluster = cluster::status(&visitor.admin);
+    diagnosis.items.retain(|finding| !is_closed_port_of_dead_node(&cluster, finding));
     let causes = causes(diagnosis, |node| cluster.label(node));
     let count = |level| causes.iter().filter(|cause| cause.finding.level == level).count();
     Ok(page(&DoctorPage {

@@ -91,6 +91,8 @@ async fn act(Form { visitor, fields }: Form<Act>, id: web::Path<u64>) -> Answer 
     };
     Ok(see_other(&match transfer {
         Some(transfer) => format!("/console/files/{transfer}"),
+        // A run leaves no page of its own when it ends.
+        None if found.kind.starts_with("file.") => format!("/console/schedules?account={}", found.account),
         None => format!("/console/queue/events/{event}"),
     }))
 }

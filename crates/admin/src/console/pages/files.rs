@@ -1,6 +1,6 @@
 //! *File tracking*: the transfer log.
 
-use actix_web::{HttpRequest, web};
+use actix_web::web;
 use askama::Template;
 use flotilla_client::api::{TransferQuery, TransferView, from_ms};
 use flotilla_model::TransferState;
@@ -9,11 +9,10 @@ use serde::Deserialize;
 
 use super::time;
 use crate::console::form::filled;
-use crate::console::listed::{Pager, with};
+use crate::console::listed::{ListRequest, Pager, table};
 use crate::console::{Answer, Frame, Section, Tone, Visitor, filters, page};
 use crate::error::ApiError;
-use crate::listing::{self, Part};
-use crate::resources::transfers::{self, TransferOrder};
+use crate::resources::transfers;
 use crate::server::now_ms;
 
 const PATH: &str = "/console/files";
@@ -35,11 +34,6 @@ struct Filter {
     within: String,
     since: String,
     until: String,
-    sort: String,
-    page: Option<usize>,
-    /// `csv`: as a table.
-    #[serde(rename = "as")]
-    form: String,
 }
 
 /// Value, name and milliseconds.
@@ -64,17 +58,6 @@ impl Filter {
 
     fn times(&self) -> &'static [(&'static str, &'static str, u64)] {
         &WITHIN
-    }
-
-    fn order(&self) -> TransferOrder {
-        match self.sort.as_str() {
-            "oldest" => TransferOrder::Oldest,
-            "largest" => TransferOrder::Largest,
-            "smallest" => TransferOrder::Smallest,
-            "name" => TransferOrder::Name,
-            "account" => TransferOrder::Account,
-            _ => TransferOrder::Newest,
-        }
     }
 
     fn query(&self) -> Result<TransferQuery, ApiError> {
@@ -106,40 +89,17 @@ struct FilesPage {
     transfers: Vec<TransferView>,
     failed: usize,
     pager: Pager,
-    /// Address of the list without its order.
-    base: String,
 }
 
-impl FilesPage {
-    /// The address that sorts by a column, the other way round at the second click.
-    fn sorted(&self, by: &str, other: &str) -> String {
-        let sort = if self.filter.sort == by { other } else { by };
-        format!("{}sort={sort}", self.base)
-    }
-
-    fn arrow(&self, by: &str, other: &str) -> &'static str {
-        match self.filter.sort.as_str() {
-            sort if sort == by => " ↓",
-            sort if sort == other && !other.is_empty() => " ↑",
-            _ => "",
-        }
-    }
-}
-
-async fn list(visitor: Visitor, request: HttpRequest, filter: web::Query<Filter>) -> Answer {
+async fn list(visitor: Visitor, list: ListRequest, filter: web::Query<Filter>) -> Answer {
     let filter = filter.into_inner();
-    let is_table = filter.form == "csv";
-    let part = if is_table { Part::TABLE } else { Pager::part(filter.page) };
-    let (admin, order) = (&visitor.admin, filter.order());
-    let (found, failed) = transfers::search(admin, visitor.read_of()?, filter.query()?, order, part).await?;
-    if is_table {
-        return Ok(listing::csv_answer(listing::table(COLUMNS, found.items.into_iter().map(cells))?));
+    let (found, failed) = transfers::search(&visitor.admin, visitor.read_of()?, filter.query()?, list.part()).await?;
+    if list.is_table() {
+        return table("files", COLUMNS, found.items.into_iter().map(cells));
     }
-    let query = request.query_string();
     Ok(page(&FilesPage {
         frame: visitor.frame("File tracking", Section::Files),
-        pager: Pager::new(PATH, query, filter.page, found.total),
-        base: with(PATH, query, &["sort", "page", "done"]),
+        pager: list.pager(PATH, "-time", found.total),
         states: TransferState::ALL,
         filter,
         transfers: found.items,

@@ -7,7 +7,9 @@ use serde::Deserialize;
 
 use super::accounts::{Limits, last_day, lines, quota, read_lines};
 use crate::console::form::{Checks, ONLY_NEW, name_taken};
+use crate::console::listed::{ListRequest, Pager, table};
 use crate::console::{Answer, Form, Frame, Section, Visitor, page, see_other};
+use crate::listing::{SortKey, select};
 use crate::resources::groups;
 use crate::server::{Body, IfMatch, Precondition};
 
@@ -25,11 +27,21 @@ pub(super) fn configure(config: &mut web::ServiceConfig) {
 struct GroupsPage {
     frame: Frame,
     groups: Vec<GroupView>,
+    pager: Pager,
 }
 
-async fn list(visitor: Visitor) -> Answer {
+async fn list(visitor: Visitor, list: ListRequest) -> Answer {
     let groups = groups::list(visitor.admin.clone(), visitor.read()?).await?.into_inner().items;
-    Ok(page(&GroupsPage { frame: visitor.frame("Groups of partners", Section::Accounts), groups }))
+    let found = select(groups.into_iter(), &list.part(), |row, column| match column {
+        "accounts" => SortKey::Number(row.accounts.len() as u64),
+        _ => SortKey::Text(&row.name),
+    });
+    if list.is_table() {
+        let cells = |row: GroupView| [row.name, row.accounts.join(" "), row.notes];
+        return table("groups", ["group", "accounts", "notes"], found.items.into_iter().map(cells));
+    }
+    let frame = visitor.frame("Groups of partners", Section::Accounts);
+    Ok(page(&GroupsPage { frame, pager: list.pager(PATH, "name", found.total), groups: found.items }))
 }
 
 #[derive(Deserialize)]

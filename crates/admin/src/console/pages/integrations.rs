@@ -9,7 +9,7 @@ use flotilla_config::{DirectoryKind, DirectorySettings, EdgeSettings, Mismatch, 
 use serde::Deserialize;
 
 use super::accounts::words;
-use crate::console::form::{Checks, filled};
+use crate::console::form::{Checks, filled, name_taken};
 use crate::console::{Answer, Form, Frame, Section, Visitor, page, see_other};
 use crate::error::ApiError;
 use crate::resources::integrations;
@@ -313,7 +313,8 @@ async fn save_edge(Form { visitor, fields }: Form<EdgeFields>) -> Answer {
 pub(super) async fn put(visitor: Visitor, name: String, version: u64, request: IntegrationRequest) -> Answer {
     let (admin, path) = (visitor.admin.clone(), web::Path::from(name.clone()));
     let expected = Precondition(Some(version));
-    integrations::change(admin, visitor.administer()?, path, expected, Body(request)).await?;
+    let changed = integrations::change(admin, visitor.administer()?, path, expected, Body(request)).await;
+    changed.map_err(|error| if version == 0 { name_taken(error) } else { error })?;
     Ok(see_other(&format!("{PATH}/{name}?done=integration-saved")))
 }
 

@@ -1,4 +1,4 @@
-//! Log-in and log-out.
+//! Login and logout.
 
 use actix_web::http::StatusCode;
 use actix_web::http::header::SET_COOKIE;

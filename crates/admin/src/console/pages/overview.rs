@@ -98,7 +98,7 @@ impl Latest {
 }
 
 async fn show(visitor: Visitor) -> Answer {
-    // A log-in leads here if nothing else was wanted.
+    // A login leads here if nothing else was wanted.
     if visitor.is_delegate() {
         return Ok(see_other(DELEGATES_START_PATH));
     }
@@ -166,14 +166,12 @@ async fn first_steps(visitor: &Visitor) -> Vec<FirstStep> {
 async fn now(visitor: &Visitor, frame: &Frame) -> Result<Now, ApiError> {
     let nodes = statuses::all(&visitor.admin).await;
     let health = Health::new(&cluster::status(&visitor.admin), &nodes);
-    let mut causes = attention::read(visitor, None).await?;
-    let all = causes.iter().map(|cause| cause.view.count).sum();
-    causes.truncate(CAUSES_SHOWN);
+    let (causes, all) = attention::read(visitor, None, &Part::first(CAUSES_SHOWN)).await?;
     Ok(Now {
         // Failed events have a panel of their own.
         alerts: health.alerts.into_iter().filter(|alert| alert.page != "attention").collect(),
         all,
-        causes,
+        causes: causes.items,
         may_operate: frame.may_operate,
         csrf: frame.csrf.clone(),
     })
@@ -232,7 +230,7 @@ fn ships(visitor: &Visitor, history: &History, statuses: &[NodeStatus], now: Tim
 async fn latest(visitor: &Visitor) -> Result<Latest, ApiError> {
     let query = web::Query(TransferQuery { limit: Some(ROWS_SHOWN), ..TransferQuery::default() });
     let files = transfers::list(visitor.admin.clone(), visitor.read_of()?, query).await?.into_inner().items;
-    let part = Part { skip: 0, take: ROWS_READ };
+    let part = Part::first(ROWS_READ);
     let rows = audit::search(&visitor.admin, visitor.read()?, AuditQuery::default(), part).await?.items;
     let changes = rows.into_iter().filter(|row| !LOGINS.contains(&row.operation.as_str()));
     Ok(Latest { files, changes: changes.take(ROWS_SHOWN).collect() })

@@ -1,4 +1,4 @@
-//! One's own log-in: the password, and whether a code is needed beside it.
+//! One's own login: the password, and whether a code is needed beside it.
 
 use actix_web::web;
 use askama::Template;
@@ -38,7 +38,7 @@ struct NewPassword {
     again: String,
 }
 
-/// It ends all sessions of the name, this one too: the log-in follows.
+/// It ends all sessions of the name, this one too: the login follows.
 async fn change(Form { visitor, fields }: Form<NewPassword>) -> Answer {
     if fields.password != fields.again {
         return Err(ApiError::invalid("again", "The passwords differ").into());

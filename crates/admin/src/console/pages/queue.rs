@@ -1,23 +1,20 @@
 //! *Event queue*: depth, lanes, and lists of events by state.
 
-use actix_web::{HttpRequest, web};
+use actix_web::web;
 use askama::Template;
-use flotilla_client::api::{EventQuery, EventStatistics, EventView, LaneChange, LaneQuery, LaneView, Sample, from_ms};
+use flotilla_client::api::{EventQuery, EventStatistics, EventView, LaneChange, LaneView, Sample, from_ms};
 use jiff::Timestamp;
 use serde::Deserialize;
 
 use super::statistics::{points, wanted};
 use crate::console::chart::{Chart, Line, PERIODS, Period, Subject, Unit};
 use crate::console::form::filled;
-use crate::console::listed::Pager;
+use crate::console::listed::{ListRequest, Pager, table};
 use crate::console::{Answer, Form, Frame, QUEUE_PATH, Section, Visitor, filters, page, see_other};
 use crate::error::ApiError;
 use crate::history::{self, Wanted};
-use crate::listing::{self, Part};
 use crate::resources::{events, lanes};
 use crate::server::{Body, IfMatch, now_ms};
-
-const LANES_SHOWN: usize = 50;
 
 pub(super) fn configure(config: &mut web::ServiceConfig) {
     config
@@ -54,7 +51,7 @@ struct Which {
 struct Live {
     statistics: EventStatistics,
     lanes: Vec<LaneView>,
-    has_more_lanes: bool,
+    pager: Pager,
     may_operate: bool,
     csrf: String,
 }
@@ -81,22 +78,30 @@ impl Live {
     }
 }
 
-async fn read(visitor: &Visitor, frame: &Frame) -> Result<Live, ApiError> {
+async fn read(visitor: &Visitor, frame: &Frame, list: &ListRequest) -> Result<Live, ApiError> {
     let statistics = events::statistics(visitor.admin.clone(), visitor.read()?).await.into_inner();
-    let query = LaneQuery { limit: Some(LANES_SHOWN), ..LaneQuery::default() };
-    let lanes = lanes::list(visitor.admin.clone(), visitor.read()?, web::Query(query)).await?.into_inner();
+    let lanes = lanes::search(&visitor.admin, visitor.read()?, &list.part());
     Ok(Live {
         statistics,
-        has_more_lanes: lanes.next_cursor.is_some(),
+        pager: list.pager(QUEUE_PATH, "", lanes.total),
         lanes: lanes.items,
         may_operate: frame.may_operate,
         csrf: frame.csrf.clone(),
     })
 }
 
-async fn show(visitor: Visitor, which: web::Query<Which>) -> Answer {
+async fn show(visitor: Visitor, list: ListRequest, which: web::Query<Which>) -> Answer {
     let (frame, period) = (visitor.frame("Event queue", Section::Queue), Period::of_value(&which.period));
-    let live = read(&visitor, &frame).await?;
+    let live = read(&visitor, &frame, &list).await?;
+    if list.is_table() {
+        let cells = |row: LaneView| {
+            let numbers = [row.ready, row.leased, row.dead + row.outcome_unknown, row.completed_total];
+            let [ready, in_progress, failed, completed] = numbers.map(|number| number.to_string());
+            [row.name, row.weight.to_string(), row.is_paused.to_string(), ready, in_progress, failed, completed]
+        };
+        let names = ["lane", "weight", "paused", "ready", "in_progress", "failed", "completed"];
+        return table("lanes", names, live.lanes.into_iter().map(cells));
+    }
     Ok(page(&QueuePage { frame, period, charts: draw(&visitor, period).await?, live }))
 }
 
@@ -149,9 +154,9 @@ async fn charts(visitor: Visitor, which: web::Query<Which>) -> Answer {
     Ok(page(&draw(&visitor, Period::of_value(&which.period)).await?))
 }
 
-async fn live(visitor: Visitor) -> Answer {
+async fn live(visitor: Visitor, list: ListRequest) -> Answer {
     let frame = visitor.frame("Event queue", Section::Queue);
-    Ok(page(&read(&visitor, &frame).await?))
+    Ok(page(&read(&visitor, &frame, &list).await?))
 }
 
 #[derive(Template)]
@@ -163,16 +168,6 @@ struct EventsPage {
     pager: Pager,
 }
 
-const STATES: [(&str, &str); 7] = [
-    ("", "any state"),
-    ("ready", "ready"),
-    ("waiting", "waiting"),
-    ("blocked", "blocked"),
-    ("leased", "in progress"),
-    ("dead", "failed"),
-    ("outcome-unknown", "outcome unclear"),
-];
-
 #[derive(Default, Deserialize)]
 #[serde(default)]
 struct Filter {
@@ -181,10 +176,8 @@ struct Filter {
     lane: String,
     kind: String,
     reason: String,
-    page: Option<usize>,
-    /// `csv`: as a table.
-    #[serde(rename = "as")]
-    form: String,
+    /// The reason of one event: all with the same cause are meant.
+    cause: String,
 }
 
 impl Filter {
@@ -200,11 +193,11 @@ impl Filter {
     }
 
     fn states(&self) -> &'static [(&'static str, &'static str)] {
-        &STATES
+        &filters::EVENT_STATES
     }
 }
 
-async fn list(visitor: Visitor, request: HttpRequest, filter: web::Query<Filter>) -> Answer {
+async fn list(visitor: Visitor, list: ListRequest, filter: web::Query<Filter>) -> Answer {
     let filter = filter.into_inner();
     let query = EventQuery {
         state: filled(&filter.state),
@@ -214,15 +207,13 @@ async fn list(visitor: Visitor, request: HttpRequest, filter: web::Query<Filter>
         reason: filled(&filter.reason),
         ..EventQuery::default()
     };
-    let is_table = filter.form == "csv";
-    let part = if is_table { Part::TABLE } else { Pager::part(filter.page) };
-    let found = events::search(&visitor.admin, visitor.read_of()?, query, part).await?;
-    if is_table {
-        return Ok(listing::csv_answer(listing::table(COLUMNS, found.items.into_iter().map(cells))?));
+    let found = events::search(&visitor.admin, visitor.read_of()?, query, filled(&filter.cause), list.part()).await?;
+    if list.is_table() {
+        return table("events", COLUMNS, found.items.into_iter().map(cells));
     }
     Ok(page(&EventsPage {
         frame: visitor.frame("Events", Section::Queue),
-        pager: Pager::new("/console/queue/events", request.query_string(), filter.page, found.total),
+        pager: list.pager("/console/queue/events", "-event", found.total),
         filter,
         events: found.items,
     }))
@@ -253,7 +244,7 @@ struct LaneForm {
 
 async fn change_lane(Form { visitor, fields }: Form<LaneForm>) -> Answer {
     let change = LaneChange { weight: fields.weight, is_paused: fields.is_paused };
-    lanes::change(visitor.admin.clone(), visitor.operate()?, web::Path::from(fields.lane), IfMatch(None), Body(change))
-        .await?;
-    Ok(see_other(&format!("{QUEUE_PATH}?done=lane-changed")))
+    let lane = web::Path::from(fields.lane.clone());
+    lanes::change(visitor.admin.clone(), visitor.operate()?, lane, IfMatch(None), Body(change)).await?;
+    Ok(see_other(&format!("{QUEUE_PATH}?done=lane-changed:{}", fields.lane)))
 }

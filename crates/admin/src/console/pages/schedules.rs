@@ -2,11 +2,13 @@
 
 use actix_web::web;
 use askama::Template;
-use flotilla_client::api::{ScheduleView, SchedulesQuery};
+use flotilla_client::api::{ScheduleView, SchedulesQuery, to_ms};
 use serde::Deserialize;
 
-use crate::console::form::filled;
+use super::routes::steps_text;
+use crate::console::listed::{ListRequest, Pager, table};
 use crate::console::{Answer, Form, Frame, Section, Visitor, filters, page, see_other};
+use crate::listing::{SortKey, select};
 use crate::resources::schedules;
 
 pub(super) fn configure(config: &mut web::ServiceConfig) {
@@ -19,6 +21,7 @@ struct SchedulesPage {
     frame: Frame,
     account: String,
     schedules: Vec<ScheduleView>,
+    pager: Pager,
 }
 
 #[derive(Default, Deserialize)]
@@ -28,14 +31,32 @@ struct WhichSchedule {
     name: String,
 }
 
-async fn list(visitor: Visitor, which: web::Query<WhichSchedule>) -> Answer {
-    let query = web::Query(SchedulesQuery { account: filled(&which.account) });
-    let schedules = schedules::list(visitor.admin.clone(), visitor.read_of()?, query).await?.into_inner().items;
+async fn list(visitor: Visitor, list: ListRequest, which: web::Query<WhichSchedule>) -> Answer {
+    let (query, wanted) = (web::Query(SchedulesQuery { account: None }), which.account.trim().to_lowercase());
+    let mut schedules = schedules::list(visitor.admin.clone(), visitor.read_of()?, query).await?.into_inner().items;
+    schedules.retain(|row| row.account.to_lowercase().contains(&wanted));
+    let found = select(schedules.into_iter(), &list.part(), |row, column| match column {
+        "name" => SortKey::Text(&row.name),
+        "next" => SortKey::Number(row.next_run_at.map_or(u64::MAX, to_ms)),
+        "last" => SortKey::Number(row.last_run.as_ref().map_or(0, |run| to_ms(run.due_at))),
+        _ => SortKey::Text(&row.account),
+    });
+    if list.is_table() {
+        let names = ["account", "schedule", "steps", "next_run", "last_run", "last_state"];
+        return table("schedules", names, found.items.into_iter().map(cells));
+    }
     Ok(page(&SchedulesPage {
         frame: visitor.frame("Schedules", Section::Schedules),
         account: which.into_inner().account,
-        schedules,
+        pager: list.pager("/console/schedules", "account", found.total),
+        schedules: found.items,
     }))
+}
+
+fn cells(row: ScheduleView) -> [String; 6] {
+    let next_run = row.next_run_at.map(|at| at.to_string()).unwrap_or_default();
+    let (last_run, last_state) = row.last_run.map(|run| (run.due_at.to_string(), run.state)).unwrap_or_default();
+    [row.account, row.name, steps_text(&row.steps), next_run, last_run, last_state]
 }
 
 async fn run(Form { visitor, fields }: Form<WhichSchedule>) -> Answer {

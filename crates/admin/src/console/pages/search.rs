@@ -9,9 +9,7 @@ use crate::console::frame::MENU;
 use crate::console::{Answer, Frame, Section, Tone, Visitor, filters, page};
 use crate::error::ApiError;
 use crate::listing::{Found, Part};
-use crate::resources::accounts::{self, AccountOrder};
-use crate::resources::transfers::{self, TransferOrder};
-use crate::resources::{events, parameters};
+use crate::resources::{accounts, events, parameters, transfers};
 
 const ROWS_SHOWN: usize = 10;
 
@@ -36,7 +34,7 @@ struct SearchPage {
     event: Option<(u64, String)>,
     settings: Vec<ParameterView>,
     /// Address and name.
-    pages: Vec<(&'static str, &'static str)>,
+    pages: Vec<(String, String)>,
 }
 
 impl SearchPage {
@@ -56,6 +54,8 @@ const OTHER_NAMES: &[(&str, &str, &str)] = &[
     ("Dead letters, failures, resubmit, retry", "/console/attention", "Needs attention"),
     ("Transfer log, track, monitor", "/console/files", "File tracking"),
     ("Users, partners, virtual users", "/console/accounts", "Accounts"),
+    ("Shared folders", "/console/groups", "Groups of partners"),
+    ("LDAP, directory, single sign-on, Edge, site, scanner, ICAP, mail, S3", "/console/integrations", "Integrations"),
     ("CSR, certificate requests, signing request", "/console/certificates/requests", "Certificate requests"),
     ("Password, second factor, TOTP, two-factor", "/console/password", "Your login"),
     ("API tokens, client certificates, sessions", "/console/administrators", "Administrators"),
@@ -71,15 +71,14 @@ async fn show(visitor: Visitor, query: web::Query<Query>) -> Answer {
         let (event, settings, pages) = (None, Vec::new(), Vec::new());
         return Ok(page(&SearchPage { frame, text, files, accounts, event, settings, pages }));
     }
-    let part = Part { skip: 0, take: ROWS_SHOWN };
+    let part = Part::first(ROWS_SHOWN);
     let wanted = TransferQuery { contains: Some(text.clone()), ..TransferQuery::default() };
-    let newest = TransferOrder::Newest;
-    let (files, _) = transfers::search(&visitor.admin, visitor.read_of()?, wanted, newest, part).await?;
+    let (files, _) = transfers::search(&visitor.admin, visitor.read_of()?, wanted, part.clone()).await?;
     Ok(page(&SearchPage {
-        accounts: accounts::search(&visitor.admin, &visitor.read_of()?, &text, AccountOrder::Name, part),
+        accounts: accounts::search(&visitor.admin, &visitor.read_of()?, &text, &part),
         event: event(&visitor, &text).await?,
         settings: if frame.is_delegate { Vec::new() } else { settings(&visitor, &text).await? },
-        pages: if frame.is_delegate { Vec::new() } else { pages(&text) },
+        pages: if frame.is_delegate { Vec::new() } else { offered_pages(&visitor, &frame, &text) },
         files,
         frame,
         text,
@@ -92,7 +91,9 @@ async fn event(visitor: &Visitor, text: &str) -> Result<Option<(u64, String)>, A
         return Ok(Some((id, format!("{} of {}, {}", ended.kind, ended.account, ended.end))));
     }
     let found = events::show(visitor.admin.clone(), visitor.read_of()?, web::Path::from(id)).await;
-    Ok(found.ok().map(|event| (id, format!("{} of {}, {}", event.kind, event.account, event.state))))
+    Ok(found
+        .ok()
+        .map(|event| (id, format!("{} of {}, {}", event.kind, event.account, filters::state_name(&event.state)))))
 }
 
 /// Every word must be there, in whatever order.
@@ -105,6 +106,28 @@ async fn settings(visitor: &Visitor, text: &str) -> Result<Vec<ParameterView>, A
     let rows = parameters::list(visitor.admin.clone(), visitor.read()?).await.into_inner().items;
     let fits = |row: &ParameterView| fits(&format!("{} {}", row.name, row.help), text);
     Ok(rows.into_iter().filter(fits).take(ROWS_SHOWN).collect())
+}
+
+/// Pages that the visitor may open, among them those of groups, integrations and schedules.
+fn offered_pages(visitor: &Visitor, frame: &Frame, text: &str) -> Vec<(String, String)> {
+    let is_offered = |address: &str| {
+        let entry = MENU.iter().flat_map(|(_, entries)| entries.iter()).find(|entry| entry.1 == address);
+        entry.is_none_or(|entry| frame.offers(entry)) && (frame.may_administer || address != "/console/cluster/add")
+    };
+    let fixed = pages(text).into_iter().filter(|(address, _)| is_offered(address));
+    let state = visitor.admin.view().state;
+    let named = |what: &str, path: &str, name: &str| {
+        fits(name, text).then(|| (format!("/console/{path}/{name}"), format!("{what} {name}")))
+    };
+    let groups = state.partner_groups.iter().filter_map(|(name, _)| named("Group", "groups", name.as_str()));
+    let integrations =
+        state.integrations.iter().filter_map(|(name, _)| named("Integration", "integrations", name.as_str()));
+    let schedules = state.schedules.iter().filter_map(|((account, kind), _)| {
+        let name = kind.schedule_name().filter(|name| fits(name, text))?;
+        Some((format!("/console/routes/edit?account={account}&kind={kind}"), format!("Schedule {name} of {account}")))
+    });
+    let others = groups.take(ROWS_SHOWN).chain(integrations.take(ROWS_SHOWN)).chain(schedules.take(ROWS_SHOWN));
+    fixed.map(|(address, name)| (address.to_owned(), name.to_owned())).chain(others).collect()
 }
 
 fn pages(text: &str) -> Vec<(&'static str, &'static str)> {

@@ -2,14 +2,18 @@
 
 use actix_web::web;
 use askama::Template;
-use flotilla_client::api::{History, NodeHistory, Sample, Statistics, StatisticsQuery, from_ms, label, to_ms};
+use flotilla_client::api::{
+    History, NodeHistory, Sample, Statistics, StatisticsQuery, StatisticsView, from_ms, label, to_ms,
+};
 use serde::Deserialize;
 
 use crate::console::chart::{Chart, Line, PERIODS, Period, Point, Subject, Unit};
 use crate::console::form::filled;
+use crate::console::listed::{ListRequest, Pager, table};
 use crate::console::{Answer, Frame, Section, Visitor, filters, page};
 use crate::error::ApiError;
 use crate::history::{self, Wanted};
+use crate::listing::{SortKey, select};
 use crate::resources::statistics;
 use crate::server::now_ms;
 use crate::statistics::Arrivals;
@@ -23,7 +27,9 @@ pub(super) fn configure(config: &mut web::ServiceConfig) {
 struct StatisticsPage {
     frame: Frame,
     filter: Filter,
+    /// With the rows of one page.
     found: Statistics,
+    pager: Pager,
     arrivals: Chart,
     volume: Chart,
     /// Delegates see nothing of the cluster.
@@ -66,11 +72,6 @@ impl Filter {
 }
 
 impl StatisticsPage {
-    /// Times of hours and days are those of UTC, as they are counted.
-    fn begins(&self, at: &jiff::Timestamp) -> String {
-        at.strftime(if self.found.per == "day" { "%Y-%m-%d" } else { "%Y-%m-%d %H:%M" }).to_string()
-    }
-
     fn has_columns_of_time(&self) -> bool {
         self.found.per != "period"
     }
@@ -88,7 +89,7 @@ impl StatisticsPage {
     }
 }
 
-async fn show(visitor: Visitor, filter: web::Query<Filter>) -> Answer {
+async fn show(visitor: Visitor, list: ListRequest, filter: web::Query<Filter>) -> Answer {
     let filter = filter.into_inner();
     let (period, now) = (Period::of_value(&filter.period), from_ms(now_ms()));
     let query = StatisticsQuery {
@@ -98,11 +99,30 @@ async fn show(visitor: Visitor, filter: web::Query<Filter>) -> Answer {
         per: filled(&filter.per),
     };
     let account = query.account.clone();
-    let found = statistics::show(visitor.admin.clone(), visitor.read_of()?, web::Query(query)).await?.into_inner();
+    let mut found = statistics::show(visitor.admin.clone(), visitor.read_of()?, web::Query(query)).await?.into_inner();
+    let rows = select(found.items.into_iter().rev(), &list.part(), |row, column| match column {
+        "account" => SortKey::Text(&row.account),
+        "files" => SortKey::Number(row.transfers.count),
+        "size" => SortKey::Number(row.transfers.bytes),
+        "failed" => SortKey::Number(row.transfers.failed),
+        _ => SortKey::Number(to_ms(row.begins_at)),
+    });
+    if list.is_table() {
+        let names = ["from", "account", "files", "bytes", "files_failed", "events", "events_failed"];
+        return table("statistics", names, rows.items.into_iter().map(cells));
+    }
+    let pager = list.pager("/console/statistics", "-time", rows.total);
+    found.items = rows.items;
     let [arrivals, volume] = of_files(&visitor, account.as_deref(), period).await?;
     let nodes = if visitor.is_delegate() { None } else { Some(read(&visitor, period).await?) };
     let frame = visitor.frame("Statistics", Section::Statistics);
-    Ok(page(&StatisticsPage { frame, filter, found, arrivals, volume, nodes }))
+    Ok(page(&StatisticsPage { frame, filter, found, pager, arrivals, volume, nodes }))
+}
+
+fn cells(StatisticsView { begins_at, account, transfers, events, .. }: StatisticsView) -> [String; 7] {
+    let numbers = [transfers.count, transfers.bytes, transfers.failed, events.published, events.failed];
+    let [files, bytes, files_failed, events, events_failed] = numbers.map(|number| number.to_string());
+    [begins_at.to_string(), account, files, bytes, files_failed, events, events_failed]
 }
 
 /// Files and bytes that came in, of one account or of all.

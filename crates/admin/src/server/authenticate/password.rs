@@ -11,7 +11,7 @@ use crate::error::ApiError;
 use crate::problems::Code;
 use crate::server::{Admin, now_ms};
 
-/// The administrator of this name and password, if the log-in is open to them.
+/// The administrator of this name and password, if the login is open to them.
 ///
 /// Whoever is refused learns nothing: that a name is locked, or that nobody has it, is answered like a wrong password and takes
 /// as long.

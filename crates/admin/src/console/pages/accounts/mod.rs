@@ -5,15 +5,14 @@ mod add;
 mod one;
 pub(super) mod quota;
 
-use actix_web::{HttpRequest, web};
+use actix_web::web;
 use askama::Template;
 use flotilla_client::api::AccountView;
 use serde::Deserialize;
 
-use crate::console::listed::{Pager, with};
+use crate::console::listed::{ListRequest, Pager, table};
 use crate::console::{Answer, Frame, Section, Visitor, filters, page};
-use crate::listing::{self, Part};
-use crate::resources::accounts::{self, AccountOrder};
+use crate::resources::accounts;
 
 pub(super) use access::{Limits, last_day, lines, read_lines, words};
 
@@ -32,45 +31,23 @@ struct AccountsPage {
     search: Search,
     accounts: Vec<AccountView>,
     pager: Pager,
-    /// Address of the list without its order.
-    base: String,
 }
 
 #[derive(Default, Deserialize)]
 #[serde(default)]
 struct Search {
     name: String,
-    sort: String,
-    page: Option<usize>,
-    /// `csv`: as a table.
-    #[serde(rename = "as")]
-    form: String,
 }
 
-impl Search {
-    fn order(&self) -> AccountOrder {
-        match self.sort.as_str() {
-            "files" => AccountOrder::Files,
-            "size" => AccountOrder::Bytes,
-            "newest" => AccountOrder::Newest,
-            _ => AccountOrder::Name,
-        }
-    }
-}
-
-async fn list(visitor: Visitor, request: HttpRequest, search: web::Query<Search>) -> Answer {
+async fn list(visitor: Visitor, list: ListRequest, search: web::Query<Search>) -> Answer {
     let search = search.into_inner();
-    let is_table = search.form == "csv";
-    let part = if is_table { Part::TABLE } else { Pager::part(search.page) };
-    let found = accounts::search(&visitor.admin, &visitor.read_of()?, &search.name, search.order(), part);
-    if is_table {
-        return Ok(listing::csv_answer(listing::table(COLUMNS, found.items.into_iter().map(cells))?));
+    let found = accounts::search(&visitor.admin, &visitor.read_of()?, &search.name, &list.part());
+    if list.is_table() {
+        return table("accounts", COLUMNS, found.items.into_iter().map(cells));
     }
-    let query = request.query_string();
     Ok(page(&AccountsPage {
         frame: visitor.frame("Accounts", Section::Accounts),
-        pager: Pager::new(PATH, query, search.page, found.total),
-        base: with(PATH, query, &["sort", "page", "done"]),
+        pager: list.pager(PATH, "name", found.total),
         search,
         accounts: found.items,
     }))

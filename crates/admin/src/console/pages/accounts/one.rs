@@ -3,15 +3,16 @@
 use actix_web::web;
 use askama::Template;
 use flotilla_client::api::{
-    AccountChange, AccountView, ActivityQuery, ActivityView, FileName, FileQuery, FileView, PartnerSessionView,
-    RouteView, RoutesQuery, SshKeyView, SshKeysRequest, UploadView,
+    AccountChange, AccountView, ActivityQuery, ActivityView, FileName, FileView, PartnerSessionView, RouteView,
+    RoutesQuery, SshKeyView, SshKeysRequest, UploadView,
 };
 use serde::Deserialize;
 
 use super::access::words;
 use super::{PATH, last_day, lines, of_name, quota};
-use crate::console::chart::{Chart, PERIODS};
+use crate::console::chart::{Chart, Period};
 use crate::console::form::{Checks, filled, new_password};
+use crate::console::listed::{ListRequest, Pager, table};
 use crate::console::pages::attention::{self, Cause};
 use crate::console::pages::statistics::of_files;
 use crate::console::{Answer, Form, Frame, Section, Visitor, filters, page, see_other};
@@ -33,7 +34,7 @@ pub(super) fn configure(config: &mut web::ServiceConfig) {
         .service(web::resource("/accounts/{name}/uploads/cancel").post(cancel_upload));
 }
 
-const FILES_SHOWN: usize = 20;
+const CAUSES_SHOWN: usize = 10;
 const LOGINS_SHOWN: usize = 5;
 
 type Name = web::Path<String>;
@@ -45,6 +46,8 @@ pub(super) struct Addresses {
     pub(super) hosts: Vec<String>,
     pub(super) sftp_port: Option<u16>,
     pub(super) ftps_port: Option<u16>,
+    /// Fingerprints that SFTP clients show at the first connection.
+    pub(super) host_keys: Vec<String>,
 }
 
 impl Addresses {
@@ -64,7 +67,8 @@ impl Addresses {
             }
         }
         let parts = visitor.admin.parts();
-        Self { urls, hosts, sftp_port: parts.sftp_port, ftps_port: parts.ftps_port }
+        let host_keys = visitor.admin.view().state.ssh_host_keys.values().map(|key| key.fingerprint.clone()).collect();
+        Self { urls, hosts, sftp_port: parts.sftp_port, ftps_port: parts.ftps_port, host_keys }
     }
 }
 
@@ -75,10 +79,11 @@ struct AccountPage {
     account: AccountView,
     addresses: Addresses,
     arrivals: Chart,
+    volume: Chart,
     causes: Vec<Cause>,
     files: Vec<FileView>,
-    /// The page of files behind these.
-    more_files: Option<String>,
+    pager: Pager,
+    contains: String,
     routes: Vec<RouteView>,
     logins: Vec<ActivityView>,
     keys: Vec<SshKeyView>,
@@ -108,11 +113,11 @@ impl AccountPage {
 #[derive(Default, Deserialize)]
 #[serde(default)]
 struct Which {
-    /// Where the files that are shown begin.
-    files: String,
+    /// A part of the paths of the files that are shown.
+    contains: String,
 }
 
-async fn show(visitor: Visitor, name: Name, which: web::Query<Which>) -> Answer {
+async fn show(visitor: Visitor, name: Name, list: ListRequest, which: web::Query<Which>) -> Answer {
     let admin = visitor.admin.clone();
     let name = name.into_inner();
     let of = || Name::from(name.clone());
@@ -121,26 +126,25 @@ async fn show(visitor: Visitor, name: Name, which: web::Query<Which>) -> Answer 
     let keys = ssh_keys::list(admin.clone(), visitor.read_of()?, of()).await?.into_inner();
     let sessions = sessions::list(admin.clone(), visitor.read_of()?, of()).await?.into_inner();
     let uploads = uploads::list(admin.clone(), visitor.read_of()?, of()).await?.into_inner();
-    let query = FileQuery {
-        account: Some(name.clone()),
-        limit: Some(FILES_SHOWN),
-        cursor: filled(&which.files),
-        ..FileQuery::default()
-    };
-    let files = files::list(admin.clone(), visitor.read_of()?, web::Query(query)).await?.into_inner();
+    let files = files::search(&admin, visitor.read_of()?, (&name, &which.contains), list.part()).await?;
+    if list.is_table() {
+        let cells = |row: FileView| [row.path, row.size_bytes.to_string(), row.modified_at.to_string(), row.sha256];
+        return table(&name, ["path", "bytes", "modified", "sha256"], files.items.into_iter().map(cells));
+    }
     let query = RoutesQuery { account: Some(name.clone()), ..RoutesQuery::default() };
     let routes = routes::list(admin.clone(), visitor.read_of()?, web::Query(query)).await?.into_inner();
     let query =
         ActivityQuery { account: Some(name.clone()), kind: Some("login".to_owned()), ..ActivityQuery::default() };
-    let part = Part { skip: 0, take: LOGINS_SHOWN };
-    let logins = activity::search(&admin, visitor.read_of()?, query, part).await?;
-    let [arrivals, _] = of_files(&visitor, Some(&name), PERIODS[3]).await?;
+    let logins = activity::search(&admin, visitor.read_of()?, query, Part::first(LOGINS_SHOWN)).await?;
+    let [arrivals, volume] = of_files(&visitor, Some(&name), Period::MONTH_BY_DAY).await?;
     let frame = visitor.frame(account.name.clone(), Section::Accounts);
     Ok(page(&AccountPage {
         addresses: Addresses::of(&visitor),
         arrivals,
-        causes: attention::read(&visitor, Some(&name)).await?,
-        more_files: files.next_cursor,
+        volume,
+        causes: attention::read(&visitor, Some(&name), &Part::first(CAUSES_SHOWN)).await?.0.items,
+        pager: list.pager(&format!("{PATH}/{name}"), "name", files.total),
+        contains: which.into_inner().contains,
         files: files.items,
         routes: routes.items,
         logins: logins.items,

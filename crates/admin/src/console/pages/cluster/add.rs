@@ -7,9 +7,9 @@ use flotilla_client::api::{JoinTokenRequest, ServerInvitation, from_ms};
 use flotilla_config::check_host;
 use serde::Deserialize;
 
-use crate::console::form::{draw_key, filled, seconds};
+use crate::console::form::{Checks, draw_key, filled, seconds};
 use crate::console::shown_once::ShownOnce;
-use crate::console::{Answer, Form, Frame, Section, Visitor, filters, page};
+use crate::console::{Answer, Form, Frame, Refusal, Section, Visitor, filters, page};
 use crate::error::ApiError;
 use crate::resources::{join_tokens, servers};
 use crate::server::{Body, IdempotencyKey, now_ms};
@@ -46,9 +46,9 @@ struct Token {
 }
 
 async fn make_token(Form { visitor, fields }: Form<Token>) -> Answer {
-    let host = host_of(&fields.host)?;
+    let (host, lifetime_s) = read(&fields.host, &fields.hours)?;
     let role = if fields.role == "witness" { " --role witness" } else { "" };
-    let body = Body(JoinTokenRequest { lifetime_s: Some(seconds("hours", &fields.hours, HOUR_S)?) });
+    let body = Body(JoinTokenRequest { lifetime_s });
     let key = IdempotencyKey::of_form(fields.key)?;
     let made = join_tokens::create(visitor.admin.clone(), visitor.administer()?, key, body).await?.into_inner();
     let (token, url) = (made.token, made.url);
@@ -73,14 +73,20 @@ struct Invitation {
 }
 
 async fn invite(Form { visitor, fields }: Form<Invitation>) -> Answer {
-    let body = Body(ServerInvitation {
-        host: host_of(&fields.host)?,
-        lifetime_s: Some(seconds("hours", &fields.hours, HOUR_S)?),
-    });
+    let (host, lifetime_s) = read(&fields.host, &fields.hours)?;
+    let body = Body(ServerInvitation { host, lifetime_s });
     let made = servers::invite(visitor.admin.clone(), visitor.administer()?, body).await?.into_inner();
     let command = format!("flotilla join --by-hand --name {} --primary {}", made.host, made.url);
     let invited = Some((made.host, made.expires_at, command));
     Ok(page(&AddPage { frame: visitor.frame("Add node", Section::Nodes), key: draw_key()?, invited }))
+}
+
+/// The host, and for how many seconds it may join.
+fn read(host: &str, hours: &str) -> Result<(String, Option<u64>), Refusal> {
+    let mut checks = Checks::default();
+    let (host, lifetime_s) = (checks.take(host_of(host)), checks.take(seconds("hours", hours, HOUR_S)));
+    checks.end()?;
+    Ok((host.unwrap_or_default(), lifetime_s))
 }
 
 /// Part of a command line that people copy.

@@ -52,10 +52,8 @@ struct Live {
 }
 
 impl Live {
-    /// Whether this one may be offered the lead.
     fn can_lead(&self, node: &ClusterNode) -> bool {
-        let is_able = self.primary.order.iter().any(|row| row.node == node.node && row.is_able);
-        self.may_operate && is_able && self.cluster.primary != Some(node.node)
+        self.may_operate && can_become_primary(node, &self.primary, &self.statuses)
     }
 
     fn name(&self, node: &ClusterNode) -> String {
@@ -80,6 +78,14 @@ impl Live {
         let gmp = &self.statuses.iter().find(|status| status.node == node.node)?.gmp;
         Some((gmp.busy, gmp.workers))
     }
+}
+
+/// Without a majority the log declares no node lost, and no role can be handed over.
+fn can_become_primary(node: &ClusterNode, primary: &PrimaryView, statuses: &[NodeStatus]) -> bool {
+    primary.order.iter().any(|row| row.node == node.node && row.is_able)
+        && primary.node.is_some_and(|primary| primary != node.node)
+        && node.role != NodeRole::Down
+        && statuses.iter().all(|status| !status.consensus.has_lost_quorum())
 }
 
 /// In words, with what a role means that explains itself to nobody.
@@ -138,7 +144,7 @@ struct HandOver {
 async fn hand_over(Form { visitor, fields }: Form<HandOver>) -> Answer {
     let request = HandOverRequest { to: Some(fields.to) };
     primary::hand_over(visitor.admin.clone(), visitor.operate()?, Body(request)).await?;
-    Ok(see_other(&format!("{PATH}?done=handed-over")))
+    Ok(see_other(&format!("{PATH}?done=handed-over:{}", fields.to)))
 }
 
 #[derive(Deserialize)]

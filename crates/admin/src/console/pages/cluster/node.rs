@@ -6,7 +6,7 @@ use flotilla_client::api::{ClusterNode, LeavingView, NodeStatus};
 use flotilla_model::NodeId;
 use serde::Deserialize;
 
-use super::{PATH, state_of};
+use super::{PATH, can_become_primary, state_of};
 use crate::console::chart::{Chart, PERIODS, Period};
 use crate::console::pages::statistics::{node_charts, wanted};
 use crate::console::{Answer, Form, Frame, Section, Tone, Visitor, filters, page, see_other};
@@ -83,10 +83,10 @@ async fn read(visitor: &Visitor, frame: &Frame, id: u64) -> Result<Live, ApiErro
     let node = node.ok_or_else(|| ApiError::not_found(format!("there is no member {id}")))?;
     let servers = servers::views(&visitor.admin, &visitor.read()?);
     let leaving = servers.into_iter().find(|row| row.node == node.node).and_then(|row| row.leaving);
-    let status = statuses::all(&visitor.admin).await.into_iter().find(|status| status.node == node.node);
+    let statuses = statuses::all(&visitor.admin).await;
     let order = primary::show(visitor.admin.clone(), visitor.read()?).await.into_inner();
-    let is_able = order.order.iter().any(|row| row.node == node.node && row.is_able);
-    let can_lead = frame.may_operate && is_able && order.node != Some(node.node);
+    let can_lead = frame.may_operate && can_become_primary(&node, &order, &statuses);
+    let status = statuses.into_iter().find(|status| status.node == node.node);
     let (may_administer, csrf) = (frame.may_administer, frame.csrf.clone());
     Ok(Live { node, name, status, leaving, can_lead, is_alone, may_administer, csrf })
 }

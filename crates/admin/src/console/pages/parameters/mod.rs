@@ -48,11 +48,15 @@ impl ParametersPage {
 }
 
 /// Beginnings of names, and what they are about, in the order of the page.
-const SUBJECTS: [(&str, &str); 14] = [
+const SUBJECTS: [(&str, &str); 19] = [
     ("Cluster.", "Cluster"),
     ("Files.", "Files"),
     ("Gateway.", "HTTPS for partners"),
     ("Sftp.", "SFTP"),
+    ("Ftps.", "FTPS"),
+    ("Passwords.", "Passwords and directories"),
+    ("Directories.", "Passwords and directories"),
+    ("Quarantine.", "Files"),
     ("Http.", "Restart of a node"),
     ("TransactionManager.", "Restart of a node"),
     ("EventQueue.", "Event queue"),
@@ -61,6 +65,7 @@ const SUBJECTS: [(&str, &str); 14] = [
     ("TransferLog.", "Records"),
     ("Activity.", "Records"),
     ("Audit.", "Records"),
+    ("Tracking.", "Records"),
     ("", "Other"),
     ("Cluster.ThreadPools.", "Workers"),
 ];

@@ -107,7 +107,7 @@ impl DraftStep {
         }
     }
 
-    fn change(&self, position: usize) -> Result<StepChange, ApiError> {
+    pub(super) fn change(&self, position: usize) -> Result<StepChange, ApiError> {
         let timeout_ms = || {
             let field = format!("steps[{position}].timeout_ms");
             parse_milliseconds(&self.timeout_ms)

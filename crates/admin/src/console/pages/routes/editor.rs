@@ -2,19 +2,22 @@
 //! form that comes back changed.
 
 use actix_web::http::StatusCode;
-use actix_web::{HttpResponse, web};
+use actix_web::web;
 use askama::Template;
-use flotilla_client::api::{AccountView, DryRun, DryRunRequest, EventQuery, RouteChange, RouteQuery, TransferQuery};
+use flotilla_client::api::{
+    AccountView, DryRun, DryRunRequest, EventQuery, RouteChange, RouteQuery, StepChange, TransferQuery,
+};
 use flotilla_model::{EventId, EventKind, KindPattern, TransferId};
 use serde::Deserialize;
 
 use super::draft::{Draft, DraftStep, kinds};
-use crate::console::form::filled;
-use crate::console::refusal::html;
+use crate::console::form::{Checks, filled};
+use crate::console::pages::accounts::quota::read_megabytes;
+use crate::console::refusal::{Refusal, html, in_words};
 use crate::console::{Answer, Form, Frame, Section, Visitor, filters, see_other};
 use crate::error::ApiError;
 use crate::problems::Code;
-use crate::resources::{dry_run, events, routes, transfers};
+use crate::resources::{dry_run, events, routes, steps, transfers};
 use crate::server::{Body, IfMatch, Precondition};
 
 /// Of the latest transfers or events, to choose one for a dry run.
@@ -33,7 +36,9 @@ struct RoutePage {
     /// Number and name of what a dry run may be made on.
     subjects: Vec<(u64, String)>,
     subject: String,
-    error: Option<ApiError>,
+    size: String,
+    /// With the names that their fields have in the form.
+    errors: Vec<ApiError>,
     rehearsal: Option<DryRun>,
 }
 
@@ -58,11 +63,35 @@ impl RoutePage {
         self.draft.kind.strip_prefix(KindPattern::SCHEDULE)
     }
 
-    /// The error is about this step.
-    fn is_wrong(&self, place: &usize) -> bool {
-        let field = self.error.as_ref().and_then(|error| error.field.as_deref());
-        field.is_some_and(|field| field.starts_with(&format!("steps[{place}]")))
+    fn noun(&self) -> &'static str {
+        if self.schedule().is_some() { "schedule" } else { "route" }
     }
+
+    /// An error is about this step.
+    fn is_wrong(&self, place: &usize) -> bool {
+        let suffix = format!(".{place}");
+        self.errors.iter().filter_map(|error| error.field.as_deref()).any(|field| field.ends_with(&suffix))
+    }
+
+    /// `url.2` is `Step 3, url`.
+    fn place_of(&self, field: &str) -> String {
+        let of_step = field.split_once('.').and_then(|(name, place)| Some((name, place.parse::<usize>().ok()?)));
+        of_step.map_or_else(|| field.to_owned(), |(name, place)| format!("Step {}, {name}", place + 1))
+    }
+}
+
+/// `steps[2].arguments[1]` is `arguments.2` in the form.
+fn in_form(error: &ApiError) -> ApiError {
+    let of_step = error.field.as_deref().and_then(|field| field.strip_prefix("steps[")?.split_once("]."));
+    let field = of_step.map(|(place, name)| format!("{}.{place}", name.split(['[', '.']).next().unwrap_or(name)));
+    ApiError { field: field.or_else(|| error.field.clone()), ..in_words(error) }
+}
+
+/// The made-up file of a dry run, or the number of a real one.
+#[derive(Default)]
+struct Trial {
+    subject: String,
+    size: String,
 }
 
 fn is_of_files(kind: &str) -> bool {
@@ -99,24 +128,25 @@ async fn open(visitor: Visitor, which: web::Query<Which>) -> Answer {
         Err(error) if error.code == Code::NotFound => Draft { account, kind, steps, ..Draft::default() },
         Err(error) => return Err(error.into()),
     };
-    show(&visitor, draft, subject, Ok(None)).await
+    show(&visitor, draft, Trial { subject, ..Trial::default() }, Ok(None)).await
 }
 
 /// The form with what is in it; `outcome` is a dry run, if one was wanted.
-async fn show(visitor: &Visitor, draft: Draft, subject: String, outcome: Result<Option<DryRun>, ApiError>) -> Answer {
-    let (rehearsal, error) = match outcome {
-        Ok(rehearsal) => (rehearsal, None),
-        Err(error) => (None, Some(error)),
+async fn show(visitor: &Visitor, draft: Draft, trial: Trial, outcome: Result<Option<DryRun>, Refusal>) -> Answer {
+    let (rehearsal, errors): (_, Vec<_>) = match outcome {
+        Ok(rehearsal) => (rehearsal, Vec::new()),
+        Err(refusal) => (None, refusal.errors().iter().map(in_form).collect()),
     };
-    let status = error.as_ref().map_or(StatusCode::OK, |error| error.status);
+    let status = errors.first().map_or(StatusCode::OK, |error| error.status);
     let section = if draft.kind.starts_with(KindPattern::SCHEDULE) { Section::Schedules } else { Section::Routes };
     let page = RoutePage {
         frame: visitor.frame(format!("Route of {}", draft.account), section),
         subjects: subjects(visitor, &draft).await?,
         accounts: super::offered(visitor).await?,
         draft,
-        subject,
-        error,
+        subject: trial.subject,
+        size: trial.size,
+        errors,
         rehearsal,
     };
     Ok(html(status, &page))
@@ -142,22 +172,23 @@ const TRY: &str = "try";
 async fn act(Form { visitor, fields }: Form<Vec<(String, String)>>) -> Answer {
     let mut draft = Draft::of_fields(&fields);
     let value = |name: &str| fields.iter().find(|(field, _)| field == name).map(|(_, value)| value.as_str());
-    let subject = value("subject").unwrap_or_default().to_owned();
+    let [subject, size] = ["subject", "size"].map(|name| value(name).unwrap_or_default().to_owned());
+    let trial = Trial { subject, size };
     // The last one: the first is there for the Enter key.
     let deed = fields.iter().rev().find(|(field, _)| field == "do").map_or("", |(_, value)| value.as_str());
     match deed {
         SET => match set(&visitor, &draft).await {
             Ok(answer) => Ok(answer),
-            Err(error) => show(&visitor, draft, subject, Err(error)).await,
+            Err(error) => show(&visitor, draft, trial, Err(error)).await,
         },
         REMOVE => remove(&visitor, draft).await,
         TRY => {
-            let outcome = rehearse(&visitor, &draft, &subject).await;
-            show(&visitor, draft, subject, outcome.map(Some)).await
+            let outcome = rehearse(&visitor, &draft, &trial).await;
+            show(&visitor, draft, trial, outcome.map(Some)).await
         }
         deed => {
             draft.rearrange(deed);
-            show(&visitor, draft, subject, Ok(None)).await
+            show(&visitor, draft, trial, Ok(None)).await
         }
     }
 }
@@ -170,10 +201,23 @@ fn query(draft: &Draft) -> web::Query<RouteQuery> {
     web::Query(RouteQuery { kind: Some(draft.kind.clone()) })
 }
 
-async fn set(visitor: &Visitor, draft: &Draft) -> Result<HttpResponse, ApiError> {
-    let steps = draft.changes()?;
+/// The steps, or the errors of all of them.
+fn checked(visitor: &Visitor, draft: &Draft) -> Result<Vec<StepChange>, Refusal> {
+    let (mut checks, secrets) = (Checks::default(), &visitor.admin.parts().secrets);
+    for (position, step) in draft.steps.iter().enumerate() {
+        checks.take(step.change(position).and_then(|change| steps::check(change, position, secrets)));
+    }
+    checks.take(draft.priority());
+    checks.end()?;
+    Ok(draft.changes()?)
+}
+
+async fn set(visitor: &Visitor, draft: &Draft) -> Answer {
+    let steps = checked(visitor, draft)?;
     if steps.is_empty() {
-        return Err(ApiError::invalid("steps", "a route needs at least one step").mend("add one, or remove the route"));
+        return Err(ApiError::invalid("steps", "a route needs at least one step")
+            .mend("add one, or remove the route")
+            .into());
     }
     let body = Body(RouteChange { steps, lane: draft.lane(), priority: draft.priority()? });
     let (admin, account) = (visitor.admin.clone(), web::Path::from(draft.account.clone()));
@@ -188,20 +232,20 @@ async fn remove(visitor: &Visitor, draft: Draft) -> Answer {
     Ok(see_other(&format!("{}?done=route-removed", list_of(&draft))))
 }
 
-async fn rehearse(visitor: &Visitor, draft: &Draft, subject: &str) -> Result<DryRun, ApiError> {
-    let steps = Some(draft.changes()?);
+async fn rehearse(visitor: &Visitor, draft: &Draft, Trial { subject, size }: &Trial) -> Result<DryRun, Refusal> {
+    let (steps, size_bytes) = (Some(checked(visitor, draft)?), read_megabytes("size", size)?);
     let wanted = DryRunRequest { steps, ..DryRunRequest::default() };
     let schedule = draft.kind.strip_prefix(KindPattern::SCHEDULE).map(str::to_owned);
     let request = match (is_of_files(&draft.kind), subject.trim().parse::<u64>()) {
         _ if schedule.is_some() => DryRunRequest { schedule, ..wanted },
         (_, Err(_)) if subject.trim().is_empty() => {
-            return Err(ApiError::invalid("subject", "Enter a file name, or the number of a transfer or event"));
+            return Err(ApiError::invalid("subject", "Enter a file name, or the number of a transfer or event").into());
         }
         (true, Ok(id)) => DryRunRequest { transfer: Some(TransferId(id)), ..wanted },
         // Of a partner who has sent nothing yet.
-        (true, Err(_)) => DryRunRequest { path: Some(subject.trim().to_owned()), ..wanted },
+        (true, Err(_)) => DryRunRequest { path: Some(subject.trim().to_owned()), size_bytes, ..wanted },
         (false, Ok(id)) => DryRunRequest { event: Some(EventId(id)), ..wanted },
-        (false, Err(_)) => return Err(ApiError::invalid("subject", "Enter the number of an event")),
+        (false, Err(_)) => return Err(ApiError::invalid("subject", "Enter the number of an event").into()),
     };
     let (admin, account) = (visitor.admin.clone(), web::Path::from(draft.account.clone()));
     Ok(dry_run::dry_run(admin, visitor.read()?, account, Body(request)).await?.into_inner())

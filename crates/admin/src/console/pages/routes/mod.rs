@@ -6,10 +6,10 @@ mod editor;
 
 use actix_web::web;
 use askama::Template;
-use flotilla_client::api::{AccountView, AccountsQuery, RouteView, RoutesQuery};
+use flotilla_client::api::{AccountView, AccountsQuery, RouteView, StepView};
 use serde::Deserialize;
 
-use crate::console::form::filled;
+use crate::console::listed::{ListRequest, Pager, table};
 use crate::console::{Answer, Frame, Section, Visitor, filters, page};
 use crate::error::ApiError;
 use crate::resources::{accounts, routes};
@@ -24,8 +24,7 @@ struct RoutesPage {
     frame: Frame,
     search: Search,
     routes: Vec<RouteView>,
-    /// The account of the last one, if there are more behind it.
-    next: Option<String>,
+    pager: Pager,
     accounts: Vec<AccountView>,
 }
 
@@ -47,24 +46,34 @@ impl RoutesPage {
 #[serde(default)]
 struct Search {
     account: String,
-    after: String,
 }
 
-const ROWS_SHOWN: usize = 50;
 /// Names that are offered in a field; others are typed.
 const ACCOUNTS_OFFERED: usize = 200;
 
-async fn list(visitor: Visitor, search: web::Query<Search>) -> Answer {
+async fn list(visitor: Visitor, list: ListRequest, search: web::Query<Search>) -> Answer {
     let search = search.into_inner();
-    let query = RoutesQuery { account: filled(&search.account), after: filled(&search.after), limit: Some(ROWS_SHOWN) };
-    let routes = routes::list(visitor.admin.clone(), visitor.read_of()?, web::Query(query)).await?.into_inner().items;
+    let found = routes::search(&visitor.admin, &visitor.read_of()?, &search.account, list.part());
+    if list.is_table() {
+        let cells = |row: RouteView| {
+            let priority = row.priority.map(|priority| priority.to_string()).unwrap_or_default();
+            [row.account, row.kind, steps_text(&row.steps), row.lane.unwrap_or_default(), priority]
+        };
+        return table("routes", ["account", "kind", "steps", "lane", "priority"], found.items.into_iter().map(cells));
+    }
     Ok(page(&RoutesPage {
         frame: visitor.frame("Routes", Section::Routes),
-        next: routes.last().filter(|_| routes.len() >= ROWS_SHOWN).map(|route| route.account.clone()),
+        pager: list.pager("/console/routes", "account", found.total),
         accounts: offered(&visitor).await?,
         search,
-        routes,
+        routes: found.items,
     }))
+}
+
+/// For one cell of a table.
+pub(super) fn steps_text(steps: &[StepView]) -> String {
+    let texts = steps.iter().map(StepView::summary).map(|(kind, on)| format!("{kind} {on}").trim_end().to_owned());
+    texts.collect::<Vec<_>>().join("; ")
 }
 
 async fn offered(visitor: &Visitor) -> Result<Vec<AccountView>, ApiError> {

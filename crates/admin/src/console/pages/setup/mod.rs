@@ -7,6 +7,7 @@ mod steps;
 use actix_web::web;
 use askama::Template;
 use flotilla_client::api::{Diagnosis, DoctorQuery, FindingLevel};
+use serde::Deserialize;
 
 use crate::console::{Answer, Frame, Section, Visitor, page};
 use crate::error::ApiError;
@@ -30,22 +31,31 @@ struct SetupPage {
 #[template(path = "setup_live.html")]
 struct Live {
     steps: Vec<Step>,
+    names: Names,
+}
+
+/// The state of the step that the page shows above its live part.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Names {
+    are_right: bool,
 }
 
 impl Live {
     fn done(&self) -> usize {
-        self.steps.iter().filter(|step| step.tone == Tone::Done).count()
+        self.steps.iter().filter(|step| step.tone == Tone::Done).count() + usize::from(self.names.are_right)
     }
 }
 
 async fn show(visitor: Visitor) -> Answer {
     let names = names(&visitor).await?;
-    let live = Live { steps: steps::all(&Facts::read(&visitor).await?) };
+    let are_right = names.tone == Tone::Done;
+    let live = Live { steps: steps::all(&Facts::read(&visitor).await?), names: Names { are_right } };
     Ok(page(&SetupPage { frame: visitor.frame("Set-up checklist", Section::Setup), names, live }))
 }
 
-async fn live(visitor: Visitor) -> Answer {
-    Ok(page(&Live { steps: steps::all(&Facts::read(&visitor).await?) }))
+async fn live(visitor: Visitor, names: web::Query<Names>) -> Answer {
+    Ok(page(&Live { steps: steps::all(&Facts::read(&visitor).await?), names: names.into_inner() }))
 }
 
 /// Apart from the others: every node dials all that it talks to, which is not for every two seconds.
