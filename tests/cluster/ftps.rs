@@ -80,6 +80,11 @@ impl Desk {
         self.run("curl", &[&["-sS", "-k", "--ssl-reqd", "-u", &user, &url], arguments].concat(), "").await
     }
 
+    async fn size_of(&self, index: usize, path: &str) -> Result<Option<u64>> {
+        let head = self.curl(index, path, &["-I"]).await?.text;
+        Ok(head.lines().find_map(|line| line.strip_prefix("Content-Length: ")?.trim().parse().ok()))
+    }
+
     async fn stored(&self, index: usize, path: &str) -> Result<Vec<u8>> {
         let (status, bytes) = self.scene.get(index, ACCOUNT, path).await?;
         ensure!(status == StatusCode::OK, "{path}: {status}");
@@ -115,9 +120,7 @@ async fn curl_sends_fetches_lists_and_resumes() -> Result<()> {
     let ended = desk.curl(0, "large", &gives_up).await?;
     assert!(!ended.is_success && ended.text.contains("too slow"), "{}", ended.text);
     wait_until("the beginning is kept", DEADLINE, async || {
-        let size = desk.curl(1, "large", &["-I"]).await?.text;
-        let size = size.lines().find_map(|line| line.strip_prefix("Content-Length: ")?.trim().parse::<usize>().ok());
-        Ok(size.filter(|size| (1..19_999_999).contains(size)))
+        Ok(desk.size_of(1, "large").await?.filter(|size| (1..19_999_999).contains(size)))
     })
     .await?;
     assert_eq!(desk.scene.get(1, ACCOUNT, "large").await?.0, StatusCode::NOT_FOUND, "half a file appeared");
@@ -239,22 +242,22 @@ async fn broken_uploads_are_resumed_where_the_client_has_seen_them_end() -> Resu
 #[tokio::test]
 async fn a_node_dies_during_an_upload() -> Result<()> {
     let mut desk = Desk::start(3).await?;
-    let whole = desk.file("large", 12_000_000)?;
+    let whole = desk.file("large", 30_000_000)?;
     let port = desk.port(0);
     let (url, user) = (format!("ftp://127.0.0.1:{port}/large"), format!("{ACCOUNT}:{PASSWORD}"));
-    let arguments = ["-sS", "-k", "--ssl-reqd", "-u", &user, "--limit-rate", "2M", "-T", "large", &url];
+    let arguments = ["-sS", "-k", "--ssl-reqd", "-u", &user, "--limit-rate", "1M", "-T", "large", &url];
     let mut sending = Command::new("curl").args(arguments).current_dir(desk.folder.path()).spawn()?;
-    wait_until("the upload runs", DEADLINE, async || {
-        let shown = desk.curl(0, "large", &["-I"]).await?.text;
-        Ok(shown.contains("Content-Length").then_some(()))
+    wait_until("the upload is under way, and other nodes know it", DEADLINE, async || {
+        Ok((desk.size_of(1, "large").await?.is_some() && desk.size_of(0, "large").await? > Some(4_000_000))
+            .then_some(()))
     })
     .await?;
     desk.scene.cluster.nodes[0].kill()?;
     assert!(!sending.wait().await?.success(), "the client took a broken upload for a complete one");
-    wait_until("the client sends it again to another node", DEADLINE, async || {
-        Ok(desk.curl(1, "large", &["-T", "large"]).await?.is_success.then_some(()))
-    })
-    .await?;
+    let kept = desk.size_of(1, "large").await?;
+    assert!(kept > Some(1_000_000), "{kept:?} bytes are left");
+    let resumed = desk.curl(1, "large", &["-T", "large", "-C", "-"]).await?;
+    assert!(resumed.is_success, "{}", resumed.text);
     assert!(desk.stored(2, "large").await? == whole);
     Ok(())
 }

@@ -111,6 +111,11 @@ impl Files {
         });
     }
 
+    /// Whether a node answers, as far as is known without asking it.
+    pub fn reaches(&self, node: NodeId) -> bool {
+        node == self.node || self.replicator.reaches(node)
+    }
+
     pub(crate) fn fan_out(&self, blob: BlobId, length: Option<u64>, nodes: &[NodeId]) -> FanOut {
         FanOut::start(&self.replicator, &self.runtime, &self.config, blob, length, nodes)
     }

@@ -44,6 +44,6 @@ pub use repair::Repaired;
 pub use replicator::{ObjectSource, Replicator};
 pub use scrub::{ScrubReport, SweepReport};
 pub use service::FileService;
-pub use store::{BlobReader, BlobStat, BlobStore, BlobWriter, CompactionReport};
+pub use store::{BlobReader, BlobStat, BlobStore, BlobWriter, CompactionReport, Remains};
 pub use stream::{BlobDigest, ByteRange, ChunkStream, Seal, collect};
 pub use upload::{GATHERED_MAX, StoredBlob, UploadRequest};

@@ -3,21 +3,27 @@
 use bytes::Bytes;
 use flotilla_model::BlobId;
 use futures::{Stream, StreamExt};
-use tokio::sync::oneshot;
+use tokio::sync::{mpsc, oneshot};
 
-use crate::{BlobDigest, BlobStore, ByteRange, ChunkStream, Seal, StoreError, StreamError};
+use crate::{BlobDigest, BlobStore, ByteRange, ChunkStream, Remains, Seal, StoreError, StreamError};
 
 #[derive(Clone)]
 pub struct FileService {
     store: BlobStore,
+    remains: Option<mpsc::Sender<Remains>>,
 }
 
 impl FileService {
     pub fn new(store: BlobStore) -> Self {
-        Self { store }
+        Self { store, remains: None }
     }
 
-    /// Stores a copy; answers when it is durable. A stream that breaks off leaves nothing. Nodes up to release 0.4 send no `seal`, so this node
+    /// Passes on what has come of large copies of unknown length that break off. While the queue is full, it is discarded.
+    pub fn with_remains(self, remains: mpsc::Sender<Remains>) -> Self {
+        Self { remains: Some(remains), ..self }
+    }
+
+    /// Stores a copy; answers when it is durable. A stream that breaks off leaves nothing in the store. Nodes up to release 0.4 send no `seal`, so this node
     /// hashes the bytes itself.
     pub async fn handle_put(
         &self,
@@ -29,7 +35,17 @@ impl FileService {
         let writer = self.store.writer(blob, length)?;
         let mut writer = if seal.is_some() { writer.of_copy() } else { writer };
         while let Some(chunk) = chunks.next().await {
-            writer.write(chunk?).await?;
+            match chunk {
+                Ok(chunk) => writer.write(chunk).await?,
+                Err(error) => {
+                    if let Some(queue) = self.remains.as_ref().filter(|_| length.is_none())
+                        && let Some(remains) = writer.into_remains().await
+                    {
+                        let _ = queue.try_send(remains);
+                    }
+                    return Err(error);
+                }
+            }
         }
         let Some(seal) = seal else { return Ok(writer.finish(None).await?) };
         let seal = seal.await.map_err(|_| StreamError::Aborted("the bytes came without their seal".into()))?;

@@ -2,20 +2,19 @@
 //!
 //! An upload that breaks off keeps all its bytes but the last, so that clients that compare sizes resume it, on any node.
 
-use std::future::pending;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::Bytes;
 use flotilla_files::{ChunkStream, StoredBlob, StreamError};
-use flotilla_model::{BlobId, Command, FilePath, UploadId};
+use flotilla_model::{BlobId, Command, FilePath};
 use flotilla_partners::admission::{Copies, SizeLimit, slot_in_turn};
 use flotilla_partners::partner::{Beginning, Entry, Mode, Partner, Seen, Shown};
-use flotilla_partners::storage::{IncomingFile, NewFile, appear, discard, receive};
-use flotilla_partners::{Direction, Problem, add, new_id, now_ms, pressure};
+use flotilla_partners::storage::{IncomingFile, NewFile, appear, discard};
+use flotilla_partners::{Direction, Problem, add, now_ms, pressure};
 use futures::{StreamExt, stream};
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 
 use crate::control::Reply;
@@ -25,9 +24,6 @@ use crate::download::broken;
 /// Bounds of [`leaving_time`].
 const LEAVING_MIN: Duration = Duration::from_millis(5);
 const LEAVING_MAX: Duration = Duration::from_millis(250);
-/// An upload over an older file that takes longer than this is noted in the log: if this node dies, the client must not add the rest to the older
-/// file.
-const NOTED_AFTER: Duration = Duration::from_secs(1);
 
 pub(crate) struct Upload {
     pub(crate) path: FilePath,
@@ -162,26 +158,12 @@ impl Upload {
             began: Instant::now(),
         };
         source.shown.length.store(beginning.length(), Ordering::Relaxed);
-        let (noted, must_note) = (UploadId(new_id()), matches!(former, Seen::File(_)));
-        let stored =
-            {
-                let bytes = stream::unfold(&mut source, |source| async move {
-                    source.next(partner).await.map(|piece| (piece, source))
-                });
-                let noting = async {
-                    if must_note {
-                        sleep(NOTED_AFTER).await;
-                        if let Err(problem) = partner.note(noted, &path).await {
-                            tracing::debug!(%problem, "an upload is not noted in the log");
-                        }
-                    }
-                    pending::<()>().await;
-                };
-                tokio::select! {
-                    stored = receive(partners, &file, &mut incoming, bytes) => stored,
-                    () = noting => unreachable!("it waits for ever"),
-                }
-            };
+        let bytes =
+            stream::unfold(
+                &mut source,
+                |source| async move { source.next(partner).await.map(|piece| (piece, source)) },
+            );
+        let stored = partner.receive((&path, &former, &beginning), &file, &mut incoming, bytes).await;
         let mut stored = match stored {
             Ok(stored) => stored,
             Err(problem) => {
@@ -190,6 +172,7 @@ impl Upload {
             }
         };
         if source.end == Some(End::Complete) && !source.abort.is_cancelled() {
+            partner.make_room(&path, stored.length).await;
             let owner = partner.owner;
             let appeared = appear(partners, &mut incoming, &mut stored, |file: Command| owner.only(&file)).await;
             incoming.span.end_with(&appeared);
@@ -200,7 +183,7 @@ impl Upload {
         }
         let (was_complete, came) = (source.end == Some(End::Complete), source.shown.length.load(Ordering::Relaxed));
         partners.activity.broke_off(partner.client(), &partner.account, path.as_str(), came);
-        give_up(partner, &path, was_complete, noted, (incoming.blob, stored)).await
+        give_up(partner, &path, was_complete, (incoming.blob, stored)).await
     }
 }
 
@@ -209,7 +192,6 @@ async fn give_up(
     partner: &Partner,
     path: &FilePath,
     was_complete: bool,
-    noted: UploadId,
     (blob, stored): (BlobId, StoredBlob),
 ) -> Result<Reply, Problem> {
     let partners = &*partner.partners;
@@ -218,8 +200,7 @@ async fn give_up(
         discard(partners, blob, &stored).await;
         return Ok(broken("the client left before the file was stored: send it again"));
     }
-    let is_noted = partners.state().upload(&partner.account, noted).is_some();
-    let kept = partner.keep(path, is_noted.then_some(noted), blob, stored).await?;
+    let kept = partner.keep(path, blob, stored).await?;
     Ok(broken(format!("the upload broke off: it can be resumed at {}", kept.length())))
 }
 

@@ -64,6 +64,7 @@ use crate::operations::{Keys, Operations};
 use crate::removal::Removal;
 use crate::replication::carried::carried;
 use crate::replication::{Replication, ReplicationCounters};
+use crate::rescue::Rescues;
 use crate::setup::random_number;
 use crate::setup::restore::check_finished;
 use crate::sftp::start_sftp;
@@ -237,7 +238,8 @@ impl Node {
         let files_config =
             FilesConfig { background_bytes_per_second, carried, objects: Some(objects), ..FilesConfig::default() };
         let files = Files::new(id, store.clone(), replicas, files_config, runtime.clone());
-        let _ = core.handler.files.set(FileService::new(store.clone()));
+        let (remains, rescues) = Rescues::new();
+        let _ = core.handler.files.set(FileService::new(store.clone()).with_remains(remains));
 
         let supervisor = Supervisor::new(runtime.clone());
         let health = Health::new(core.consensus.clone());
@@ -425,6 +427,8 @@ impl Node {
             tracer: telemetry.tracer(),
         };
         let partners = Partners::new(PartnersConfig::default(), services, Arc::clone(&metrics.shared));
+        let of_loop = Arc::clone(&partners);
+        background.push(tokio::spawn(loops.keep("rescues", move || rescues.clone().run(Arc::clone(&of_loop)))));
         let dependencies = Dependencies {
             cluster_id: ground.cluster_id,
             partners: Arc::clone(&partners),

@@ -22,6 +22,7 @@ mod operations;
 mod process_usage;
 mod removal;
 mod replication;
+mod rescue;
 mod run;
 mod service_manager;
 pub mod setup;

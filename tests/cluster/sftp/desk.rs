@@ -163,13 +163,14 @@ impl Desk {
 
     /// Waits until the account's list shows an unfinished upload of this name: some of its bytes are on the node.
     pub(super) async fn arriving(&self, index: usize, name: &str) -> Result<()> {
-        wait_until("a part of the file is there", DEADLINE, async || {
-            let listing = self.sftp_with(index, &[], &format!("ls -l {name}\n")).await?;
-            let size = listing.text.lines().find(|line| line.ends_with(name) && line.starts_with('-'));
-            let size = size.and_then(|line| line.split_whitespace().nth(4)?.parse::<u64>().ok());
-            Ok((size > Some(0)).then_some(()))
-        })
-        .await
+        let is_there = async || Ok((self.size_of(index, name).await? > Some(0)).then_some(()));
+        wait_until("a part of the file is there", DEADLINE, is_there).await
+    }
+
+    pub(super) async fn size_of(&self, index: usize, name: &str) -> Result<Option<u64>> {
+        let listing = self.sftp_with(index, &[], &format!("ls -l {name}\n")).await?;
+        let line = listing.text.lines().find(|line| line.ends_with(name) && line.starts_with('-'));
+        Ok(line.and_then(|line| line.split_whitespace().nth(4)?.parse().ok()))
     }
 
     /// The transfers of one path.

@@ -12,19 +12,27 @@ const MIB: usize = 1 << 20;
 const CLIENTS: usize = 4;
 
 #[tokio::test]
-async fn what_a_killed_node_was_taking_ends_on_another() -> Result<()> {
+async fn uploads_of_a_killed_node_are_resumed_on_another() -> Result<()> {
     let mut desk = Desk::start(3).await?;
-    let content = desk.file("large.bin", 30 * MIB)?;
+    let content = desk.file("large.bin", 40 * MIB)?;
+    // The quota has no room for a part beside the last complete file.
+    let quota = (CLIENTS * content.len()).to_string();
+    desk.scene.run(&format!("account set {ACCOUNT} --quota-bytes {quota}")).await?;
     let mut clients = Vec::new();
     for number in 0..CLIENTS {
-        let arguments = desk.sftp_arguments(0, &["-l", "8000"]);
+        let arguments = desk.sftp_arguments(0, &["-l", "6000"]);
         let mut child = desk.command("sftp", &arguments.iter().map(String::as_str).collect::<Vec<_>>()).spawn()?;
         let mut input = child.stdin.take().context("no standard input")?;
         input.write_all(format!("put large.bin {number}.bin\n").as_bytes()).await?;
         clients.push((child, input));
     }
     for number in 0..CLIENTS {
-        desk.arriving(0, &format!("{number}.bin")).await?;
+        wait_until("the upload is under way, and other nodes know it", DEADLINE, async || {
+            let name = format!("{number}.bin");
+            let is_known = desk.size_of(1, &name).await?.is_some();
+            Ok((is_known && desk.size_of(0, &name).await? > Some(4 * MIB as u64)).then_some(()))
+        })
+        .await?;
     }
     desk.scene.cluster.nodes[0].kill()?;
     for (mut child, input) in clients {
@@ -34,11 +42,9 @@ async fn what_a_killed_node_was_taking_ends_on_another() -> Result<()> {
     for number in 0..CLIENTS {
         let (name, index) = (format!("{number}.bin"), 1 + number % 2);
         assert_eq!(desk.scene.get(index, ACCOUNT, &name).await?.0, StatusCode::NOT_FOUND);
-        // A client resumes when there is a part; else it starts from the beginning.
-        let resumed = desk.sftp_with(index, &[], &format!("reput large.bin {name}\n")).await?;
-        if !resumed.is_success {
-            desk.sftp(index, &format!("put large.bin {name}\n")).await?;
-        }
+        let kept = desk.size_of(index, &name).await?;
+        assert!(kept > Some(MIB as u64), "{kept:?} bytes of {name} are left");
+        desk.sftp(index, &format!("reput large.bin {name}\n")).await?;
         assert_eq!(desk.scene.get(3 - index, ACCOUNT, &name).await?, (StatusCode::OK, content.clone()));
     }
     Ok(())

@@ -13,12 +13,14 @@ use flotilla_clock::now_ms;
 use flotilla_disk_memory::BLOCK_BYTES;
 use flotilla_model::BlobId;
 use rustix::{fs::FallocateFlags, io::Errno};
+use tokio::runtime::Handle;
 
 use super::{
     appender::Entering,
-    checksums::{Checksums, checksums_length},
+    checksums::{Checksums, PIECE_BYTES, checksums_length},
     direct::create_new,
     index::{Entry, Place},
+    remains::Remains,
     shared::Shared,
 };
 use crate::{
@@ -146,6 +148,15 @@ impl LargeFile {
         let place = Place::Large { sha256: Box::new(actual.sha256) };
         let entry = Entry { length: actual.length, created_ms: now_ms(), place };
         Ok(FinishedLarge { shared: Arc::clone(&self.shared), blob: self.blob, digest: actual, entry })
+    }
+
+    /// Gives the file up, but keeps its bytes readable.
+    pub(crate) fn into_remains(mut self, runtime: Handle) -> Option<Remains> {
+        let length = self.written_bytes.checked_sub(1)? / PIECE_BYTES * PIECE_BYTES;
+        // The handle for writing may be one for direct I/O.
+        let file = Arc::new(File::open(self.part.as_ref().filter(|_| length > 0)?).ok()?);
+        let checksums = std::mem::take(&mut self.checksums).finish();
+        Some(Remains { blob: self.blob, length, file, checksums, runtime })
     }
 
     fn write_tail(&mut self) -> Result<(), StoreError> {

@@ -15,6 +15,7 @@ use super::{
     blob_store::StoreParts,
     large_file::LargeFile,
     record::RecordHeader,
+    remains::Remains,
     shared::Shared,
 };
 use crate::{BlobDigest, Counters, Seal, StoreError, stream::Hasher};
@@ -163,6 +164,14 @@ impl BlobWriter {
         };
         self.sums = Sums::Known(digest);
         Ok(digest)
+    }
+
+    /// The bytes of a large blob whose source has broken off.
+    pub(crate) async fn into_remains(mut self) -> Option<Remains> {
+        self.flush().await.ok()?;
+        let State::Large { disk, .. } = &self.state else { return None };
+        let (file, runtime) = (disk.settle().await.ok()?.file?, self.parts.runtime.clone());
+        self.parts.blocking(move || Ok(file.into_remains(runtime))).await.ok()?
     }
 
     /// Makes a copy durable and visible if the bytes match the seal.

@@ -91,6 +91,26 @@ async fn a_copy_is_believed_by_its_seal_alone() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_broken_copy_leaves_checked_remains_and_no_file() {
+    const PIECE: usize = 256 << 10;
+    let directory = tempfile::tempdir().unwrap();
+    let (store, (queue, mut remains)) = (open(directory.path()), tokio::sync::mpsc::channel(1));
+    let service = FileService::new(store.clone()).with_remains(queue);
+    // A client that has sent everything must still find a byte missing.
+    for (came, kept) in [(PIECE, 0), (4 * PIECE, 3 * PIECE), (4 * PIECE + 5, 3 * PIECE), (5 * PIECE + 9, 4 * PIECE)] {
+        let bytes = bytes_of(came, 1);
+        let broken = chunks(&bytes).chain(stream::iter([Err(StreamError::Aborted("cut".into()))]));
+        assert!(service.handle_put(BlobId(1), None, broken, None).await.is_err());
+        let found = match remains.try_recv() {
+            Ok(remains) => collect(remains.chunks(), came).await.unwrap(),
+            Err(_) => Bytes::new(),
+        };
+        assert!(found == bytes[..kept], "{} of {came} bytes are kept", found.len());
+        assert!(store.is_empty() && files_in(&directory.path().join("incoming")).is_empty());
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_the_log_carries_is_read_from_there() {
     let fleet = fleet(2);
     let bytes = bytes_of(5_000, 4);

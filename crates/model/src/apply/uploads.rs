@@ -21,9 +21,8 @@ impl State {
             return Ok(Outcome::Done);
         }
         self.check_target(account, path, if *length == LENGTH_UNKNOWN { 0 } else { *length })?;
-        let limit = self.number(parameter_names::MAX_OPEN_UPLOADS, 100);
-        let open = self.uploads_of(account).filter(|(_, row)| row.transfer.is_none()).count();
-        if open as u64 >= limit {
+        let (open, limit) = self.open_uploads(account);
+        if open >= limit {
             return Err(Rejection::TooManyUploads { limit });
         }
         self.advance_clock(*now_ms);
@@ -40,6 +39,18 @@ impl State {
         self.upload_expiries.insert((row.expires_ms, account.clone(), *id));
         self.uploads.insert(key, row);
         Ok(Outcome::Done)
+    }
+
+    /// The number of unfinished uploads of an account, and its limit.
+    fn open_uploads(&self, account: &AccountName) -> (u64, u64) {
+        let open = self.uploads_of(account).filter(|(_, row)| row.transfer.is_none()).count();
+        (open as u64, self.number(parameter_names::MAX_OPEN_UPLOADS, 100))
+    }
+
+    /// Whether an upload may get a row as a precaution. Half of the rows stay for uploads that need one.
+    pub fn has_spare_uploads(&self, account: &AccountName) -> bool {
+        let (open, limit) = self.open_uploads(account);
+        open < limit / 2
     }
 
     pub(super) fn append_to_upload(&mut self, command: &Command) -> Result<Outcome, Rejection> {

@@ -15,7 +15,7 @@ use crate::shutdown;
 use crate::testing::wait_until;
 
 /// Those of a node without peers. `memory` is the process's own; traces and links are tested where they are.
-const KNOWN: [&str; 21] = [
+const KNOWN: [&str; 22] = [
     "carried-contents",
     "contents-check",
     "contents-sweep",
@@ -32,6 +32,7 @@ const KNOWN: [&str; 21] = [
     "peer-addresses",
     "proposals",
     "replica-repair",
+    "rescues",
     "schedules",
     "services",
     "sftp",

@@ -33,8 +33,12 @@ impl Listing {
         let mut parts = BTreeMap::new();
         for (_, part) in unfinished(&state, &partner.account) {
             let (folder, name) = part.path.as_str().rsplit_once('/').unwrap_or(("", part.path.as_str()));
-            let since_ms = state.file(&partner.account, &part.path).map_or(0, |file| file.arrived_ms);
-            if folder == path && part.created_ms >= since_ms {
+            // An upload in progress has an empty row, which is listed only in place of an older file.
+            let is_listed = match state.file(&partner.account, &part.path) {
+                Some(older) => part.created_ms >= older.arrived_ms,
+                None => !part.parts.is_empty(),
+            };
+            if folder == path && is_listed {
                 parts.insert(name.to_owned(), Attributes::file(part.parts_bytes(), part.created_ms));
             }
         }

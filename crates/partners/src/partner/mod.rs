@@ -8,6 +8,7 @@
 //! | `seen`, `attributes` | the entry that an account finds under a path |
 //! | `listing` | folders that clients read |
 //! | `beginning`, `parts` | uploads that broke off, kept and resumed |
+//! | `rescue` | uploads whose node has died |
 //! | `under_way` | uploads that this node receives, and those that failed lately |
 
 mod attributes;
@@ -15,6 +16,7 @@ mod beginning;
 mod listing;
 mod names;
 mod parts;
+mod rescue;
 mod seen;
 mod under_way;
 
@@ -29,6 +31,7 @@ pub use beginning::{Beginning, Mode, ToldLength};
 pub use listing::Listing;
 pub use names::{below_the_top, resolve};
 pub use parts::incomplete;
+pub use rescue::rescue;
 pub use seen::{Seen, unfinished};
 pub use under_way::{Entry, Shown, UnderWay};
 

@@ -1,18 +1,23 @@
 //! Uploads that broke off: the log knows them, so that the client can resume them on any node.
 
 use flotilla_files::StoredBlob;
-use flotilla_model::{BlobId, Command, FilePath, LENGTH_UNKNOWN, PutCondition, State, UploadId};
+use flotilla_model::{BlobId, Command, FilePath, LENGTH_UNKNOWN, PutCondition, Rejection, State, UploadId};
 
 use super::{Beginning, Partner, unfinished};
 use crate::codes;
 use crate::commit::{Repeat, commit};
-use crate::partners::{new_id, now_ms};
+use crate::partners::{Partners, new_id, now_ms};
 use crate::problem::Problem;
 use crate::storage::{discard, record};
 
 /// An upload that cannot become a file.
 pub fn incomplete(detail: String) -> Problem {
     Problem::new(&codes::BODY_CUT_OFF, detail)
+}
+
+pub(super) fn expires_ms(partners: &Partners) -> u64 {
+    let state = partners.state();
+    now_ms().saturating_add(partners.parameters(&state).files_upload_lifetime().as_millis() as u64)
 }
 
 impl Partner {
@@ -25,37 +30,47 @@ impl Partner {
             length: LENGTH_UNKNOWN,
             sha256: None,
             condition: PutCondition::Any,
-            expires_ms: self.expires_ms(),
+            expires_ms: expires_ms(&self.partners),
             now_ms: now_ms(),
         };
         commit(&self.partners, command, Repeat::Harmless).await?;
         Ok(())
     }
 
-    fn expires_ms(&self) -> u64 {
-        let state = self.partners.state();
-        now_ms().saturating_add(self.partners.parameters(&state).files_upload_lifetime().as_millis() as u64)
+    /// Removes a row if it exists. If that fails, the row expires by itself.
+    pub(super) async fn cancel(&self, id: UploadId) {
+        if self.partners.state().upload(&self.account, id).is_some() {
+            let command = Command::CancelUpload { account: self.account.clone(), id };
+            let _ = commit(&self.partners, command, Repeat::Harmless).await;
+        }
     }
 
-    /// Keeps the bytes that came in place of those that came before, and returns them as the beginning of the rest. `noted`: the row that stands
-    /// for the upload already.
-    pub async fn keep(
-        &self,
-        path: &FilePath,
-        noted: Option<UploadId>,
-        blob: BlobId,
-        mut stored: StoredBlob,
-    ) -> Result<Beginning, Problem> {
+    /// Older parts usually go after the bytes that replace them are recorded. They go before if the quota has no room for both.
+    pub async fn make_room(&self, path: &FilePath, length: u64) {
+        let state = self.partners.state();
+        let older = unfinished(&state, &self.account).filter(|(_, part)| part.path == *path && !part.parts.is_empty());
+        for id in older.map(|(id, _)| id).collect::<Vec<_>>() {
+            if matches!(state.check_target(&self.account, path, length), Err(Rejection::QuotaBytes { .. })) {
+                self.cancel(id).await;
+            }
+        }
+    }
+
+    /// Keeps the bytes that came in place of those that came before, and returns them as the beginning of the rest.
+    pub async fn keep(&self, path: &FilePath, blob: BlobId, mut stored: StoredBlob) -> Result<Beginning, Problem> {
         let partners = &*self.partners;
-        let id = noted.unwrap_or_else(|| UploadId(new_id()));
         let former = partners.state();
+        // The row that was noted for these bytes, unless a node that has lost its link to this one has filled it.
+        let is_filled = former.upload(&self.account, UploadId(blob.0)).is_some_and(|row| !row.parts.is_empty());
+        let id = UploadId(if is_filled { new_id() } else { blob.0 });
         let former = unfinished(&former, &self.account).filter(|(old, part)| part.path == *path && *old != id);
         let former: Vec<UploadId> = former.map(|(old, _)| old).collect();
         self.note(id, path).await?;
         if stored.length == 0 {
             discard(partners, blob, &stored).await;
         } else {
-            let (expires_ms, now_ms) = (self.expires_ms(), now_ms());
+            self.make_room(path, stored.length).await;
+            let (expires_ms, now_ms) = (expires_ms(&self.partners), now_ms());
             record(partners, blob, &mut stored, |stored| Command::AppendToUpload {
                 account: self.account.clone(),
                 id,
@@ -70,8 +85,7 @@ impl Partner {
             .await?;
         }
         for old in former {
-            let command = Command::CancelUpload { account: self.account.clone(), id: old };
-            let _ = commit(partners, command, Repeat::Harmless).await;
+            self.cancel(old).await;
         }
         let state = partners.state();
         let part = state.upload(&self.account, id).cloned();

@@ -6,7 +6,9 @@
 use std::sync::Arc;
 
 use flotilla_model::{AccountName, Entry, FileRecord, LENGTH_UNKNOWN, PartialUpload, State, UploadId};
+use tokio::time::{Instant, timeout_at};
 
+use super::rescue::RESCUE_PATIENCE;
 use super::{Attributes, Partner, ToldLength};
 use crate::codes;
 use crate::problem::Problem;
@@ -80,11 +82,21 @@ impl Partner {
         }
     }
 
-    /// Answers a question for the attributes of a path, and returns the path as the account has it.
+    /// Answers a question for the attributes of a path, and returns the path as the account has it. Right after the loss of
+    /// a node it waits for the rescue of an upload, since the client resumes at the length that it gets.
     pub async fn stat(&self, path: &str) -> Result<(String, Attributes), Problem> {
         let state = self.latest().await;
         let path = self.spelled(&state, path);
-        let seen = self.look(&state, &path);
+        let mut seen = self.look(&state, &path);
+        let deadline = Instant::now() + RESCUE_PATIENCE;
+        while matches!(&seen, Seen::Part(part) if self.may_be_rescued(&self.partners.state(), part)) {
+            let index = self.partners.log.view().index;
+            seen = self.look(&self.partners.state(), &path);
+            let is_empty = matches!(&seen, Seen::Part(part) if part.parts.is_empty());
+            if !is_empty || timeout_at(deadline, self.partners.log.later_than(index)).await.is_err() {
+                break;
+            }
+        }
         let is_mistakable =
             |found: &Attributes| self.partners.under_way.is_mistakable(&self.account, &path, found.length);
         let found = match seen.attributes() {

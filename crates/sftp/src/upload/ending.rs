@@ -43,6 +43,7 @@ impl Receiving {
         let Received { mut incoming, stored } = received;
         let result = match self.whole(&mut incoming, stored, beginning).await {
             Ok(mut stored) => {
+                self.partner.make_room(&self.path, stored.length).await;
                 let (owner, modified_ms) = (self.partner.owner, self.inbox.modified_ms);
                 let command = |command: Command| owner.only_as_of(&command, modified_ms);
                 appear(&self.partner.shared.partners, &mut incoming, &mut stored, command).await.map(drop)
@@ -103,7 +104,7 @@ impl Receiving {
 
     /// Keeps what came in place of what came before. Gives it as the beginning of the rest.
     pub(super) async fn keep(&mut self, received: Received) -> Result<Beginning, Problem> {
-        self.partner.keep(&self.path, self.noted.take(), received.incoming.blob, received.stored).await
+        self.partner.keep(&self.path, received.incoming.blob, received.stored).await
     }
 
     /// A file that was opened and never written. It hides an older one, which the client wanted to replace.

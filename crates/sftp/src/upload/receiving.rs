@@ -1,24 +1,17 @@
 //! The task of an open file: from its first byte to its end.
 
-use std::future::pending;
 use std::sync::Arc;
-use std::time::Duration;
 
 use flotilla_files::StoredBlob;
-use flotilla_model::{FilePath, State, UploadId};
+use flotilla_model::{FilePath, State};
 use flotilla_partners::admission::{Copies, SizeLimit, slot_in_turn};
 use flotilla_partners::partner::{Beginning, Entry, Mode, Seen};
-use flotilla_partners::storage::{IncomingFile, NewFile, receive};
-use flotilla_partners::{Direction, Problem, new_id, now_ms, pressure};
+use flotilla_partners::storage::{IncomingFile, NewFile};
+use flotilla_partners::{Direction, Problem, now_ms, pressure};
 use futures::stream;
-use tokio::time::sleep;
 
 use crate::session::Partner;
 use crate::upload::inbox::{End, First, Inbox};
-
-/// An upload over an older file that takes longer than this is noted in the log: if this node dies, the client must not add the rest to the older
-/// file.
-const NOTED_AFTER: Duration = Duration::from_secs(1);
 
 pub(super) struct Receiving {
     pub(super) partner: Arc<Partner>,
@@ -29,8 +22,6 @@ pub(super) struct Receiving {
     pub(super) former: Seen,
     pub(super) inbox: Inbox,
     pub(super) started_ms: u64,
-    /// The row in the log that stands for what came so far.
-    pub(super) noted: Option<UploadId>,
 }
 
 /// Bytes that are synced, and the file that they are meant for.
@@ -48,7 +39,7 @@ impl Receiving {
         former: Seen,
         inbox: Inbox,
     ) -> Self {
-        Self { partner, path, entry, mode, former, inbox, started_ms: now_ms(), noted: None }
+        Self { partner, path, entry, mode, former, inbox, started_ms: now_ms() }
     }
 
     pub(super) async fn run(mut self) {
@@ -121,8 +112,6 @@ impl Receiving {
         let condition = self.mode.condition();
         let mut incoming = IncomingFile::new(partners, &sender, target, condition, self.started_ms, None);
         let mut before = beginning.open(partners, &state, &partner.account).await?;
-        let must_note = matches!(self.former, Seen::File(_)) && self.noted.is_none();
-        let id = UploadId(new_id());
         let stored = {
             let account = &partner.account;
             let source = stream::unfold((&mut self.inbox, &mut before), |(inbox, before)| async move {
@@ -131,23 +120,8 @@ impl Receiving {
                 partners.keep_pace(account, Direction::Upload, bytes).await;
                 Some((piece, (inbox, before)))
             });
-            let noting = async {
-                if must_note {
-                    sleep(NOTED_AFTER).await;
-                    if let Err(problem) = partner.note(id, &self.path).await {
-                        tracing::debug!(%problem, "an upload is not noted in the log");
-                    }
-                }
-                pending::<()>().await;
-            };
-            tokio::select! {
-                stored = receive(partners, &file, &mut incoming, source) => stored,
-                () = noting => unreachable!("it waits for ever"),
-            }
+            partner.receive((&self.path, &self.former, beginning), &file, &mut incoming, source).await
         };
-        if must_note && partners.state().upload(&partner.account, id).is_some() {
-            self.noted = Some(id);
-        }
         match stored.map_err(|problem| self.inbox.problem.take().unwrap_or(problem)) {
             Ok(stored) => Ok(Received { incoming, stored }),
             Err(problem) => {

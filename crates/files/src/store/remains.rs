@@ -1,0 +1,39 @@
+//! The beginning of a copy whose sender has gone. It exists only as an open file, so it ends with this value and with the process.
+
+use std::{fs::File, os::unix::fs::FileExt, sync::Arc};
+
+use bytes::Bytes;
+use flotilla_model::BlobId;
+use futures::{StreamExt, stream};
+use tokio::runtime::Handle;
+
+use super::checksums::{Checksums, PIECE_BYTES, checksums_length};
+use crate::{ChunkStream, StoreError, StreamError};
+
+pub struct Remains {
+    pub blob: BlobId,
+    /// Whole pieces, and at least one byte less than has come.
+    pub length: u64,
+    pub(super) file: Arc<File>,
+    pub(super) checksums: Vec<u8>,
+    pub(super) runtime: Handle,
+}
+
+impl Remains {
+    /// The bytes, compared with the checksums that were computed when they came.
+    pub fn chunks(self) -> ChunkStream {
+        let (length, remains) = (self.length, Arc::new(self));
+        let read = move |offset: u64| {
+            let (remains, runtime) = (Arc::clone(&remains), remains.runtime.clone());
+            async move { runtime.spawn_blocking(move || remains.piece(offset)).await.map_err(|_| StoreError::Closed)? }
+        };
+        stream::iter((0..length).step_by(PIECE_BYTES as usize)).then(read).boxed()
+    }
+
+    fn piece(&self, offset: u64) -> Result<Bytes, StreamError> {
+        let mut piece = vec![0; PIECE_BYTES as usize];
+        self.file.read_exact_at(&mut piece, offset).map_err(StoreError::io("read an unfinished copy"))?;
+        let is_intact = self.checksums[checksums_length(offset) as usize..].starts_with(&Checksums::of(&piece));
+        if is_intact { Ok(piece.into()) } else { Err(StreamError::Damaged { blob: self.blob }) }
+    }
+}

@@ -1,0 +1,30 @@
+//! Copies that broke off, on their way from the mesh to the uploads that partners resume.
+
+use std::sync::Arc;
+
+use flotilla_files::Remains;
+use flotilla_partners::Partners;
+use flotilla_partners::partner::rescue;
+use futures::{StreamExt, stream};
+use tokio::sync::{Mutex, mpsc};
+
+/// Each holds an open file. Beyond this, clients send their files again.
+const WAITING_MAX: usize = 256;
+/// Enough to keep the disk busy, while the surviving nodes also take over the partners.
+const AT_A_TIME: usize = 4;
+
+#[derive(Clone)]
+pub(crate) struct Rescues(Arc<Mutex<mpsc::Receiver<Remains>>>);
+
+impl Rescues {
+    pub(crate) fn new() -> (mpsc::Sender<Remains>, Self) {
+        let (sender, receiver) = mpsc::channel(WAITING_MAX);
+        (sender, Self(Arc::new(Mutex::new(receiver))))
+    }
+
+    pub(crate) async fn run(self, partners: Arc<Partners>) {
+        let mut queue = self.0.lock().await;
+        let waiting = stream::poll_fn(|context| queue.poll_recv(context));
+        waiting.for_each_concurrent(AT_A_TIME, |remains| rescue(&partners, remains)).await;
+    }
+}
