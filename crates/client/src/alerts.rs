@@ -331,8 +331,10 @@ mod tests {
         let failure = Some("connection refused".to_owned());
         found.nodes[1].link =
             Some(LinkStatus { is_connected: false, round_trip_us: None, heard_ms_ago: None, reconnects: 0, failure });
-        let expected =
-            ["Node 2 cannot be reached from node 1: connection refused.", "1 event has failed. Retry or discard them."];
+        let expected = [
+            "Node 2 cannot be reached from node 1: connection refused. New files get their copies on other nodes.",
+            "1 event has failed. Retry or discard them.",
+        ];
         assert_eq!(told(&found), expected);
         found.nodes.iter_mut().for_each(|node| node.manager_stopped_at = Some(from_ms(1)));
         assert!(told(&found).iter().any(|text| text.starts_with("No node processes files.")), "{:?}", told(&found));

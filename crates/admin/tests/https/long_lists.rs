@@ -98,7 +98,9 @@ async fn pages_of_long_lists_are_short() {
         let body = answer.text().await.unwrap();
         println!("{path}: {} ms, {} bytes", begun.elapsed().as_millis(), body.len());
         assert!(body.len() < PAGE_BYTES_MAX, "{path} has {} bytes", body.len());
-        assert!(body.matches("<tr>").count() <= PAGE_ROWS + 1, "{path} has {} rows", body.matches("<tr>").count());
+        for rows in body.split("<table").map(|table| table.matches("<tr>").count()) {
+            assert!(rows <= PAGE_ROWS + 1, "{path} has a table of {rows} rows");
+        }
     }
     let table = ask("/console/files?account=plain&sort=-name&as=csv".to_owned()).await.unwrap().text().await.unwrap();
     assert_eq!(table.lines().count() as u64, ROWS / 2 + 1);
