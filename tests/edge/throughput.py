@@ -18,7 +18,7 @@ PASSWORD = "a-partner-password"
 parser = argparse.ArgumentParser(description=__doc__)
 parser.add_argument("flotilla", type=os.path.abspath, help="the program, such as target/dist/flotilla")
 parser.add_argument("--mebibytes", type=int, default=512)
-parser.add_argument("--runs", type=int, default=5)
+parser.add_argument("--runs", type=int, default=11)
 options = parser.parse_args()
 
 
