@@ -17,6 +17,9 @@ use crate::{
     validity::{Purpose, timestamp},
 };
 
+/// How ZIP, gzip and zstd files begin. Compressing them again gains nothing and takes two thirds of the time.
+const COMPRESSED_BEGINNINGS: [&[u8]; 3] = [b"PK\x03\x04", b"\x1f\x8b\x08", b"\x28\xb5\x2f\xfd"];
+
 /// Encrypts `input` so that each key of `to` can read it. Refuses expired and revoked keys before it writes.
 pub fn encrypt(
     input: &mut (dyn Read + Send),
@@ -34,8 +37,12 @@ pub fn encrypt(
         let all_accept =
             |accepts: fn(&Signature) -> bool| to.iter().all(|key| key.validity.preferences.iter().any(accepts));
         let cipher = if all_accept(|key| key.preferred_symmetric_algs().contains(&AES256)) { AES256 } else { AES128 };
+        let mut beginning = Vec::new();
+        input.take(4).read_to_end(&mut beginning).map_err(PgpError::create)?;
+        let is_compressed = COMPRESSED_BEGINNINGS.iter().any(|known| beginning.starts_with(known));
+        let input = beginning.as_slice().chain(input);
         let mut builder = MessageBuilder::from_reader(literal_name(name), input).seipd_v1(OsRng, cipher);
-        if all_accept(|key| key.preferred_compression_algs().contains(&ZLIB)) {
+        if !is_compressed && all_accept(|key| key.preferred_compression_algs().contains(&ZLIB)) {
             builder.compression(ZLIB);
         }
         for key in to {

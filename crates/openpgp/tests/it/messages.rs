@@ -45,6 +45,20 @@ fn generated_keys_work_with_gnupg() {
 }
 
 #[test]
+fn compressed_files_are_not_compressed_again() {
+    let (gpg, key) = with_generated_key();
+    for (program, is_compressed) in
+        [("cat", false), ("gzip", true), ("zip -q", true), ("head -c 2", false), ("true", false)]
+    {
+        let file = Command::new("sh").args(["-c", &format!("seq 100 | {program}")]).output().unwrap().stdout;
+        let mut message = Vec::new();
+        encrypt(&mut file.as_slice(), &mut message, "f", &[key.public()], None, false, NOW_MS).unwrap();
+        assert_eq!(gpg.run("-d", &message), file, "{program}");
+        assert_eq!(gpg.text("--list-packets", &message).contains(":compressed packet"), !is_compressed, "{program}");
+    }
+}
+
+#[test]
 fn rsa_curve25519_and_nist_keys_of_gnupg_work_in_both_directions() {
     for (primary, subkeys) in [
         ("rsa2048 sign,encr never", &[][..]),
