@@ -94,7 +94,8 @@ impl Operations {
             detail: result.unwrap_or_else(|reason| reason),
             took_ms,
         };
-        let state = self.consensus.view().state.clone();
+        // The settings may have been changed through another node a moment ago.
+        let state = self.consensus.linearizable_view().await.unwrap_or_else(|_| self.consensus.view()).state.clone();
         let is_edge = |row: &flotilla_model::Integration| row.kind == flotilla_edge::KIND;
         if let Some(row) = state.integrations.get(name).filter(|row| is_edge(row) || row.kind == flotilla_sign_on::KIND)
         {
