@@ -11,7 +11,7 @@ use fantoccini::elements::Element;
 use fantoccini::error::CmdError;
 use fantoccini::wd::WebDriverCompatibleCommand;
 use fantoccini::{Client, ClientBuilder, Locator};
-use flotilla_local::wait_until;
+use flotilla_local::{NetworkTurn, wait_until};
 use hyper_util::client::legacy::connect::HttpConnector;
 use reqwest::{Method, Url};
 use rustix::process::{Pid, Signal, kill_process_group};
@@ -25,6 +25,8 @@ type ParseError = <Url as std::str::FromStr>::Err;
 pub(crate) struct Browser {
     client: Client,
     driver: Driver,
+    /// Not needed by a browser in a network namespace.
+    _turn: Option<NetworkTurn>,
 }
 
 /// chromedriver and its browser, a process group of their own.
@@ -63,7 +65,8 @@ fn wishes() -> Value {
 
 impl Browser {
     pub(crate) async fn start() -> Result<Self> {
-        Self::start_by(Command::new("chromedriver"), "127.0.0.1").await
+        let turn = tokio::task::spawn_blocking(NetworkTurn::for_browser).await??;
+        Ok(Self { _turn: Some(turn), ..Self::start_by(Command::new("chromedriver"), "127.0.0.1").await? })
     }
 
     /// With a command that runs chromedriver on this host.
@@ -80,7 +83,7 @@ impl Browser {
             Ok(builder.connect(&address).await.ok())
         })
         .await?;
-        Ok(Self { client, driver })
+        Ok(Self { client, driver, _turn: None })
     }
 
     pub(crate) async fn open(&self, url: &str) -> Result<()> {
@@ -300,7 +303,7 @@ impl Browser {
     pub(crate) async fn close(self) -> Result<()> {
         let complaints = self.complaints().await?;
         ensure!(complaints.is_empty(), "the browser complains: {complaints:#?}");
-        let Self { client, driver } = self;
+        let Self { client, driver, _turn } = self;
         client.close().await?;
         drop(driver);
         Ok(())

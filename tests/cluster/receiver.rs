@@ -87,12 +87,19 @@ impl Receiver {
     }
 }
 
+fn is_complete(request: &[u8]) -> bool {
+    let Some(end) = request.windows(4).position(|bytes| bytes == b"\r\n\r\n") else { return false };
+    let head = String::from_utf8_lossy(&request[..end]).to_lowercase();
+    let length = head.lines().find_map(|line| line.strip_prefix("content-length:")?.trim().parse().ok());
+    request.len() - end - 4 >= length.unwrap_or(0)
+}
+
 fn serve(mut stream: impl Read + Write, shared: &Shared) {
     let mut text = Vec::new();
     let mut buffer = [0; 4096];
     while let Ok(length) = stream.read(&mut buffer) {
         text.extend_from_slice(&buffer[..length]);
-        if length == 0 || text.ends_with(b"}") {
+        if length == 0 || is_complete(&text) {
             break;
         }
     }

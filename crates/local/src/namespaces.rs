@@ -14,6 +14,7 @@ use anyhow::{Context, Result, bail};
 
 use crate::cable::{Packets, Rules};
 use crate::name_server::NameServer;
+use crate::network_turn::NetworkTurn;
 
 /// Blocks of 256 addresses for benchmarks of network devices (RFC 2544), which no network uses: 198.18.0.0/15.
 const BLOCKS: u32 = 512;
@@ -47,6 +48,7 @@ pub struct Namespaces {
     /// Whether some cable has, or had, rules: they outlive it.
     has_rules: AtomicBool,
     names: Option<NameServer>,
+    _turn: NetworkTurn,
 }
 
 impl Namespaces {
@@ -55,14 +57,15 @@ impl Namespaces {
         // Callers of one process take turns, and processes begin at different places.
         static TURN: AtomicU32 = AtomicU32::new(0);
         let first = std::process::id().wrapping_add(TURN.fetch_add(1, Ordering::Relaxed));
-        let mut last = None;
+        let (mut last, turn) = (None, NetworkTurn::for_interfaces()?);
         for step in 0..BLOCKS {
             let block = first.wrapping_add(step) % BLOCKS;
             let name = format!("flotilla{block}");
             match ip(&["link", "add", &name, "type", "bridge"]) {
                 Ok(()) => {
                     let has_rules = AtomicBool::new(false);
-                    let mut network = Self { name, block, nodes: Mutex::default(), has_rules, names: None };
+                    let mut network =
+                        Self { name, block, nodes: Mutex::default(), has_rules, names: None, _turn: turn };
                     network.build(named)?;
                     (1..=nodes).try_for_each(|number| network.add(number))?;
                     return Ok(network);

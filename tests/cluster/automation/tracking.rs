@@ -41,7 +41,11 @@ async fn readers_miss_nothing_while_nodes_and_the_database_fail() -> Result<()> 
             scene.upload(number % 3, "alice", &format!("{round}-{number}"), vec![1]).await?;
         }
         match round {
-            0 => drop(postgres.sql("select pg_terminate_backend(pid) from pg_stat_activity where pid <> pg_backend_pid() and usename = current_user").await?),
+            0 => {
+                let end = "select pg_terminate_backend(pid) from pg_stat_activity where usename = 'flotilla'";
+                let ended = async || Ok(postgres.sql(end).await?.contains('t').then_some(()));
+                wait_until("a session of the primary is ended", DEADLINE, ended).await?;
+            }
             1 => postgres.stop(),
             2 => postgres.restart().await?,
             _ => drop(scene.get(0, "alice", "before").await?),
