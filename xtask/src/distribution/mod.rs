@@ -66,8 +66,8 @@ pub(crate) fn package(options: &Options) -> Result<()> {
             stripped(Path::new("target/dist/flotilla"))?
         }
     };
-    make_all(&program, options.fast)?;
     let size = fs::metadata(&program)?.len();
+    make_all(&program, options.fast)?;
     ensure!(
         options.binary.is_some() || size <= PROGRAM_MAX_BYTES,
         "the packages are in {FOLDER}, but the program has {size} bytes, more than {PROGRAM_MAX_BYTES}"
