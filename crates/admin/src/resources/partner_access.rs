@@ -35,12 +35,12 @@ impl AccessChange {
         let rights = self.rights.map(read_rights).transpose()?;
         if self.sessions_max == Some(Some(0)) {
             let error = ApiError::invalid("sessions_max", "with 0 connections, nothing is possible");
-            return Err(error.mend("lift the limit with null in REST, or with a blank field in a form"));
+            return Err(error.mend("to remove the limit, send null in REST or leave the field blank"));
         }
         if self.bytes_per_second.flatten().is_some_and(|limit| limit < BYTES_PER_SECOND_MIN) {
             let detail = format!("transfers would break off: allow at least {BYTES_PER_SECOND_MIN} bytes per second");
             return Err(ApiError::invalid("bytes_per_second", detail)
-                .mend("lift the limit with null in REST, or with a blank field in a form"));
+                .mend("to remove the limit, send null in REST or leave the field blank"));
         }
         let sessions = self.sessions_max.map(AccountOption::SessionsMax);
         let pace = self.bytes_per_second.map(AccountOption::BytesPerSecond);
