@@ -55,7 +55,7 @@ fn has_vote(world: &World, node: NodeId) -> bool {
 }
 
 fn has_all_voters(status: &Status) -> bool {
-    status.voters.keys().copied().collect::<BTreeSet<_>>() == BTreeSet::from(NODES) && !status.is_joint
+    status.voters.keys().copied().collect::<BTreeSet<_>>() == BTreeSet::from(NODES) && status.next_voters.is_none()
 }
 
 /// Copies what is durable, if the node votes with all others: a copy knows the members of its time.

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::core::{Effect, MembershipConfig, MembershipCore};
 use super::status::MembershipStatus;
-use crate::ports::{Changes, Clock, MeshLinks, RaftControl, RaftFailure, ReplicatedLog, calmed};
+use crate::ports::{Changes, Clock, MeshLinks, RaftControl, RaftFailure, ReplicatedLog, settings_changes};
 use crate::supervision::{ActorHandle, Cause, Ctx, Policy, SpawnError, Supervised, Supervisor};
 
 /// The progress of learners is not reported as a change.
@@ -97,7 +97,7 @@ impl Supervised for MembershipActor {
     }
 
     fn changes(&self) -> Vec<Changes> {
-        vec![calmed(self.ports.log.changes()), self.ports.raft.changes()]
+        vec![settings_changes(&self.ports.log), self.ports.raft.changes()]
     }
 }
 

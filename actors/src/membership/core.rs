@@ -129,7 +129,6 @@ impl MembershipCore {
         self.tell_mesh_and_raft(view, &mut effects);
         self.announce(view, now, &mut effects);
         if raft.is_primary
-            && !raft.is_changing
             && !self.changing
             && now.monotonic_ms >= self.change_not_before_ms
             && !view.state.members.is_empty()
@@ -211,11 +210,19 @@ impl MembershipCore {
         }
         let voters: BTreeSet<_> = raft.voters.iter().copied().collect();
         let follows = |node: &NodeId| voters.contains(node) || raft.learners.contains(node);
-        if let Some(stranger) = raft.learners.iter().find(|node| !members.contains(node)) {
-            return Some(Effect::RemoveNode(*stranger));
-        }
-        if let Some(joined) = members.values().find(|member| !follows(&member.id)) {
-            return Some(Effect::AddLearner(peer(joined)));
+        match &raft.next_voters {
+            // The former primary died halfway through a change. Until it ends, commits need majorities of both the old and the new voters.
+            Some(next) if next.contains(&own) => return Some(Effect::ChangeVoters(next.clone())),
+            // That change would take the vote from this primary: it ends with other voters.
+            Some(_) => {}
+            None => {
+                if let Some(stranger) = raft.learners.iter().find(|node| !members.contains(node)) {
+                    return Some(Effect::RemoveNode(*stranger));
+                }
+                if let Some(joined) = members.values().find(|member| !follows(&member.id)) {
+                    return Some(Effect::AddLearner(peer(joined)));
+                }
+            }
         }
         let standing = |node: &NodeId| {
             let member = members.get(node)?;
@@ -231,7 +238,7 @@ impl MembershipCore {
         let may_vote = |node: &&NodeId| **node == own || view.state.keeps_contents(**node);
         let standings: Vec<_> = view.state.servers().iter().filter(may_vote).filter_map(standing).collect();
         let desired = desired_voters(&standings, own);
-        (desired != voters).then(|| Effect::ChangeVoters(desired.into_iter().collect()))
+        (desired != voters || raft.next_voters.is_some()).then(|| Effect::ChangeVoters(desired.into_iter().collect()))
     }
 }
 

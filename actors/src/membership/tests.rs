@@ -160,13 +160,24 @@ fn who_is_about_to_leave_gives_up_lead_and_vote() {
 }
 
 #[test]
-fn a_secondary_and_a_changing_cluster_are_left_alone() {
+fn a_secondary_changes_nothing() {
     let cluster = Cluster::new(3);
     let mut core = told(&cluster);
     let secondary = RaftStatus { is_primary: false, ..leading(&[2], &[]) };
     assert_eq!(core.decide(&cluster.view, &secondary, at(1)), []);
-    let changing = RaftStatus { is_changing: true, ..leading(&[1], &[]) };
-    assert_eq!(core.decide(&cluster.view, &changing, at(2)), []);
+}
+
+#[test]
+fn a_new_primary_ends_the_change_of_voters_that_its_predecessor_began() {
+    let cluster = Cluster::new(4);
+    let nodes = |ids: [u64; 3]| ids.map(NodeId).to_vec();
+    // The primary keeps its own vote.
+    for (next, expected) in [([1, 3, 4], [1, 3, 4]), ([2, 3, 4], [1, 2, 3])] {
+        let mut core = told(&cluster);
+        let joint = RaftStatus { next_voters: Some(nodes(next)), ..leading(&[1, 2, 3, 4], &[9]) };
+        assert_eq!(core.decide(&cluster.view, &joint, at(1)), [Effect::ChangeVoters(nodes(expected))]);
+        assert_eq!(core.decide(&cluster.view, &joint, at(2)), [], "its own change is under way");
+    }
 }
 
 #[test]

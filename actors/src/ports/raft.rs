@@ -36,8 +36,8 @@ pub struct RaftStatus {
     pub voters: Vec<NodeId>,
     /// Nodes that follow without a vote.
     pub learners: Vec<NodeId>,
-    /// A change of the membership is on its way.
-    pub is_changing: bool,
+    /// The voters at the end of a change that is under way.
+    pub next_voters: Option<Vec<NodeId>>,
     /// On the primary: up to which index each other node has the log.
     pub replicated_index: BTreeMap<NodeId, u64>,
     /// The latest checkpoint of this node.

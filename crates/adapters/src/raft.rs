@@ -42,7 +42,7 @@ impl RaftControl for RaftLevers {
             applied_index: status.applied_index.unwrap_or(0),
             voters: status.voters.keys().copied().collect(),
             learners: status.learners.keys().copied().collect(),
-            is_changing: status.is_joint,
+            next_voters: status.next_voters.clone(),
             replicated_index,
             checkpoint: last,
             // Before the first entry there is nothing to compare.

@@ -64,8 +64,8 @@ pub struct Status {
     pub voters: BTreeMap<NodeId, PeerAddress>,
     /// Members without one.
     pub learners: BTreeMap<NodeId, PeerAddress>,
-    /// Whether a change of the voters is under way.
-    pub is_joint: bool,
+    /// The voters at the end of a change that is under way. Until then `voters` are the old and the new ones together.
+    pub next_voters: Option<Vec<NodeId>>,
     /// It started from a copy of its data, or with none, and has not caught up with a primary yet: until then it has no vote.
     pub is_restored: bool,
     /// How many times the log was synced since the start.
@@ -141,7 +141,7 @@ pub(crate) fn status(raft: &Raft, is_restored: bool, log_syncs: u64, log_failure
         quorum_silence_ms: quorum_silence(&metrics),
         voters,
         learners,
-        is_joint: membership.get_joint_config().len() > 1,
+        next_voters: membership.get_joint_config().get(1).map(|voters| voters.iter().copied().map(NodeId).collect()),
         is_restored,
         log_syncs,
         fatal_error: log_failure.or(failure),
