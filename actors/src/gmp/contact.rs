@@ -5,6 +5,8 @@ use crate::ports::{Now, View};
 
 /// While there is work and the log is not written to anyway, a majority is asked this often.
 const ASK_EVERY_MS: u64 = 250;
+/// The least time between two questions. A log that has failed refuses each one immediately.
+const ASK_AGAIN_MS: u64 = 20;
 
 /// The last contact, by the monotonic clock.
 #[derive(Debug, Default)]
@@ -13,6 +15,7 @@ pub(crate) struct Contact {
     entry: Option<(u64, u64)>,
     asked_ms: Option<u64>,
     is_asking: bool,
+    ask_not_before_ms: u64,
 }
 
 impl Contact {
@@ -27,10 +30,17 @@ impl Contact {
         (self.entry, self.is_asking) = (None, false);
     }
 
+    fn is_due(&self, now: Now) -> bool {
+        self.asked_ms.is_none_or(|asked_ms| now.monotonic_ms >= asked_ms + ASK_EVERY_MS)
+    }
+
     /// Whether to ask now. The answer goes to [`Contact::on_answer`].
     pub(crate) fn begins_to_ask(&mut self, now: Now) -> bool {
-        let is_due = self.asked_ms.is_none_or(|asked_ms| now.monotonic_ms >= asked_ms + ASK_EVERY_MS);
-        is_due && !std::mem::replace(&mut self.is_asking, true)
+        let asks = self.is_due(now) && !self.is_asking && now.monotonic_ms >= self.ask_not_before_ms;
+        if asks {
+            (self.is_asking, self.ask_not_before_ms) = (true, now.monotonic_ms + ASK_AGAIN_MS);
+        }
+        asks
     }
 
     /// The view shows all that was committed at `asked_ms`, or there was no answer.
@@ -69,6 +79,8 @@ pub struct FenceOrder {
     pub closes_ms: u64,
     /// A majority is to be asked now; [`PoolCore::on_contact`] takes the answer.
     pub asks: bool,
+    /// The pool has to decide again after this time, because a question had to wait.
+    pub asks_after_ms: Option<u64>,
 }
 
 impl PoolCore {
@@ -77,7 +89,9 @@ impl PoolCore {
         let config = self.config();
         self.contact.follow(view, &config);
         let asks = !self.is_drained() && self.contact.begins_to_ask(now);
-        FenceOrder { closes_ms: self.contact.closes_ms(fence_ms), asks }
+        let pause_ms = self.contact.ask_not_before_ms.saturating_sub(now.monotonic_ms);
+        let is_paused = pause_ms > 0 && !self.contact.is_asking && self.contact.is_due(now);
+        FenceOrder { closes_ms: self.contact.closes_ms(fence_ms), asks, asks_after_ms: is_paused.then_some(pause_ms) }
     }
 
     /// The answer to what was asked at `asked_ms`: a view with all that was committed by then, if there was one.
@@ -112,6 +126,7 @@ mod tests {
         assert!(contact.begins_to_ask(at(10_250)));
         contact.on_answer(None, &config, 10_250);
         assert_eq!(contact.closes_ms(1_500), 11_500, "nobody has answered");
+        assert!(!contact.begins_to_ask(at(10_250)), "a question that fails immediately is not repeated immediately");
         // An entry counts from its proposal, and when the view shows it.
         contact.on_entry(cluster.view.index + 1, 10_300);
         contact.on_entry(cluster.view.index + 9, 10_900);

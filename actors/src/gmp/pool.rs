@@ -8,6 +8,7 @@ use flotilla_config::parameters::{ClusterMode, GmpSizing};
 use flotilla_model::{Member, State, WorkerId};
 use parking_lot::Mutex;
 
+use super::contact::FenceOrder;
 use super::core::{Effect, PoolConfig, PoolCore};
 use super::settings::Settings;
 use super::sizing::Load;
@@ -103,12 +104,9 @@ impl Pool {
     /// Has a majority asked while there is work, and stops what others may repeat when there was no answer for too long. To be called when
     /// the workers know of the leases that the view shows as lost.
     fn keep_contact(&mut self, view: &View, now: Now, ctx: &mut Ctx<'_, Self>) {
-        let config = self.parts.config;
-        let (is_drained, closes_ms, asks) = {
+        let (FenceOrder { closes_ms, asks, asks_after_ms }, is_drained) = {
             let mut core = self.parts.core.lock();
-            core.contact.follow(view, &config);
-            let is_drained = core.is_drained();
-            (is_drained, core.contact.closes_ms(self.fence_ms), !is_drained && core.contact.begins_to_ask(now))
+            (core.keep_contact(view, self.fence_ms, now), core.is_drained())
         };
         self.parts.tools.fence.close_at(closes_ms);
         match closes_ms.saturating_sub(now.monotonic_ms) {
@@ -116,11 +114,14 @@ impl Pool {
             0 => self.parts.queue.interrupt(),
             left_ms => self.set_alarm(left_ms, ctx),
         }
+        if let Some(delay_ms) = asks_after_ms {
+            self.set_alarm(delay_ms, ctx);
+        }
         if asks {
             let (log, patience) = (Arc::clone(&self.parts.log), Duration::from_millis(self.fence_ms));
             let asking = async move { tokio::time::timeout(patience, log.latest()).await.ok()?.ok() };
             ctx.offload(asking, move |pool, latest, _| {
-                pool.parts.core.lock().contact.on_answer(latest.as_ref(), &config, now.monotonic_ms);
+                pool.parts.core.lock().on_contact(latest.as_ref(), now.monotonic_ms);
             });
         }
     }

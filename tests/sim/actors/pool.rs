@@ -102,6 +102,9 @@ pub(super) async fn run(process: Arc<Process>) {
             0 => workers.busy.iter().for_each(Run::interrupt),
             left_ms => alarm = alarm.min(Instant::now() + Duration::from_millis(left_ms)),
         }
+        if let Some(delay_ms) = order.asks_after_ms {
+            alarm = alarm.min(Instant::now() + Duration::from_millis(delay_ms));
+        }
         if order.asks {
             let log = process.log.clone();
             pending.push(Box::pin(async move {
