@@ -22,6 +22,14 @@
 //! that repeats it. With the feature `planted-bugs` the simulation has to find bugs that are put in on purpose: `cargo xtask sim --planted`.
 //!
 //! `SIM_SEEDS` says how many seeds to run (by default a few, for CI), `SIM_FIRST_SEED` where to begin.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `seeds`, `simulation`, `setup`, `world`, `trace` | a run |
+//! | `actors`, `wires` | the nodes' decisions and connections |
+//! | `clients`, `small_files` | the load |
+//! | `nemesis`, `copies`, `members` | the faults |
+//! | `oracles`, `planted` | the checks, and bugs that they must find |
 
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
 

@@ -18,6 +18,7 @@ pub(crate) fn change(world: &Arc<World>, node: NodeId) {
         Command::MoveMember { node, position: random_below(NODES.len() as u64) as u32 }
     } else {
         let is_leaving = !running.consensus.view().state.leaving.contains(&node);
+        world.blob_disks.leavers.lock().insert(node);
         Command::SetMemberLeaving { node, is_leaving, now_ms: world.now_ms() }
     };
     let world = Arc::clone(world);
@@ -57,7 +58,11 @@ fn check(world: &World, up: &[NodeId]) -> Result<(), String> {
         let Some(process) = running.get(node) else { return Err(format!("node {node} does not run")) };
         let (status, view) = (process.consensus.status(), process.consensus.view());
         let voters: BTreeSet<NodeId> = status.voters.keys().copied().collect();
-        if voters != BTreeSet::from(NODES) || status.is_joint || status.is_restored || !view.state.leaving.is_empty() {
+        if voters != BTreeSet::from(NODES)
+            || status.next_voters.is_some()
+            || status.is_restored
+            || !view.state.leaving.is_empty()
+        {
             return Err(format!("not all members of the state vote: {status:#?}"));
         }
         for member in NODES {

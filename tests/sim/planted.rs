@@ -13,10 +13,10 @@ fn every_planted_bug_is_found() {
     let is_missed = |bug: &PlantedBug| {
         bug.plant();
         let run = |seed| simulation::run(seed, JoinedBy::Wires).map(drop).map_err(|failure| failure.violation);
-        match seeds::run_all(0..SEEDS_MAX, 1, run).into_iter().next() {
-            Some((seed, violation)) => println!("{bug:?}: found by seed {seed}: {violation}"),
-            None => return true,
-        }
+        let Some((seed, violation)) = seeds::run_all(0..SEEDS_MAX, 1, run).into_iter().next() else { return true };
+        PlantedBug::remove();
+        assert_eq!(run(seed), Ok(()), "seed {seed} fails without {bug:?} too");
+        println!("{bug:?}: found by seed {seed}: {violation}");
         false
     };
     // The last ones are found soonest.

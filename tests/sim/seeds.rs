@@ -1,8 +1,14 @@
 //! Which seeds are run, and running them on all processors.
 
+use std::io::Write;
 use std::ops::Range;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::mpsc::{RecvTimeoutError, channel};
+use std::time::Duration;
+
+/// Real time after which a seed counts as hanging. One takes seconds.
+const HANGS_AFTER: Duration = Duration::from_secs(600);
 
 fn number(variable: &str) -> Option<u64> {
     let text = std::env::var(variable).ok()?;
@@ -30,7 +36,7 @@ pub(crate) fn run_all<E: Send>(
             if seed >= seeds.end {
                 return;
             }
-            if let Err(failure) = run(seed) {
+            if let Err(failure) = watched(seed, || run(seed)) {
                 failed.lock().unwrap().push((seed, failure));
             }
         }
@@ -44,4 +50,17 @@ pub(crate) fn run_all<E: Send>(
     let mut failed = failed.into_inner().unwrap();
     failed.sort_by_key(|(seed, _)| *seed);
     failed
+}
+
+/// A task that never waits stops the simulated clock, so no limit within the run would end it.
+fn watched<T>(seed: u64, run: impl FnOnce() -> T) -> T {
+    let (_running, ended) = channel::<()>();
+    std::thread::spawn(move || {
+        if ended.recv_timeout(HANGS_AFTER) == Err(RecvTimeoutError::Timeout) {
+            // Not `eprintln!`: the test runner would keep the line back.
+            drop(writeln!(std::io::stderr(), "seed {seed} hangs: a task runs without ever waiting"));
+            std::process::abort();
+        }
+    });
+    run()
 }

@@ -1,6 +1,6 @@
 //! Small files that the log carries. Nodes write them to disks that survive the process, and report them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -14,7 +14,11 @@ use crate::world::World;
 
 /// Contents on the disks of the nodes.
 #[derive(Default)]
-pub(crate) struct BlobDisks(Mutex<BTreeMap<(NodeId, BlobId), Vec<u8>>>);
+pub(crate) struct BlobDisks {
+    contents: Mutex<BTreeMap<(NodeId, BlobId), Vec<u8>>>,
+    /// Nodes that were ever asked to leave. While two of three are leaving, one copy is enough, and nothing here makes a second one later.
+    pub(crate) leavers: Mutex<BTreeSet<NodeId>>,
+}
 
 /// The file contains its own path.
 pub(crate) fn with_contents(path: &str, mut file: Command) -> Command {
@@ -34,7 +38,7 @@ pub(crate) async fn write(world: Arc<World>) {
         for (blob, content) in state.blobs.carried().iter().filter(|(_, content)| content.awaited.contains(&node)) {
             match content.bytes.read() {
                 Ok(bytes) => {
-                    world.blob_disks.0.lock().insert((node, *blob), bytes.to_vec());
+                    world.blob_disks.contents.lock().insert((node, *blob), bytes.to_vec());
                     contents.push(*blob);
                 }
                 Err(error) => {
@@ -56,7 +60,8 @@ impl BlobDisks {
     /// Every small file of the state can be read: from the state, or from each of its holders.
     pub(crate) fn check_end(&self, state: &State, paths: &[String]) -> Result<(), String> {
         let account = AccountName::parse(ACCOUNT).unwrap();
-        let disks = self.0.lock();
+        let disks = self.contents.lock();
+        let copies_min = if self.leavers.lock().len() < 2 { 2 } else { 1 };
         for path in paths {
             let Some(file) = state.file(&account, &FilePath::parse(path).unwrap()) else { continue };
             let is_carried = state.blobs.carried().get(&file.blob).map(|content| content.bytes.read().unwrap());
@@ -65,7 +70,7 @@ impl BlobDisks {
                 |node: &NodeId| disks.get(&(*node, file.blob)).is_some_and(|bytes| bytes == path.as_bytes());
             let is_there = match is_carried {
                 Some(bytes) => bytes == path.as_bytes(),
-                None => holders.len() >= 2 && holders.iter().all(is_written),
+                None => holders.len() >= copies_min && holders.iter().all(is_written),
             };
             if !is_there {
                 return Err(format!("the contents of {path} are lost: {holders:?} hold them"));

@@ -1,12 +1,17 @@
 //! The seeded simulation (`tests/sim`) with many seeds.
 
+use std::process::Command;
+
 use anyhow::Result;
 use clap::Args;
 
-use crate::step::{cargo, run_last};
+use crate::step::{self, cargo, run_last};
 
-/// Of our own crates. Libraries stay as tests have them, so that they are not built again, and other builds keep what they have.
-const OPTIMISED: &str = "profile.dev.opt-level=1";
+/// Settings for our own crates, with which a seed takes a tenth of the time. Other builds keep what they have.
+const OPTIMISED: [&str; 4] = ["--config", "profile.dev.opt-level=2", "--config", "profile.dev.debug=false"];
+
+/// The simulated cluster of a seed, some 12 MB, is not freed before its process ends.
+const SEEDS_A_PROCESS: u64 = 100;
 
 /// The test that looks for bugs that were put in on purpose.
 const PLANTED: &str = "every_planted_bug_is_found";
@@ -27,14 +32,24 @@ pub(crate) struct Options {
 }
 
 pub(crate) fn run(options: &Options) -> Result<()> {
-    let mut command = cargo(&["test", "--locked", "--config", OPTIMISED, "-p", "flotilla-tests", "--test", "sim"]);
-    // One build for both: without `--planted` there are no bugs in it.
-    command.args(["--features", "planted-bugs", "--", "--nocapture"]);
     if options.planted {
+        let mut command = simulation();
         command.arg(PLANTED);
         return run_last("planted bugs", command);
     }
-    command.args(["--skip", PLANTED]).args(&options.test);
-    command.env("SIM_SEEDS", options.seeds.to_string()).env("SIM_FIRST_SEED", options.first.to_string());
-    run_last("simulation", command)
+    let end = options.first + u64::from(options.seeds);
+    for first in (options.first..end).step_by(SEEDS_A_PROCESS as usize) {
+        let (mut command, seeds) = (simulation(), SEEDS_A_PROCESS.min(end - first));
+        command.args(["--skip", PLANTED]).args(&options.test);
+        command.env("SIM_SEEDS", seeds.to_string()).env("SIM_FIRST_SEED", first.to_string());
+        step::run(&format!("seeds {first} to {}", first + seeds - 1), command)?;
+    }
+    Ok(())
+}
+
+fn simulation() -> Command {
+    let mut command = cargo(&["test", "--locked", "-p", "flotilla-tests", "--test", "sim"]);
+    // One build for both: without `--planted` there are no bugs in it.
+    command.args(OPTIMISED).args(["--features", "planted-bugs", "--", "--nocapture"]);
+    command
 }

@@ -27,9 +27,14 @@ impl PlantedBug {
     pub const ALL: [Self; 4] =
         [Self::AcknowledgeBeforeSync, Self::SkipQuorum, Self::AcceptStaleLease, Self::IgnoreSession];
 
-    /// Plants this bug in place of the one before.
+    /// For tests: plants this bug in place of the one before.
     pub fn plant(self) {
         PLANTED.store(self as u8, Ordering::Relaxed);
+    }
+
+    /// For tests: removes the planted bug.
+    pub fn remove() {
+        PLANTED.store(NONE, Ordering::Relaxed);
     }
 
     /// Whether it is planted.

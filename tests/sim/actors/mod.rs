@@ -2,6 +2,11 @@
 //!
 //! In place of the supervised actors each core has a task of the simulation's one thread. It wakes where the actor would wake, shows
 //! the core what is, and carries out what comes back.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `failover`, `membership`, `pool`, `ticker` | drives the core of that name |
+//! | `steps`, `clock` | a worker's run; a node's clocks |
 
 mod clock;
 mod failover;

@@ -6,7 +6,7 @@ use std::time::Duration;
 use flotilla_actors::ports::Clock;
 use flotilla_consensus::random_below;
 use flotilla_model::{
-    Command, EventId, Rejection, Step, StepReport, StepResult, WorkEnd, WorkItem, WorkResult, WorkerId,
+    Command, EventId, Outcome, Rejection, Step, StepReport, StepResult, WorkEnd, WorkItem, WorkResult, WorkerId,
 };
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep};
@@ -63,6 +63,7 @@ impl Run {
     }
 
     pub(super) async fn carry_out(&self, process: Arc<Process>, work: Arc<WorkItem>) -> Option<WorkResult> {
+        tokio::spawn(repeat_former_report(Arc::clone(&process), self.lease));
         let end = tokio::select! {
             biased;
             () = self.revoked.cancelled() => return None,
@@ -70,7 +71,12 @@ impl Run {
             end = self.run_steps(&process, &work) => end,
         };
         let steps = std::mem::take(&mut self.progress.lock().ended);
-        Some(WorkResult { event: work.event.id, attempt: work.lease.attempt, worker: WORKER, steps, end })
+        let ((event, attempt), now_ms) = (self.lease, process.clock.unix_ms());
+        let result = WorkResult { event, attempt, worker: WORKER, steps, end };
+        let report =
+            Command::Complete { node: process.node, session: process.session, results: vec![result.clone()], now_ms };
+        process.world.oracles.completions.reports.lock().insert(event, (attempt, report));
+        Some(result)
     }
 
     async fn run_steps(&self, process: &Arc<Process>, work: &WorkItem) -> WorkEnd {
@@ -94,6 +100,17 @@ impl Run {
             }
         }
         WorkEnd::Done
+    }
+}
+
+/// The result of an earlier attempt reaches the log late, as from a frozen process, while another attempt holds the lease.
+async fn repeat_former_report(process: Arc<Process>, (event, attempt): (EventId, u32)) {
+    let former = process.world.oracles.completions.reports.lock().remove(&event);
+    let Some((former, report)) = former.filter(|(former, _)| *former < attempt) else { return };
+    let Ok(applied) = process.log.propose_many(&[report]).await else { return };
+    if matches!(applied.answers.first(), Some(Ok(Outcome::Completed { stale })) if stale.is_empty()) {
+        let violation = format!("the result of attempt {former} of event {event} counts during attempt {attempt}");
+        process.world.check("completions", Err(violation));
     }
 }
 

@@ -1,4 +1,10 @@
 //! Who watches the run: one file for each thing that must hold.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `acknowledged` | clients were told the truth |
+//! | `digests`, `leaders` | equal states at an index, one leader in a term |
+//! | `completions`, `order`, `work` | events end once, in order, and never run twice at a time |
 
 mod acknowledged;
 mod completions;
