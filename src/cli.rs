@@ -1,8 +1,12 @@
 //! The command line: all commands, and what several of them take. The arguments of a command are beside what it does, in `src/commands`.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `connection`, `node_name`, `units`, `watch` | arguments that several commands take |
+//! | `exit_codes`, `rest_operations` | exit codes in the help; a test that REST and the commands match |
 
 mod connection;
 pub(crate) mod exit_codes;
-mod lifetime;
 mod node_name;
 #[cfg(test)]
 mod rest_operations;
@@ -54,8 +58,8 @@ use crate::demo::DemoArguments;
 use crate::top::TopArguments;
 
 pub(crate) use connection::{ConnectionArguments, StorePlace};
-pub(crate) use lifetime::Lifetime;
 pub(crate) use node_name::NodeName;
+pub(crate) use units::Lifetime;
 pub(crate) use watch::WatchArguments;
 
 /// An active/active cluster of secure file-transfer servers.

@@ -1,4 +1,13 @@
 //! The process: command line, logging, signals. How anything works inside is in the crates below.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `cli`, `commands` | the command line, and a file for each command |
+//! | `demo`, `top`, `backup` | the larger commands |
+//! | `connection`, `profiles`, `node_files` | how a command reaches a cluster |
+//! | `standard_input`, `saved_text` | input |
+//! | `output`, `table`, `progress`, `watch`, `whole_file`, `exit` | output, and exit codes |
+//! | `logging`, `journal`, `signals`, `restart`, `descriptors`, `system_user`, `memory_copies` | the process |
 
 mod backup;
 mod cli;

@@ -1,4 +1,11 @@
 //! The load harness: drives a cluster of real processes through the interfaces that users have, and says how fast it is.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `run`, `scenario`, `report`, `chaos` | scenarios with faults, their reports, and random rounds |
+//! | `figures`, `events`, `growth`, `flames`, `compare` | measurements |
+//! | `bed`, `partner`, `publisher`, `sink` | the cluster under test, and its clients |
+//! | `arguments`, `collector`, `meter`, `statistics`, `terminal` | flags, figures and their output |
 
 mod arguments;
 mod bed;

@@ -1,4 +1,17 @@
 //! One file for each noun of the command line: its arguments, and what is done with them.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `node`, `token`, `servers`, `primary`, `upgrade`, `sync`, `backup`, `restore`, `edge`, `parameter` | nodes and the cluster; `node` has `init`, `join` and `run` |
+//! | `account`, `account_import`, `account_activity`, `group`, `partner_access`, `ssh_keys`, `files`, `quarantine` | partners and their files |
+//! | `route`, `schedule`, `integration`, `service`, `pgp` | what is done with files |
+//! | `queue`, `manager` | events; `manager` is `tm` |
+//! | `transfers`, `activity`, `audit`, `audit_chain`, `tracking`, `log` | logs |
+//! | `administrator`, `administrator_certificate`, `second_factor`, `api_token`, `session`, `profile` | administrators |
+//! | `certificate`, `authority`, `acme`, `taeh` | certificates, `ca`, and the cluster secret |
+//! | `status`, `doctor`, `metrics`, `statistics`, `history` | monitoring |
+//! | `manual` | `completions` and `man` |
+//! | `added`, `member`, `settings` | parts of several commands |
 
 pub(crate) mod account;
 mod account_activity;

@@ -4,9 +4,9 @@ use std::time::{Duration, Instant};
 
 use flotilla_client::api::Diagnosis;
 
-use super::alerts::{self, Alert};
 use super::keys::Key;
-use super::picture::{Picture, Report};
+use super::picture;
+use super::picture::{Alert, Picture, Report};
 use super::rates::{History, Rates};
 use super::sort::{LaneOrder, NodeOrder};
 
@@ -131,7 +131,7 @@ impl App {
     }
 
     pub(super) fn alerts(&self) -> Vec<Alert> {
-        self.picture.as_ref().map(|picture| alerts::of(picture, self.diagnosis.as_ref())).unwrap_or_default()
+        self.picture.as_ref().map(|picture| picture::of(picture, self.diagnosis.as_ref())).unwrap_or_default()
     }
 
     pub(super) fn age(&self, now: Instant) -> Duration {

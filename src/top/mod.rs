@@ -2,8 +2,13 @@
 //!
 //! [`collect`] asks, [`app`] holds what is known and decides what a key does, [`view`] draws it. Nothing here changes anything
 //! in the cluster.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `collect`, `picture`, `rates` | asking the cluster, and its answers |
+//! | `app`, `keys`, `sort` | what is looked at, and what keys do |
+//! | `view` | drawing |
 
-mod alerts;
 mod app;
 mod collect;
 mod keys;

@@ -283,7 +283,7 @@ impl Browser {
 
     /// What axe-core finds on the page against WCAG 2.1 AA: rule, weight, and where.
     pub(crate) async fn barriers(&self) -> Result<Vec<String>> {
-        const AXE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/target/tools/axe.min.js");
+        const AXE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/target/tools/axe/node_modules/axe-core/axe.min.js");
         let axe =
             std::fs::read_to_string(AXE).with_context(|| format!("{AXE} is missing: 'cargo xtask test' fetches it"))?;
         self.run(&axe).await?;

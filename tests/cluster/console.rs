@@ -1,4 +1,10 @@
 //! The web console, used as an operator does: in a browser, against three real nodes.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `tasks`, `forms`, `without_mouse` | daily tasks, refused forms, the keyboard alone |
+//! | `accounts`, `people`, `routes`, `automation`, `work`, `statistics` | partners, administrators and their work |
+//! | `setup`, `members`, `configuration`, `certificates`, `secret` | the cluster |
 
 mod accounts;
 mod automation;

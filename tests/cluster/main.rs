@@ -1,4 +1,16 @@
 //! Clusters of real processes, seen from outside: set up, loaded, killed, frozen, cut short.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `common`, `load`, `browser`, `terminal`, `receiver`, `collector`, `slow_client` | clusters, clients and receivers that scenarios share |
+//! | `setup`, `procedure`, `by_hand`, `demo`, `servers`, `witness`, `service`, `endings`, `upgrade` | making, changing and running a cluster |
+//! | `failover`, `primary`, `cable`, `clocks`, `synchronisation`, `repair`, `restore`, `backup` | faults, and recovery from them |
+//! | `files`, `small_files`, `uploads`, `sftp`, `ftps`, `partner`, `balancers`, `edge` | transfers of partners |
+//! | `events`, `queue`, `ordering`, `publishing`, `manager`, `commands`, `webhooks`, `automation` | events and steps |
+//! | `certificates`, `port_certificates`, `acme`, `secret` | keys and trust |
+//! | `access`, `client_certificates`, `delegates`, `directory`, `import` | logins, rights and accounts |
+//! | `administration`, `parameters`, `command_line`, `profiles`, `rest`, `console` | the interfaces for administrators |
+//! | `doctor`, `server_log`, `statistics`, `traces`, `top`, `watching` | monitoring |
 
 mod access;
 mod acme;

@@ -2,23 +2,28 @@
 //!
 //! `cargo xtask test` is what a fresh machine and CI run. Every chore is a list of ordinary commands; they are printed, so
 //! that any of them can be repeated by hand.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `suite`, `build`, `tidy`, `deny`, `demo`, `parts` | `cargo xtask test` and its steps |
+//! | `packages`, `test_tools` | programs that tests need |
+//! | `simulation`, `api_test`, `upgrade_test` | long checks |
+//! | `docs`, `distribution` | generated pages; packages |
+//! | `step` | one command of a chore |
 #![expect(clippy::print_stdout, clippy::print_stderr, reason = "a tool for a terminal")]
 
 mod api_test;
-mod axe;
 mod build;
 mod demo;
 mod deny;
 mod distribution;
 mod docs;
-mod oidc_provider;
 mod packages;
 mod parts;
-mod services;
-mod sftp_clients;
 mod simulation;
 mod step;
 mod suite;
+mod test_tools;
 mod tidy;
 mod upgrade_test;
 

@@ -4,7 +4,7 @@ use anyhow::Result;
 
 use crate::build::{build, checked_cargo};
 use crate::step::{add_component, cargo, run, run_last, works};
-use crate::{axe, demo, deny, distribution, docs, oidc_provider, packages, parts, services, sftp_clients, tidy};
+use crate::{demo, deny, distribution, docs, packages, parts, test_tools, tidy};
 
 /// The clients of the rivals that Flotilla is compared with.
 const PEERS: &str = "loadtest/peers/Cargo.toml";
@@ -22,11 +22,9 @@ pub(crate) fn test(tests: Tests) -> Result<()> {
     format(true)?;
     tidy::check(&tidy::Options::default())?;
     packages::install_missing()?;
-    services::install_missing()?;
+    test_tools::install_servers()?;
     if tests == Tests::All {
-        axe::install_missing()?;
-        oidc_provider::install_missing()?;
-        sftp_clients::install_missing()?;
+        test_tools::install_for_clusters()?;
         deny::check()?;
         docs::docs(true)?;
         demo::check()?;

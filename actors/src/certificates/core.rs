@@ -11,14 +11,12 @@ use std::collections::BTreeMap;
 
 use flotilla_model::{Command, NodeId, SessionId, State};
 
-use super::attempts::Attempts;
-use super::expiry::Life;
-use super::pauses::{PUBLISH, Pauses, after_renewal_ms, settling_ms};
+use super::attempts::{Attempts, PUBLISH, Pauses, after_renewal_ms, settling_ms};
+use super::expiry::{Ending, Life, Told, Warning};
 use super::report::commands;
 use super::shared::{Turn, turn};
 use super::status::CertificatesStatus;
 use super::wanted::Reader;
-use super::warning::{Ending, Told, Warning};
 use crate::acme::renews_in_time;
 use crate::ports::{CredentialReport, Now, StoredCertificate, StoredCredentials, Trust};
 

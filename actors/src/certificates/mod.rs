@@ -8,24 +8,27 @@
 //! Until the view shows this process's own session nothing is published: an older view may lack the CA of a member that
 //! joined meanwhile, perhaps of the primary, and trusting it would cut this node off from the log that could tell it
 //! better. Until then the node shows and trusts what it kept on disk.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `actor`, `status` | the shell, and what it publishes |
+//! | `core`, `wanted`, `report` | decisions: what to publish, and what to tell the log |
+//! | `expiry`, `attempts`, `shared` | renewals: when, how often, and by which node |
 
 mod actor;
 mod attempts;
 mod core;
 mod expiry;
-mod pauses;
 mod report;
 mod shared;
 mod status;
 mod wanted;
-mod warning;
 
 pub use actor::{CertificatesPorts, start};
 pub use core::{CertificatesConfig, CertificatesCore, Effect};
-pub use expiry::Expiry;
+pub use expiry::{EXPIRING, Expiry, Warning};
 pub use status::CertificatesStatus;
 pub use wanted::alias_in_force;
-pub use warning::{EXPIRING, Warning};
 
 #[cfg(test)]
 mod tests;

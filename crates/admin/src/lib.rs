@@ -2,6 +2,18 @@
 //!
 //! The server knows the replicated log and what the node publishes about itself ([`NodeFacts`]); it knows no actors. The JSON types and the
 //! client are in `flotilla_client`. Any node answers; a change is a command in the log.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `server`, `problems` | the port, what all requests share, and errors |
+//! | `session`, `login_guard`, `second_factor`, `api_token`, `join` | logins, and tokens for programs and new members |
+//! | `resources`, `listing` | REST |
+//! | `interface`, `reader` | its description, and the pages made of that |
+//! | `console` | the web console |
+//! | `nodes`, `statuses`, `history`, `server_log`, `doctor` | requests to single nodes, and what is made of their answers |
+//! | `certificates`, `acme` | checks of certificates and of orders from public CAs |
+//! | `backup`, `changes`, `statistics`, `webhook` | contents of backups, live changes, figures and webhooks |
+//! | `ports` | what the server needs from the node |
 
 mod acme;
 mod api_token;

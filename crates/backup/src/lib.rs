@@ -14,6 +14,12 @@
 //! the end of the backup. An archive without `end.json` is cut off and is never taken for a whole one.
 //!
 //! Under a password all of it is encrypted: see [`Password`]. Not here: where the parts come from, and what is made of them.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `format` | names and documents of the parts |
+//! | `write`, `read`, `sealing` | the archive, and its encryption |
+//! | `folder`, `state_file` | contents beside archives; a state in a temporary file |
 
 mod error;
 mod folder;

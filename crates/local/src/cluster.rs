@@ -1,4 +1,4 @@
-//! The cluster: made by `init` and `join`, started, stopped, started again.
+//! The cluster: made by `init` and `join`, started, stopped, started again, and extended while it runs.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -9,10 +9,9 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use crate::client::https_client;
-use crate::layout::Layout;
+use crate::layout::{Layout, NodePorts};
 use crate::node::LocalNode;
 use crate::place::Place;
-use crate::ports::NodePorts;
 use crate::program::{place_arguments, run_command, run_with_input, strings};
 use crate::wait::wait_until;
 
@@ -245,5 +244,73 @@ impl LocalCluster {
         let mut all = strings(arguments);
         all.extend(["--config".to_owned(), self.nodes[index].config_file().display().to_string()]);
         run_with_input(self.program(index), all, input.to_owned())
+    }
+}
+
+#[derive(Deserialize)]
+struct TokenAnswer {
+    token: String,
+}
+
+impl LocalCluster {
+    /// Takes a further node in, through the first one that runs, and waits until it serves. Gives its index.
+    pub async fn add_node(&mut self) -> Result<usize> {
+        self.add_node_numbered(self.next_number()).await
+    }
+
+    /// The same with a number, and so with ports, of the caller's choice: those of a removed node stay its own.
+    pub async fn add_node_numbered(&mut self, number: u16) -> Result<usize> {
+        let index = self.place_node_numbered(number)?;
+        self.join_through(index, 0, "full").await?;
+        self.start_node(index)?;
+        self.wait_ready(index).await?;
+        self.trust_all()?;
+        Ok(index)
+    }
+
+    /// Takes a witness in; it has no port for partners to wait for.
+    pub async fn add_witness(&mut self) -> Result<usize> {
+        let index = self.place_node()?;
+        self.join_through(index, 0, "witness").await?;
+        self.start_node(index)?;
+        Ok(index)
+    }
+
+    fn next_number(&self) -> u16 {
+        self.nodes.iter().map(|node| node.number).max().unwrap_or(0) + 1
+    }
+
+    /// Gives a further node its folder, ports and network, and returns its index. It is neither a member nor running yet.
+    pub fn place_node(&mut self) -> Result<usize> {
+        self.place_node_numbered(self.next_number())
+    }
+
+    fn place_node_numbered(&mut self, number: u16) -> Result<usize> {
+        self.place.add(number)?;
+        let dir = Layout::node_dir(&self.dir, number);
+        self.nodes.push(LocalNode::new(number, dir, self.layout.ports(number), &self.place, &self.binary));
+        Ok(self.nodes.len() - 1)
+    }
+
+    /// Makes a node a member, through another one that runs. The future borrows nothing, so the cluster may change
+    /// meanwhile.
+    pub fn join_through(
+        &self,
+        index: usize,
+        sponsor: usize,
+        role: &str,
+    ) -> impl Future<Output = Result<()>> + Send + use<> {
+        let token = self.command(sponsor, &["token", "create"]);
+        let node = &self.nodes[index];
+        let mut arguments = strings(&["join"]);
+        arguments.extend(place_arguments(&self.place, &node.dir, &self.layout, node.number));
+        arguments.extend(["--role".to_owned(), role.to_owned()]);
+        arguments.extend(["--primary".to_owned(), self.nodes[sponsor].admin_url(), "--token".to_owned()]);
+        let program = self.program(index);
+        async move {
+            let token: TokenAnswer = serde_json::from_value(token.await?)?;
+            arguments.push(token.token);
+            run_command(program, arguments).await.map(|_| ())
+        }
     }
 }

@@ -1,12 +1,11 @@
-//! Where a local cluster keeps what: `<dir>/node1`, `<dir>/node2`, ... and what has to be known to resume it.
+//! The folders and ports of a local cluster, and what has to be known to resume it.
 
 use std::fs;
+use std::net::{Ipv4Addr, TcpListener};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail};
 use serde::{Deserialize, Serialize};
-
-use crate::ports::NodePorts;
 
 /// What is kept beside the nodes' folders, so that a cluster started again is the same one.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -60,5 +59,78 @@ impl Layout {
 
     pub fn ports(&self, number: u16) -> NodePorts {
         NodePorts::of(self.base_port, number)
+    }
+}
+
+/// The three listeners of a node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NodePorts {
+    pub cluster: u16,
+    pub admin: u16,
+    pub transfer: u16,
+    pub sftp: u16,
+}
+
+impl NodePorts {
+    /// Leaves room for the blocks of all nodes.
+    pub const BASE_PORT_MAX: u16 = 65_000;
+
+    /// Ports of the node counted from 1: a block of ten for each, ending as the usual ports do (8443, 8444).
+    pub fn of(base_port: u16, number: u16) -> Self {
+        let first = base_port + (number - 1) * 10;
+        Self { cluster: first + 1, admin: first + 4, transfer: first + 3, sftp: first + 2 }
+    }
+
+    /// Derived, since folders of earlier releases do not name it.
+    pub fn ftps(self) -> u16 {
+        self.sftp + 3
+    }
+
+    fn all(self) -> [u16; 5] {
+        [self.cluster, self.admin, self.transfer, self.sftp, self.ftps()]
+    }
+
+    /// Ports of a block on which nothing listens now; the first busy one otherwise.
+    pub fn first_busy(self) -> Option<u16> {
+        self.all().into_iter().find(|port| TcpListener::bind((Ipv4Addr::LOCALHOST, *port)).is_err())
+    }
+}
+
+/// A base port whose blocks are free for `nodes` nodes, and stay this process's until it ends: another that asks is given
+/// others, whether or not somebody listens yet. Below the range from which systems draw ports for outgoing connections.
+pub fn free_base_port(nodes: u16) -> Result<u16> {
+    // Processes begin at different places.
+    let first = std::process::id();
+    let bases = (0..100).map(|step| 20_000 + (first.wrapping_add(step) % 100) as u16 * 100);
+    for base in bases {
+        if let Some(marks) = reserve(base, nodes)
+            && (1..=nodes).all(|number| NodePorts::of(base, number).first_busy().is_none())
+        {
+            // Never closed by us.
+            marks.leak();
+            return Ok(base);
+        }
+    }
+    bail!("no free block of ports between 20000 and 30000")
+}
+
+/// Marks each hundred ports that the nodes need as taken, by listening on its tenth, which no node uses: the system lets
+/// go of it with the process, however that ends.
+fn reserve(base_port: u16, nodes: u16) -> Option<Vec<TcpListener>> {
+    let hundreds = (0..nodes).step_by(10).map(|node| base_port + node * 10);
+    hundreds.map(|hundred| TcpListener::bind((Ipv4Addr::LOCALHOST, hundred + 9)).ok()).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_block_is_given_once_though_nobody_listens_there() -> Result<()> {
+        let base = free_base_port(11)?;
+        assert!(reserve(base, 1).is_none() && reserve(base + 100, 1).is_none());
+        assert_eq!(NodePorts::of(base, 1).first_busy(), None);
+        assert_ne!(free_base_port(1)?, base);
+        Ok(())
     }
 }

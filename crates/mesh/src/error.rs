@@ -6,7 +6,7 @@ use std::io;
 use flotilla_model::NodeId;
 
 use crate::handshake::HandshakeError;
-use crate::wire::refused::{RefusedBody, RefusedClass};
+use crate::wire::refusal::{RefusedBody, RefusedClass};
 
 /// A handler's "no". Codes are the application's own.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

@@ -8,8 +8,16 @@
 //! always learns whether its request may have had an effect (see [`CallError`]).
 //!
 //! Deliberately absent: what the requests mean, Raft, actors, and any decision about membership or failover.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `mesh`, `handler`, `identity`, `lane`, `limits` | the handle, and what its user gives it |
+//! | `peers`, `link`, `listener`, `refusals`, `tasks` | connections, dialled and accepted |
+//! | `handshake` | who is admitted |
+//! | `rpc`, `bulk`, `wire` | requests, streams, and their frames |
+//! | `network` | TCP, or memory |
+//! | `stats`, `testing` | counters; parts of tests |
 
-mod body;
 mod bulk;
 mod error;
 mod handler;
@@ -28,13 +36,11 @@ mod stats;
 mod tasks;
 #[cfg(test)]
 mod testing;
-mod traffic;
 mod wire;
 
-pub use body::Body;
 pub use bulk::{ChunkReader, ChunkWriter, StreamError, UploadStream};
 pub use error::{BindError, CallError, DialError, NotSentReason, Refusal, UnknownReason};
-pub use handler::Handler;
+pub use handler::{Body, Handler};
 pub use handshake::{HandshakeError, HandshakeStep, RefusalCode};
 pub use identity::{Identity, PeerIdentity, PeerRole};
 pub use lane::Lane;
@@ -43,5 +49,5 @@ pub use link::{LinkState, LinkStatus, PeerReachability};
 pub use mesh::{BulkStatus, Mesh, MeshConfig};
 pub use network::{BoxedStream, Listener, MemoryFaults, MemoryNetwork, Network, Stream, TcpNetwork};
 pub use peers::Reachability;
-pub use traffic::LaneTraffic;
-pub use wire::cut::CutReason;
+pub use stats::LaneTraffic;
+pub use wire::refusal::CutReason;

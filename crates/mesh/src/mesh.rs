@@ -14,10 +14,9 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-use crate::body::Body;
 use crate::bulk::{ChunkReader, UploadStream};
 use crate::error::{BindError, CallError, NotSentReason};
-use crate::handler::Handler;
+use crate::handler::{Body, Handler};
 use crate::handshake::Admission;
 use crate::identity::Identity;
 use crate::lane::Lane;
@@ -26,8 +25,8 @@ use crate::link::LinkStatus;
 use crate::listener::{Acceptor, Signals};
 use crate::network::{Listener, Network, TcpNetwork};
 use crate::peers::{Peers, Reachability};
+use crate::stats::LaneTraffic;
 use crate::tasks::Tasks;
-use crate::traffic::LaneTraffic;
 
 /// What a mesh is made of.
 pub struct MeshConfig {

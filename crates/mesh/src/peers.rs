@@ -16,9 +16,8 @@ use crate::lane::Lane;
 use crate::link::{Link, LinkEvent, LinkStatus, PeerReachability, Tracker};
 use crate::listener::Signals;
 use crate::network::Network;
-use crate::stats::wall_clock_ms;
+use crate::stats::{LaneTotals, wall_clock_ms};
 use crate::tasks::Tasks;
-use crate::traffic::LaneTotals;
 
 /// The level of every peer.
 pub type Reachability = BTreeMap<NodeId, PeerReachability>;

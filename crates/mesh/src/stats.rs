@@ -1,11 +1,13 @@
-//! Counters of one link, kept across reconnections, written without locks.
+//! Counters of links and lanes, kept across reconnections and written without locks.
+//!
+//! A lane's counts outlive its peers. Whoever added up those of the present ones would see them fall when a member goes or moves.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use tokio::time::Instant;
 
-use crate::traffic::Traffic;
+use crate::lane::Lane;
 
 #[derive(Debug)]
 pub(crate) struct Stats {
@@ -81,4 +83,57 @@ impl Stats {
     pub(crate) fn round_trip_us(&self) -> Option<u64> {
         Some(self.round_trip_us.load(Ordering::Relaxed)).filter(|measured| *measured > 0)
     }
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct Traffic {
+    sent_bytes: AtomicU64,
+    received_bytes: AtomicU64,
+}
+
+impl Traffic {
+    pub(crate) fn sent(&self, bytes: usize) {
+        self.sent_bytes.fetch_add(bytes as u64, Ordering::Relaxed);
+    }
+
+    pub(crate) fn received(&self, bytes: usize) {
+        self.received_bytes.fetch_add(bytes as u64, Ordering::Relaxed);
+    }
+
+    pub(crate) fn sent_bytes(&self) -> u64 {
+        self.sent_bytes.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn received_bytes(&self) -> u64 {
+        self.received_bytes.load(Ordering::Relaxed)
+    }
+}
+
+/// Of each lane, over the connections to all peers that there have been.
+#[derive(Debug, Default)]
+pub(crate) struct LaneTotals([Arc<Traffic>; Lane::ALL.len()]);
+
+impl LaneTotals {
+    pub(crate) fn of(&self, lane: Lane) -> &Arc<Traffic> {
+        &self.0[lane as usize]
+    }
+
+    pub(crate) fn status(&self) -> Vec<LaneTraffic> {
+        let status = |lane| {
+            let traffic = self.of(lane);
+            LaneTraffic { lane, sent_bytes: traffic.sent_bytes(), received_bytes: traffic.received_bytes() }
+        };
+        Lane::ALL.map(status).into()
+    }
+}
+
+/// Bytes of one lane since the mesh started, over the connections that this node has made. They never become less.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct LaneTraffic {
+    /// The lane.
+    pub lane: Lane,
+    /// Bytes sent to all peers, those that have gone included.
+    pub sent_bytes: u64,
+    /// Bytes received from them.
+    pub received_bytes: u64,
 }

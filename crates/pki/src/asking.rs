@@ -11,9 +11,8 @@ use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
 use rustls::{DistinguishedName, Error, ServerConfig};
 use rustls_pki_types::{CertificateDer, UnixTime};
 
-use crate::handle::CredentialsHandle;
+use crate::handle::{CredentialsHandle, LiveCertificate};
 use crate::handshake::handshake_signatures;
-use crate::live::LiveCertificate;
 use crate::tls::{HTTPS_VERSIONS, crypto_provider};
 
 /// Whether clients are to be asked now.

@@ -12,14 +12,13 @@ use rustls_pki_types::{CertificateDer, UnixTime};
 
 use crate::alias::Alias;
 use crate::certificate::{CertificateError, CertificateInfo};
-use crate::https::HttpsChain;
 use crate::key_file::PrivateKey;
 use crate::local::LocalCertificate;
 use crate::peer::{PeerCertificateError, PeerSide};
 use crate::revocation::RevokedSerials;
 use crate::tls::crypto_provider;
 use crate::trust::TrustStore;
-use crate::usable::UnusableCertificate;
+use crate::usable::{HttpsChain, UnusableCertificate};
 
 /// What credentials are made of.
 #[derive(Clone, Debug)]

@@ -1,11 +1,20 @@
-//! The published credentials: everyone reads the current ones, one publisher replaces them.
+//! The published credentials, and the rustls hooks that read them at each handshake. One publisher replaces them.
 
 use std::sync::Arc;
 
 use arc_swap::ArcSwap;
+use rustls::client::danger::{ServerCertVerified, ServerCertVerifier};
+use rustls::client::{ResolvesClientCert, verify_server_name};
+use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
+use rustls::server::{ClientHello, ParsedCertificate, ResolvesServerCert};
+use rustls::sign::CertifiedKey;
+use rustls::{DistinguishedName, Error, SignatureScheme};
+use rustls_pki_types::{CertificateDer, ServerName, UnixTime};
 use tokio::sync::watch;
 
 use crate::credentials::Credentials;
+use crate::handshake::handshake_signatures;
+use crate::peer::{PeerCertificateError, PeerSide};
 
 /// A cheap handle to the credentials in force. Level-triggered: a reader re-reads [`CredentialsHandle::current`].
 #[derive(Clone, Debug)]
@@ -43,4 +52,87 @@ impl CredentialsHandle {
     pub fn subscribe(&self) -> watch::Receiver<u64> {
         self.shared.generation.subscribe()
     }
+}
+
+/// Presents the current local certificate, on either side.
+#[derive(Debug)]
+pub(crate) struct LiveCertificate(pub(crate) CredentialsHandle);
+
+impl ResolvesServerCert for LiveCertificate {
+    fn resolve(&self, _hello: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
+        Some(self.0.current().certified().clone())
+    }
+}
+
+impl ResolvesClientCert for LiveCertificate {
+    fn resolve(&self, _hints: &[&[u8]], _schemes: &[SignatureScheme]) -> Option<Arc<CertifiedKey>> {
+        Some(self.0.current().certified().clone())
+    }
+
+    fn has_certs(&self) -> bool {
+        true
+    }
+}
+
+/// What of a server's names is compared with the dialled one.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum NameCheck {
+    /// HTTPS: the host name must be in the certificate.
+    HostName,
+    /// Mesh: who it is follows from the node id, which the mesh compares after the handshake.
+    NodeId,
+}
+
+/// Verifies peers against the current trust and revocations.
+#[derive(Debug)]
+pub(crate) struct LiveVerifier {
+    pub(crate) handle: CredentialsHandle,
+    pub(crate) names: NameCheck,
+}
+
+impl ClientCertVerifier for LiveVerifier {
+    fn root_hint_subjects(&self) -> &[DistinguishedName] {
+        // Hints are only for clients with several certificates; ours has one, and the trust changes live.
+        &[]
+    }
+
+    fn verify_client_cert(
+        &self,
+        end_entity: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
+        now: UnixTime,
+    ) -> Result<ClientCertVerified, Error> {
+        let chain = join_chain(end_entity, intermediates);
+        self.handle.current().examine_peer(&chain, PeerSide::Client, now).map_err(PeerCertificateError::into_tls)?;
+        Ok(ClientCertVerified::assertion())
+    }
+
+    handshake_signatures!();
+}
+
+impl ServerCertVerifier for LiveVerifier {
+    fn verify_server_cert(
+        &self,
+        end_entity: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
+        server_name: &ServerName<'_>,
+        _ocsp_response: &[u8],
+        now: UnixTime,
+    ) -> Result<ServerCertVerified, Error> {
+        let chain = join_chain(end_entity, intermediates);
+        self.handle.current().examine_peer(&chain, PeerSide::Server, now).map_err(PeerCertificateError::into_tls)?;
+        if self.names == NameCheck::HostName {
+            verify_server_name(&ParsedCertificate::try_from(end_entity)?, server_name)?;
+        }
+        Ok(ServerCertVerified::assertion())
+    }
+
+    handshake_signatures!();
+}
+
+pub(crate) fn join_chain<'a>(
+    end_entity: &CertificateDer<'a>,
+    intermediates: &[CertificateDer<'a>],
+) -> Vec<CertificateDer<'a>> {
+    std::iter::once(end_entity).chain(intermediates).cloned().collect()
 }

@@ -5,6 +5,16 @@
 //! handshake without a restart ([`CredentialsHandle`]). Secrets never appear in `Debug`, and there is no way to
 //! serialise them but to their own files. This crate reads and writes files below its folder and knows no network.
 //! `ring` is handed to rustls explicitly; no process-wide default provider is installed.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `authority`, `request`, `signature`, `revocation` | the internal CAs |
+//! | `certificate`, `fingerprint`, `alias`, `local`, `usable` | certificates |
+//! | `algorithm`, `key_file`, `key_complete`, `bundle`, `forms`, `pkcs12` | private keys, and their import and export |
+//! | `credentials`, `handle`, `tls`, `asking`, `acme` | credentials in force, and rustls over them |
+//! | `trust`, `peer`, `handshake`, `pin`, `receivers` | whom a connection trusts |
+//! | `secret`, `secret_file`, `key`, `rotation` | the cluster secret, and keys derived from it |
+//! | `store`, `atomic`, `exposure` | the folder on disk |
 
 mod acme;
 mod algorithm;
@@ -20,14 +30,10 @@ mod fingerprint;
 mod forms;
 mod handle;
 mod handshake;
-mod https;
 mod key;
 mod key_complete;
 mod key_file;
-mod key_pem;
-mod live;
 mod local;
-mod own_node;
 mod peer;
 mod pin;
 mod pkcs12;
@@ -37,7 +43,6 @@ mod revocation;
 mod rotation;
 mod secret;
 mod secret_file;
-mod secret_set;
 mod signature;
 mod store;
 mod tls;
@@ -57,19 +62,16 @@ pub use exposure::exposed_mode;
 pub use fingerprint::{Fingerprint, FingerprintError};
 pub use forms::{CERTIFICATES_MAX_BYTES, ForeignForm, certificates_to_pem, read_certificates};
 pub use handle::CredentialsHandle;
-pub use https::HttpsChain;
 pub use key::{Key, KeyError, Purpose, constant_time_eq};
-pub use key_file::{KeyFileError, PrivateKey};
-pub use key_pem::EncryptedKeyError;
+pub use key_file::{EncryptedKeyError, KeyFileError, PrivateKey};
 pub use local::{LocalCertificate, LocalCertificateError};
 pub use peer::{PeerCertificateError, PeerSide};
 pub use pkcs12::{Pkcs12Error, Pkcs12Profile};
 pub use receivers::{ReceiverAuthorities, ReceiverTrust};
 pub use request::{CertificateRequest, IssueParameters};
 pub use revocation::{RevokedSerials, SerialNumber};
-pub use secret::{ClusterSecret, SecretError};
+pub use secret::{ClusterSecret, SECRETS_MAX, SecretError, SecretHandle, SecretSet};
 pub use secret_file::SecretFileError;
-pub use secret_set::{SECRETS_MAX, SecretHandle, SecretSet};
 pub use signature::is_signed_by;
 pub use store::{Replace, Store, StoreError, StoredAuthority};
 pub use tls::{
@@ -77,4 +79,4 @@ pub use tls::{
     own_node_client_config, pinned_client_config, shown_client_config, trusting_client_config,
 };
 pub use trust::TrustStore;
-pub use usable::UnusableCertificate;
+pub use usable::{HttpsChain, UnusableCertificate};

@@ -16,9 +16,8 @@ use rustls_pki_types::{CertificateDer, ServerName, UnixTime};
 use crate::certificate::{CertificateError, CertificateInfo, to_pem};
 use crate::credentials::Credentials;
 use crate::forms::read_certificates;
-use crate::handle::CredentialsHandle;
+use crate::handle::{CredentialsHandle, join_chain};
 use crate::handshake::handshake_signatures;
-use crate::live::join_chain;
 use crate::peer::{PeerCertificateError, PeerSide};
 use crate::tls::{HTTPS_VERSIONS, crypto_provider};
 

@@ -4,8 +4,7 @@
 use std::fs;
 
 use crate::key::{KeyError, Purpose};
-use crate::secret::ClusterSecret;
-use crate::secret_set::SecretSet;
+use crate::secret::{ClusterSecret, SecretSet};
 use crate::store::{Store, StoreError, remove_if_present};
 
 /// Sets these seals apart from all others of the same key.

@@ -35,9 +35,8 @@ use crate::certificate::{CertificateError, parse_chain_pem};
 use crate::fingerprint::Fingerprint;
 use crate::key::{Key, Purpose};
 use crate::key_file::{KeyFileError, PrivateKey};
-use crate::secret::ClusterSecret;
+use crate::secret::{ClusterSecret, SecretSet};
 use crate::secret_file::SecretFileError;
-use crate::secret_set::SecretSet;
 use crate::usable::UnusableCertificate;
 
 pub use authorities::StoredAuthority;

@@ -16,10 +16,8 @@ use rustls_pki_types::pem::PemObject;
 use crate::certificate::CertificateError;
 use crate::fingerprint::Fingerprint;
 use crate::forms::read_certificates;
-use crate::handle::CredentialsHandle;
-use crate::live::{LiveCertificate, LiveVerifier, NameCheck};
-use crate::own_node::OwnNodeVerifier;
-use crate::pin::PinnedVerifier;
+use crate::handle::{CredentialsHandle, LiveCertificate, LiveVerifier, NameCheck};
+use crate::pin::{OwnNodeVerifier, PinnedVerifier};
 use crate::store::Store;
 use crate::trust::TrustStore;
 

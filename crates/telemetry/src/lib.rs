@@ -7,7 +7,6 @@
 //!
 //! Beside that, the node's log: how it is written ([`LogOutput`]), and its last lines ([`RecentLines`]).
 
-mod counters;
 mod export;
 mod output;
 mod recent;
@@ -17,12 +16,11 @@ mod trace;
 mod traceparent;
 mod tracer;
 
-pub use counters::Counts;
 pub use export::{ExportConfig, StartError};
 pub use output::{LogOutput, ROUTE_TARGET};
 pub use recent::{LogLine, RecentLines, Selection, Span as LogSpan};
 pub use span::{EventRun, EventSpan, Publish, RunEnd, Span, StepEnd, StepSpan, Upload, UploadSpan};
-pub use telemetry::Telemetry;
+pub use telemetry::{Counts, Telemetry};
 pub use trace::Trace;
 pub use tracer::Tracer;
 

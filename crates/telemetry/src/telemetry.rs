@@ -1,6 +1,7 @@
 //! The export as a whole: started, counted, ended.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use flotilla_loops::Loops;
 use opentelemetry::InstrumentationScope;
@@ -11,7 +12,6 @@ use tokio::sync::{Mutex, mpsc};
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
-use crate::counters::{Counters, Counts};
 use crate::export::{ExportConfig, Limits, Otlp, Sink, StartError, run};
 use crate::tracer::{Shared, Tracer};
 
@@ -86,3 +86,36 @@ impl Telemetry {
 
 #[cfg(test)]
 mod tests;
+
+#[derive(Debug, Default)]
+pub(crate) struct Counters {
+    pub(crate) exported: AtomicU64,
+    pub(crate) queue_full: AtomicU64,
+    pub(crate) export_failed: AtomicU64,
+}
+
+/// Spans since the process started.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Counts {
+    /// Taken by the receiver.
+    pub exported: u64,
+    /// Lost because the queue was full.
+    pub queue_full: u64,
+    /// Lost because the receiver was away, too slow, or refused them.
+    pub export_failed: u64,
+}
+
+impl Counters {
+    pub(crate) fn counts(&self) -> Counts {
+        let load = |counter: &AtomicU64| counter.load(Ordering::Relaxed);
+        Counts {
+            exported: load(&self.exported),
+            queue_full: load(&self.queue_full),
+            export_failed: load(&self.export_failed),
+        }
+    }
+}
+
+pub(crate) fn add(counter: &AtomicU64, spans: u64) {
+    counter.fetch_add(spans, Ordering::Relaxed);
+}

@@ -8,8 +8,8 @@ use opentelemetry::{InstrumentationScope, KeyValue, SpanId, TraceId};
 use opentelemetry_sdk::trace::{IdGenerator, RandomIdGenerator, Sampler, SamplingDecision, ShouldSample, SpanData};
 use tokio::sync::mpsc;
 
-use crate::counters::{Counters, add};
 use crate::span::{EventRun, EventSpan, Publish, Span, Upload, UploadSpan};
+use crate::telemetry::{Counters, add};
 use crate::trace::Trace;
 
 /// Makes spans and hands them over to the export. Cloned freely; without an export it does nothing and costs nothing.

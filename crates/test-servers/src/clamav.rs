@@ -2,14 +2,12 @@
 
 use std::fs;
 use std::net::{TcpStream, UdpSocket};
-use std::path::Path;
-use std::process::{Child, Command};
-use std::time::{Duration, Instant};
+use std::process::Command;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::Result;
 use tempfile::TempDir;
 
-use crate::process::{reserve_port, write_certificates};
+use crate::process::{Daemon, reserve_port, write_certificates};
 
 /// A text that counts as the virus `Flotilla.Test.UNOFFICIAL` anywhere in a file.
 pub const VIRUS: &str = "FLOTILLA-TEST-VIRUS-7f3a";
@@ -54,7 +52,8 @@ impl ClamAv {
         command.args(["-N", "-D", "-f", &format!("{path}/icap.conf")]);
         let listens =
             || TcpStream::connect(("127.0.0.1", icap)).is_ok() && server.folder.path().join("icap.ctl").exists();
-        server.icap = Some(Daemon::start(&mut command, &server.folder.path().join("icap.log"), listens).await?);
+        let icap = Daemon::start(&mut command, &server.folder.path().join("icap.log"), listens).await?;
+        server.icap.insert(icap).signal = "TERM";
         Ok(server)
     }
 
@@ -72,9 +71,7 @@ impl ClamAv {
     }
 
     pub fn stop_clamd(&mut self) {
-        if let Some(mut clamd) = self.clamd.take() {
-            let _ = clamd.0.kill();
-        }
+        self.clamd = None;
     }
 
     pub async fn start_clamd(&mut self) -> Result<()> {
@@ -84,35 +81,5 @@ impl ClamAv {
         let listens = || std::os::unix::net::UnixStream::connect(folder.join("clamd.sock")).is_ok();
         self.clamd = Some(Daemon::start(&mut command, &folder.join("clamd.log"), listens).await?);
         Ok(())
-    }
-}
-
-/// A server's process, ended on drop.
-struct Daemon(Child);
-
-impl Daemon {
-    async fn start(command: &mut Command, log: &Path, is_ready: impl Fn() -> bool) -> Result<Self> {
-        let output = fs::File::create(log)?;
-        let child = command.stdout(output.try_clone()?).stderr(output).spawn();
-        let mut daemon = Self(child.with_context(|| {
-            format!("cannot start {:?}; install the packages of ClamAV and c-icap", command.get_program())
-        })?);
-        let (started, mut polls) = (Instant::now(), tokio::time::interval(Duration::from_millis(20)));
-        while !is_ready() {
-            let waiting = daemon.0.try_wait()?.is_none() && started.elapsed() < Duration::from_secs(60);
-            ensure!(waiting, "{:?} did not start: {}", command.get_program(), fs::read_to_string(log)?);
-            polls.tick().await;
-        }
-        Ok(daemon)
-    }
-}
-
-impl Drop for Daemon {
-    fn drop(&mut self) {
-        // SIGKILL would leave child processes and shared memory behind.
-        if matches!(self.0.try_wait(), Ok(None)) {
-            let _ = Command::new("sh").args(["-c", &format!("kill -TERM {}", self.0.id())]).status();
-        }
-        let _ = self.0.wait();
     }
 }

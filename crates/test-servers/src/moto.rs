@@ -1,13 +1,11 @@
 //! moto as an S3 server with one bucket. botocore checks signed requests; unsigned ones pass, for a test's own use.
 
 use std::net::UdpSocket;
-use std::path::PathBuf;
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 use tempfile::TempDir;
-use tokio::process::{Child, Command};
 
-use crate::process::{launch, reserve_port};
+use crate::process::{Daemon, python, reserve_port};
 
 const PROGRAM: &str = r#"
 import hashlib, io, sys
@@ -45,7 +43,7 @@ run_simple("127.0.0.1", int(sys.argv[1]), checked, threaded=True)
 
 pub struct Moto {
     pub port: u16,
-    _process: Child,
+    _process: Daemon,
     _folder: TempDir,
     _reservation: UdpSocket,
 }
@@ -57,15 +55,10 @@ impl Moto {
 
     pub async fn start() -> Result<Self> {
         let (folder, (port, _reservation)) = (tempfile::tempdir()?, reserve_port()?);
-        let python = PathBuf::from(env!("CARGO_MANIFEST_DIR"))
-            .ancestors()
-            .map(|folder| folder.join("target/tools/services/bin/python"))
-            .find(|python| python.exists())
-            .context("moto is not installed in target/tools/services; run `cargo xtask test`")?;
-        let mut command = Command::new(python);
+        let mut command = python();
         command.args(["-c", PROGRAM, &port.to_string(), Self::BUCKET, Self::SECRET]);
         command.env_clear().env("AWS_EC2_METADATA_DISABLED", "true").env("HOME", folder.path());
-        let _process = launch(&mut command, port, folder.path().join("log")).await?;
+        let _process = Daemon::on_port(&mut command, port, &folder.path().join("log")).await?;
         Ok(Self { port, _process, _folder: folder, _reservation })
     }
 }

@@ -2,12 +2,12 @@
 
 use std::net::UdpSocket;
 use std::path::PathBuf;
+use std::process::Command;
 
 use anyhow::Result;
 use tempfile::TempDir;
-use tokio::process::{Child, Command};
 
-use crate::process::{launch, reserve_port};
+use crate::process::{Daemon, reserve_port};
 
 pub struct Nginx {
     pub port: u16,
@@ -15,7 +15,7 @@ pub struct Nginx {
     pub root: PathBuf,
     /// The self-signed certificate for 127.0.0.1.
     pub certificate: rcgen::Certificate,
-    _process: Child,
+    _process: Daemon,
     _folder: TempDir,
     _reservation: UdpSocket,
 }
@@ -49,7 +49,8 @@ impl Nginx {
         std::fs::write(path.join("config"), config)?;
         let mut command = Command::new("/usr/sbin/nginx");
         let _process =
-            launch(command.args(["-e", "stderr", "-c", "config", "-p"]).arg(path), port, path.join("log")).await?;
+            Daemon::on_port(command.args(["-e", "stderr", "-c", "config", "-p"]).arg(path), port, &path.join("log"))
+                .await?;
         Ok(Self { port, root, certificate: identity.cert, _process, _folder: folder, _reservation })
     }
 }

@@ -4,14 +4,12 @@ use std::fs;
 use std::net::UdpSocket;
 use std::os::unix::fs::{MetadataExt, PermissionsExt, chown};
 use std::os::unix::process::CommandExt;
-use std::path::Path;
-use std::process::{Child, Command, Stdio};
-use std::time::{Duration, Instant};
+use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, ensure};
 use tempfile::TempDir;
 
-use crate::process::{reserve_port, write_certificates};
+use crate::process::{Daemon, reserve_port, write_certificates};
 
 pub const PASSWORD: &str = "database-password";
 /// PostgreSQL refuses to run as root.
@@ -58,7 +56,7 @@ impl Postgres {
         command.args(["--ssl_cert_file=../server.pem", "--ssl_key_file=../server.key"]);
         let log = self.folder.path().join("log");
         let is_ready = || fs::read_to_string(&log).is_ok_and(|text| text.contains("ready to accept connections"));
-        self.daemon = Some(Daemon::start(&mut command, &log, is_ready).await?);
+        self.daemon.insert(Daemon::start(&mut command, &log, is_ready).await?).signal = "QUIT";
         Ok(())
     }
 
@@ -82,33 +80,4 @@ async fn output(command: &mut Command) -> Result<String> {
     let output = tokio::task::spawn_blocking(|| child.wait_with_output()).await??;
     ensure!(output.status.success(), "{:?}: {}", command.get_program(), String::from_utf8_lossy(&output.stderr));
     Ok(String::from_utf8(output.stdout)?.trim_end().to_owned())
-}
-
-/// A server's process, ended on drop.
-struct Daemon(Child);
-
-impl Daemon {
-    async fn start(command: &mut Command, log: &Path, is_ready: impl Fn() -> bool) -> Result<Self> {
-        let output = fs::File::create(log)?;
-        let child = command.stdout(output.try_clone()?).stderr(output).spawn();
-        let mut daemon =
-            Self(child.with_context(|| format!("cannot start {:?}; install postgresql", command.get_program()))?);
-        let (started, mut polls) = (Instant::now(), tokio::time::interval(Duration::from_millis(20)));
-        while !is_ready() {
-            let waiting = daemon.0.try_wait()?.is_none() && started.elapsed() < Duration::from_secs(60);
-            ensure!(waiting, "{:?} did not start: {}", command.get_program(), fs::read_to_string(log)?);
-            polls.tick().await;
-        }
-        Ok(daemon)
-    }
-}
-
-impl Drop for Daemon {
-    fn drop(&mut self) {
-        // SIGKILL would leave child processes and shared memory behind.
-        if matches!(self.0.try_wait(), Ok(None)) {
-            let _ = Command::new("sh").args(["-c", &format!("kill -QUIT {}", self.0.id())]).status();
-        }
-        let _ = self.0.wait();
-    }
 }

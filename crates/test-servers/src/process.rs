@@ -1,13 +1,12 @@
 //! Ports, certificates and the start of a server.
 
 use std::fs;
-use std::net::{TcpListener, UdpSocket};
-use std::path::{Path, PathBuf};
-use std::process::Stdio;
-use std::time::Duration;
+use std::net::{TcpListener, TcpStream, UdpSocket};
+use std::path::Path;
+use std::process::{Child, Command, Stdio};
+use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result, bail};
-use tokio::process::{Child, Command};
+use anyhow::{Context, Result, ensure};
 
 /// A TCP port outside the ranges of clusters and outgoing connections. The UDP socket reserves it against other tests.
 pub(crate) fn reserve_port() -> Result<(u16, UdpSocket)> {
@@ -19,22 +18,46 @@ pub(crate) fn reserve_port() -> Result<(u16, UdpSocket)> {
     reserved.context("no free port between 17000 and 18000")
 }
 
-/// Starts the server and waits until it listens.
-pub(crate) async fn launch(command: &mut Command, port: u16, log: PathBuf) -> Result<Child> {
-    let output = std::fs::File::create(&log)?;
-    command.stdin(Stdio::null()).stdout(output.try_clone()?).stderr(output).kill_on_drop(true);
-    let mut child = command.spawn().with_context(|| format!("cannot start {:?}", command.as_std().get_program()))?;
-    let mut poll = tokio::time::interval(Duration::from_millis(20));
-    for _ in 0..3000 {
-        poll.tick().await;
-        if child.try_wait()?.is_some() {
-            break;
-        }
-        if tokio::net::TcpStream::connect(("127.0.0.1", port)).await.is_ok() {
-            return Ok(child);
-        }
+/// A server's process, ended on drop.
+pub(crate) struct Daemon {
+    child: Child,
+    /// The signal that ends it. With `KILL`, some servers leave child processes and shared memory behind.
+    pub(crate) signal: &'static str,
+}
+
+impl Daemon {
+    /// Starts the server and waits until it listens.
+    pub(crate) async fn on_port(command: &mut Command, port: u16, log: &Path) -> Result<Self> {
+        Self::start(command, log, || TcpStream::connect(("127.0.0.1", port)).is_ok()).await
     }
-    bail!("the server does not listen: {}", std::fs::read_to_string(log)?)
+
+    pub(crate) async fn start(command: &mut Command, log: &Path, is_ready: impl Fn() -> bool) -> Result<Self> {
+        let (output, program) = (fs::File::create(log)?, command.get_program().to_owned());
+        let child = command.stdin(Stdio::null()).stdout(output.try_clone()?).stderr(output).spawn();
+        let child = child.with_context(|| format!("cannot start {program:?}: `cargo xtask test` installs it"))?;
+        let mut daemon = Self { child, signal: "KILL" };
+        let (started, mut polls) = (Instant::now(), tokio::time::interval(Duration::from_millis(20)));
+        while !is_ready() {
+            let is_starting = daemon.child.try_wait()?.is_none() && started.elapsed() < Duration::from_secs(60);
+            ensure!(is_starting, "{program:?} did not start: {}", fs::read_to_string(log)?);
+            polls.tick().await;
+        }
+        Ok(daemon)
+    }
+}
+
+impl Drop for Daemon {
+    fn drop(&mut self) {
+        if matches!(self.child.try_wait(), Ok(None)) {
+            let _ = Command::new("sh").args(["-c", &format!("kill -{} {}", self.signal, self.child.id())]).status();
+        }
+        let _ = self.child.wait();
+    }
+}
+
+/// The Python that has moto and aiosmtpd.
+pub(crate) fn python() -> Command {
+    Command::new(Path::new(env!("CARGO_MANIFEST_DIR")).join("../../target/tools/services/bin/python"))
 }
 
 /// Writes `ca.pem`, and `server.pem` and `server.key` for 127.0.0.1. Returns the CA.

@@ -1,15 +1,13 @@
 //! rsyslog with TLS.
 
 use std::fs;
-use std::net::{TcpStream, UdpSocket};
-use std::path::Path;
-use std::process::{Child, Command};
-use std::time::{Duration, Instant};
+use std::net::UdpSocket;
+use std::process::Command;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::Result;
 use tempfile::TempDir;
 
-use crate::process::{reserve_port, write_certificates};
+use crate::process::{Daemon, reserve_port, write_certificates};
 
 pub struct Rsyslog {
     daemon: Option<Daemon>,
@@ -48,8 +46,7 @@ impl Rsyslog {
         self.stop();
         let mut command = Command::new("/usr/sbin/rsyslogd");
         command.args(["-n", "-iNONE", "-f"]).arg(self.folder.path().join("rsyslog.conf"));
-        let listens = || TcpStream::connect(("127.0.0.1", self.port.0)).is_ok();
-        self.daemon = Some(Daemon::start(&mut command, &self.folder.path().join("log"), listens).await?);
+        self.daemon = Some(Daemon::on_port(&mut command, self.port.0, &self.folder.path().join("log")).await?);
         Ok(())
     }
 
@@ -57,31 +54,5 @@ impl Rsyslog {
     pub fn messages(&self) -> Vec<String> {
         let text = fs::read_to_string(self.folder.path().join("messages")).unwrap_or_default();
         text.split_inclusive('\n').filter_map(|line| line.strip_suffix('\n')).map(String::from).collect()
-    }
-}
-
-/// A server's process, ended on drop.
-struct Daemon(Child);
-
-impl Daemon {
-    async fn start(command: &mut Command, log: &Path, is_ready: impl Fn() -> bool) -> Result<Self> {
-        let output = fs::File::create(log)?;
-        let child = command.stdout(output.try_clone()?).stderr(output).spawn();
-        let mut daemon =
-            Self(child.with_context(|| format!("cannot start {:?}; install rsyslog-gnutls", command.get_program()))?);
-        let (started, mut polls) = (Instant::now(), tokio::time::interval(Duration::from_millis(20)));
-        while !is_ready() {
-            let waiting = daemon.0.try_wait()?.is_none() && started.elapsed() < Duration::from_secs(60);
-            ensure!(waiting, "{:?} did not start: {}", command.get_program(), fs::read_to_string(log)?);
-            polls.tick().await;
-        }
-        Ok(daemon)
-    }
-}
-
-impl Drop for Daemon {
-    fn drop(&mut self) {
-        let _ = self.0.kill();
-        let _ = self.0.wait();
     }
 }

@@ -1,15 +1,12 @@
 //! aiosmtpd. Recipients that begin with `busy` get 451, with `nobody` 550; mail to `silent` is stored but not acknowledged.
 
 use std::fs;
-use std::net::{TcpStream, UdpSocket};
-use std::path::Path;
-use std::process::{Child, Command};
-use std::time::{Duration, Instant};
+use std::net::UdpSocket;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::Result;
 use tempfile::TempDir;
 
-use crate::process::{reserve_port, write_certificates};
+use crate::process::{Daemon, python, reserve_port, write_certificates};
 
 pub const USER: &str = "flotilla";
 pub const PASSWORD: &str = "mail-password";
@@ -60,12 +57,10 @@ impl SmtpServer {
         let (folder, ports) = (tempfile::tempdir()?, [reserve_port()?, reserve_port()?, reserve_port()?]);
         let [plain, starttls, smtps] = ports.each_ref().map(|(port, _)| port.to_string());
         let authority_pem = write_certificates(folder.path())?;
-        let workspace = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().find(|path| path.join("Cargo.lock").exists());
-        let mut command = Command::new(workspace.context("no workspace")?.join("target/tools/services/bin/python"));
+        let mut command = python();
         command.current_dir(&folder).args(["-c", SCRIPT, USER, PASSWORD, &plain, &starttls, &smtps]);
-        let listens = || TcpStream::connect(("127.0.0.1", ports[0].0)).is_ok();
         Ok(Self {
-            _daemon: Daemon::start(&mut command, &folder.path().join("log"), listens).await?,
+            _daemon: Daemon::on_port(&mut command, ports[0].0, &folder.path().join("log")).await?,
             plain_url: format!("smtp://127.0.0.1:{plain}"),
             starttls_url: format!("smtp://127.0.0.1:{starttls}"),
             smtps_url: format!("smtps://127.0.0.1:{smtps}"),
@@ -78,31 +73,5 @@ impl SmtpServer {
     /// Mails with their headers, in order of arrival.
     pub fn mails(&self) -> Vec<String> {
         (0..).map_while(|number| fs::read_to_string(self.folder.path().join(format!("{number}.eml"))).ok()).collect()
-    }
-}
-
-/// A server's process, ended on drop.
-struct Daemon(Child);
-
-impl Daemon {
-    async fn start(command: &mut Command, log: &Path, is_ready: impl Fn() -> bool) -> Result<Self> {
-        let output = fs::File::create(log)?;
-        let child = command.stdout(output.try_clone()?).stderr(output).spawn();
-        let mut daemon =
-            Self(child.with_context(|| format!("cannot start {:?}; install aiosmtpd there", command.get_program()))?);
-        let (started, mut polls) = (Instant::now(), tokio::time::interval(Duration::from_millis(20)));
-        while !is_ready() {
-            let waiting = daemon.0.try_wait()?.is_none() && started.elapsed() < Duration::from_secs(60);
-            ensure!(waiting, "{:?} did not start: {}", command.get_program(), fs::read_to_string(log)?);
-            polls.tick().await;
-        }
-        Ok(daemon)
-    }
-}
-
-impl Drop for Daemon {
-    fn drop(&mut self) {
-        let _ = self.0.kill();
-        let _ = self.0.wait();
     }
 }

@@ -2,12 +2,12 @@
 
 use std::net::UdpSocket;
 use std::path::PathBuf;
+use std::process::Command;
 
 use anyhow::Result;
 use tempfile::TempDir;
-use tokio::process::{Child, Command};
 
-use crate::process::{launch, reserve_port};
+use crate::process::{Daemon, reserve_port};
 
 const PREPARE: &str = r#"set -e
 mkdir -p /run/sshd home pam.d
@@ -29,7 +29,7 @@ pub struct Sshd {
     /// The user's home folder.
     pub root: PathBuf,
     pub fingerprint: String,
-    _process: Child,
+    _process: Daemon,
     /// Contains the keys `client`, `ca`, `host` and `second` (another host key), each also as `.pub`.
     pub folder: TempDir,
     _reservation: UdpSocket,
@@ -51,7 +51,7 @@ impl Sshd {
         std::fs::write(path.join("config"), config)?;
         let mut command = Command::new("unshare");
         command.args(["--mount", "sh", "-c", PREPARE, "sh", PASSWORD_HASH]).current_dir(path);
-        let _process = launch(&mut command, port, path.join("log")).await?;
+        let _process = Daemon::on_port(&mut command, port, &path.join("log")).await?;
         let fingerprint = std::fs::read_to_string(path.join("fingerprint"))?.trim().to_owned();
         Ok(Self { port, root: path.join("home"), fingerprint, _process, folder, _reservation })
     }

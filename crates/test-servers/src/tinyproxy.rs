@@ -1,16 +1,16 @@
 //! tinyproxy as an HTTP proxy.
 
 use std::net::UdpSocket;
+use std::process::Command;
 
 use anyhow::Result;
 use tempfile::TempDir;
-use tokio::process::{Child, Command};
 
-use crate::process::{launch, reserve_port};
+use crate::process::{Daemon, reserve_port};
 
 pub struct Tinyproxy {
     pub port: u16,
-    _process: Child,
+    _process: Daemon,
     _folder: TempDir,
     _reservation: UdpSocket,
 }
@@ -25,7 +25,8 @@ impl Tinyproxy {
             format!("Port {port}\nListen 127.0.0.1\nMaxClients 100\nConnectPort {allowed_port}\n"),
         )?;
         let _process =
-            launch(Command::new("tinyproxy").args(["-d", "-c"]).arg(config), port, folder.path().join("log")).await?;
+            Daemon::on_port(Command::new("tinyproxy").args(["-d", "-c"]).arg(config), port, &folder.path().join("log"))
+                .await?;
         Ok(Self { port, _process, _folder: folder, _reservation })
     }
 }

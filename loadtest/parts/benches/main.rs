@@ -2,6 +2,11 @@
 //!
 //! Absolute times belong to a machine and an hour. `reference` is work that no change of ours makes faster or slower: the ratio
 //! to it is what `cargo xtask parts` holds against the recorded one.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `files`, `log`, `mesh`, `state`, `tls` | the part of that name |
+//! | `reference` | the same machine without our code |
 
 #![allow(clippy::unwrap_used, reason = "a benchmark may panic")]
 

@@ -5,12 +5,12 @@
 //!
 //! | file | what is in it |
 //! |---|---|
-//! | `draw.rs` | the rounds |
-//! | `evidence.rs` | what is kept of a breach |
-//! | `faults.rs` | the faults, and how each stands in a scenario |
-//! | `peace.rs` | what must hold when a round is over, beside what every scenario verifies |
-//! | `server_logs.rs` | errors in the nodes' logs, and those that have an explanation |
-//! | `summary.rs` | the end: a line for each fault, a table of breaches |
+//! | `draw` | the rounds |
+//! | `evidence` | what is kept of a breach |
+//! | `faults` | the faults, and how each stands in a scenario |
+//! | `peace` | what must hold when a round is over, beside what every scenario verifies |
+//! | `server_logs` | errors in the nodes' logs, and those that have an explanation |
+//! | `summary` | the end: a line for each fault, a table of breaches |
 
 mod draw;
 mod evidence;

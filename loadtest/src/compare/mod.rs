@@ -1,5 +1,11 @@
 //! Flotilla and its rivals in turns on this machine: absolute figures differ between machines and hours, the ratio of
 //! figures that were taken minutes apart does not.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `contender`, `subject` | who is compared, and in what |
+//! | `ours`, `peers`, `files` | one round of Flotilla, or of a rival |
+//! | `report` | the result |
 
 mod contender;
 mod files;
@@ -7,7 +13,6 @@ mod ours;
 mod peers;
 mod report;
 mod subject;
-mod table;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -20,7 +25,7 @@ use crate::arguments::{ClusterArguments, RunArguments, StreamArguments};
 use crate::collector::progress;
 use contender::{Group, Rival};
 use peers::Peers;
-use table::Table;
+use report::Table;
 
 #[derive(Debug, Args)]
 pub(crate) struct CompareArguments {
@@ -87,8 +92,11 @@ pub(crate) async fn run(arguments: &CompareArguments) -> Result<()> {
     let program = arguments.peers_program.clone().map_or_else(|| beside("flotilla-loadtest-peers"), Ok)?;
     let programs = arguments.programs.clone().map_or_else(|| beside("peers"), Ok)?;
     let windows = &arguments.stream.windows;
-    progress("the rivals' servers are installed where they are missing");
-    let peers = Peers::prepare(program, programs, windows, arguments.run.seconds, arguments.kills).await?;
+    let mut peers = None;
+    if !arguments.groups().iter().all(|group| group.has_files()) {
+        progress("the rivals' servers are installed where they are missing");
+        peers = Some(Peers::prepare(program, programs, windows, arguments.run.seconds, arguments.kills).await?);
+    }
     let (dir, _temporary) = arguments.cluster.folder()?;
     let binary = arguments.cluster.binary()?;
     let mut stage = Stage { binary, dir, peers, sources: None, about: BTreeMap::new(), arguments };
@@ -122,7 +130,7 @@ impl CompareArguments {
 struct Stage<'a> {
     binary: PathBuf,
     dir: PathBuf,
-    peers: Peers,
+    peers: Option<Peers>,
     sources: Option<files::Sources>,
     about: BTreeMap<Contender, String>,
     arguments: &'a CompareArguments,
@@ -182,7 +190,9 @@ impl Stage<'_> {
             Contender::Rival(rival @ (Rival::Nginx | Rival::Openssh)) => {
                 files::measure_rival(rival, group, &dir, self.sources.as_ref().context("no files to send")?).await
             }
-            Contender::Rival(rival) => self.peers.measure(rival, group).await,
+            Contender::Rival(rival) => {
+                self.peers.as_ref().context("no program for this rival")?.measure(rival, group).await
+            }
         }
     }
 }

@@ -1,4 +1,9 @@
 //! The event queue: publishing through the stream, claiming, completing.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `publish`, `pace`, `end_to_end`, `workers`, `backlog` | a measurement each |
+//! | `driver`, `queue` | publishing, and the queue under test |
 
 mod backlog;
 mod driver;

@@ -1,4 +1,10 @@
 //! The figures of a release: each measured several times on one fresh cluster, TLS and fsync on.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `parameters`, `uploads`, `upload_events`, `rest` | rates, and the connection for REST |
+//! | `failover`, `hand_over` | time without a primary |
+//! | `idle` | a node at rest, and its start |
 
 mod failover;
 mod hand_over;

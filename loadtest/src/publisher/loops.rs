@@ -1,9 +1,14 @@
 //! The two ways of publishing: as fast as a window allows, and at a fixed rate.
+//!
+//! A thread with its own event loop, so that a publisher's wake-ups cross no other thread.
 
+use std::future::Future;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
 use hdrhistogram::Histogram;
+use tokio::runtime::Builder;
+use tokio::sync::oneshot;
 use tokio::time::MissedTickBehavior;
 
 use super::connection::Connection;
@@ -97,4 +102,19 @@ impl Published {
         self.elapsed = self.elapsed.max(other.elapsed);
         self.histogram.add(&other.histogram).context("latencies of different shapes")
     }
+}
+
+/// Runs `work` there and gives what it gives.
+pub(crate) async fn on_own_thread<T: Send + 'static>(
+    name: &str,
+    work: impl Future<Output = Result<T>> + Send + 'static,
+) -> Result<T> {
+    let (sender, receiver) = oneshot::channel();
+    // Ends with `work`.
+    std::thread::Builder::new().name(name.to_owned()).spawn(move || {
+        let result = Builder::new_current_thread().enable_all().build().context("no runtime");
+        // Nobody waits any more when the measurement was given up.
+        let _ = sender.send(result.and_then(|runtime| runtime.block_on(work)));
+    })?;
+    receiver.await.context("the publisher's thread panicked")?
 }

@@ -3,8 +3,12 @@
 //! It shares the machine with the servers that it measures, so it must cost next to nothing: the lines are made before the
 //! run, many of them share a chunk, a TLS record and a system call, and an answer is looked at, not parsed. It still holds
 //! every answer to the contract: anything but the id of a new event ends the run.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `loops`, `connection`, `flight` | when events leave, and which are on their way |
+//! | `lines`, `response`, `chunked` | the bytes in both directions |
 
-mod answers;
 mod chunked;
 mod connection;
 mod flight;
@@ -13,9 +17,7 @@ mod loops;
 mod response;
 #[cfg(test)]
 pub(crate) mod tests;
-mod thread;
 
 pub(crate) use connection::{Connection, Target};
 pub(crate) use lines::EventLines;
-pub(crate) use loops::{Published, Until, closed_loop, paced};
-pub(crate) use thread::on_own_thread;
+pub(crate) use loops::{Published, Until, closed_loop, on_own_thread, paced};

@@ -1,4 +1,11 @@
 //! Runs a scenario: on a cluster of its own, or on one that is there.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `arguments`, `site`, `own_cluster`, `target`, `prepare` | the cluster of a run |
+//! | `generator`, `client`, `contents`, `webhooks`, `deeds`, `unknown` | the load and the faults |
+//! | `recorder`, `sampler`, `progress` | figures during the run |
+//! | `verify` | checks after it |
 
 mod arguments;
 mod client;

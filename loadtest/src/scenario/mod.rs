@@ -1,4 +1,10 @@
 //! A scenario: what load comes when, and what is done to the cluster meanwhile. Written in TOML.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `load`, `arrivals`, `size`, `work` | one source of load |
+//! | `timeline` | what is done to the cluster meanwhile |
+//! | `library` | the scenarios that come with the program |
 
 mod arrivals;
 mod library;

@@ -1,4 +1,11 @@
 //! `flotilla queue`
+//!
+//! | file | subject |
+//! |---|---|
+//! | `arguments` | the command line |
+//! | `list`, `show`, `stats`, `lanes`, `causes` | the command of that name |
+//! | `select` | which events a command is about |
+//! | `bulk` | `retry`, `cancel`, `discard`, `resolve` |
 
 pub(crate) mod arguments;
 mod bulk;

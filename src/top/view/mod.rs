@@ -1,4 +1,9 @@
 //! The screen: a heading, nodes, the queue, lanes beside alerts, the keys.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `nodes`, `queue`, `lanes`, `alerts`, `help` | the part of the screen of that name |
+//! | `columns` | columns that fit |
 
 mod alerts;
 mod columns;

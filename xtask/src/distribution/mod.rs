@@ -2,12 +2,11 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `contents.rs` | the program with its unit, manual pages and completions, as they are installed |
-//! | `debian.rs` | the `.deb`; its scripts are in `debian/` |
-//! | `rpm.rs` | the `.rpm`, made of `flotilla.spec` |
-//! | `image.rs` | the container image |
-//! | `check.rs` | each of them installed, used and removed on a copy of this system |
-//! | `source.rs` | `cargo install` from a Git repository |
+//! | `contents` | the program with its unit, manual pages and completions, as they are installed |
+//! | `debian`, `rpm` | the `.deb`, whose scripts are in `debian/`, and the `.rpm`, made of `flotilla.spec` |
+//! | `image` | the container image |
+//! | `check` | each of them installed, used and removed on a copy of this system |
+//! | `source` | `cargo install` from a Git repository |
 //!
 //! The systems' own tools make the packages: nothing has to be compiled for that.
 

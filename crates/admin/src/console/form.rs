@@ -1,19 +1,25 @@
-//! A form that was sent: by whom, and what is in it.
+//! Forms: who sent them and what is in them, also with a file (RFC 7578), and the fields for the settings of an action or a service.
 
+use std::convert::Infallible;
 use std::future::Future;
 use std::pin::Pin;
 
 use actix_web::dev::Payload;
-use actix_web::{FromRequest, HttpMessage, HttpRequest, web};
+use actix_web::http::header::CONTENT_TYPE;
+use actix_web::web::{self, Bytes};
+use actix_web::{FromRequest, HttpMessage, HttpRequest};
+use askama::Template;
+use flotilla_client::settings::{Field, FieldKind, Settings};
 use flotilla_config::text::{self, SecretTextError};
 use flotilla_config::{Mismatch, parse_seconds};
 use flotilla_credentials::random_bytes;
+use multer::{Multipart, parse_boundary};
+use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
 use super::Visitor;
-use super::refusal::Refusal;
-use super::refused_form::SentFields;
+use super::refusal::{Refusal, SentFields};
 use crate::error::ApiError;
 use crate::problems::Code;
 use crate::server::{Credential, Precondition, identify_with, read_body};
@@ -135,4 +141,104 @@ pub(super) fn seconds(field: &str, text: &str, unit_s: u64) -> Result<u64, ApiEr
 /// A field that was left empty is absent.
 pub(super) fn filled(text: &str) -> Option<String> {
     Some(text.trim()).filter(|text| !text.is_empty()).map(ToOwned::to_owned)
+}
+
+/// The name that the one file of a form has.
+const FILE_FIELD: &str = "file";
+
+/// The fields of a form whose hidden field `csrf` is right, and its file.
+pub(super) struct Upload<T> {
+    pub(super) visitor: Visitor,
+    pub(super) fields: T,
+    /// Empty if none was chosen.
+    pub(super) file: Bytes,
+}
+
+impl<T: DeserializeOwned + 'static> FromRequest for Upload<T> {
+    type Error = Refusal;
+    type Future = Pin<Box<dyn Future<Output = Result<Self, Refusal>>>>;
+
+    fn from_request(request: &HttpRequest, payload: &mut Payload) -> Self::Future {
+        let (request, body) = (request.clone(), read_body(request, payload, "multipart/form-data"));
+        Box::pin(async move {
+            let content_type = request.headers().get(CONTENT_TYPE).and_then(|value| value.to_str().ok());
+            let (fields, file) = parts_of(content_type.unwrap_or_default(), body.await?).await?;
+            Ok(Self { visitor: visitor_of(&request, &fields).await?, fields: read(&fields)?, file })
+        })
+    }
+}
+
+/// The text fields as those of a form without a file, and the file.
+async fn parts_of(content_type: &str, body: Bytes) -> Result<(String, Bytes), ApiError> {
+    let boundary = parse_boundary(content_type).map_err(|error| invalid(&error))?;
+    let whole = futures::stream::once(async move { Ok::<_, Infallible>(body) });
+    let mut parts = Multipart::new(whole, boundary);
+    let (mut fields, mut file) = (String::new(), Bytes::new());
+    while let Some(part) = parts.next_field().await.map_err(|error| invalid(&error))? {
+        let name = part.name().unwrap_or_default().to_owned();
+        if name == FILE_FIELD {
+            file = part.bytes().await.map_err(|error| invalid(&error))?;
+            continue;
+        }
+        let text = part.text().await.map_err(|error| invalid(&error))?;
+        let [name, text] = [&name, &text].map(|text| utf8_percent_encode(text, NON_ALPHANUMERIC));
+        fields += &format!("{name}={text}&");
+    }
+    Ok((fields, file))
+}
+
+#[derive(Template)]
+#[template(path = "settings_form.html")]
+pub(super) struct SettingsForm<'a> {
+    settings: Option<Settings>,
+    values: &'a [(String, String)],
+    /// Behind the name of each field.
+    suffix: String,
+}
+
+impl<'a> SettingsForm<'a> {
+    pub(super) fn new(kind: &str, values: &'a [(String, String)], suffix: String) -> Self {
+        Self { settings: Settings::of(kind), values, suffix }
+    }
+
+    pub(super) fn help(&self) -> &str {
+        self.settings.as_ref().map_or("", |settings| &settings.help)
+    }
+
+    fn value(&self, field: &Field) -> &str {
+        self.values.iter().find(|(name, _)| *name == field.name).map_or("", |(_, value)| value)
+    }
+
+    fn label(&self, field: &Field) -> String {
+        field.name[..1].to_uppercase() + &field.name[1..].replace('_', " ")
+    }
+
+    fn has_lines(&self, field: &Field) -> bool {
+        ["body", "public_key", "holidays", "host_keys"].contains(&field.name.as_str())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn fields_and_file_are_told_apart() {
+        let body = "--x\r\nContent-Disposition: form-data; name=\"alias\"\r\n\r\na&b=ü\r\n\
+            --x\r\nContent-Disposition: form-data; name=\"file\"; filename=\"a.p12\"\r\n\
+            Content-Type: application/octet-stream\r\n\r\n0\r\n--y\r\n--x--\r\n";
+        let (fields, file) = parts_of("multipart/form-data; boundary=x", Bytes::from(body)).await.unwrap();
+        assert_eq!((fields.as_str(), &file[..]), ("alias=a%26b%3D%C3%BC&", &b"0\r\n--y"[..]));
+    }
+
+    #[tokio::test]
+    async fn what_is_broken_is_refused() {
+        for (content_type, body) in [
+            ("multipart/form-data", "--x--\r\n"),
+            ("multipart/form-data; boundary=x", ""),
+            ("multipart/form-data; boundary=x", "--x\r\nContent-Disposition: form-data; name=\"a\"\r\n\r\nb"),
+        ] {
+            assert!(parts_of(content_type, Bytes::from(body)).await.is_err(), "{content_type}: {body}");
+        }
+    }
 }

@@ -2,6 +2,14 @@
 //!
 //! Pages are rendered here and work without scripts; a script of ours keeps figures fresh. Each page calls the function that answers
 //! the REST resource of the same name, under the same guard, so both show the same and allow the same.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `pages` | a file for each page |
+//! | `frame`, `health`, `visitor`, `assets` | what all pages have around them |
+//! | `form`, `refusal`, `notice`, `shown_once` | forms and their answers |
+//! | `listed`, `download` | lists, and files to save |
+//! | `filters`, `tone`, `deeds`, `chart` | how values, states, rows of the audit log and series are shown |
 
 mod assets;
 mod chart;
@@ -15,23 +23,18 @@ mod listed;
 mod notice;
 mod pages;
 mod refusal;
-mod refused_form;
-mod settings_form;
 mod shown_once;
 mod tone;
-mod units;
-mod upload;
 mod visitor;
 
 use actix_web::middleware::{DefaultHeaders, from_fn};
 use actix_web::{HttpResponse, web};
 
 use crate::error::ApiError;
-use form::Form;
+use form::{Form, Upload};
 use frame::{Frame, Section, page};
 use refusal::Refusal;
 use tone::Tone;
-use upload::Upload;
 use visitor::Visitor;
 
 /// Where an administrator sets a new password: all that one with a given-out password may do, but to log out.
@@ -56,7 +59,7 @@ pub(crate) fn configure(config: &mut web::ServiceConfig) {
         .add(("Cross-Origin-Opener-Policy", "same-origin"))
         .add(("Referrer-Policy", "same-origin"));
     let scope = web::scope("/console")
-        .wrap(from_fn(refused_form::within_frame))
+        .wrap(from_fn(refusal::within_frame))
         .wrap(headers)
         .service(web::resource(["", "/"]).get(start))
         .configure(assets::configure)

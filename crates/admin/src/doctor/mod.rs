@@ -1,4 +1,10 @@
 //! The facts that nodes found, judged: what is wrong, and what mends it. Pure; tables of cases test it.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `own`, `targets` | findings of one node: clock, disk, certificates, names and ports |
+//! | `agreement`, `states`, `chains` | findings between nodes |
+//! | `public_certificates` | orders from public CAs |
 
 mod agreement;
 mod chains;

@@ -1,8 +1,9 @@
-//! One operation, as it is described.
+//! One operation as it is described, who may call it, and its chapter.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use actix_web::http::{Method, StatusCode};
+use flotilla_model::AdministratorRole;
 use utoipa::ToSchema;
 use utoipa::openapi::header::Header;
 use utoipa::openapi::path::{Parameter, ParameterBuilder, ParameterIn};
@@ -10,7 +11,6 @@ use utoipa::openapi::request_body::RequestBody;
 use utoipa::openapi::schema::{ObjectBuilder, Type};
 use utoipa::openapi::{Content, ContentBuilder, Ref, RefOr, Required, Response, ResponseBuilder, Schema};
 
-use super::{Access, Tag};
 use crate::problems::Code;
 
 /// What is known of an operation; everything that its handler's types do not tell is added where it is routed.
@@ -173,4 +173,80 @@ pub(super) fn header(description: &str) -> Header {
     header.schema = Some(RefOr::T(Schema::from(ObjectBuilder::new().schema_type(Type::String).build())));
     header.description = Some(description.to_owned());
     header
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Access {
+    /// Whoever reaches the port.
+    Public,
+    /// Whoever shows a join token in the body.
+    JoinToken,
+    /// An administrator of this role, or of a higher one.
+    Role(AdministratorRole),
+    /// The same; and a delegate for what belongs to their accounts.
+    RoleOrDelegate(AdministratorRole),
+    /// Any administrator, for what is their own; more may take a role.
+    Anybody,
+}
+
+impl Access {
+    /// `x-role` of the description.
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Self::Public => "none",
+            Self::JoinToken => "join token",
+            Self::Role(role) | Self::RoleOrDelegate(role) => role.name(),
+            Self::Anybody => "any",
+        }
+    }
+
+    /// `x-delegate` of the description: whether delegates get in.
+    pub(crate) fn admits_delegates(self) -> bool {
+        matches!(self, Self::RoleOrDelegate(_) | Self::Anybody)
+    }
+}
+
+macro_rules! tags {
+    ($($tag:ident $name:literal $description:literal;)*) => {
+        #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+        pub(crate) enum Tag {
+            $($tag,)*
+        }
+
+        impl Tag {
+            /// In the order in which they are shown.
+            pub(crate) const ALL: &[Self] = &[$(Self::$tag,)*];
+
+            pub(crate) const fn name(self) -> &'static str {
+                match self {
+                    $(Self::$tag => $name,)*
+                }
+            }
+
+            pub(crate) const fn description(self) -> &'static str {
+                match self {
+                    $(Self::$tag => $description,)*
+                }
+            }
+        }
+    };
+}
+
+tags! {
+    Cluster "cluster" "The nodes, the primary, and whether their states are equal.";
+    Servers "servers" "The members in order of promotion; how members come and go.";
+    Work "transaction manager" "Which nodes work on events.";
+    Parameters "parameters" "Settings that can be changed while the cluster runs.";
+    Accounts "accounts" "The partners.";
+    Integrations "integrations" "Services of the company that the cluster works with.";
+    Routes "routes" "What is done with the files that an account sends, and with its applications' events.";
+    Events "events" "The event queue: what waits, what is worked on, what needs attention.";
+    Lanes "lanes" "The shares of the queue.";
+    Logs "logs" "What came in and what was done with it; who changed what.";
+    Certificates "certificates" "The certificates of the nodes, and what is refused.";
+    Authorities "certificate authorities" "The CAs that the cluster trusts, and those of the nodes.";
+    Secret "cluster secret" "What the nodes share to authenticate each other and to seal what is stored.";
+    Administrators "administrators" "Who may use this interface, their second factors, their sessions and the tokens of their programs.";
+    Health "health" "For load balancers, supervisors and monitoring.";
+    Description "description" "The description of this interface.";
 }

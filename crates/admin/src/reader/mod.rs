@@ -1,4 +1,9 @@
 //! The interface for people: pages made on the server, without a script and with nothing from elsewhere.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `overview`, `operation`, `problem` | the pages |
+//! | `page`, `schema`, `words`, `filters` | their parts |
 
 mod filters;
 mod operation;

@@ -5,8 +5,8 @@ use flotilla_client::api::{EventQuery, EventStatistics, EventView, Page, from_ms
 use flotilla_model::{EventEnd, EventId, EventRecord, State};
 use jiff::Timestamp;
 
-use super::event_filter::EventFilter;
-use super::event_scan::{self, scan};
+use super::event_filter;
+use super::event_filter::{EventFilter, scan};
 use super::{causes, checked_limit, event_operations, event_view, page_size, queue};
 use crate::Admin;
 use crate::error::ApiError;
@@ -59,7 +59,7 @@ pub(crate) async fn search(
     }
     let found = move || {
         let cause = cause.as_deref().map(causes::cause);
-        let rows = event_scan::all(&state, &filter).filter(|row| cause.is_none() || causes::cause_of(row) == cause);
+        let rows = event_filter::all(&state, &filter).filter(|row| cause.is_none() || causes::cause_of(row) == cause);
         let found = select(rows, &part, |row, column| match column {
             "account" => SortKey::Text(row.account.as_str()),
             "state" => SortKey::Text(row.state.name()),

@@ -1,4 +1,17 @@
 //! The resources, one module each.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `accounts`, `groups`, `partner_access`, `ssh_keys`, `partner_factor`, `new_password` | partners and their logins |
+//! | `files`, `account_sessions`, `account_uploads`, `quarantine` | their files, sessions and unfinished uploads |
+//! | `routes`, `steps`, `dry_run`, `schedules`, `integrations` | what is done with files |
+//! | `events`, `event_filter`, `event_view`, `event_operations`, `causes`, `queue`, `lanes`, `transaction_manager` | the event queue |
+//! | `transfers`, `activity`, `audit`, `tracking`, `server_log`, `changes` | logs and feeds |
+//! | `administrators`, `sessions`, `second_factor`, `api_tokens`, `administrator_certificates` | who may use this interface |
+//! | `cluster`, `servers`, `primary`, `join`, `join_tokens`, `upgrade`, `backup`, `sync`, `parameters` | members and settings |
+//! | `certificates`, `shared_certificate`, `certificate_authorities`, `acme`, `ssh_host_keys`, `secret` | keys and trust |
+//! | `status`, `health`, `doctor`, `metrics`, `lane_metrics`, `statistics`, `history` | monitoring |
+//! | `description` | the description of this interface |
 
 pub(crate) mod account_sessions;
 pub(crate) mod account_uploads;
@@ -20,7 +33,6 @@ pub(crate) mod doctor;
 pub(crate) mod dry_run;
 mod event_filter;
 pub(crate) mod event_operations;
-mod event_scan;
 mod event_view;
 pub(crate) mod events;
 pub(crate) mod files;

@@ -3,20 +3,23 @@
 //! Any node answers any request; changes go through the log and from there to all nodes. Every resource below
 //! `/api/v2.0/` needs an administrator or the node's own token, but `cluster/join`, which needs a join token. `/livez` and
 //! `/readyz` tell nothing but themselves and need none; `/metrics` does.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `start`, `context` | the port, and the state that handlers share |
+//! | `authenticate`, `shown_certificate`, `browser_headers` | who asks |
+//! | `body`, `merge_patch` | bodies of requests |
+//! | `precondition`, `idempotency` | conditions and repeated requests |
 
 mod authenticate;
 mod body;
-mod challenge;
+mod browser_headers;
 mod context;
 mod idempotency;
 mod merge_patch;
 mod precondition;
-mod renewal;
 mod shown_certificate;
 mod start;
-mod tagged;
-mod unread_body;
-mod versioned;
 
 pub(crate) use authenticate::{
     Administer, AdministerOf, Anybody, Caller, Credential, Operate, OperateOf, Read, ReadOf, Scope, bad_credentials,
@@ -28,7 +31,5 @@ pub use context::{Admin, AdminParts};
 pub(crate) use flotilla_clock::now_ms;
 pub(crate) use idempotency::{IdempotencyKey, Making};
 pub(crate) use merge_patch::{MergePatch, Patch};
-pub(crate) use precondition::{IfFingerprint, IfMatch, Precondition};
+pub(crate) use precondition::{IfFingerprint, IfMatch, Precondition, Tagged, Versioned, tag};
 pub use start::{AdminServer, StartError};
-pub(crate) use tagged::{Tagged, tag};
-pub(crate) use versioned::Versioned;

@@ -1,14 +1,21 @@
-//! `If-Match` and `If-None-Match` (RFC 9110) as the expected version of a row.
+//! `ETag`, `If-Match` and `If-None-Match` (RFC 9110) as the version of a row.
+//!
+//! In a document with figures that change all the time, the `ETag` covers only the part that people change, and serves `If-Match` alone.
 
+use std::fmt::Display;
 use std::future::{Ready, ready};
 
+use actix_web::body::BoxBody;
 use actix_web::dev::Payload;
-use actix_web::http::header::{HeaderMap, IF_MATCH, IF_NONE_MATCH};
-use actix_web::{FromRequest, HttpRequest};
+use actix_web::http::StatusCode;
+use actix_web::http::header::{ETAG, HeaderMap, IF_MATCH, IF_NONE_MATCH};
+use actix_web::{FromRequest, HttpRequest, HttpResponse, Responder};
 use flotilla_pki::{Fingerprint, FingerprintError};
+use serde::Serialize;
+use utoipa::ToSchema;
 
 use crate::error::ApiError;
-use crate::interface::{Input, Operation};
+use crate::interface::{Answer, Input, Operation};
 use crate::problems::Code;
 
 /// The version that a row must have; 0: there must be none; absent: whatever it has.
@@ -103,8 +110,78 @@ fn expected_tag(headers: &HeaderMap) -> Option<&str> {
     Some(text.strip_prefix('"').and_then(|rest| rest.strip_suffix('"')).unwrap_or(text))
 }
 
+/// Version 0: there is no row of its own, such as of a parameter that was never set.
+pub(crate) struct Versioned<T> {
+    pub(crate) version: Option<u64>,
+    pub(crate) document: T,
+}
+
+impl<T: Serialize> Responder for Versioned<T> {
+    type Body = BoxBody;
+
+    fn respond_to(self, request: &HttpRequest) -> HttpResponse {
+        let Some(version) = self.version else { return HttpResponse::Ok().json(self.document) };
+        let tag = format!("\"{version}\"");
+        let known = request.headers().get(IF_NONE_MATCH).filter(|_| request.method().is_safe());
+        let is_known = known.and_then(|value| value.to_str().ok()).is_some_and(|known| names(known, &tag));
+        let mut answer = if is_known { HttpResponse::NotModified() } else { HttpResponse::Ok() };
+        answer.insert_header((ETAG, tag));
+        if is_known { answer.finish() } else { answer.json(self.document) }
+    }
+}
+
+/// Whether a list of tags has this one; weak ones count as well (RFC 9110, 13.1.2).
+fn names(list: &str, tag: &str) -> bool {
+    list.split(',').map(str::trim).any(|one| one == "*" || one.strip_prefix("W/").unwrap_or(one) == tag)
+}
+
+impl<T: ToSchema> Answer for Versioned<T> {
+    fn describe(operation: &mut Operation) {
+        operation.answers_json::<T>(StatusCode::OK, "What was asked for, or what was done").answers_header(
+            StatusCode::OK,
+            "ETag",
+            "The version, for `If-Match`",
+        );
+        if !operation.changes() {
+            operation
+                .takes_header("If-None-Match", "The version that is known already, as in `\"12\"`")
+                .answers_nothing(StatusCode::NOT_MODIFIED, "It has the version that is known already")
+                .answers_header(StatusCode::NOT_MODIFIED, "ETag", "The version");
+        }
+    }
+}
+
+/// The version is a number, or a fingerprint.
+pub(crate) struct Tagged<T, V = u64> {
+    pub(crate) version: V,
+    pub(crate) document: T,
+}
+
+pub(crate) fn tag(version: impl Display) -> (actix_web::http::header::HeaderName, String) {
+    (ETAG, format!("\"{version}\""))
+}
+
+impl<T: Serialize, V: Display> Responder for Tagged<T, V> {
+    type Body = BoxBody;
+
+    fn respond_to(self, _: &HttpRequest) -> HttpResponse {
+        HttpResponse::Ok().insert_header(tag(self.version)).json(self.document)
+    }
+}
+
+impl<T: ToSchema, V> Answer for Tagged<T, V> {
+    fn describe(operation: &mut Operation) {
+        operation.answers_json::<T>(StatusCode::OK, "What was asked for, or what was done").answers_header(
+            StatusCode::OK,
+            "ETag",
+            "Of what can be changed of it, for `If-Match`",
+        );
+    }
+}
+
 #[cfg(test)]
 mod tests {
+
     use actix_web::http::header::{HeaderName, HeaderValue};
 
     use super::*;
@@ -138,6 +215,20 @@ mod tests {
             headers.insert(IF_MATCH, HeaderValue::from_str(&value).unwrap());
             let expected = is_understood.then_some(Some(fingerprint));
             assert_eq!(if_fingerprint(&headers).ok(), expected, "{value}");
+        }
+    }
+
+    #[test]
+    fn tags_are_found_in_lists() {
+        for (list, is_named) in [
+            ("\"12\"", true),
+            ("W/\"12\"", true),
+            ("\"1\", \"12\"", true),
+            ("*", true),
+            ("\"1\"", false),
+            ("12", false),
+        ] {
+            assert_eq!(names(list, "\"12\""), is_named, "{list}");
         }
     }
 }

@@ -10,10 +10,9 @@ use flotilla_pki::asking_https_server_config;
 use thiserror::Error;
 
 use super::Admin;
-use super::challenge::challenge_for_scripts;
-use super::renewal::renew_cookie;
+use super::body::read_to_its_end;
+use super::browser_headers::{challenge_for_scripts, renew_cookie};
 use super::shown_certificate;
-use super::unread_body::read_to_its_end;
 use crate::console;
 use crate::error::ApiError;
 use crate::interface::Routes;

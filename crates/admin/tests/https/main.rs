@@ -1,4 +1,14 @@
 //! The admin server over real HTTPS on loopback, before the real state machine: what callers see.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `harness`, `queue` | servers, clients and events that tests share |
+//! | `access`, `sessions`, `lockout`, `second_factor`, `api_tokens`, `client_certificates`, `delegates` | logins and rights |
+//! | `accounts`, `account_activity`, `kind_routes`, `rehearsing` | partners, routes and dry runs |
+//! | `events`, `event_filters`, `event_changes`, `lanes` | the event queue |
+//! | `reading`, `joining`, `removals`, `set_up`, `parameters`, `certificates`, `consensus` | the cluster |
+//! | `audit`, `changes`, `history`, `server_log` | logs and streams |
+//! | `requests`, `conditions`, `description`, `long_lists`, `several_nodes`, `console` | HTTP, the client and the console |
 #![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
 
 mod access;

@@ -1,4 +1,4 @@
-//! Administrators.
+//! Administrators, their client certificates and their second factor.
 
 use flotilla_model::AdministratorRole;
 use jiff::Timestamp;
@@ -57,4 +57,54 @@ impl std::fmt::Debug for AdministratorChange {
             .field("accounts", &self.accounts)
             .finish()
     }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct AdministratorCertificateView {
+    /// SHA-256 of the certificate, in hexadecimal.
+    pub fingerprint: String,
+    /// As the certificate says it; nothing follows from it.
+    pub subject: String,
+    /// What it is for.
+    pub description: String,
+    pub not_before: Timestamp,
+    pub not_after: Timestamp,
+    pub created_by: String,
+    pub created_at: Timestamp,
+}
+
+/// Body of `POST administrators/NAME/certificates`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct AdministratorCertificateRequest {
+    /// The certificate in PEM, without its key; of a chain the first.
+    pub certificate_pem: String,
+    /// What it is for, a line.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub description: Option<String>,
+}
+
+/// Everything in it is shown this once.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct SecondFactorEnrolment {
+    /// `otpauth://totp/…`: what authenticators read as a QR code.
+    pub uri: String,
+    /// The same secret in base32, to type in.
+    pub secret: String,
+    /// Each is good once in place of a code.
+    pub recovery_codes: Vec<String>,
+}
+
+impl std::fmt::Debug for SecondFactorEnrolment {
+    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        formatter.write_str("SecondFactorEnrolment(..)")
+    }
+}
+
+/// Body of `POST administrators/NAME/second-factor/confirm`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct SecondFactorConfirmation {
+    /// Of the authenticator, six digits.
+    pub code: String,
 }

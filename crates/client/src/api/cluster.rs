@@ -1,4 +1,4 @@
-//! The cluster as one node sees it.
+//! The cluster as one node sees it, its primary, and how far an upgrade is.
 
 use flotilla_model::NodeId;
 use jiff::Timestamp;
@@ -133,4 +133,81 @@ pub struct LinkStatus {
     /// Why it is down.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failure: Option<String>,
+}
+
+/// The primary, and the nodes that would follow it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct PrimaryView {
+    /// Absent while the answering node knows no primary.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<u64>)]
+    pub node: Option<NodeId>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub name: Option<String>,
+    pub term: u64,
+    /// `manual` or `automatic`: `Cluster.failback`.
+    pub failback: String,
+    /// In the order of the `servers` list.
+    pub order: Vec<PromotionView>,
+}
+
+/// A member in the order of promotion.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct PromotionView {
+    #[schema(value_type = u64)]
+    pub node: NodeId,
+    pub name: String,
+    /// Whether it could become the primary now.
+    pub is_able: bool,
+    /// Why it could not.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
+}
+
+/// Body of `POST cluster/primary/handover`.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct HandOverRequest {
+    /// Absent: the first of the `servers` list that has caught up.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<u64>)]
+    pub to: Option<NodeId>,
+}
+
+/// The primary role was handed over.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct HandOverAnswer {
+    #[schema(value_type = u64)]
+    pub from: NodeId,
+    #[schema(value_type = u64)]
+    pub to: NodeId,
+    pub took_ms: u64,
+}
+
+/// During an upgrade, the nodes store and send only what the former release can read.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct UpgradeView {
+    /// The release whose formats the cluster uses, such as `0.1`. Nodes of that release can be part of the cluster.
+    pub formats: String,
+    /// The latest release whose formats the answering node knows.
+    pub newest_formats: String,
+    /// Whether both are the same, so that all features can be used and earlier releases cannot come back.
+    pub is_finished: bool,
+    /// What cannot be used until the upgrade is finished.
+    pub waiting_features: Vec<String>,
+    /// Nodes that have to be upgraded first.
+    pub older_nodes: Vec<OlderNode>,
+    /// When the upgrade finishes by itself, if all nodes go on running.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub finishes_at: Option<Timestamp>,
+}
+
+/// A node whose program does not know the newest formats.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct OlderNode {
+    #[schema(value_type = u64)]
+    pub node: NodeId,
+    pub name: String,
+    /// Empty if the node has never run.
+    pub version: String,
 }

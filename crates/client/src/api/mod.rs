@@ -2,14 +2,24 @@
 //!
 //! Everything here is JSON below `/api/v2.0/`. Times are RFC 3339 in UTC. What a caller sends is strict (an unknown field is
 //! refused); what a caller receives may gain fields, so readers ignore those that they don't know.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `account`, `group`, `partner_access`, `ssh`, `file` | partners and their files |
+//! | `route`, `action`, `dry_run`, `automation`, `integration` | what is done with files |
+//! | `event`, `queue`, `transaction_manager` | the event queue |
+//! | `transfer`, `activity`, `audit`, `server_log`, `change` | logs and streams |
+//! | `administrator`, `session`, `api_token` | administrators |
+//! | `cluster`, `servers`, `join`, `sync`, `backup`, `parameter` | members and settings |
+//! | `certificate`, `authority`, `acme`, `secret` | keys and trust |
+//! | `status`, `doctor`, `statistics`, `history` | monitoring |
+//! | `page`, `problem`, `time`, `schemas` | parts of many documents |
 
 mod account;
-mod account_activity;
 mod acme;
 mod action;
 mod activity;
 mod administrator;
-mod administrator_certificate;
 mod api_token;
 mod audit;
 mod authority;
@@ -21,22 +31,18 @@ mod cluster;
 mod doctor;
 mod dry_run;
 mod event;
-mod event_change;
 mod file;
 mod group;
 mod history;
 mod integration;
 mod join;
-mod lane;
 mod page;
 mod parameter;
 mod partner_access;
-mod primary;
 mod problem;
 mod queue;
 mod route;
 mod schemas;
-mod second_factor;
 mod secret;
 mod server_log;
 mod servers;
@@ -48,12 +54,10 @@ mod sync;
 mod time;
 mod transaction_manager;
 mod transfer;
-mod upgrade;
 
 pub use flotilla_model::NodeId;
 
-pub use account::{AccountChange, AccountView, AccountsQuery};
-pub use account_activity::{PartnerSessionView, UploadView};
+pub use account::{AccountChange, AccountView, AccountsQuery, PartnerSessionView, UploadView};
 pub use acme::{
     AcmeCertificateRequest, AcmeCertificateView, AcmeChallengeName, AcmeExternalAccountRequest, AcmeFailureView,
 };
@@ -63,8 +67,10 @@ pub use action::{
     VerifyStep, WaitForStep, WhenStep,
 };
 pub use activity::{ActivityQuery, ActivityView};
-pub use administrator::{AdministratorChange, AdministratorView};
-pub use administrator_certificate::{AdministratorCertificateRequest, AdministratorCertificateView};
+pub use administrator::{
+    AdministratorCertificateRequest, AdministratorCertificateView, AdministratorChange, AdministratorView,
+    SecondFactorConfirmation, SecondFactorEnrolment,
+};
 pub use api_token::{ApiTokenAnswer, ApiTokenRequest, ApiTokenView};
 pub use audit::{AuditError, AuditExportQuery, AuditQuery, AuditView};
 pub use authority::{AuthorityView, GenerateAuthority, ImportAuthorities, RemoveAuthorityQuery, RenewAuthority};
@@ -76,31 +82,30 @@ pub use certificate::{
     RevokeCertificate,
 };
 pub use change::{Change, ChangeKind, NodeStanding};
-pub use cluster::{ClusterNode, ClusterStatus, LinkStatus, NodeRole, label};
+pub use cluster::{
+    ClusterNode, ClusterStatus, HandOverAnswer, HandOverRequest, LinkStatus, NodeRole, OlderNode, PrimaryView,
+    PromotionView, UpgradeView, label,
+};
 pub use doctor::{Diagnosis, DoctorQuery, Finding, FindingLevel};
 pub use dry_run::{DryRun, DryRunRequest, DryStep};
-pub use event::{CauseView, EventQuery, EventView};
-pub use event_change::{
-    CHANGED_EVENTS_MAX, EventSelection, EventsChanged, RefusedEvent, Resolution, ResolveManyRequest, ResolveRequest,
-    RetryManyRequest,
+pub use event::{
+    CHANGED_EVENTS_MAX, CauseView, EventQuery, EventSelection, EventView, EventsChanged, RefusedEvent, Resolution,
+    ResolveManyRequest, ResolveRequest, RetryManyRequest,
 };
 pub use file::{FileList, FileName, FileQuery, FileView};
 pub use group::{GroupChange, GroupView};
 pub use history::{History, HistoryQuery, MachineSample, NodeHistory, ProcessSample, SAMPLE_EVERY_MS, Sample};
 pub use integration::{IntegrationCheck, IntegrationProblem, IntegrationRequest, IntegrationView, Service};
 pub use join::{JoinAnswer, JoinMember, JoinRequest, JoinTokenAnswer, JoinTokenRequest};
-pub use lane::{LaneChange, LaneQuery, LaneView};
 pub use page::Page;
 pub use parameter::{
     BulkParameterChange, NodeParameterView, ParameterChange, ParameterQuery, ParameterVersionView, ParameterView,
     ParametersChange,
 };
 pub use partner_access::{AccessView, FolderRightsView, SharedFolderView};
-pub use primary::{HandOverAnswer, HandOverRequest, PrimaryView, PromotionView};
 pub use problem::Problem;
-pub use queue::{EventStatistics, QueueStatus, RoomStatus};
+pub use queue::{EventStatistics, LaneChange, LaneQuery, LaneView, QueueStatus, RoomStatus};
 pub use route::{RouteChange, RoutePatch, RouteQuery, RouteView, RoutesQuery, StepChange, StepView};
-pub use second_factor::{SecondFactorConfirmation, SecondFactorEnrolment};
 pub use secret::{RotationFinish, RotationRequest, RotationView, SecretExport, SecretView};
 pub use server_log::{LogLevel, LogLineView, LogSourceView, ServerLog, ServerLogQuery, ServerLogStreamQuery};
 pub use servers::{LeavingView, ServerInvitation, ServerInvited, ServerMove, ServerView, ServersImport, ServersPlan};
@@ -115,7 +120,6 @@ pub use sync::{DigestView, RepairRequest, Repaired, SyncStatus, SyncView, Verifi
 pub use time::{from_ms, from_us, to_ms, to_us};
 pub use transaction_manager::{ManagerOperation, ManagerState, ManagerView};
 pub use transfer::{DeliveryView, Resubmitted, StepRunView, TransferQuery, TransferView};
-pub use upgrade::{OlderNode, UpgradeView};
 
 use serde::{Deserialize, Deserializer, Serialize};
 use utoipa::ToSchema;

@@ -1,12 +1,14 @@
-//! The lead, the members, the Transaction Managers.
+//! The primary, the members, their secret, states, logs and figures.
 
 use flotilla_model::NodeId;
 use reqwest::Method;
 
 use super::{Client, ClientError};
 use crate::api::{
-    Diagnosis, DoctorQuery, Done, HandOverAnswer, HandOverRequest, ManagerOperation, ManagerView, Page, PrimaryView,
-    ServerInvitation, ServerInvited, ServerMove, ServersImport, ServersPlan, UpgradeView,
+    Diagnosis, DoctorQuery, Done, HandOverAnswer, HandOverRequest, History, HistoryQuery, ManagerOperation,
+    ManagerView, Page, PrimaryView, RepairRequest, Repaired, RotationFinish, RotationRequest, SecretExport, SecretView,
+    ServerInvitation, ServerInvited, ServerLog, ServerLogQuery, ServerMove, ServersImport, ServersPlan, Statistics,
+    StatisticsQuery, SyncStatus, UpgradeView, Verification,
 };
 
 impl Client {
@@ -69,5 +71,56 @@ impl Client {
     /// Has every node, or one, look at itself and around.
     pub async fn examine(&self, node: Option<NodeId>) -> Result<Diagnosis, ClientError> {
         self.query("doctor", &DoctorQuery { node }).await
+    }
+}
+
+impl Client {
+    pub async fn secret(&self) -> Result<SecretView, ClientError> {
+        self.get("cluster/secret").await
+    }
+
+    pub async fn export_secret(&self) -> Result<SecretExport, ClientError> {
+        self.read(self.request(Method::POST, "cluster/secret/export")).await
+    }
+
+    /// To the secret of this text, or to a new one.
+    pub async fn rotate_secret(&self, secret: Option<String>) -> Result<Done, ClientError> {
+        self.send(Method::POST, "cluster/secret/rotation", &RotationRequest { secret }, None).await
+    }
+
+    pub async fn finish_rotation(&self, force: bool) -> Result<Done, ClientError> {
+        self.send(Method::POST, "cluster/secret/rotation/finish", &RotationFinish { force }, None).await
+    }
+}
+
+impl Client {
+    pub async fn sync_status(&self) -> Result<SyncStatus, ClientError> {
+        self.get("sync").await
+    }
+
+    pub async fn verify_sync(&self) -> Result<Verification, ClientError> {
+        self.read(self.request(Method::POST, "sync/operations/verify")).await
+    }
+
+    pub async fn repair_sync(&self, node: NodeId) -> Result<Repaired, ClientError> {
+        self.send(Method::POST, "sync/operations/repair", &RepairRequest { node }, None).await
+    }
+}
+
+impl Client {
+    /// Newest first; with `after` what was said since, oldest first.
+    pub async fn server_log(&self, query: &ServerLogQuery) -> Result<ServerLog, ClientError> {
+        self.query("serverLog", query).await
+    }
+}
+
+impl Client {
+    pub async fn statistics(&self, query: &StatisticsQuery) -> Result<Statistics, ClientError> {
+        self.query("statistics", query).await
+    }
+
+    /// How the nodes fared in the last hour.
+    pub async fn history(&self, query: &HistoryQuery) -> Result<History, ClientError> {
+        self.query("statistics/history", query).await
     }
 }

@@ -2,9 +2,14 @@
 //!
 //! It keeps its connections and can be cloned cheaply. Whom it trusts is decided by the rustls configuration that it is
 //! given: the cluster's CAs ([`flotilla_pki::https_client_config`]) or the pinned CA of a join token.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `endpoints`, `finder` | the nodes to ask, and their addresses |
+//! | `calls` | accounts, routes, parameters and other plain calls |
+//! | `access`, `acme`, `automation`, `backup`, `certificates`, `cluster`, `files`, `queue` | calls about that subject |
 
 mod access;
-mod account_activity;
 mod acme;
 mod automation;
 mod backup;
@@ -16,10 +21,6 @@ mod error;
 mod files;
 mod finder;
 mod queue;
-mod secret;
-mod server_log;
-mod statistics;
-mod sync;
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -13,7 +13,7 @@ use crate::network::BoxedStream;
 use crate::stats::Stats;
 use crate::wire::frame::{Frame, Kind};
 use crate::wire::reader::FrameReader;
-use crate::wire::refused::{RefusedBody, RefusedClass};
+use crate::wire::refusal::{RefusedBody, RefusedClass};
 use crate::wire::writer::{WriteEnd, write_frames};
 
 /// The id of a `Refused` frame after which the connection is used on.

@@ -17,10 +17,9 @@ use crate::handshake::Admission;
 use crate::lane::Lane;
 use crate::link::dial;
 use crate::network::Network;
-use crate::stats::Stats;
-use crate::traffic::Traffic;
+use crate::stats::{Stats, Traffic};
 use crate::wire::frame::{Frame, Kind};
-use crate::wire::refused::RefusedBody;
+use crate::wire::refusal::RefusedBody;
 
 pub(crate) struct Pool {
     shared: Arc<Shared>,

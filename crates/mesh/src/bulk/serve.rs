@@ -15,9 +15,8 @@ use crate::error::{CODE_ANSWER_TOO_LONG, CODE_PANIC, Refusal};
 use crate::handler::Handler;
 use crate::handshake::{Admission, Admitted};
 use crate::stats::Stats;
-use crate::wire::cut::CutReason;
 use crate::wire::frame::{Frame, Kind};
-use crate::wire::refused::{RefusedBody, RefusedClass};
+use crate::wire::refusal::{CutReason, RefusedBody, RefusedClass};
 
 /// Serves a connection to its end. A stream in flight when the process stops is cut with it: its sender sees an error.
 pub(crate) async fn serve(

@@ -7,7 +7,7 @@ use crate::bulk::error::StreamError;
 use crate::bulk::pool::Lease;
 use crate::error::{CallError, UnknownReason};
 use crate::wire::frame::{Frame, Kind};
-use crate::wire::refused::RefusedBody;
+use crate::wire::refusal::RefusedBody;
 
 /// Sent together: less than this waits for what comes next.
 const TOGETHER_BYTES: usize = 128 << 10;

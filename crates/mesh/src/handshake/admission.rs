@@ -12,16 +12,15 @@ use tokio::sync::{Semaphore, watch};
 use tokio_rustls::{TlsAcceptor, TlsConnector, TlsStream};
 
 use crate::handshake::error::{HandshakeError, RefusalCode};
-use crate::handshake::hello::Hello;
+use crate::handshake::hello::{self, ChannelBinding, Direction, EXPORTER_LABEL, Hello};
 use crate::handshake::judge::{Evidence, judge};
 use crate::handshake::message::Message;
-use crate::handshake::proof::{self, ChannelBinding, Direction, EXPORTER_LABEL};
 use crate::identity::{Identity, PeerIdentity};
 use crate::lane::Lane;
 use crate::limits::Limits;
 use crate::network::BoxedStream;
 use crate::stats::wall_clock_ms;
-use crate::wire::cut::CutReason;
+use crate::wire::refusal::CutReason;
 
 /// A member that was removed by an order of its own gets so long to hear the answer.
 const BARRED_GRACE: Duration = Duration::from_millis(300);
@@ -126,7 +125,7 @@ impl Admission {
             secret_fingerprint: String::new(),
         };
         let secrets = self.secrets.current();
-        hello.proofs = proof::make(&secrets, binding, direction, &hello);
+        hello.proofs = hello::make(&secrets, binding, direction, &hello);
         hello.secret_fingerprint = secrets.current().fingerprint();
         hello
     }

@@ -8,8 +8,8 @@ use tokio_rustls::TlsStream;
 use crate::handshake::SEND_BYTES;
 use crate::handshake::admission::{Admission, Admitted};
 use crate::handshake::error::{HandshakeError, HandshakeStep};
+use crate::handshake::hello::Direction;
 use crate::handshake::message::{Message, receive, send};
-use crate::handshake::proof::Direction;
 use crate::lane::Lane;
 use crate::network::BoxedStream;
 

@@ -6,8 +6,7 @@ use flotilla_model::NodeId;
 use flotilla_pki::SecretSet;
 
 use crate::handshake::error::HandshakeError;
-use crate::handshake::hello::Hello;
-use crate::handshake::proof::{self, ChannelBinding, Direction};
+use crate::handshake::hello::{self, ChannelBinding, Direction, Hello};
 use crate::identity::Identity;
 use crate::lane::Lane;
 
@@ -31,7 +30,7 @@ pub(crate) fn judge(
     let hello = evidence.hello;
     let claimed = hello.node_id;
     // First, so that who does not know the secret learns nothing about the rest.
-    if !proof::verify(secrets, evidence.binding, evidence.direction, hello) {
+    if !hello::verify(secrets, evidence.binding, evidence.direction, hello) {
         let (theirs, ours) = (hello.secret_fingerprint.clone(), secrets.current().fingerprint());
         return Err(HandshakeError::WrongSecret { claimed, theirs, ours });
     }
@@ -92,7 +91,7 @@ mod tests {
             secret_fingerprint: String::new(),
         };
         change(&mut hello);
-        hello.proofs = proof::make(secrets, &BINDING, Direction::FromDialler, &hello);
+        hello.proofs = hello::make(secrets, &BINDING, Direction::FromDialler, &hello);
         hello
     }
 

@@ -10,6 +10,12 @@
 //! ```
 //! A certificate without the secret fails at the proof, the secret without a certificate fails at TLS. A refusal tells
 //! a code and nothing of the values compared.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `dial`, `accept` | the two sides |
+//! | `hello`, `message` | what they send |
+//! | `admission`, `judge` | what they trust, and the decision |
 
 mod accept;
 mod admission;
@@ -18,7 +24,6 @@ mod error;
 mod hello;
 mod judge;
 mod message;
-mod proof;
 #[cfg(test)]
 mod tests;
 

@@ -12,8 +12,8 @@ use tokio_rustls::TlsStream;
 
 use crate::handshake::admission::{Admission, Admitted};
 use crate::handshake::error::{HandshakeError, HandshakeStep, RefusalCode};
+use crate::handshake::hello::Direction;
 use crate::handshake::message::{Message, receive, send};
-use crate::handshake::proof::Direction;
 use crate::lane::Lane;
 use crate::network::BoxedStream;
 use crate::testing::{Cluster, STEP, admission_with, authority, certificate, member, parts, streams};

@@ -22,8 +22,7 @@ use crate::link::status::{LinkState, LinkStatus};
 use crate::link::succession::{PAUSE_MAX, PAUSE_MIN, Terms};
 use crate::network::Network;
 use crate::rpc::{ConnectionEnd, RequestClient};
-use crate::stats::{Stats, wall_clock_ms};
-use crate::traffic::Traffic;
+use crate::stats::{Stats, Traffic, wall_clock_ms};
 
 /// What happened to a link, for whoever derives the peer's health from it.
 pub(crate) enum LinkEvent<'a> {

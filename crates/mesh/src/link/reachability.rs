@@ -6,7 +6,7 @@
 use serde::Serialize;
 
 use crate::rpc::ConnectionEnd;
-use crate::wire::cut::CutReason;
+use crate::wire::refusal::CutReason;
 
 /// The level of one peer. Times are milliseconds since the Unix epoch, at which the level was entered.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]

@@ -17,7 +17,7 @@ use crate::identity::PeerIdentity;
 use crate::limits::LaneLimits;
 use crate::wire::frame::{Frame, Kind};
 use crate::wire::outbox::Outbox;
-use crate::wire::refused::{RefusedBody, RefusedClass};
+use crate::wire::refusal::{RefusedBody, RefusedClass};
 
 /// The asking side counts a request until it has the answer, we until it is queued; a cancelled one may overlap with
 /// its successor. So an honest peer never meets a limit of twice its own.

@@ -1,6 +1,11 @@
 //! Requests and answers over one admitted connection: many at a time, answered in any order.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `client` | the asking side |
+//! | `server`, `jobs` | the answering side |
+//! | `ping`, `fair` | signs of life; waiting for two things without chance |
 
-mod call;
 mod client;
 mod fair;
 mod jobs;

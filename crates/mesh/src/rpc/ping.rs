@@ -9,10 +9,10 @@ use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt};
 
 use crate::limits::LaneLimits;
 use crate::stats::Stats;
-use crate::wire::cut::CutReason;
 use crate::wire::frame::{Frame, Kind};
 use crate::wire::outbox::Outbox;
 use crate::wire::reader::{FrameReader, ReadError};
+use crate::wire::refusal::CutReason;
 use crate::wire::writer::WriteEnd;
 
 /// A farewell that is not written in this time is not written at all.

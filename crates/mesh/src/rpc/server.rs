@@ -17,11 +17,10 @@ use crate::rpc::fair::first_of;
 use crate::rpc::jobs::Jobs;
 use crate::rpc::ping::{ConnectionEnd, farewell, goodbye, linger, watch_silence};
 use crate::stats::Stats;
-use crate::wire::cut::CutReason;
 use crate::wire::frame::{Frame, Kind};
 use crate::wire::outbox::{Outbox, PushError};
 use crate::wire::reader::FrameReader;
-use crate::wire::refused::{RefusedBody, RefusedClass};
+use crate::wire::refusal::{CutReason, RefusedBody, RefusedClass};
 use crate::wire::writer::write_all;
 
 /// What a served connection is given from outside.

@@ -24,10 +24,9 @@ use crate::network::BoxedStream;
 use crate::rpc::{ConnectionEnd, RequestClient, Serving, serve};
 use crate::stats::Stats;
 use crate::testing::admitted_pair;
-use crate::wire::cut::CutReason;
 use crate::wire::frame::{Frame, Kind};
 use crate::wire::reader::FrameReader;
-use crate::wire::refused::{RefusedBody, RefusedClass};
+use crate::wire::refusal::{CutReason, RefusedBody, RefusedClass};
 
 const HOUR: Duration = Duration::from_secs(3600);
 

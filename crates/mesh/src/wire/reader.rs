@@ -7,8 +7,8 @@ use bytes::BytesMut;
 use tokio::io::{AsyncRead, AsyncReadExt};
 
 use crate::stats::Stats;
-use crate::wire::cut::CutReason;
 use crate::wire::frame::{Frame, FrameError, decode};
+use crate::wire::refusal::CutReason;
 
 /// Large enough that a burst of small frames costs one read.
 const BUFFER_BYTES: usize = 64 * 1024;

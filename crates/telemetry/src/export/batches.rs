@@ -9,7 +9,7 @@ use tokio::time::{Instant, sleep_until};
 use tokio_util::sync::CancellationToken;
 
 use super::Sink;
-use crate::counters::{Counters, add};
+use crate::telemetry::{Counters, add};
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Limits {

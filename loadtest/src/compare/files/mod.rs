@@ -1,7 +1,11 @@
 //! Files: one of 1 GiB, and two thousand of 4 and of 64 KiB, by the same clients (curl; sftp for OpenSSH) from the same sources.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `nginx`, `openssh`, `processes` | the rivals' servers |
+//! | `curl`, `sftp`, `sources` | the clients, and what they send |
 
 mod curl;
-mod daemon;
 mod nginx;
 mod openssh;
 mod processes;

@@ -10,7 +10,7 @@ use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair};
 use tokio::process::Command;
 
 use super::curl::Curl;
-use super::daemon::Daemon;
+use super::processes::Daemon;
 use super::{FileServer, Processes, Upload};
 
 pub(super) struct Nginx {

@@ -8,7 +8,7 @@ use anyhow::{Context, Result};
 use flotilla_local::free_base_port;
 use tokio::process::Command;
 
-use super::daemon::Daemon;
+use super::processes::Daemon;
 use super::sftp::{Manner, Sftp, make_key};
 use super::{FileServer, Processes, Upload};
 

@@ -2,14 +2,14 @@
 //!
 //! | file | what is in it |
 //! |---|---|
-//! | `copies.rs` | folders copied and put back |
-//! | `damage.rs` | a damaged log, a lost disk |
-//! | `faults.rs` | nodes killed, frozen, cut off, with a wrong clock; silent name servers |
-//! | `marks.rs` | what was done when, for the report |
-//! | `members.rs` | nodes that join and leave |
-//! | `orders.rs` | what an administrator changes while all goes on |
-//! | `processes.rs` | nodes stopped, started, upgraded, and waited for |
-//! | `upgrades.rs` | the way back from an upgrade, its end, and what must wait for that |
+//! | `copies` | folders copied and put back |
+//! | `damage` | a damaged log, a lost disk |
+//! | `faults` | nodes killed, frozen, cut off, with a wrong clock; silent name servers |
+//! | `marks` | what was done when, for the report |
+//! | `members` | nodes that join and leave |
+//! | `orders` | what an administrator changes while all goes on |
+//! | `processes` | nodes stopped, started, upgraded, and waited for |
+//! | `upgrades` | the way back from an upgrade, its end, and what must wait for that |
 
 mod copies;
 mod damage;

@@ -1,4 +1,9 @@
 //! Alerts, dashboard and runbooks: that they speak of what there is, and lead to each other.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `catalogue`, `promql` | series that exist, and series that an expression uses |
+//! | `rules`, `dashboard`, `runbooks`, `commands` | checks of the files of that name |
 
 mod catalogue;
 mod commands;

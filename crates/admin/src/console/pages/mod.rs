@@ -1,4 +1,14 @@
 //! The pages, one module each.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `overview`, `attention`, `search`, `statistics` | the start page, and ways into the others |
+//! | `files`, `file`, `quarantine`, `activity` | file tracking, and what partners did |
+//! | `queue`, `event`, `bulk`, `control`, `schedules` | events, the nodes that work on them, and schedules |
+//! | `accounts`, `groups`, `routes`, `integrations`, `services` | partners, their routes, and the company's systems |
+//! | `setup`, `cluster`, `parameters`, `certificates`, `secret` | the cluster and its keys |
+//! | `doctor`, `log`, `audit` | diagnostics and logs |
+//! | `administrators`, `login`, `sign_on`, `password`, `second_factor` | administrators and their logins |
 
 mod accounts;
 mod activity;

@@ -5,8 +5,7 @@ use askama::Template;
 use flotilla_client::api::{IntegrationCheck, IntegrationRequest, IntegrationView, Password, Service};
 use flotilla_model::Integration;
 
-use crate::console::form::filled;
-use crate::console::settings_form::SettingsForm;
+use crate::console::form::{SettingsForm, filled};
 use crate::console::{Answer, Form, Frame, Section, Visitor, page};
 use crate::error::ApiError;
 

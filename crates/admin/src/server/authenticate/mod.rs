@@ -1,4 +1,10 @@
 //! Who is asking, and whether they may.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `caller` | who asks |
+//! | `password`, `session`, `certificate` | the ways to show it |
+//! | `extract`, `scope` | guards of handlers, and the accounts that a caller may see |
 
 mod caller;
 mod certificate;

@@ -9,7 +9,7 @@ use flotilla_config::parameters::{Kind, find};
 use serde::Deserialize;
 
 use crate::console::form::filled;
-use crate::console::{Answer, Form, Frame, Section, Visitor, filters, page, see_other, units};
+use crate::console::{Answer, Form, Frame, Section, Visitor, filters, page, see_other};
 use crate::error::ApiError;
 use crate::resources::parameters;
 use crate::server::{Body, Precondition};
@@ -43,7 +43,7 @@ struct ParametersPage {
 
 impl ParametersPage {
     fn shown(&self, row: &ParameterView, value: &str) -> String {
-        units::shown(value, &row.unit)
+        filters::shown(value, &row.unit)
     }
 }
 
@@ -122,11 +122,11 @@ struct ParameterPage {
 
 impl ParameterPage {
     fn shown(&self, value: &str) -> String {
-        units::shown(value, &self.parameter.unit)
+        filters::shown(value, &self.parameter.unit)
     }
 
     fn allowed(&self) -> String {
-        units::range(&self.parameter.range, &self.parameter.unit)
+        filters::range(&self.parameter.range, &self.parameter.unit)
     }
 }
 
@@ -157,7 +157,7 @@ async fn change(Form { visitor, fields }: Form<Change>, name: web::Path<String>)
         let parameter = find(&path)
             .filter(|found| error.field.as_deref() == Some("value") && matches!(found.kind, Kind::Integer { .. }));
         let Some(parameter) = parameter else { return Err(error.into()) };
-        let allowed = units::range(&parameter.range(), parameter.unit.symbol());
+        let allowed = filters::range(&parameter.range(), parameter.unit.symbol());
         return Err(ApiError::invalid("value", format!("Enter {allowed}")).into());
     }
     Ok(see_other(&format!("{PATH}/{path}?done={done}")))

@@ -4,8 +4,7 @@ use flotilla_client::api::{Action, RouteView, StepChange, StepView};
 use flotilla_config::parse_milliseconds;
 
 use super::arguments;
-use crate::console::form::filled;
-use crate::console::settings_form::SettingsForm;
+use crate::console::form::{SettingsForm, filled};
 use crate::error::ApiError;
 use crate::resources::steps::at_step;
 
