@@ -8,7 +8,7 @@ use flotilla_model::{AcmeCertificate, AcmeChange, AcmeIssue, Command};
 use super::core::{AcmeConfig, AcmeCore, Effect};
 use super::status::AcmeStatus;
 use crate::failover::Beats;
-use crate::ports::{CertificateOrders, Changes, Clock, OrderRefusal, RaftControl, ReplicatedLog, calmed};
+use crate::ports::{CertificateOrders, Changes, Clock, OrderRefusal, RaftControl, ReplicatedLog, settings_changes};
 use crate::supervision::{ActorHandle, Cause, Ctx, Policy, SpawnError, Supervised, Supervisor};
 use crate::ticker::clock_error_ms;
 
@@ -104,7 +104,7 @@ impl Supervised for AcmeActor {
     }
 
     fn changes(&self) -> Vec<Changes> {
-        vec![calmed(self.ports.log.changes())]
+        vec![settings_changes(&self.ports.log)]
     }
 }
 

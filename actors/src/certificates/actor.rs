@@ -8,10 +8,12 @@ use flotilla_model::{Command, NodeId};
 use tokio::sync::watch;
 
 use super::core::{CertificatesConfig, CertificatesCore, Effect};
+use super::expiry::Warning;
 use super::status::CertificatesStatus;
-use super::warning::Warning;
 use crate::failover::Beats;
-use crate::ports::{Changes, Clock, CredentialReport, CredentialStore, ReplicatedLog, Trust, calmed, changes};
+use crate::ports::{
+    Changes, Clock, CredentialReport, CredentialStore, ReplicatedLog, Trust, changes, settings_changes,
+};
 use crate::supervision::{ActorHandle, Cause, Ctx, Policy, SpawnError, Supervised, Supervisor};
 use crate::ticker::clock_error_ms;
 
@@ -174,7 +176,7 @@ impl Supervised for CertificatesActor {
     }
 
     fn changes(&self) -> Vec<Changes> {
-        vec![calmed(self.ports.log.changes()), changes(self.ports.store_changed.clone())]
+        vec![settings_changes(&self.ports.log), changes(self.ports.store_changed.clone())]
     }
 }
 

@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use super::warning::Warning;
+use super::expiry::Warning;
 use crate::ports::CredentialReport;
 
 /// The status of the certificates actor. Totals are of the running incarnation.

@@ -14,6 +14,8 @@ use crate::supervision::{ActorHandle, Cause, Ctx, Policy, SpawnError, Supervised
 
 /// Checkpoints are compared this often when nothing is written.
 const TICK: Duration = Duration::from_secs(1);
+/// While the log grows: often enough to see nearly every checkpoint.
+const LOOK_EVERY: Duration = Duration::from_millis(100);
 
 /// What config sync is joined with.
 #[derive(Clone)]
@@ -69,7 +71,7 @@ impl Supervised for ConfigSyncActor {
     }
 
     fn changes(&self) -> Vec<Changes> {
-        vec![calmed(self.ports.log.changes())]
+        vec![calmed(self.ports.log.changes(), LOOK_EVERY)]
     }
 }
 

@@ -1,29 +1,40 @@
 //! Fewer changes for actors that need not follow every entry of the log.
 
+use std::sync::Arc;
 use std::time::Duration;
 
-use flotilla_log::Changes;
+use flotilla_log::{Changes, ReplicatedLog};
 use futures::{FutureExt, StreamExt};
 use tokio::time::Instant;
 
 /// Between two looks of an actor that need not follow every entry of the log.
 const CALM: Duration = Duration::from_millis(20);
 
-/// The first change at once, and after it at most one each [`CALM`]. Under load every entry of the log is a change; who acts
+/// The first change at once, and after it at most one each `calm`. Under load every entry of the log is a change; who acts
 /// on rare ones would otherwise be woken thousands of times a second for nothing.
-pub(crate) fn calmed(changes: Changes) -> Changes {
-    Box::pin(futures::stream::unfold((changes.fuse(), Instant::now()), async |(mut changes, calm_until)| {
+pub(crate) fn calmed(changes: Changes, calm: Duration) -> Changes {
+    Box::pin(futures::stream::unfold((changes.fuse(), Instant::now()), move |(mut changes, calm_until)| async move {
         changes.next().await?;
         if Instant::now() < calm_until {
             tokio::time::sleep_until(calm_until).await;
             // One turn of the actor covers all changes up to now.
             let _ = changes.next().now_or_never();
         }
-        Some(((), (changes, Instant::now() + CALM)))
+        Some(((), (changes, Instant::now() + calm)))
     }))
 }
 
-/// The same, but for changes that are urgent, which come at once.
+/// Changes of the cluster's [settings](flotilla_model::State::settings_digest) only. The actor sees all others at its next tick.
+pub(crate) fn settings_changes(log: &Arc<dyn ReplicatedLog>) -> Changes {
+    let (changes, log) = (calmed(log.changes(), CALM), Arc::clone(log));
+    let mut seen = None;
+    Box::pin(changes.filter(move |()| {
+        let digest = log.view().state.settings_digest();
+        std::future::ready(seen.replace(digest) != Some(digest))
+    }))
+}
+
+/// At most one change each [`CALM`], except for urgent ones, which come at once.
 pub(crate) fn calmed_unless(changes: Changes, is_urgent: impl Fn() -> bool + Send + 'static) -> Changes {
     Box::pin(futures::stream::unfold(
         (changes, is_urgent, Instant::now()),
@@ -42,15 +53,17 @@ pub(crate) fn calmed_unless(changes: Changes, is_urgent: impl Fn() -> bool + Sen
 
 #[cfg(test)]
 mod tests {
-    use flotilla_log::changes;
+    use flotilla_log::{MemoryLog, changes};
+    use flotilla_model::Command;
     use tokio::sync::watch;
 
     use super::*;
+    use crate::testing::Cluster;
 
     #[tokio::test(start_paused = true)]
     async fn many_changes_are_one_and_the_last_is_not_lost() {
         let sender = watch::Sender::new(0);
-        let mut calm = calmed(changes(sender.subscribe()));
+        let mut calm = calmed(changes(sender.subscribe()), CALM);
         let start = tokio::time::Instant::now();
         sender.send_replace(1);
         calm.next().await.unwrap();
@@ -64,6 +77,26 @@ mod tests {
         assert!(nothing_more.is_err(), "one item stands for all of them");
         drop(sender);
         assert!(calm.next().await.is_none());
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn only_a_change_of_settings_is_reported() {
+        let log = Arc::new(MemoryLog::new(Cluster::new(1).view));
+        let mut settings = settings_changes(&(log.clone() as Arc<dyn ReplicatedLog>));
+        let mut is_reported = async || tokio::time::timeout(CALM * 10, settings.next()).await.is_ok();
+        log.apply(Command::Tick { now_ms: 1 });
+        assert!(is_reported().await, "the first change");
+        log.apply(Command::Tick { now_ms: 2 });
+        assert!(!is_reported().await);
+        log.apply(Command::SetParameter {
+            name: "Files.replicas".into(),
+            node: None,
+            value: Some("3".into()),
+            expected_version: None,
+            changed_by: "ann".into(),
+            now_ms: 3,
+        });
+        assert!(is_reported().await);
     }
 
     #[tokio::test(start_paused = true)]

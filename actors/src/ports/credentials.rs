@@ -1,8 +1,10 @@
-//! The node's TLS credentials as the certificates actor sees them.
+//! The node's TLS credentials, certificates from public CAs and the cluster secrets, as the actors see them.
 
 use async_trait::async_trait;
 use flotilla_config::parameters::TlsPort;
-use flotilla_model::{Authority, CertificateRecord, NodeId};
+use flotilla_model::{
+    AcmeCertificate, AcmeIssue, Authority, CertificateRecord, Command, NodeId, SecretRotation, State,
+};
 use serde::Serialize;
 
 /// Whom to trust and which certificate to show.
@@ -104,4 +106,39 @@ pub trait CredentialStore: Send + Sync + 'static {
 
     /// Reads the store. The CAs of `trust` are those that issuers are looked for among.
     async fn stored(&self, trust: Trust) -> Result<StoredCredentials, String>;
+}
+
+/// An order that came to nothing.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct OrderRefusal {
+    /// In the CA's words, as far as it said something.
+    pub reason: String,
+    /// For how long the CA asks to be left alone.
+    pub retry_after_ms: Option<u64>,
+}
+
+/// Orders certificates, and puts them into this node's store.
+#[async_trait]
+pub trait CertificateOrders: Send + Sync + 'static {
+    /// Carries out one order. When it returns without a refusal, the log has the certificate.
+    async fn order(&self, alias: String, wanted: AcmeCertificate) -> Result<(), OrderRefusal>;
+
+    /// Puts a certificate with its key into this node's store, in place of the former one of this alias.
+    async fn install(&self, alias: String, issue: AcmeIssue) -> Result<(), String>;
+}
+
+/// The secrets on disk and in force.
+#[async_trait]
+pub trait SecretStore: Send + Sync + 'static {
+    /// Fingerprint of the secret for what is made now, and of the one that is accepted besides it.
+    fn in_force(&self) -> (String, Option<String>);
+
+    /// Opens the new secret, puts it on disk and into force; the old one stays accepted.
+    async fn adopt(&self, rotation: SecretRotation) -> Result<(), String>;
+
+    /// Accepts the former secret no longer.
+    async fn retire(&self) -> Result<(), String>;
+
+    /// What seals the values of the state anew that are sealed under another secret than the current one.
+    fn seal_anew(&self, state: &State) -> Result<Vec<Command>, String>;
 }

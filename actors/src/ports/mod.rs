@@ -1,7 +1,13 @@
 //! What the actors need from the rest of the node: traits and plain facts, joined with the real things in `crates/node`
 //! and with fakes in tests.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `raft`, `mesh`, `changes` | consensus, links to other nodes, and wake-ups by the log |
+//! | `credentials` | certificates and cluster secrets |
+//! | `work`, `fence` | runs of steps, and their stop without a majority |
+//! | `clock`, `cpu` | time, and the load of the machine |
 
-mod acme;
 mod changes;
 mod clock;
 mod cpu;
@@ -9,18 +15,18 @@ mod credentials;
 mod fence;
 mod mesh;
 mod raft;
-mod secrets;
 mod work;
 
-pub use acme::{CertificateOrders, OrderRefusal};
-pub(crate) use changes::{calmed, calmed_unless};
+pub(crate) use changes::{calmed, calmed_unless, settings_changes};
 pub use clock::{Clock, Now, SystemClock};
 pub use cpu::CpuLoad;
-pub use credentials::{CredentialReport, CredentialStore, OwnAuthority, StoredCertificate, StoredCredentials, Trust};
+pub use credentials::{
+    CertificateOrders, CredentialReport, CredentialStore, OrderRefusal, OwnAuthority, SecretStore, StoredCertificate,
+    StoredCredentials, Trust,
+};
 pub(crate) use fence::taken_after_ms;
 pub use fence::{Fence, Fenced, closes_after_ms};
 pub use flotilla_log::{Applied, Changes, ProposalError, ReplicatedLog, View, changes};
 pub use mesh::{Fitness, FitnessSource, Heartbeat, LinkLevel, LinkView, MeshLinks, MeshListener, Peer};
 pub use raft::{Checkpoint, RaftControl, RaftFailure, RaftStatus};
-pub use secrets::SecretStore;
 pub use work::{Progress, StepRunner, WorkOutcome};

@@ -7,7 +7,7 @@ use flotilla_model::{Command, NodeId, Rejection};
 
 use super::core::{Effect, RotationCore};
 use super::status::RotationStatus;
-use crate::ports::{Changes, Clock, RaftControl, ReplicatedLog, SecretStore, calmed};
+use crate::ports::{Changes, Clock, RaftControl, ReplicatedLog, SecretStore, settings_changes};
 use crate::supervision::{ActorHandle, Cause, Ctx, Policy, SpawnError, Supervised, Supervisor};
 
 /// For what came to nothing; changes wake it at once.
@@ -115,7 +115,7 @@ impl Supervised for RotationActor {
     }
 
     fn changes(&self) -> Vec<Changes> {
-        vec![calmed(self.ports.log.changes())]
+        vec![settings_changes(&self.ports.log)]
     }
 }
 

@@ -14,8 +14,8 @@ use tokio_util::task::TaskTracker;
 
 use crate::awaited::Awaited;
 use crate::config::Config;
+use crate::election;
 use crate::election::Contact;
-use crate::failover;
 use crate::log::LogStore;
 use crate::machine::Checkpoint;
 use crate::membership::{self, MembershipError};
@@ -217,7 +217,7 @@ impl Consensus {
     pub async fn suspect_dead(&self, primary: NodeId, next: Option<NodeId>) {
         let inner = &self.inner;
         let may_stand = inner.right.is_full();
-        failover::suspect_dead(&inner.raft, &inner.contact, inner.config.node, may_stand, primary, next).await;
+        election::suspect_dead(&inner.raft, &inner.contact, inner.config.node, may_stand, primary, next).await;
     }
 
     /// Hands the leadership over. On the primary; returns when the hand-over has begun.

@@ -1,17 +1,23 @@
-//! Elections in promotion order.
+//! Elections in promotion order, and what survivors do when the primary is dead.
 //!
 //! openraft's own timer is the same for all voters, and is what remains when this fails. This one goes off earlier, and
 //! the earlier the lower a node's rank, so that the first healthy node in promotion order usually stands alone. Pre-vote
 //! keeps a node that cannot win from disturbing anybody. A peer known to be dead is not waited for at all.
 //!
 //! openraft's clock runs only while no leader is heard: it would wake an idle node fifteen times a second to find that one is.
+//!
+//! Raft dissertation, 4.2.3: an election that the leader has authorized need not wait for its lease. A leader that is known
+//! to be dead cannot object: each survivor voids the lease for itself, and the next in promotion order stands at once,
+//! with the mark that makes voters without evidence grant it as well. A wrong suspicion costs an election, no more.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::time::Duration;
 
+use flotilla_model::NodeId;
 use openraft::ServerState;
 use openraft::async_runtime::WatchReceiver;
+use openraft::raft::TransferLeaderRequest;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::time::Instant;
@@ -142,5 +148,50 @@ pub(crate) async fn stand_in_order(
         // The next try is as far away as if a leader had been heard just now.
         *contact.heard.lock() = Instant::now();
         jitter = Duration::from_millis(random_below(JITTER_MS));
+    }
+}
+
+/// `may_stand`: whether this node may be the next one.
+pub(crate) async fn suspect_dead(
+    raft: &Raft,
+    contact: &Contact,
+    node: NodeId,
+    may_stand: bool,
+    primary: NodeId,
+    next: Option<NodeId>,
+) {
+    let (vote, leader) = {
+        let metrics = raft.server_metrics();
+        let metrics = metrics.borrow_watched();
+        (metrics.vote, metrics.current_leader.map(NodeId))
+    };
+    let is_primary = vote.committed && vote.leader_id.voted_for == primary.0 && leader == Some(primary);
+    if !is_primary || primary == node {
+        return;
+    }
+    tracing::info!(%primary, ?next, "the primary is known to be dead");
+    // If the next one cannot win, the others follow in their order.
+    contact.suspect();
+    let successor = next.filter(|next| *next != node || may_stand).unwrap_or(primary);
+    let request = TransferLeaderRequest::new(vote, successor.0, None);
+    match raft.handle_transfer_leader(request).await {
+        Ok(Ok(())) => {}
+        Ok(Err(refusal)) => tracing::info!(%refusal, "not the time to succeed the primary at once"),
+        Err(stopped) => tracing::info!(%stopped, "cannot succeed the primary"),
+    }
+}
+
+/// Waits until another node than these leads, as far as this node knows. A former primary may be frozen, and a call to it would only time out.
+pub(crate) async fn succeeded<const N: usize>(raft: &Raft, former: [NodeId; N]) {
+    let mut metrics = raft.server_metrics();
+    loop {
+        let leader = metrics.borrow_and_update().current_leader.map(NodeId);
+        if leader.is_some_and(|leader| !former.contains(&leader)) {
+            return;
+        }
+        if metrics.changed().await.is_err() {
+            // Raft has stopped; whoever waits notices that elsewhere.
+            std::future::pending::<()>().await;
+        }
     }
 }

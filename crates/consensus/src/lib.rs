@@ -1,4 +1,16 @@
 //! One replicated log under the state of the cluster: openraft, its storage, and the road that all writes climb.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `consensus`, `replicated_log`, `status`, `config`, `start` | the handle, and how it is built |
+//! | `propose`, `batch`, `read`, `awaited` | writes and linearizable reads |
+//! | `log`, `disk`, `entry_codec` | the log on disk |
+//! | `machine`, `state_machine`, `payloads` | applying entries, and where their data lies |
+//! | `snapshot`, `compaction`, `begin`, `replace` | snapshots, and states from a backup or from another node |
+//! | `election`, `heartbeat`, `membership`, `restored` | who leads and who votes |
+//! | `transport`, `network`, `wire`, `pieces` | messages between nodes |
+//! | `types`, `runtime` | what openraft is built with |
+//! | `sim`, `conformance` | simulated disks and networks; openraft's tests of storage |
 
 mod awaited;
 mod batch;
@@ -9,7 +21,6 @@ mod consensus;
 pub mod disk;
 mod election;
 mod entry_codec;
-mod failover;
 mod heartbeat;
 mod log;
 mod machine;
@@ -28,7 +39,6 @@ mod snapshot;
 mod start;
 mod state_machine;
 mod status;
-mod succession;
 mod transport;
 mod types;
 mod wire;

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, timeout_at};
 
 use crate::awaited::Awaited;
-use crate::succession::succeeded;
+use crate::election::succeeded;
 use crate::transport::{Lane, Transport};
 use crate::types::Raft;
 use crate::wire::{self, Kind, Refusal};

@@ -11,8 +11,8 @@ use bytes::{Buf, Bytes};
 
 use crate::buffer::{Buffer, BufferPool, SMALLEST_BUFFER};
 
-/// Beyond this a chunk makes no transfer faster.
-const CHUNK_BYTES_MAX: usize = 512 << 10;
+/// The longest chunk of the mesh. With half of it, a large upload is about a tenth slower.
+const CHUNK_BYTES_MAX: usize = 1 << 20;
 /// A chunk filled sooner than this is doubled.
 const FAST: Duration = Duration::from_millis(20);
 /// A chunk that took longer than this is halved.

@@ -9,6 +9,16 @@
 //! - [`Replicator`] is the port to other nodes; [`FileService`] is its other end.
 //!
 //! This crate knows no protocol, no actor and no state beyond ids.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `files`, `config`, `counters` | the handle, its settings and figures |
+//! | `upload`, `chunker`, `fan_out`, `copies` | an upload, from its body to confirmed copies |
+//! | `download` | reads from whichever node has a copy |
+//! | `replicator` | blobs to and from other nodes |
+//! | `repair`, `scrub`, `rate`, `probe` | care in the background |
+//! | `store` | the local disk |
+//! | `buffer`, `stream`, `faults` | memory, streams, and failures for tests |
 
 mod buffer;
 mod chunker;
@@ -25,7 +35,6 @@ mod rate;
 mod repair;
 mod replicator;
 mod scrub;
-mod service;
 mod store;
 mod stream;
 mod upload;
@@ -41,9 +50,8 @@ pub use flotilla_model::{BlobId, NodeId, Sha256};
 pub use probe::DiskProbe;
 pub use rate::{Pace, RateLimiter};
 pub use repair::Repaired;
-pub use replicator::{ObjectSource, Replicator};
+pub use replicator::{FileService, ObjectSource, Replicator};
 pub use scrub::{ScrubReport, SweepReport};
-pub use service::FileService;
 pub use store::{BlobReader, BlobStat, BlobStore, BlobWriter, CompactionReport, Remains};
 pub use stream::{BlobDigest, ByteRange, ChunkStream, Seal, collect};
 pub use upload::{GATHERED_MAX, StoredBlob, UploadRequest};

@@ -92,7 +92,7 @@ impl Sha256 {
 
 impl fmt::Display for Sha256 {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.iter().try_for_each(|byte| write!(formatter, "{byte:02x}"))
+        self.0.as_chunks().0.iter().try_for_each(|half| write!(formatter, "{:032x}", u128::from_be_bytes(*half)))
     }
 }
 

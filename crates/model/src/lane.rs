@@ -1,4 +1,4 @@
-//! Lanes: events of one lane wait for each other, lanes share the workers by weight.
+//! Lanes: events of one lane wait for each other, urgent ones first. Lanes share the workers by weight.
 //!
 //! Stride scheduling (Waldspurger and Weihl, 1995): each lane has a *pass*; the lane with the lowest is served next, and
 //! each event served raises it by a stride that is inverse to the lane's weight.
@@ -144,5 +144,41 @@ impl State {
                 totals.cancelled += counted.cancelled;
             });
         }
+    }
+}
+
+/// 0 to 9; higher ones go first. Between lanes it counts for nothing: a lane's share is its weight.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
+#[serde(transparent)]
+pub struct Priority(u8);
+
+impl Priority {
+    pub const MAX: u8 = 9;
+
+    /// `None` beyond [`Priority::MAX`].
+    pub fn new(value: u8) -> Option<Self> {
+        (value <= Self::MAX).then_some(Self(value))
+    }
+
+    pub fn value(self) -> u8 {
+        self.0
+    }
+
+    /// Ascending order of urgency's opposite: the key of the ready index.
+    pub(crate) fn rank(self) -> u8 {
+        Self::MAX - self.0
+    }
+}
+
+impl Default for Priority {
+    fn default() -> Self {
+        Self(4)
+    }
+}
+
+impl<'de> Deserialize<'de> for Priority {
+    fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let value = u8::deserialize(deserializer)?;
+        Self::new(value).ok_or_else(|| serde::de::Error::custom("a priority is 0 to 9"))
     }
 }

@@ -2,20 +2,32 @@
 //!
 //! [`State::apply`] is deterministic: time, ids and randomness come in the command. Every node applies the same commands
 //! in the same order and ends with the same [`State::digest`]. There is no I/O, no clock and no async here.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `command`, `outcome`, `apply` | commands, their answers, and what they do |
+//! | `state`, `table`, `ordered_map`, `shared`, `snapshot`, `formats`, `invariants` | the state, its bytes and its rules |
+//! | `member`, `trust`, `acme`, `former_cluster` | members and their certificates |
+//! | `party`, `account_option`, `ssh`, `partner_session`, `integration` | accounts, routes, parameters, and the company's systems |
+//! | `login`, `access`, `request` | logins and requests of administrators |
+//! | `file`, `folder`, `file_tree`, `shared_folder`, `lock`, `temporary_names`, `upload` | the name space |
+//! | `contents`, `recount` | contents and their copies |
+//! | `event`, `new_event`, `payload`, `lane`, `queue`, `deduplication`, `journal` | the event queue |
+//! | `work`, `route_run`, `action`, `selector`, `webhook` | steps and their runs |
+//! | `transfer`, `activity`, `audit`, `audit_chain`, `feed` | logs |
+//! | `ids`, `names`, `mix`, `planted` | identifiers, checked names, mixed numbers, bugs for the simulation |
 
+mod access;
 mod account_option;
 mod acme;
 mod action;
 mod activity;
-mod administrator_certificate;
-mod api_token;
 mod apply;
 mod audit;
 mod audit_chain;
 mod command;
 mod contents;
 mod deduplication;
-mod delegation;
 mod event;
 mod feed;
 mod file;
@@ -41,7 +53,6 @@ mod party;
 mod payload;
 #[cfg(feature = "planted-bugs")]
 mod planted;
-mod priority;
 mod queue;
 mod recount;
 mod request;
@@ -60,14 +71,15 @@ mod upload;
 mod webhook;
 mod work;
 
+pub use access::AdministratorCertificate;
+pub use access::ApiToken;
+pub use access::Delegation;
 pub use account_option::{AccountOption, AccountOptions, FolderRights, PartnerGroup, Right};
 pub use acme::{
     AcmeAnswer, AcmeCertificate, AcmeChallenge, AcmeChange, AcmeExternalAccount, AcmeFailure, AcmeIssue, AcmeSettings,
 };
 pub use action::ActionKind;
 pub use activity::{Activity, ActivityKind};
-pub use administrator_certificate::AdministratorCertificate;
-pub use api_token::ApiToken;
 pub use apply::{
     CLOCK_TOLERANCE_MS, Firing, NewHome, ObjectChange, QuarantinedFile, REST_MS, Schedule, ScheduleRun, StoredObject,
 };
@@ -78,7 +90,6 @@ pub use command::{
 };
 pub use contents::{CarriedContent, Contents};
 pub use deduplication::RememberedKey;
-pub use delegation::Delegation;
 pub use event::{
     EventHeader, EventKind, EventOptions, EventRecord, EventState, EventTable, FileSubject, Lease, OfEvent, Subject,
 };
@@ -92,7 +103,7 @@ pub use ids::{BlobId, EventId, LaneId, NodeId, SessionId, Sha256, TransferId, Wo
 pub use integration::{DirectoryPerson, DirectoryRefusals, Integration};
 pub use invariants::Violation;
 pub use journal::{EventEnd, Journal, JournalEntry, JournalHeader};
-pub use lane::{Lane, LaneCounts, LaneTotals};
+pub use lane::{Lane, LaneCounts, LaneTotals, Priority};
 pub use lock::{Lock, LockToken};
 pub use login::{FactorProof, FailedLogins, LoginFailures, LoginSession, LoginSessionId, SecondFactor};
 pub use member::{Authority, Cluster, JoinToken, Leaving, Member, MemberRole};
@@ -104,7 +115,6 @@ pub use party::{Account, Administrator, AdministratorRole, Parameter, ParameterV
 pub use payload::{Payload, PayloadFile, WeakPayload};
 #[cfg(feature = "planted-bugs")]
 pub use planted::PlantedBug;
-pub use priority::Priority;
 pub use queue::{QueueBounds, QueueStatistics, Room};
 pub use request::RememberedRequest;
 pub use route_run::{FetchedFile, Inputs, RUN_FILES_MAX, RemoteFate, RunChange, RunFailure, StepProgress, WorkFile};

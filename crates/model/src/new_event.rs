@@ -2,9 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::lane::Priority;
 use crate::names::{EventKey, KindName};
 use crate::payload::Payload;
-use crate::priority::Priority;
 
 /// An event that an application publishes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -6,8 +6,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::action::ActionKind;
 use crate::ids::NodeId;
+use crate::lane::Priority;
 use crate::names::{AccountName, LaneName};
-use crate::priority::Priority;
 use crate::selector::Selector;
 use crate::state::State;
 use crate::webhook::WebhookOption;

@@ -2,16 +2,14 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::access::{AdministratorCertificate, ApiToken, Delegation};
 use crate::account_option::{AccountOption, PartnerGroup};
 use crate::acme::AcmeCertificate;
 use crate::activity::Activity;
-use crate::administrator_certificate::AdministratorCertificate;
-use crate::api_token::ApiToken;
 use crate::apply::{QuarantinedFile, Schedule, StoredObject};
 use crate::audit::{AuditId, AuditRecord};
 use crate::contents::Contents;
 use crate::deduplication::RememberedKey;
-use crate::delegation::Delegation;
 use crate::event::{EventRecord, EventTable};
 use crate::feed::FeedEntry;
 use crate::file_tree::FileTree;
@@ -31,7 +29,7 @@ use crate::recount::Recount;
 use crate::request::RememberedRequest;
 use crate::route_run::{FetchedFile, RouteRun, WorkFile};
 use crate::ssh::{PartnerFactor, SshHostKey, SshKey};
-use crate::table::Table;
+use crate::table::{Table, row_digest};
 use crate::transfer::Transfer;
 use crate::trust::{CertificateRecord, Revocation, SecretRotation, StoppedTm};
 use crate::upload::{PartialUpload, UploadId};
@@ -274,8 +272,8 @@ impl State {
 
     /// The value in force on `node`: its own, or the cluster's, or none (the catalogue's default).
     pub fn parameter(&self, name: &str, node: Option<NodeId>) -> Option<&Parameter> {
-        let own = node.and_then(|node| self.parameters.get(&(name.to_owned(), Some(node))));
-        own.or_else(|| self.parameters.get(&(name.to_owned(), None)))
+        let of = |node| self.parameters.find(|key| key.0.as_str().cmp(name).then(key.1.cmp(&node)));
+        node.and_then(|node| of(Some(node))).or_else(|| of(None))
     }
 
     /// A number that `apply` obeys. A value that is no number counts as not set: admission of values is the
@@ -359,6 +357,25 @@ impl State {
             hasher.write_u64(table);
         }
         hasher.finish()
+    }
+
+    /// Changes with the members, their keys and their settings, but not with files, events or time.
+    pub fn settings_digest(&self) -> u64 {
+        let digests = [
+            row_digest(&self.header.cluster, &self.header.servers),
+            self.members.digest(),
+            self.leaving.digest(),
+            self.parameters.digest(),
+            self.authorities.digest(),
+            self.certificates.digest(),
+            self.acme_certificates.digest(),
+            self.revocations.digest(),
+            self.secret_rotations.digest(),
+            self.routes.digest(),
+            self.kind_routes.digest(),
+            self.integrations.digest(),
+        ];
+        row_digest(&(), &digests)
     }
 
     fn table_digests(&self) -> [u64; 32] {

@@ -3,6 +3,7 @@
 //! The digest of a table is the wrapping sum of its rows' hashes, so it does not depend on the order of changes
 //! and each change costs the hash of one row. It is meant to catch two nodes that drift apart, not an attacker.
 
+use std::cmp::Ordering;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
@@ -67,6 +68,11 @@ impl<K: Ord + Clone + Hash, V: Clone + Hash> Table<K, V> {
 impl<K: Ord + Clone, V> Table<K, V> {
     pub fn get(&self, key: &K) -> Option<&V> {
         self.rows.get(key).map(|row| &**row)
+    }
+
+    /// The row whose key `order` finds equal: for keys that are costly to build.
+    pub(crate) fn find(&self, order: impl Fn(&K) -> Ordering) -> Option<&V> {
+        self.rows.find(order).map(|row| &**row)
     }
 
     /// The row itself, shared.

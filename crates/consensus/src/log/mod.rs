@@ -6,7 +6,7 @@
 //! | `operation`, `writer`, `pump` | writing: what is asked, how it is done, where it runs |
 //! | `blocks`, `spare` | the end of the file that is written, the next file |
 //! | `recovery`, `torn`, `sectors` | reading at start: a torn tail is cut, damage is refused |
-//! | `index`, `reader`, `store` | what openraft sees |
+//! | `index`, `reader`, `store`, `shared` | what openraft sees, and what it shares with the writer |
 //!
 //! Not here: snapshots and the state machine.
 

@@ -1,13 +1,14 @@
-//! A file that holds data of events among other things: a segment of the log, or a snapshot.
+//! Files that hold data of events: segments of the log, snapshots, and files without a name for what is read from other nodes.
 
-use std::io;
+use std::cell::Cell;
+use std::io::{self, Read, Write};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use flotilla_model::PayloadFile;
+use flotilla_model::{Payload, PayloadFile, WeakPayload};
 use parking_lot::Mutex;
 
-use crate::disk::{Aligned, BLOCK_BYTES, DiskFile, fill_at};
+use crate::disk::{Aligned, BLOCK_BYTES, Disk, DiskFile, fill_at};
 
 /// Snapshots and claims read one event after the other: so much is read for the next ones, too.
 const AHEAD_BYTES: u64 = 256 << 10;
@@ -94,5 +95,83 @@ impl Ahead {
             *self = Self { offset: self.end(), ..Self::default() };
         }
         Ok(())
+    }
+}
+
+/// The name until there is none.
+const NAME: &str = "payloads.spool";
+
+/// A file without a name for data that is read from elsewhere: a crash leaves nothing behind.
+pub(super) struct Spool<'a> {
+    reader: &'a mut dyn Read,
+    file: Arc<dyn DiskFile>,
+    kept: Arc<DataFile>,
+    length: u64,
+}
+
+impl<'a> Spool<'a> {
+    /// `total` counts what is read from files.
+    pub(super) fn new(disk: &dyn Disk, reader: &'a mut dyn Read, total: &Arc<AtomicU64>) -> io::Result<Self> {
+        drop(disk.create(NAME)?);
+        let opened = disk.open_direct(NAME);
+        disk.remove(NAME)?;
+        let file = opened?;
+        Ok(Self { reader, kept: Arc::new(DataFile::new(Arc::clone(&file), 0, total)), file, length: 0 })
+    }
+
+    /// What was read lies there, at its place in the whole.
+    pub(super) fn kept(&self) -> Arc<dyn PayloadFile> {
+        Arc::clone(&self.kept) as Arc<dyn PayloadFile>
+    }
+}
+
+impl Read for Spool<'_> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let count = self.reader.read(buffer)?;
+        self.file.write_at(self.length, &buffer[..count])?;
+        self.length += count as u64;
+        self.kept.grow_to(self.length);
+        Ok(count)
+    }
+}
+
+/// What will move, and where it will lie.
+#[derive(Default)]
+pub(crate) struct Moves(Vec<(WeakPayload, u64)>);
+
+impl Moves {
+    pub(crate) fn note(&mut self, payload: &Payload, offset: u64) {
+        self.0.push((payload.downgrade(), offset));
+    }
+
+    /// The file is complete, and stays as it is.
+    pub(crate) fn carry_out(self, file: &Arc<dyn PayloadFile>) {
+        self.0.iter().for_each(|(payload, offset)| payload.move_to(file, *offset));
+    }
+}
+
+/// Counts what goes through.
+pub(crate) struct Counted<'a, T> {
+    pub(crate) inner: T,
+    pub(crate) bytes: &'a Cell<u64>,
+}
+
+impl<T: Read> Read for Counted<'_, T> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let count = self.inner.read(buffer)?;
+        self.bytes.update(|bytes| bytes + count as u64);
+        Ok(count)
+    }
+}
+
+impl<T: Write> Write for Counted<'_, T> {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        let count = self.inner.write(bytes)?;
+        self.bytes.update(|before| before + count as u64);
+        Ok(count)
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        self.inner.flush()
     }
 }

@@ -13,9 +13,8 @@ use flotilla_model::{Command, Payload, PayloadFile, SnapshotError, State};
 use parking_lot::Mutex;
 
 use super::Counted;
-use super::file::DataFile;
+use super::file::{DataFile, Spool};
 use super::recent::Recent;
-use super::spool::Spool;
 use crate::disk::{Disk, DiskFile};
 use crate::log::LogReader;
 use crate::pieces::Pieces;

@@ -11,9 +11,9 @@ use tokio::time::{Instant, sleep, timeout_at};
 
 use super::search::find_primary;
 use super::{ForwardReply, ProposeError, WriteFailure, write};
+use crate::election::succeeded;
 use crate::machine::BatchReply;
 use crate::state_machine::Published;
-use crate::succession::succeeded;
 use crate::transport::{Lane, Transport, TransportError};
 use crate::types::{Payload, Raft};
 use crate::wire::{self, Kind};

@@ -58,6 +58,7 @@ pub enum ProposeError {
 
 impl ProposeError {
     /// Whether nothing has happened and nothing will, so that trying again cannot do it twice.
+    /// For tests.
     pub fn is_safe_to_retry(&self) -> bool {
         matches!(self, Self::NoPrimary | Self::Overloaded | Self::Shutdown)
     }

@@ -6,6 +6,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use flotilla_loops::Loops;
 use flotilla_model::Command;
+use futures::FutureExt;
 use tokio::sync::{Mutex, Notify, OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
 use tokio::time::{Instant, timeout_at};
 use tokio_util::sync::CancellationToken;
@@ -126,6 +127,8 @@ async fn group(
         next = left;
         let (dispatcher, answered) = (dispatcher.clone(), Arc::clone(&answered));
         sent = Instant::now();
+        // Only an answer from now on lets the next group leave early.
+        answered.notified().now_or_never();
         tasks.spawn(async move {
             // The semaphore is never closed.
             carry(proposals, dispatcher, slot.ok()).await;

@@ -1,4 +1,11 @@
 //! Three nodes in one process, over a network in memory, with a paused clock.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `harness`, `forged` | clusters, and messages made by hand |
+//! | `durability`, `real_disk`, `group_commit`, `snapshots`, `long_queue` | the log |
+//! | `failover`, `membership`, `restored`, `replace` | nodes that die, join, or come back with other data |
+//! | `hostile` | bad messages |
 
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
 

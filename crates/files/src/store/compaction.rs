@@ -5,15 +5,13 @@ use std::{fs::File, sync::Arc};
 use bytes::Bytes;
 use flotilla_model::BlobId;
 
-use super::{
-    appender::Entering,
-    blob_store::StoreParts,
-    index::Place,
-    load::remove_segment,
-    record::RecordHeader,
-    segment::{read_index, read_payload},
-    shared::Shared,
-};
+use super::appender::Entering;
+use super::blob_store::StoreParts;
+use super::index::Place;
+use super::open::remove_segment;
+use super::record::RecordHeader;
+use super::segment::{read_index, read_payload};
+use super::shared::Shared;
 use crate::{Counters, StoreError};
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -1,4 +1,13 @@
 //! Blobs on the local disk.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `blob_store`, `shared`, `open`, `layout`, `index` | the handle, the start, and where each blob is |
+//! | `writer`, `reader`, `at_work` | one blob in or out |
+//! | `appender`, `batch`, `active_segment`, `segment`, `record`, `compaction` | small blobs in segments |
+//! | `large_file`, `large_reader`, `checksums`, `read_lately`, `remains` | large blobs in files of their own |
+//! | `damaged`, `removed` | blobs that must not be read or stored |
+//! | `direct`, `directory_sync`, `free_space` | the file system |
 
 mod active_segment;
 mod appender;
@@ -15,7 +24,6 @@ mod index;
 mod large_file;
 mod large_reader;
 mod layout;
-mod load;
 mod open;
 mod read_lately;
 mod reader;

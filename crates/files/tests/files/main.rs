@@ -1,4 +1,11 @@
 //! The crate from outside: real disks, other nodes in memory.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `support` | stores, and replicators that can fail |
+//! | `store`, `model`, `space` | one disk |
+//! | `durability`, `crash`, `damage`, `care` | syncs, crashes, damage and repair |
+//! | `upload`, `download` | several nodes |
 
 // The helpers are tests too, though clippy cannot see it.
 #![allow(clippy::unwrap_used, reason = "a test may panic")]

@@ -1,8 +1,11 @@
 //! The cluster, its members, their CAs and the tokens to join.
+//!
+//! A member that is about to be removed claims no events and counts for no copies, so its contents are copied and its work runs out while it still
+//! votes, serves partners and gives its contents away.
 
 use crate::command::Command;
 use crate::ids::{NodeId, SessionId, Sha256};
-use crate::member::{Authority, Cluster, JoinToken, Member};
+use crate::member::{Authority, Cluster, JoinToken, Leaving, Member};
 use crate::outcome::{Outcome, Rejection};
 use crate::party::Parameter;
 use crate::state::State;
@@ -208,5 +211,28 @@ impl State {
             return Ok(());
         }
         if member.session == Some(session) { Ok(()) } else { Err(Rejection::StaleSession { node }) }
+    }
+}
+
+impl State {
+    pub(super) fn set_member_leaving(
+        &mut self,
+        node: NodeId,
+        is_leaving: bool,
+        now_ms: u64,
+    ) -> Result<Outcome, Rejection> {
+        let member = self.members.get(&node).cloned().ok_or(Rejection::NoSuchMember { node })?;
+        if is_leaving {
+            // What the removal would be refused for in the end is refused at once.
+            self.check_others_serve(node)?;
+            self.check_quorum_without(&member)?;
+        }
+        self.advance_clock(now_ms);
+        match (is_leaving, self.leaving.contains(&node)) {
+            (true, false) => self.leaving.insert(node, Leaving { since_ms: self.header.clock_ms }),
+            (false, true) => drop(self.leaving.remove(&node)),
+            _ => {}
+        }
+        Ok(Outcome::Done)
     }
 }

@@ -1,23 +1,30 @@
 //! What each command does. A refused command changes nothing: every check comes before the first change.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `members`, `trust`, `acme`, `secret`, `parameters`, `restored` | the cluster |
+//! | `parties`, `partner_groups`, `partner_sessions`, `ssh`, `integrations` | partners and the company's systems |
+//! | `login`, `access` | administrators |
+//! | `files`, `entries`, `locks`, `uploads`, `carried`, `object_store`, `quarantine` | files and their contents |
+//! | `routes`, `schedules`, `publish` | what starts events |
+//! | `work`, `route_runs`, `fetched`, `event_ends`, `delay` | work on events, and its ends |
+//! | `event_operations` | what people do with events |
+//! | `audit`, `activity`, `tracking` | logs |
+//! | `clock` | what becomes due with time |
 
+mod access;
 mod acme;
 mod activity;
-mod administrator_certificates;
-mod api_tokens;
 mod audit;
 mod carried;
 mod clock;
 mod delay;
-mod delegates;
 mod entries;
 mod event_ends;
 mod event_operations;
 mod fetched;
 mod files;
 mod integrations;
-mod joined_uploads;
-mod lanes;
-mod leaving;
 mod locks;
 mod login;
 mod members;
@@ -29,11 +36,9 @@ mod partner_sessions;
 mod publish;
 mod quarantine;
 mod restored;
-mod resubmission;
 mod route_runs;
 mod routes;
 mod schedules;
-mod second_factor;
 mod secret;
 mod ssh;
 mod tracking;

@@ -3,10 +3,10 @@
 use std::sync::Arc;
 
 use crate::event::EventKind;
+use crate::lane::Priority;
 use crate::names::{AccountName, FilePath, KindPattern, LaneName};
 use crate::outcome::{Outcome, Rejection};
 use crate::party::{Route, Step};
-use crate::priority::Priority;
 use crate::state::State;
 
 use super::parties::check_version;

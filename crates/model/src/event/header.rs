@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use crate::event::EventKind;
 use crate::ids::{LaneId, NodeId};
+use crate::lane::Priority;
 use crate::names::AccountName;
 use crate::party::Route;
-use crate::priority::Priority;
 
 /// What an event is, where it came in, and what is done with it.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

@@ -7,9 +7,9 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::event::{EventHeader, EventKind, EventOptions, EventRecord, EventState, Subject};
 use crate::ids::{EventId, LaneId, NodeId};
+use crate::lane::Priority;
 use crate::names::AccountName;
 use crate::party::Route;
-use crate::priority::Priority;
 use crate::shared::Shared;
 
 /// The order of the fields is the format.

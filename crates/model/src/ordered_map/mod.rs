@@ -14,6 +14,7 @@ mod set;
 mod tests;
 
 use std::borrow::Borrow;
+use std::cmp::Ordering;
 use std::fmt;
 use std::ops::RangeBounds;
 use std::sync::Arc;
@@ -21,8 +22,8 @@ use std::sync::Arc;
 pub(crate) use iteration::Iter;
 pub(crate) use set::OrderedSet;
 
-/// Entries of a node. Tests have small nodes, so that their maps are deep.
-const NODE_MAX: usize = if cfg!(test) { 4 } else { 32 };
+/// Entries of a node. A change copies one node of each level, because a view shares them. Tests have small nodes, so that their maps are deep.
+const NODE_MAX: usize = if cfg!(test) { 4 } else { 16 };
 /// When a removal leaves fewer entries in a node, it is joined with a neighbour.
 const NODE_MIN: usize = NODE_MAX / 2;
 
@@ -236,11 +237,20 @@ impl<K: Ord, V> OrderedMap<K, V> {
     where
         K: Borrow<Q>,
     {
+        self.find(|other| other.borrow().cmp(key))
+    }
+
+    /// The value whose key `order` finds equal. `order` compares a key of the map with the wanted one.
+    pub(crate) fn find(&self, order: impl Fn(&K) -> Ordering) -> Option<&V> {
         let mut node = &*self.root;
         loop {
             match node {
-                Node::Leaf(entries) => return position(entries, key).ok().map(|at| &entries[at].1),
-                Node::Branch(children) => node = &children[child_of(children, key)].1,
+                Node::Leaf(entries) => {
+                    return entries.binary_search_by(|(key, _)| order(key)).ok().map(|at| &entries[at].1);
+                }
+                Node::Branch(children) => {
+                    node = &children[children[1..].partition_point(|(key, _)| order(key).is_le())].1
+                }
             }
         }
     }

@@ -1,10 +1,13 @@
 //! Indexes of the event queue: which events are ready, which wait, which are leased. Derived from the events' rows.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `lines`, `turns` | which lane and which events come next |
+//! | `runs` | sets of events |
+//! | `statistics` | numbers and lists |
 
 mod lines;
-mod listing;
-mod room;
 mod runs;
-mod shares;
 mod statistics;
 mod turns;
 
@@ -18,8 +21,7 @@ use crate::state::State;
 use runs::Runs;
 
 pub(crate) use lines::Lines;
-pub use room::{QueueBounds, Room};
-pub use statistics::QueueStatistics;
+pub use statistics::{QueueBounds, QueueStatistics, Room};
 
 /// A lane as the indexes need it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -1,10 +1,13 @@
-//! The queue in numbers.
+//! The queue from outside: its numbers, the room that is left, and lists of events and lanes.
 
 use serde::{Deserialize, Serialize};
 
-use crate::event::EventState;
-use crate::ids::{LaneId, NodeId};
-use crate::state::State;
+use crate::event::{EventRecord, EventState};
+use crate::ids::{EventId, LaneId, NodeId};
+use crate::lane::{Lane, LaneCounts};
+use crate::names::{AccountName, LaneName};
+use crate::outcome::Rejection;
+use crate::state::{State, parameter_names};
 
 /// Lanes at nodes that are looked at for the age of the oldest event of all.
 const LOOKED_AT_MAX: usize = 1024;
@@ -80,5 +83,110 @@ impl State {
             rank = found + 1;
         }
         oldest
+    }
+}
+
+/// From here on publishers are slowed.
+const TIGHT_PER_MILLE: u64 = 900;
+
+/// How full the queue is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Room {
+    Ample,
+    /// Nearly full: 0 at nine tenths, 1000 when it is full.
+    Tight {
+        urgency_per_mille: u64,
+    },
+    Full,
+}
+
+/// How much the queue may hold.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct QueueBounds {
+    pub events: u64,
+    /// Of applications' data.
+    pub bytes: u64,
+}
+
+impl State {
+    /// The bounds in force; a command reads them once.
+    pub fn queue_bounds(&self) -> QueueBounds {
+        QueueBounds {
+            events: self.number(parameter_names::MAX_EVENTS, 1_000_000),
+            bytes: self.number(parameter_names::MAX_BYTES, 2 << 30),
+        }
+    }
+
+    /// How many bytes of what came last a node keeps in memory for the events whose data it holds.
+    pub fn queue_memory_bytes(&self) -> u64 {
+        self.number(parameter_names::MEMORY_BYTES, 256 << 20)
+    }
+
+    /// Whether one more event with so much data may come in, after `arriving` others of the same command.
+    pub(crate) fn check_room(&self, bounds: QueueBounds, arriving: usize, data_bytes: u64) -> Result<(), Rejection> {
+        if (self.events.len() + arriving) as u64 >= bounds.events {
+            return Err(Rejection::QueueFull { limit: bounds.events });
+        }
+        if self.queue.bytes + data_bytes > bounds.bytes {
+            return Err(Rejection::QueueBytesFull { limit: bounds.bytes });
+        }
+        Ok(())
+    }
+
+    /// Room for further events, by number or by bytes, whichever is shorter.
+    pub fn queue_room(&self) -> Room {
+        let bounds = self.queue_bounds();
+        let filled = |used: u64, limit: u64| used.saturating_mul(1000) / limit.max(1);
+        let per_mille = filled(self.events.len() as u64, bounds.events).max(filled(self.queue.bytes, bounds.bytes));
+        match per_mille {
+            0..TIGHT_PER_MILLE => Room::Ample,
+            TIGHT_PER_MILLE..1000 => Room::Tight { urgency_per_mille: (per_mille - TIGHT_PER_MILLE) * 10 },
+            _ => Room::Full,
+        }
+    }
+}
+
+impl State {
+    /// Dead events from `from` on, in the order of their ids.
+    pub fn dead_events(&self, from: EventId) -> impl Iterator<Item = &EventRecord> {
+        self.queue.dead.range(from..).filter_map(|id| self.events.get(id))
+    }
+
+    /// Events that became dead letters at `since_ms` of the log's time or later, oldest first.
+    pub fn dead_since(&self, since_ms: u64) -> impl Iterator<Item = &EventRecord> {
+        self.queue.dead_since.range((since_ms, EventId(0))..).filter_map(|(_, id)| self.events.get(id))
+    }
+
+    /// Events of unknown outcome from `from` on, in the order of their ids.
+    pub fn doubtful_events(&self, from: EventId) -> impl Iterator<Item = &EventRecord> {
+        self.queue.outcome_unknown.range(from..).filter_map(|id| self.events.get(id))
+    }
+
+    /// Events that workers have, by node.
+    pub fn leased_events(&self) -> impl Iterator<Item = EventId> {
+        self.queue.leased.ids()
+    }
+
+    /// Events that wait for a time, soonest first.
+    pub fn waiting_events(&self) -> impl Iterator<Item = EventId> {
+        self.queue.waiting.iter().map(|(_, id)| *id)
+    }
+
+    /// Ready events of a lane, by node and priority.
+    pub fn ready_events_of(&self, lane: LaneId) -> impl Iterator<Item = EventId> {
+        let keys = (lane, NodeId(0), 0)..=(lane, NodeId(u64::MAX), u8::MAX);
+        self.queue.ready.range(keys).flat_map(|(_, run)| run.ids())
+    }
+
+    /// Lanes from `from` on, in the order in which they were made, with what is in them.
+    pub fn lanes_from(&self, from: LaneId) -> impl Iterator<Item = (LaneId, &Lane, LaneCounts)> {
+        self.lanes.range(from..).map(|(id, lane)| (*id, lane, self.lane_counts(*id)))
+    }
+
+    /// Whether a route sends events to a lane of that name, or an account's events go there.
+    pub fn lane_is_named(&self, name: &LaneName) -> bool {
+        let of_account = AccountName::parse(name.as_str()).is_ok_and(|account| self.accounts.contains(&account));
+        let mut routes = self.routes.values().chain(self.kind_routes.values());
+        of_account || routes.any(|route| route.lane.as_ref() == Some(name))
     }
 }

@@ -1,4 +1,15 @@
 //! The model from outside.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `common`, `drawn` | states and commands, by hand and at random |
+//! | `properties`, `golden`, `snapshots`, `formats`, `restored` | invariants, stored formats, upgrades and restores |
+//! | `files`, `folders`, `shared_folders`, `uploads`, `copies`, `carried` | files and contents |
+//! | `queue`, `lanes`, `ordering`, `times`, `publishing`, `deduplication`, `journal`, `listing` | the event queue |
+//! | `operators`, `resubmission`, `automation` | what people and routes do with events |
+//! | `account_options`, `ssh`, `partner_sessions`, `activity`, `integrations` | partners |
+//! | `login`, `api_tokens`, `disabling`, `people_of_accounts`, `audit` | administrators |
+//! | `setup`, `acme` | members, parameters and certificates |
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
