@@ -8,8 +8,8 @@ use std::collections::{BTreeMap, HashMap};
 use config::{Config, Environment, File, FileFormat, Source, Value, ValueKind};
 
 use crate::node_keys::{self, Absent, KEYS};
+use crate::problem;
 use crate::problem::Problem;
-use crate::suggest;
 use crate::toml_text::{TomlProblem, parse_toml, typed};
 
 const PREFIX: &str = "FLOTILLA_";
@@ -100,11 +100,11 @@ fn meaning_of(name: &str) -> Meaning {
         return if node_keys::find(&key).is_some() {
             Meaning::Key
         } else {
-            Meaning::Slip(suggest::nearest(&key, names()))
+            Meaning::Slip(problem::nearest(&key, names()))
         };
     }
     // With one underscore where two belong.
-    match names().find(|name| name.replace('.', "_") == key).or_else(|| suggest::nearest(&key, names())) {
+    match names().find(|name| name.replace('.', "_") == key).or_else(|| problem::nearest(&key, names())) {
         Some(near) => Meaning::Slip(Some(near)),
         None => Meaning::Unknown,
     }
@@ -142,7 +142,7 @@ fn is_section(name: &str) -> bool {
 
 fn unknown(key: &str) -> Problem {
     let sections = KEYS.iter().filter_map(|key| key.name.split_once('.').map(|(section, _)| section));
-    let mend = match suggest::nearest(key, KEYS.iter().map(|key| key.name).chain(sections)) {
+    let mend = match problem::nearest(key, KEYS.iter().map(|key| key.name).chain(sections)) {
         Some(near) => format!("did you mean {near}? otherwise remove it"),
         None => "remove it".to_owned(),
     };

@@ -6,13 +6,15 @@ use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
 use ipnet::IpNet;
+use jiff::civil::Date;
 
 use crate::host::{HostPort, bracketed, check_host, check_https_url};
 use crate::layers::{self, Layers};
-use crate::log_settings::{LogFormat, parse_format, parse_level};
 use crate::node_keys::{self, *};
 use crate::problem::{ConfigError, Mismatch, Problem};
-use crate::telemetry_settings::{parse_otlp_endpoint, parse_ratio, parse_service_name};
+use crate::telemetry_settings::{
+    LogFormat, parse_format, parse_level, parse_otlp_endpoint, parse_ratio, parse_service_name,
+};
 use crate::text;
 
 /// A node file is a screenful; anything near this is something else.
@@ -72,10 +74,12 @@ pub struct GatewaySection {
 pub struct SftpSection {
     /// `None`: there is no port for it.
     pub listen: Option<SocketAddr>,
-    /// The node file names the port. Otherwise a node runs without it if another program has it.
+    /// The node file names this port or the legacy one. Otherwise a node runs without it if another program has it.
     pub is_named: bool,
     /// Load balancers whose connections begin with the PROXY protocol.
     pub proxy_protocol: Vec<IpNet>,
+    /// The port for clients with weak algorithms, and its last day.
+    pub legacy: Option<(SocketAddr, Date)>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -205,14 +209,7 @@ impl Reader {
         let acme_listen = self.read(GATEWAY_ACME_LISTEN, parse_socket);
         let proxy_protocol = self.read(GATEWAY_PROXY_PROTOCOL, parse_networks).unwrap_or_default();
         let forwarded_for = self.read(GATEWAY_FORWARDED_FOR, parse_networks).unwrap_or_default();
-        let named_sftp = self.read(SFTP_LISTEN, parse_socket_or_off);
-        let default_sftp = gateway_listen.map(|address| SocketAddr::new(address.ip(), SFTP_PORT));
-        let sftp = SftpSection {
-            listen: named_sftp.unwrap_or(default_sftp),
-            is_named: named_sftp.is_some(),
-            proxy_protocol: self.read(SFTP_PROXY_PROTOCOL, parse_networks).unwrap_or_default(),
-        };
-        let ftps = self.ftps();
+        let (sftp, ftps) = (self.sftp(gateway_listen), self.ftps());
         let format = self.read(LOG_FORMAT, parse_format);
         let level = self.read(LOG_LEVEL, parse_level);
         let otlp_endpoint = self.read(TELEMETRY_OTLP_ENDPOINT, parse_otlp_endpoint);
@@ -227,7 +224,8 @@ impl Reader {
             (ADMIN_LISTEN, admin_listen),
             (GATEWAY_LISTEN, gateway_listen),
             (GATEWAY_ACME_LISTEN, acme_listen),
-            (SFTP_LISTEN, named_sftp.flatten()),
+            (SFTP_LISTEN, sftp.listen.filter(|_| sftp.is_named)),
+            (SFTP_LEGACY_LISTEN, sftp.legacy.map(|(listen, _)| listen)),
             (FTPS_LISTEN, ftps.listen),
             (FTPS_IMPLICIT_LISTEN, ftps.implicit_listen),
         ]);
@@ -258,6 +256,25 @@ impl Reader {
                 password_checks_max: password_checks_max?,
             },
         })
+    }
+
+    fn sftp(&mut self, gateway_listen: Option<SocketAddr>) -> SftpSection {
+        let named = self.read(SFTP_LISTEN, parse_socket_or_off);
+        let legacy_listen = self.read(SFTP_LEGACY_LISTEN, parse_socket_or_off).flatten();
+        let legacy_until = self.read(SFTP_LEGACY_UNTIL, parse_date);
+        if legacy_listen.is_some() && legacy_until.is_none() && !self.has_problem(SFTP_LEGACY_UNTIL) {
+            let message = "the port for weak algorithms has no last day";
+            self.0.problems.push(Problem::new(SFTP_LEGACY_UNTIL, message, "write it like 2027-12-31"));
+        }
+        if legacy_listen.is_some() && named == Some(None) {
+            self.0.problems.push(Problem::new(SFTP_LEGACY_LISTEN, "SFTP is off", "give sftp.listen a port, too"));
+        }
+        SftpSection {
+            listen: named.unwrap_or(gateway_listen.map(|address| SocketAddr::new(address.ip(), SFTP_PORT))),
+            is_named: named.is_some() || legacy_listen.is_some(),
+            proxy_protocol: self.read(SFTP_PROXY_PROTOCOL, parse_networks).unwrap_or_default(),
+            legacy: legacy_listen.zip(legacy_until),
+        }
     }
 
     fn ftps(&mut self) -> FtpsSection {
@@ -354,6 +371,10 @@ fn parse_ports(text: &str) -> Result<RangeInclusive<u16>, Mismatch> {
     let port = |text: &str| text.trim().parse::<u16>().ok().filter(|port| *port > 0).ok_or_else(wrong);
     let ports = port(first)?..=port(last)?;
     if ports.is_empty() { Err(wrong()) } else { Ok(ports) }
+}
+
+fn parse_date(text: &str) -> Result<Date, Mismatch> {
+    text.trim().parse().map_err(|_| Mismatch::new(format!("\"{text}\" is not a date"), "write it like 2027-12-31"))
 }
 
 fn parse_ipv4(text: &str) -> Result<Ipv4Addr, Mismatch> {

@@ -48,6 +48,8 @@ pub(crate) const GATEWAY_PROXY_PROTOCOL: &str = "gateway.proxy_protocol";
 pub(crate) const GATEWAY_FORWARDED_FOR: &str = "gateway.forwarded_for";
 pub(crate) const SFTP_LISTEN: &str = "sftp.listen";
 pub(crate) const SFTP_PROXY_PROTOCOL: &str = "sftp.proxy_protocol";
+pub(crate) const SFTP_LEGACY_LISTEN: &str = "sftp.legacy_listen";
+pub(crate) const SFTP_LEGACY_UNTIL: &str = "sftp.legacy_until";
 pub(crate) const FTPS_LISTEN: &str = "ftps.listen";
 pub(crate) const FTPS_IMPLICIT_LISTEN: &str = "ftps.implicit_listen";
 pub(crate) const FTPS_PASSIVE_PORTS: &str = "ftps.passive_ports";
@@ -154,6 +156,18 @@ pub(crate) const KEYS: &[Key] = &[
         Absent::Unset("no connection begins with the PROXY protocol"),
         "10.0.0.0/8 192.0.2.7",
         "Load balancers that begin each connection to the SFTP port with the PROXY protocol: addresses and networks.",
+    ),
+    text(
+        SFTP_LEGACY_LISTEN,
+        Absent::Unset("no port offers weak algorithms"),
+        "0.0.0.0:8023",
+        "A second SFTP port for old clients, which also offers SHA-1, CBC and Diffie-Hellman. Needs sftp.legacy_until.",
+    ),
+    text(
+        SFTP_LEGACY_UNTIL,
+        Absent::Unset("only without sftp.legacy_listen"),
+        "2027-12-31",
+        "The last day, in UTC, on which sftp.legacy_listen accepts connections.",
     ),
     text(
         FTPS_LISTEN,

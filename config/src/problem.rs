@@ -1,4 +1,4 @@
-//! How a mistake in a configuration is told: where, what is wrong, what to write instead; all of them at once.
+//! How mistakes in a configuration are reported, all at once: where, what is wrong, and what to write instead.
 
 use std::fmt;
 
@@ -61,3 +61,61 @@ impl fmt::Display for ConfigError {
 }
 
 impl std::error::Error for ConfigError {}
+
+/// The known name nearest to `name`, ignoring case; `None` when nothing is similar.
+pub(crate) fn nearest<'a>(name: &str, known: impl Iterator<Item = &'a str>) -> Option<&'a str> {
+    let lower = name.to_lowercase();
+    known
+        .map(|candidate| (similarity(&lower, &candidate.to_lowercase()), candidate))
+        .filter(|(similarity, _)| *similarity >= 0.7)
+        .max_by(|left, right| rank(&lower, left).total_cmp(&rank(&lower, right)))
+        .map(|(_, candidate)| candidate)
+}
+
+/// Of similar names the one that begins alike is meant: people remember how a word begins.
+fn rank(name: &str, (similarity, candidate): &(f64, &str)) -> f64 {
+    let candidate = candidate.to_lowercase();
+    let begins = match candidate.rsplit_once('.') {
+        Some((_, last)) if !name.contains('.') => last,
+        _ => &candidate,
+    };
+    let same = name.bytes().zip(begins.bytes()).take_while(|(one, other)| one == other).count();
+    similarity + same as f64 / name.len().max(begins.len()).max(1) as f64
+}
+
+/// The last part of a dotted name alone counts too: people remember `maxThreads`, not the whole path.
+fn similarity(name: &str, candidate: &str) -> f64 {
+    let whole = strsim::normalized_damerau_levenshtein(name, candidate);
+    match candidate.rsplit_once('.') {
+        Some((_, last)) if !name.contains('.') => whole.max(strsim::normalized_damerau_levenshtein(name, last)),
+        _ => whole,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn slips_find_their_name_and_strangers_find_none() {
+        let known = [
+            "Cluster.mode",
+            "EventQueue.maxBytes",
+            "EventQueue.maxRetryCount",
+            "Files.replicas",
+            "Pool.GeneralMessageProcessing.maxThreads",
+        ];
+        let cases = [
+            ("cluster.mode", Some("Cluster.mode")),
+            ("Cluster.mdoe", Some("Cluster.mode")),
+            ("maxThreads", Some("Pool.GeneralMessageProcessing.maxThreads")),
+            ("File.replica", Some("Files.replicas")),
+            ("EventQueue.maxRetries", Some("EventQueue.maxRetryCount")),
+            ("colour", None),
+            ("", None),
+        ];
+        for (name, expected) in cases {
+            assert_eq!(nearest(name, known.into_iter()), expected, "{name}");
+        }
+    }
+}

@@ -53,6 +53,24 @@ fn every_mistake_is_reported_at_once() {
 }
 
 #[test]
+fn a_port_for_weak_algorithms_needs_a_last_day() {
+    let read = |lines: &str| {
+        let text = format!("[node]\nname = \"a.example\"\n[sftp]\nlegacy_listen = \"0.0.0.0:8023\"\n{lines}");
+        let config = NodeConfig::parse(&text, "flotilla.toml", Path::new(""), []);
+        config.map_or_else(|error| error.to_string(), |config| format!("{:?}", config.sftp.legacy))
+    };
+    for (lines, expected) in [
+        ("legacy_until = \"2027-12-31\"", "Some((0.0.0.0:8023, 2027-12-31))"),
+        ("legacy_until = 2027-12-31", "Some((0.0.0.0:8023, 2027-12-31))"),
+        ("", "has no last day"),
+        ("legacy_until = \"31.12.2027\"", "is not a date"),
+        ("legacy_until = 2027-12-31\nlisten = \"off\"", "SFTP is off"),
+    ] {
+        assert!(read(lines).contains(expected), "{lines}: {}", read(lines));
+    }
+}
+
+#[test]
 fn a_syntax_error_names_its_line() {
     assert_golden("syntax.txt", &parse("syntax.toml", &[]));
     assert_golden("appended.txt", &parse("appended.toml", &[]));

@@ -6,8 +6,8 @@ use thiserror::Error;
 
 use super::catalogue::{self, Kind, Parameter, Unit};
 use crate::duration::{parse_milliseconds, parse_seconds};
+use crate::problem;
 use crate::size::{parse_rate, parse_size};
-use crate::suggest;
 
 /// A checked value; its `Display` is the canonical text that is stored.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -130,7 +130,7 @@ fn is_origin(text: &str) -> bool {
 }
 
 fn unknown(name: &str) -> ParameterError {
-    let mend = match suggest::nearest(name, catalogue::names()) {
+    let mend = match problem::nearest(name, catalogue::names()) {
         Some(near) => format!("did you mean {near}?"),
         None => "flotilla param list shows all parameters".to_owned(),
     };

@@ -239,7 +239,7 @@ impl Session {
         let (shared, client, is_secure) = (Arc::clone(&self.shared), self.client.ip(), self.is_secure);
         let abort = CancellationToken::new();
         let aborted = abort.clone();
-        let task = self.shared.tasks.spawn(async move {
+        let task = self.shared.port.tasks.spawn(async move {
             let data = tokio::select! {
                 data = passive.accept(&shared, client, is_secure) => data,
                 () = aborted.cancelled() => return broken("the transfer was ended"),

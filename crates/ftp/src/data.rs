@@ -79,7 +79,7 @@ async fn of_client(
 ) -> Option<BufReader<TcpStream>> {
     let _ = flotilla_tcp::prepare(&stream);
     let mut stream = BufReader::with_capacity(READ_BYTES, stream);
-    let peer = shared.client(&mut stream, flotilla_tcp::canonical(peer)).await?;
+    let peer = shared.port.client(&mut stream, flotilla_tcp::canonical(peer)).await?;
     (peer.ip() == client).then_some(stream)
 }
 

@@ -5,7 +5,7 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `server` | the ports: connections, their limits, the ordered stop |
+//! | `server` | the ports: their start, and each connection up to its session |
 //! | `control` | lines of a client, and replies |
 //! | `command` | what a line asks for |
 //! | `session` | the commands of one client, in their order |

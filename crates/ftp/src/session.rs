@@ -8,6 +8,7 @@ use std::time::Duration;
 use flotilla_credentials::BasicCredentials;
 use flotilla_model::{AccountName, Feature, Protocol};
 use flotilla_partners::partner::Partner;
+use flotilla_partners::port::LOGIN_TIMEOUT;
 use flotilla_partners::waiting_room::Place;
 use flotilla_partners::{Client, Problem, check_password, codes, shut_out};
 use tokio::task::JoinHandle;
@@ -20,6 +21,8 @@ use crate::control::{Control, Duplex, Reply};
 use crate::data::Passive;
 use crate::server::Shared;
 
+/// A connection without commands and transfers ends after this.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(900);
 /// Time for a reply that ends the connection.
 const FAREWELL_TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -78,7 +81,7 @@ impl Session {
         (client, local): (SocketAddr, SocketAddr),
         place: Place,
     ) -> Self {
-        let deadline = Instant::now() + shared.config.login_timeout;
+        let deadline = Instant::now() + LOGIN_TIMEOUT;
         Self {
             shared,
             control: Control::new(stream),
@@ -135,7 +138,7 @@ impl Session {
                 break;
             }
             if self.partner.is_some() {
-                self.deadline = Instant::now() + self.shared.config.idle_timeout;
+                self.deadline = Instant::now() + IDLE_TIMEOUT;
             }
         }
         Ok(())
@@ -158,8 +161,8 @@ impl Session {
             biased;
             reply = ended(transfer) => Next::Transferred(reply),
             line = control.line() => Next::Line(line?),
-            () = shared.draining.cancelled(), if is_idle => Next::End(Reply::new(421, "the server stops: connect again")),
-            () = shared.cut.cancelled() => Next::End(Reply::new(421, "the server stops: connect again")),
+            () = shared.port.draining.cancelled(), if is_idle => Next::End(Reply::new(421, "the server stops: connect again")),
+            () = shared.port.cut.cancelled() => Next::End(Reply::new(421, "the server stops: connect again")),
             () = sleep_until(*deadline), if is_idle => Next::End(Reply::new(421, "no command came for a long time")),
         };
         Ok(next)
@@ -218,7 +221,7 @@ impl Session {
         let nothing = Control::new(Box::new(tokio::io::empty()));
         let stream = std::mem::replace(&mut self.control, nothing).into_stream()?;
         let late = |_| io::Error::new(io::ErrorKind::TimedOut, "the client did not begin TLS");
-        let stream = timeout(self.shared.config.login_timeout, self.shared.control_tls.accept(stream)).await;
+        let stream = timeout(LOGIN_TIMEOUT, self.shared.control_tls.accept(stream)).await;
         self.control = Control::new(Box::new(stream.map_err(late)??));
         (self.is_secure, self.user) = (true, None);
         Ok(false)

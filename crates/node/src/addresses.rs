@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::path::Path;
 use std::sync::Arc;
+use std::time::Duration;
 
 use flotilla_consensus::View;
 use flotilla_model::NodeId;
@@ -12,8 +13,7 @@ use flotilla_tcp::Dialler;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
-use crate::data_dir::DataDir;
-use crate::identity::Identity;
+use crate::data_dir::{DataDir, Identity};
 
 /// `addresses.json`. It can be removed at any time: it is written again.
 #[derive(Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -58,6 +58,9 @@ impl OtherMembers {
     }
 }
 
+/// Views change thousands of times a second.
+const LOOK_EVERY: Duration = Duration::from_millis(100);
+
 /// The state as it changes.
 pub(crate) type Views = watch::Receiver<Arc<View>>;
 
@@ -78,12 +81,18 @@ pub(crate) async fn keep(dir: &DataDir, dialler: &Dialler, node: NodeId, mut vie
         }
         tokio::select! {
             changed = changes.changed() => if changed.is_err() { return },
-            is_live = async { views.wait_for(|view| view.state.members.digest() != members).await.is_ok() } => {
-                if !is_live {
-                    return;
-                }
-            }
+            changed = members_changed(&mut views, members) => if changed.is_err() { return },
         }
+    }
+}
+
+async fn members_changed(views: &mut Views, digest: u64) -> Result<(), watch::error::RecvError> {
+    loop {
+        views.changed().await?;
+        if views.borrow().state.members.digest() != digest {
+            return Ok(());
+        }
+        tokio::time::sleep(LOOK_EVERY).await;
     }
 }
 

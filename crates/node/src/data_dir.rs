@@ -1,4 +1,4 @@
-//! The folder of a node: where everything that it keeps is.
+//! The folder of a node: where everything that it keeps is, and its identity.
 //!
 //! ```text
 //! flotilla.toml   the node file        pki/    secret, CA, certificates
@@ -17,8 +17,10 @@ use std::io;
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
+use flotilla_model::NodeId;
 use flotilla_pki::{give_to_owner, write_private};
-use serde::{Serialize, de::DeserializeOwned};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
 
 /// What went wrong with which file.
 #[derive(Debug, thiserror::Error)]
@@ -182,5 +184,34 @@ impl DataDir {
             }
             _ => Ok(()),
         }
+    }
+}
+
+/// A node of a cluster that it knows already, to begin with: later the replicated members tell.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Seed {
+    pub node: NodeId,
+    pub mesh_address: String,
+}
+
+/// Contents of `identity.json`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Identity {
+    pub format_version: u32,
+    /// 32 hexadecimal digits.
+    pub cluster_id: String,
+    pub cluster_name: String,
+    pub node: NodeId,
+    /// The members as they were when this node came in.
+    pub seeds: Vec<Seed>,
+}
+
+impl Identity {
+    pub const FORMAT_VERSION: u32 = 1;
+
+    pub fn cluster_number(&self) -> Option<u128> {
+        u128::from_str_radix(&self.cluster_id, 16).ok()
     }
 }

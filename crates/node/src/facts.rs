@@ -29,10 +29,10 @@ use prometheus_client::registry::Registry;
 
 use crate::fitness::Health;
 use crate::metrics::Measured;
-use crate::process_usage::process_usage;
 use crate::replication::ReplicationCounters;
 use crate::standby::partners_elsewhere;
 use crate::tls_ports::PortCredentials;
+use crate::usage::process_usage;
 
 /// Everything that is looked at.
 pub(crate) struct Facts {
@@ -144,8 +144,8 @@ impl Facts {
         let streams = load(&self.gateway.event_streams) + load(&self.gateway.followers);
         GatewayStatus {
             connections: load(&self.gateway.connections_open)
-                + load(&self.sftp.connections_open)
-                + load(&self.ftps.connections_open),
+                + load(&self.sftp.connections.open)
+                + load(&self.ftps.connections.open),
             uploads,
             downloads: load(&self.gateway.requests_in_flight).saturating_sub(uploads + streams),
             uploads_total: succeeded("PUT") + load(&self.sftp.uploads) + load(&self.ftps.uploads),
@@ -154,8 +154,8 @@ impl Facts {
             bytes_out_total: load(&self.gateway.shared.bytes_out),
             shed_total: load(&self.gateway.shared.uploads_shed)
                 + load(&self.gateway.connections_refused)
-                + load(&self.sftp.connections_refused)
-                + load(&self.ftps.connections_refused),
+                + load(&self.sftp.connections.refused)
+                + load(&self.ftps.connections.refused),
         }
     }
 

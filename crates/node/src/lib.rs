@@ -1,4 +1,16 @@
 //! The composition root: builds every part of a node, joins them, runs them, and stops them in order.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `setup`, `bootstrap` | `init`, `join` and `restore` |
+//! | `run`, `assembly`, `shutdown`, `signals`, `service_manager` | a node's life |
+//! | `data_dir`, `addresses`, `damage` | its folder |
+//! | `wiring`, `credentials`, `tls_ports` | ports between crates, and the certificates that they use |
+//! | `steps`, `content_source`, `automation` | steps of routes, and work that starts by itself |
+//! | `background`, `replication`, `rescue`, `directories`, `dead_letters` | loops beside the actors |
+//! | `operations`, `removal`, `upgrade`, `standby` | its part in the cluster |
+//! | `facts`, `metrics`, `history`, `fitness`, `usage` | what it reports of itself |
+//! | `testing` | a cluster in one process |
 
 mod addresses;
 mod assembly;
@@ -6,7 +18,6 @@ mod automation;
 mod background;
 mod bootstrap;
 mod content_source;
-mod cpu_load;
 mod credentials;
 mod damage;
 mod data_dir;
@@ -14,19 +25,15 @@ mod dead_letters;
 mod directories;
 mod facts;
 mod fitness;
-mod ftps;
 mod history;
-mod identity;
 mod metrics;
 mod operations;
-mod process_usage;
 mod removal;
 mod replication;
 mod rescue;
 mod run;
 mod service_manager;
 pub mod setup;
-mod sftp;
 mod shutdown;
 mod signals;
 mod standby;
@@ -35,13 +42,13 @@ mod steps;
 mod testing;
 mod tls_ports;
 mod upgrade;
+mod usage;
 mod wiring;
 
 pub use flotilla_telemetry::ProcessLog;
 
 pub use addresses::OtherMembers;
-pub use data_dir::{DataDir, DataDirError};
-pub use identity::{Identity, Seed};
+pub use data_dir::{DataDir, DataDirError, Identity, Seed};
 pub use run::{RunEnd, run};
 pub use signals::is_hang_up_ignored;
 pub use steps::{GUARD_ARGUMENT, guard_commands};

@@ -1,7 +1,7 @@
 //! Parts that all protocols for partners share: log-in, the file space, the upload pipe, and the record of what partners do.
 //!
 //! A protocol's crate reads requests and writes answers. Whether a partner may log in, which names are the same, when a file may be
-//! stored and when it is, is decided here, once for all protocols. This crate knows no sockets.
+//! stored and when it is, is decided here, once for all protocols.
 //!
 //! | file | subject |
 //! |---|---|
@@ -11,7 +11,7 @@
 //! | `second_factor` | one-time codes |
 //! | `rights` | from where and until when a partner logs in, and what they may do in which folder |
 //! | `spelling`, `locks` | which names are the same, and which are locked |
-//! | `waiting_room` | connections before their log-in |
+//! | `port`, `waiting_room` | connections of SFTP and FTPS, and limits for them before the log-in |
 //! | `admission`, `slots`, `pressure` | whether a file may be uploaded now |
 //! | `limits` | how many connections and transfers an account has at a time, and how fast they are |
 //! | `storage` | an upload's bytes to the disks of several nodes, then its command to the log |
@@ -33,6 +33,7 @@ mod locks;
 mod login;
 pub mod partner;
 mod partners;
+pub mod port;
 pub mod pressure;
 pub mod problem;
 pub mod refusals;

@@ -2,6 +2,8 @@
 //!
 //! No modular Diffie-Hellman: its large groups cost seconds of processor time before the log-in. No ChaCha20: clients that prefer it would
 //! use it, at two to three times the cost of AES-GCM. No SHA-1, CBC or compression. ECDSA stays: clients of 2016 know no newer host key.
+//!
+//! Only the [legacy port](crate::legacy) adds weak algorithms.
 
 use std::borrow::Cow;
 use std::time::Duration;

@@ -9,6 +9,8 @@ use flotilla_model::{AccountName, Protocol, State};
 use flotilla_partners::second_factor::check_code;
 use flotilla_partners::waiting_room::Place;
 use flotilla_partners::{Client, Problem, check_password, codes};
+use russh::client::GexParams;
+use russh::kex::dh::groups::{DH_GROUP14, DhGroup};
 use russh::keys::{Algorithm, Certificate, PublicKey};
 use russh::server::{Auth, ChannelOpenHandle, Handler, Msg, PublicKeyOffer, Response, Session, VerifiedPublicKey};
 use russh::{Channel, ChannelId, ChannelOpenFailure, Disconnect, MethodKind, MethodSet, Pty, Sig};
@@ -17,6 +19,7 @@ use tokio_util::task::TaskTracker;
 use zeroize::Zeroizing;
 
 use crate::algorithms::methods;
+use crate::legacy::Profile;
 use crate::login::{Credential, by_certificate, by_key};
 use crate::server::Shared;
 use crate::session::{Partner, serve};
@@ -34,6 +37,7 @@ struct Shown {
 pub(crate) struct Connection {
     shared: Arc<Shared>,
     peer: SocketAddr,
+    profile: Profile,
     /// Until the login.
     place: Option<Place>,
     /// A key or a password, behind which a one-time code is asked for.
@@ -48,10 +52,11 @@ pub(crate) struct Connection {
 }
 
 impl Connection {
-    pub(crate) fn new(shared: Arc<Shared>, peer: SocketAddr, place: Place) -> Self {
+    pub(crate) fn new(shared: Arc<Shared>, peer: SocketAddr, place: Place, profile: Profile) -> Self {
         Self {
             shared,
             peer,
+            profile,
             place: Some(place),
             half: None,
             partner: None,
@@ -159,6 +164,11 @@ const PASSWORD: &str = "Password: ";
 impl Handler for Connection {
     type Error = russh::Error;
 
+    /// The library would choose up to 8,192 bits, which cost seconds of processor time.
+    async fn lookup_dh_gex_group(&mut self, wanted: &GexParams) -> Result<Option<DhGroup>, Self::Error> {
+        Ok((wanted.min_group_size() <= DH_GROUP14.bit_size()).then_some(DH_GROUP14))
+    }
+
     async fn authentication_banner(&mut self) -> Result<Option<String>, Self::Error> {
         let standby = self.shared.partners.refuse_on_standby();
         Ok(standby.err().map(|problem| format!("This node stands by: {}.\n", problem.detail())))
@@ -183,8 +193,8 @@ impl Handler for Connection {
 
     async fn auth_publickey_offered(&mut self, user: &str, offer: PublicKeyOffer<'_>) -> Result<Auth, Self::Error> {
         // Signatures with SHA-1 can be forged.
-        let is_sha1 = matches!(offer.algorithm, Algorithm::Rsa { hash: None });
-        let is_accepted = !is_sha1 && (self.key(user, offer.public_key).await.is_some() || self.has_authorities());
+        let is_too_weak = matches!(offer.algorithm, Algorithm::Rsa { hash: None }) && self.profile != Profile::Legacy;
+        let is_accepted = !is_too_weak && (self.key(user, offer.public_key).await.is_some() || self.has_authorities());
         Ok(if is_accepted { Auth::Accept } else { Self::refused() })
     }
 
@@ -274,7 +284,7 @@ impl Handler for Connection {
             ("sftp", Some(partner), Some(channel)) => {
                 session.channel_success(id)?;
                 // Ends with the channel.
-                self.sessions.spawn(serve(Arc::clone(partner), channel));
+                self.sessions.spawn_on(serve(Arc::clone(partner), channel), &self.shared.runtime);
                 Ok(())
             }
             _ => session.channel_failure(id),

@@ -134,7 +134,7 @@ impl Download {
             delivery: None,
         };
         // Ends with the file's CLOSE or with the session.
-        partner.shared.tasks.spawn(reading.run(Arc::clone(&queue)));
+        partner.shared.port.tasks.spawn(reading.run(Arc::clone(&queue)));
         Self { record, path, queue }
     }
 

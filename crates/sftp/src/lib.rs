@@ -5,8 +5,8 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `server` | the port: connections, their limits, the ordered stop |
-//! | `algorithms` | what the server offers for keys, ciphers and checksums |
+//! | `server` | the port: its start, the host keys, and the life of a connection |
+//! | `algorithms`, `legacy` | what the server offers for keys, ciphers and checksums, and the port for weak ones |
 //! | `connection` | one SSH connection: log-in and channels |
 //! | `login` | keys, certificates and one-time codes |
 //! | `session` | the requests of one channel, in their order |
@@ -21,10 +21,11 @@ mod attributes;
 mod connection;
 mod download;
 mod extensions;
+mod legacy;
 mod login;
 mod server;
 mod session;
 mod upload;
 mod wire;
 
-pub use server::{Dependencies, Metrics, Sftp, SftpConfig, StartError};
+pub use server::{Dependencies, Metrics, Sftp};

@@ -83,7 +83,7 @@ pub(crate) async fn serve(partner: Arc<Partner>, channel: Channel<Msg>) {
     let counters = Arc::clone(&partner.shared.partners.counters);
     // Ends when nobody can answer any more.
     let delivering = tokio::spawn(outbox.deliver(outgoing, counters));
-    let (draining, cut) = (partner.shared.draining.clone(), partner.shared.cut.clone());
+    let (draining, cut) = (partner.shared.port.draining.clone(), partner.shared.port.cut.clone());
     let mut session = Session { partner, answers, handles: HashMap::new(), last_handle: 0, closing: Vec::new() };
     let mut packets = Packets::default();
     'channel: loop {

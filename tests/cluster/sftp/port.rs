@@ -40,6 +40,48 @@ async fn an_auditor_objects_to_nothing_but_the_nist_curves_which_can_be_left_out
     Ok(())
 }
 
+#[tokio::test]
+async fn only_the_legacy_port_offers_weak_algorithms_and_only_until_its_last_day() -> Result<()> {
+    let port = free_port()?.to_string();
+    let settings = |last_day: &str| {
+        [("LISTEN", format!("127.0.0.1:{port}")), ("UNTIL", last_day.to_owned())]
+            .map(|(key, value)| (format!("FLOTILLA_SFTP__LEGACY_{key}"), value))
+    };
+    let mut desk = Desk::start_with(1, &settings("2999-12-31")).await?;
+    for name in ["host", "old"] {
+        desk.succeed("ssh-keygen", &["-q", "-t", "rsa", "-b", "2048", "-N", "", "-f", name]).await?;
+    }
+    let (host, old) = (desk.path("host").display().to_string(), desk.path("old.pub").display().to_string());
+    desk.scene.cluster.command(0, &["host-key", "import", &host]).await?;
+    desk.scene.cluster.command(0, &["account", "key", "add", ACCOUNT, &old]).await?;
+    desk.learn_hosts().await?;
+    let (usual, sent) = (desk.port(0), desk.file("sent.bin", 300_000)?);
+    for weak in [
+        "-oKexAlgorithms=diffie-hellman-group14-sha256",
+        "-oKexAlgorithms=diffie-hellman-group-exchange-sha256",
+        "-oHostKeyAlgorithms=ssh-rsa",
+        "-oPubkeyAcceptedAlgorithms=ssh-rsa -i old",
+        "-oCiphers=aes128-cbc -oMACs=hmac-sha1",
+        "-oCiphers=aes256-cbc",
+    ] {
+        let (alias, commands) =
+            (format!("-oHostKeyAlias=[127.0.0.1]:{usual}"), "put sent.bin\nget sent.bin back.bin\n");
+        let further: Vec<&str> = weak.split(' ').chain([alias.as_str()]).collect();
+        assert!(!desk.sftp_with(0, &further, commands).await?.is_success, "{weak} works on the usual port");
+        let arguments = desk.sftp_arguments(0, &further);
+        let arguments: Vec<&str> =
+            arguments.iter().map(|one| if *one == usual { port.as_str() } else { one }).collect();
+        let ended = desk.run("sftp", &arguments, commands).await?;
+        assert!(ended.is_success, "{weak}: {}", ended.text);
+        assert!(std::fs::read(desk.path("back.bin"))? == sent, "{weak}");
+    }
+    desk.scene.cluster.stop().await?;
+    let desk = Desk::start_with(1, &settings("2020-12-31")).await?;
+    desk.sftp(0, "ls\n").await?;
+    assert!(std::net::TcpStream::connect(format!("127.0.0.1:{port}")).is_err(), "open after its last day");
+    Ok(())
+}
+
 /// Sessions in the usual run. `IDLE_SESSIONS=10000` is the long one: three minutes, most of them spent by the client.
 const IDLE_SESSIONS: usize = 300;
 const SESSION_BYTES_MAX: usize = 256 << 10;

@@ -30,18 +30,18 @@ impl SftpMetrics {
         }
         registry.register("sftp_requests", "Requests of SFTP clients by operation", requests);
         for (name, help, value) in [
-            ("sftp_connections_accepted", "SSH connections of partners so far", &metrics.connections_accepted),
+            ("sftp_connections_accepted", "SSH connections of partners so far", &metrics.connections.accepted),
             (
                 "sftp_connections_refused",
                 "SSH connections closed because there were too many",
-                &metrics.connections_refused,
+                &metrics.connections.refused,
             ),
             ("sftp_uploads", "Files opened for writing over SFTP", &metrics.uploads),
             ("sftp_downloads", "Files opened for reading over SFTP", &metrics.downloads),
         ] {
             registry.register(name, help, ConstCounter::new(load(value)));
         }
-        let open = ConstGauge::new(load(&metrics.connections_open));
+        let open = ConstGauge::new(load(&metrics.connections.open));
         registry.register("sftp_connections", "SSH connections of partners, open now", open);
     }
 }

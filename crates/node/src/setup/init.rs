@@ -11,8 +11,7 @@ use flotilla_pki::{ClusterSecret, SecretError, Store, StoreError};
 use super::Place;
 use super::preflight::{self, Obstacles};
 use super::trust::{CLUSTER_ALIAS, TrustError, load_or_make_authority, store_trust};
-use crate::data_dir::{DataDir, DataDirError};
-use crate::identity::Identity;
+use crate::data_dir::{DataDir, DataDirError, Identity};
 
 /// What `init` is told.
 #[derive(Clone, Debug)]

@@ -9,8 +9,7 @@ use flotilla_pki::{Store, StoreError, pinned_client_config, trusting_client_conf
 use super::Place;
 use super::preflight::{self, Obstacles};
 use super::trust::{TrustError, load_or_make_authority, store_trust};
-use crate::data_dir::{DataDir, DataDirError};
-use crate::identity::{Identity, Seed};
+use crate::data_dir::{DataDir, DataDirError, Identity, Seed};
 
 /// What `join` is told.
 #[derive(Clone, Debug)]

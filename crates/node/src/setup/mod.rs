@@ -1,4 +1,10 @@
 //! Making a node: the first one of a cluster (`init`) or a further one (`join`).
+//!
+//! | file | subject |
+//! |---|---|
+//! | `init`, `join`, `restore` | the three ways to make a node |
+//! | `place`, `preflight` | its folder and ports, and checks before anything is made |
+//! | `secret`, `trust`, `pki` | its cluster secret, CA and certificate |
 
 mod init;
 mod join;

@@ -1,4 +1,11 @@
 //! The steps of a route, carried out: the GMP workers' port to files, the log and the outside.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `checksum`, `publish`, `log_line`, `command`, `webhook` | the step of that name |
+//! | `actions` | steps that select, change and move files |
+//! | `subject`, `failure`, `restored`, `plain_text` | what a step works on, and how it ends |
+//! | `clients`, `cpu`, `watch` | HTTP clients, threads that compute, spans and metrics |
 
 mod actions;
 mod checksum;

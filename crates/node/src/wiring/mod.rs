@@ -1,4 +1,11 @@
 //! The joints: each port of a crate, implemented with another crate. Nothing here decides anything.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `mesh_handler` | what other nodes may ask of this one |
+//! | `transport`, `replicas`, `operations`, `state_stream` | Raft, blobs, operations and states over the mesh |
+//! | `credentials`, `secrets`, `acme` | keys on disk, for the actors |
+//! | `contents`, `traces` | contents for backups; the export of traces |
 
 mod acme;
 mod contents;

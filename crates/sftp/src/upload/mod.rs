@@ -55,7 +55,7 @@ impl Upload {
         let inbox = Inbox::new(receiver, answers.clone(), entry.stop(), Arc::clone(&shown), counters, mode.is_append);
         let receiving = Receiving::new(Arc::clone(partner), path.clone(), entry, mode, former, inbox);
         // Ends with the file's CLOSE, or after the connection. The server waits for it when it stops.
-        let task = partner.shared.tasks.spawn(receiving.run());
+        let task = partner.shared.port.tasks.spawn(receiving.run());
         Self { path, messages, room: Arc::new(Semaphore::new(WAITING_BYTES_MAX)), shown, task }
     }
 

@@ -14,8 +14,7 @@ use flotilla_pki::{
 
 use super::problems::{of_alias, of_store};
 use super::{Surroundings, carry_out};
-use crate::data_dir::{DataDir, DataDirError};
-use crate::identity::Identity;
+use crate::data_dir::{DataDir, DataDirError, Identity};
 
 /// The keys and certificates in a folder, which is held while this lives.
 pub struct FolderPki {

@@ -32,8 +32,7 @@ use self::folder::Unfinished;
 use super::preflight::{self, Obstacles};
 use super::trust::{TrustError, load_or_make_authority, store_trust};
 use super::{Place, random_number};
-use crate::data_dir::{DataDir, DataDirError};
-use crate::identity::Identity;
+use crate::data_dir::{DataDir, DataDirError, Identity};
 
 pub(crate) use folder::check_finished;
 pub use verify::{Verified, verify};

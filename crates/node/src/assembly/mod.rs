@@ -1,90 +1,75 @@
 //! Building a node, part by part, from the disk up to the ports.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `ground` | the node's folder, its mesh and its log |
+//! | `actors` | the actors, joined with their ports |
+//! | `partner_ports` | HTTPS, SFTP and FTPS |
+
+mod actors;
+mod ground;
+mod partner_ports;
 
 use std::net::{SocketAddr, TcpListener};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::AtomicBool;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, anyhow};
 use flotilla_acme::HttpAnswers;
-use flotilla_actors::acme::{self, AcmeConfig, AcmePorts, AcmeStatus};
-use flotilla_actors::certificates::{self, CertificatesConfig, CertificatesPorts, CertificatesStatus, alias_in_force};
-use flotilla_actors::config_sync::{self, ConfigSyncPorts, ConfigSyncStatus};
-use flotilla_actors::failover::{self, Beats, FailoverConfig, FailoverPorts, FailoverStatus};
-use flotilla_actors::gmp::{Gmp, GmpPorts, PoolConfig};
-use flotilla_actors::membership::{self, Announcement, MembershipConfig, MembershipPorts, MembershipStatus};
-use flotilla_actors::mesh_listener;
-use flotilla_actors::ports::{Clock, ReplicatedLog, SystemClock};
-use flotilla_actors::secret_rotation::{self, RotationPorts, RotationStatus};
-use flotilla_actors::supervision::{ActorHandle, Observer, Supervisor};
-use flotilla_actors::ticker::{self, TickerPorts, TickerStatus};
-use flotilla_adapters::{Links, Listening, RaftLevers};
+use flotilla_actors::certificates::{CertificatesStatus, alias_in_force};
+use flotilla_actors::ports::ReplicatedLog;
+use flotilla_actors::supervision::{Observer, Supervisor};
+use flotilla_adapters::Links;
 use flotilla_admin::{Admin, AdminParts, AdminServer};
 use flotilla_client::LocalToken;
 use flotilla_clock::now_ms;
 use flotilla_config::NodeConfig;
 use flotilla_config::parameters::Parameters;
-use flotilla_consensus::disk::DirectoryDisk;
-use flotilla_consensus::{Config as ConsensusConfig, Consensus, PeerAddress, Role};
+use flotilla_consensus::{Consensus, PeerAddress, Role};
 use flotilla_credentials::{Limits, Passwords};
 use flotilla_directory::Directories;
 use flotilla_edge::{Edges, OwnPorts};
 use flotilla_files::{BlobStore, BlobStoreConfig, DiskProbe, FileService, Files, FilesConfig};
 use flotilla_ftp::Ftp;
-use flotilla_gateway::{Dependencies, Gateway, GatewayConfig, Metrics};
+use flotilla_gateway::{Gateway, Metrics};
 use flotilla_loops::Loops;
-use flotilla_mesh::{Identity as MeshIdentity, Mesh, MeshConfig, PeerRole, TcpNetwork};
+use flotilla_mesh::Mesh;
 use flotilla_model::{Member, NodeId, SessionId};
 use flotilla_partners::{Partners, PartnersConfig, Services};
-use flotilla_pki::{ReceiverTrust, SecretHandle, Store, answer_acme_challenges, https_server_config};
 use flotilla_sftp::Sftp;
 use flotilla_sign_on::SignOns;
-use flotilla_tcp::Dialler;
 use flotilla_telemetry::{ProcessLog, Telemetry};
 use tokio::runtime::Handle;
-use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
+use self::actors::{Actors, start_actors};
+use self::ground::{Core, Ground};
+use self::partner_ports::PartnerPorts;
 use crate::addresses;
 use crate::automation::{Automation, ObjectReader};
 use crate::background::Background;
 use crate::bootstrap::make_cluster;
-use crate::cpu_load::ProcStat;
-use crate::credentials::{follow_clock, own_credentials};
-use crate::damage::Damaged;
-use crate::data_dir::DataDir;
+use crate::credentials::follow_clock;
 use crate::directories;
 use crate::facts::Facts;
 use crate::fitness::Health;
-use crate::ftps::start_ftps;
 use crate::history::History;
-use crate::identity::Identity;
 use crate::metrics::{IntegrationMetrics, Measured};
 use crate::operations::{Keys, Operations};
 use crate::removal::Removal;
 use crate::replication::carried::carried;
 use crate::replication::{Replication, ReplicationCounters};
 use crate::rescue::Rescues;
-use crate::setup::random_number;
-use crate::setup::restore::check_finished;
-use crate::sftp::start_sftp;
 use crate::standby::standby;
-use crate::steps::{CpuPool, Guard, HttpClients, Steps, Watch};
-use crate::tls_ports::PortCredentials;
-use crate::wiring::{
-    AcmeProtocol, AnyNode, Contents, MeshHandler, MeshTransport, NodeCredentials, Replicas, Secrets, http_answers,
-    tls_answers, traces,
-};
+use crate::steps::Watch;
+use crate::wiring::{AnyNode, Contents, Replicas, http_answers, traces};
 use crate::{dead_letters, upgrade};
 
-/// How long other nodes leave events to the node that took the file: a claim takes a few milliseconds.
-const STEAL_AFTER_MS: u64 = 200;
 /// Connections to administration that wait until they are accepted.
 const ADMIN_QUEUE: i32 = 1024;
 /// A few small files are read and written for it.
 const CERTIFICATE_PATIENCE: Duration = Duration::from_secs(5);
-/// Threads that only watch workers; the work itself runs on the shared runtime.
-const GMP_THREADS: u32 = 2;
 
 /// A running node.
 pub(crate) struct Node {
@@ -116,104 +101,6 @@ pub(crate) struct Node {
 #[derive(Debug, thiserror::Error)]
 #[error("node {0} was removed from the cluster: to use the host again, join it with an empty folder")]
 pub(crate) struct Removed(pub(crate) NodeId);
-
-/// The node's actors.
-pub(crate) struct Actors {
-    pub(crate) gmp: Gmp,
-    pub(crate) failover: ActorHandle<FailoverStatus>,
-    pub(crate) membership: ActorHandle<MembershipStatus>,
-    pub(crate) ticker: ActorHandle<TickerStatus>,
-    pub(crate) certificates: ActorHandle<CertificatesStatus>,
-    pub(crate) acme: ActorHandle<AcmeStatus>,
-    pub(crate) config_sync: ActorHandle<ConfigSyncStatus>,
-    pub(crate) secret_rotation: ActorHandle<RotationStatus>,
-    pub(crate) mesh_listener: ActorHandle<()>,
-    /// Tells the certificates actor that somebody else has written to the store of certificates.
-    pub(crate) store_changed: watch::Sender<()>,
-}
-
-/// What the disk says before anything runs.
-struct Ground {
-    config: NodeConfig,
-    dir: DataDir,
-    identity: Identity,
-    cluster_id: u128,
-    session: SessionId,
-    pki: Store,
-    secrets: SecretHandle,
-    ports: PortCredentials,
-    receivers: ReceiverTrust,
-    lock: std::fs::File,
-}
-
-impl Ground {
-    fn read(config: NodeConfig) -> Result<Self> {
-        let dir = DataDir::new(&config.node.data_dir);
-        let lock = dir.lock()?;
-        check_finished(&dir)?;
-        let identity: Option<Identity> = dir.read_json(&dir.identity_file())?;
-        if identity.is_none() && dir.raft().exists() {
-            return Err(Damaged(format!("{:?} is missing, but not the node's log", dir.identity_file())).into());
-        }
-        let identity = identity.with_context(|| {
-            format!("{:?} is not the folder of a node: create it with 'flotilla init' or 'flotilla join'", dir.root())
-        })?;
-        if dir.removed_file().exists() {
-            return Err(Removed(identity.node).into());
-        }
-        let cluster_id = identity.cluster_number();
-        let cluster_id = cluster_id.ok_or_else(|| Damaged("identity.json holds no cluster id".to_owned()))?;
-        let pki = Store::open(dir.pki())?;
-        let secrets = SecretHandle::new(pki.load_secrets()?);
-        let ports = PortCredentials::new(&pki, own_credentials(&pki)?);
-        let session = SessionId(random_number().context("the system gives no random bytes")? as u64);
-        let receivers = ReceiverTrust::new(ports.cluster.clone());
-        Ok(Self { config, dir, identity, cluster_id, session, pki, secrets, ports, receivers, lock })
-    }
-}
-
-/// Connections and log.
-struct Core {
-    handler: Arc<MeshHandler>,
-    mesh: Mesh,
-    consensus: Consensus,
-    log: Arc<dyn ReplicatedLog>,
-    /// To the receivers of webhooks.
-    http: Arc<HttpClients>,
-    services: Arc<flotilla_services::Services>,
-}
-
-impl Core {
-    async fn start(ground: &Ground, dialler: &Dialler, loops: &Loops) -> Result<Self> {
-        let identity = MeshIdentity {
-            node_id: ground.identity.node,
-            role: PeerRole::Member,
-            cluster_id: ground.identity.cluster_id.clone(),
-            software_version: env!("CARGO_PKG_VERSION").to_owned(),
-        };
-        let mut mesh_config = MeshConfig::new(identity, ground.config.cluster.listen.to_string());
-        mesh_config.limits.connections_max = ground.config.limits.cluster_connections_max;
-        mesh_config.network = Arc::new(TcpNetwork::new(dialler.clone()));
-        mesh_config.loops = loops.clone();
-        let handler = Arc::new(MeshHandler::default());
-        let mesh =
-            Mesh::open(mesh_config, ground.ports.cluster.clone(), ground.secrets.clone(), handler.clone()).await?;
-        let seeds = ground.identity.seeds.iter().map(|seed| (seed.node, seed.mesh_address.clone()));
-        mesh.set_peers(seeds.collect());
-        let disk = Arc::new(DirectoryDisk::open(&ground.dir.raft()).context("the log's folder cannot be used")?);
-        let transport = Arc::new(MeshTransport(mesh.clone()));
-        let config = ConsensusConfig { loops: loops.clone(), ..ConsensusConfig::new(ground.identity.node) };
-        let consensus = Consensus::start(config, disk, transport).await?;
-        // The handler is new: nobody else can have set it.
-        let _ = handler.consensus.set(consensus.clone());
-        let log = Arc::new(consensus.clone());
-        let http = Arc::new(HttpClients::new(ground.receivers.clone()));
-        let (secrets, trust, sites_dir) =
-            (ground.secrets.clone(), ground.receivers.clone(), ground.config.node.sites_dir.clone());
-        let services = Arc::new(flotilla_services::Services::new(log.clone(), secrets, trust, sites_dir));
-        Ok(Self { handler, mesh, consensus, log, http, services })
-    }
-}
 
 impl Node {
     /// Builds a node and waits until it is a member that serves. Administration answers from early on.
@@ -411,11 +298,6 @@ impl Node {
         background.push(tokio::spawn(loops.keep("dead-letters", move || dead_letters::report(consensus.clone(), id))));
         wait_certificate(actors.certificates.status()).await;
 
-        let mut gateway_config = GatewayConfig::new(ground.config.gateway.listen);
-        gateway_config.connections_max = ground.config.limits.gateway_connections_max;
-        gateway_config.proxy_protocol.clone_from(&ground.config.gateway.proxy_protocol);
-        gateway_config.forwarded_for.clone_from(&ground.config.gateway.forwarded_for);
-        gateway_config.loops = loops.clone();
         let services = Services {
             node: id,
             log: Arc::clone(&core.log),
@@ -429,30 +311,12 @@ impl Node {
         let partners = Partners::new(PartnersConfig::default(), services, Arc::clone(&metrics.shared));
         let of_loop = Arc::clone(&partners);
         background.push(tokio::spawn(loops.keep("rescues", move || rescues.clone().run(Arc::clone(&of_loop)))));
-        let dependencies = Dependencies {
-            cluster_id: ground.cluster_id,
-            partners: Arc::clone(&partners),
-            sign_ons: Some(sign_ons),
-            metrics,
-        };
-        let view = core.consensus.view();
-        let is_full = view.state.members.get(&id).is_none_or(Member::is_full);
-        let gateway = if is_full {
-            let mut tls = https_server_config(&ground.ports.partners)?;
-            answer_acme_challenges(&mut tls, tls_answers(core.consensus.clone()));
-            let gateway = Gateway::start(gateway_config, tls, dependencies).await?;
-            facts.gateway_open.store(true, Ordering::Relaxed);
-            Some(gateway)
+        let is_full = core.consensus.view().state.members.get(&id).is_none_or(Member::is_full);
+        let (gateway, sftp, ftps) = if is_full {
+            let ports = PartnerPorts { ground: &ground, facts: &facts, partners };
+            (Some(ports.https(sign_ons).await?), ports.sftp()?, ports.ftps()?)
         } else {
-            None
-        };
-        let (sftp, ftps) = if is_full {
-            let dependencies = flotilla_ftp::Dependencies { partners: Arc::clone(&partners), metrics: ftps_metrics };
-            let ftps = start_ftps(&ground.config, &ground.ports.partners, loops.clone(), dependencies)?;
-            let dependencies = flotilla_sftp::Dependencies { partners, metrics: sftp_metrics };
-            (start_sftp(&ground.config, loops, dependencies)?, ftps)
-        } else {
-            (None, None)
+            (None, None, None)
         };
         let http_answers = acme_listener
             .map(|listener| HttpAnswers::start(listener, http_answers(core.consensus.clone())))
@@ -571,108 +435,6 @@ fn repair_rate(consensus: Consensus, node: NodeId) -> Arc<dyn Fn() -> u64 + Send
     Arc::new(move || {
         let state = &consensus.view().state;
         Parameters(|name: &str| state.parameter(name, Some(node)).map(|row| row.value.clone())).files_repair_rate()
-    })
-}
-
-fn start_actors(
-    ground: &Ground,
-    core: &Core,
-    supervisor: &Supervisor,
-    files: &Files,
-    health: &Arc<Health>,
-    links: &Arc<Links>,
-    watch: &Watch,
-) -> Result<Actors> {
-    let (node, session) = (ground.identity.node, ground.session);
-    let log = Arc::clone(&core.log);
-    let raft = Arc::new(RaftLevers { node, consensus: core.consensus.clone(), runtime: supervisor.runtime().clone() });
-    let clock: Arc<dyn Clock> = Arc::new(SystemClock::default());
-
-    let beats = Beats::new(Arc::clone(&clock));
-    let sink = beats.clone();
-    let _ = core.handler.heartbeats.set(Box::new(move |from, heartbeat| sink.put(from, heartbeat)));
-    let failover = FailoverPorts {
-        log: Arc::clone(&log),
-        raft: raft.clone(),
-        links: links.clone(),
-        beats: beats.clone(),
-        fitness: health.clone(),
-        clock: Arc::clone(&clock),
-    };
-    let membership =
-        MembershipPorts { log: Arc::clone(&log), raft: raft.clone(), links: links.clone(), clock: Arc::clone(&clock) };
-    let announcement = Announcement {
-        version: env!("CARGO_PKG_VERSION").to_owned(),
-        mesh_address: ground.config.cluster.advertise.to_string(),
-        admin_url: ground.config.admin.url.clone(),
-        transfer_url: ground.config.gateway.url.clone(),
-    };
-    let steps = Steps {
-        node,
-        cluster_id: ground.cluster_id,
-        log: Arc::clone(&log),
-        files: files.clone(),
-        http: Arc::clone(&core.http),
-        secrets: ground.secrets.clone(),
-        watch: watch.clone(),
-        cpu: CpuPool::for_this_machine().context("the threads that compute cannot be started")?,
-        commands_dir: ground.config.node.commands_dir.clone(),
-        guard: Guard::default(),
-        scratch_dir: ground.dir.fresh_scratch(),
-        services: Arc::clone(&core.services),
-    };
-    let pool = GmpPorts {
-        log: Arc::clone(&log),
-        raft: raft.clone(),
-        runner: Arc::new(steps),
-        clock: Arc::clone(&clock),
-        cpu: Arc::new(ProcStat::default()),
-    };
-    let store =
-        NodeCredentials { node, store: ground.pki.clone(), ports: ground.ports.clone(), mesh: core.mesh.clone() };
-    let store_changed = watch::Sender::new(());
-    let certificates = CertificatesPorts {
-        log: Arc::clone(&log),
-        store: Arc::new(store),
-        store_changed: store_changed.subscribe(),
-        clock: Arc::clone(&clock),
-        beats: beats.clone(),
-    };
-    let orders = AcmeProtocol {
-        node,
-        log: Arc::clone(&log),
-        secrets: ground.secrets.clone(),
-        store: ground.pki.clone(),
-        store_changed: store_changed.clone(),
-        beats: beats.clone(),
-        clock: Arc::clone(&clock),
-    };
-    let acme = AcmePorts {
-        log: Arc::clone(&log),
-        raft: raft.clone(),
-        orders: Arc::new(orders),
-        clock: Arc::clone(&clock),
-        beats: beats.clone(),
-    };
-    let rotation = RotationPorts {
-        log: Arc::clone(&log),
-        raft: raft.clone(),
-        secrets: Arc::new(Secrets { store: ground.pki.clone(), handle: ground.secrets.clone() }),
-        clock: Arc::clone(&clock),
-    };
-    let ticker =
-        TickerPorts { log: Arc::clone(&log), raft: raft.clone(), clock: Arc::clone(&clock), beats: beats.clone() };
-    Ok(Actors {
-        mesh_listener: mesh_listener::start(supervisor, Arc::new(Listening(core.mesh.clone())))?,
-        failover: failover::start(supervisor, failover, FailoverConfig { node, session })?,
-        membership: membership::start(supervisor, membership, MembershipConfig { node, session, announcement })?,
-        gmp: Gmp::start(supervisor, pool, PoolConfig { node, session, steal_after_ms: STEAL_AFTER_MS }, GMP_THREADS)?,
-        ticker: ticker::start(supervisor, ticker)?,
-        certificates: certificates::start(supervisor, certificates, CertificatesConfig { node, session })?,
-        acme: acme::start(supervisor, acme, AcmeConfig { node, session })?,
-        secret_rotation: secret_rotation::start(supervisor, rotation, node)?,
-        config_sync: config_sync::start(supervisor, ConfigSyncPorts { log, raft, beats, clock })?,
-        store_changed,
     })
 }
 

@@ -1,0 +1,147 @@
+//! The actors of a node, joined with their ports.
+
+use std::sync::Arc;
+
+use anyhow::{Context, Result};
+use flotilla_actors::acme::{self, AcmeConfig, AcmePorts, AcmeStatus};
+use flotilla_actors::certificates::{self, CertificatesConfig, CertificatesPorts, CertificatesStatus};
+use flotilla_actors::config_sync::{self, ConfigSyncPorts, ConfigSyncStatus};
+use flotilla_actors::failover::{self, Beats, FailoverConfig, FailoverPorts, FailoverStatus};
+use flotilla_actors::gmp::{Gmp, GmpPorts, PoolConfig};
+use flotilla_actors::membership::{self, Announcement, MembershipConfig, MembershipPorts, MembershipStatus};
+use flotilla_actors::mesh_listener;
+use flotilla_actors::ports::{Clock, SystemClock};
+use flotilla_actors::secret_rotation::{self, RotationPorts, RotationStatus};
+use flotilla_actors::supervision::{ActorHandle, Supervisor};
+use flotilla_actors::ticker::{self, TickerPorts, TickerStatus};
+use flotilla_adapters::{Links, Listening, RaftLevers};
+use flotilla_files::Files;
+use tokio::sync::watch;
+
+use super::ground::{Core, Ground};
+use crate::fitness::Health;
+use crate::steps::{CpuPool, Guard, Steps, Watch};
+use crate::usage::ProcStat;
+use crate::wiring::{AcmeProtocol, NodeCredentials, Secrets};
+
+/// How long other nodes leave events to the node that took the file: a claim takes a few milliseconds.
+const STEAL_AFTER_MS: u64 = 200;
+/// Threads that only watch workers; the work itself runs on the shared runtime.
+const GMP_THREADS: u32 = 2;
+
+/// The node's actors.
+pub(crate) struct Actors {
+    pub(crate) gmp: Gmp,
+    pub(crate) failover: ActorHandle<FailoverStatus>,
+    pub(crate) membership: ActorHandle<MembershipStatus>,
+    pub(crate) ticker: ActorHandle<TickerStatus>,
+    pub(crate) certificates: ActorHandle<CertificatesStatus>,
+    pub(crate) acme: ActorHandle<AcmeStatus>,
+    pub(crate) config_sync: ActorHandle<ConfigSyncStatus>,
+    pub(crate) secret_rotation: ActorHandle<RotationStatus>,
+    pub(crate) mesh_listener: ActorHandle<()>,
+    /// Tells the certificates actor that somebody else has written to the store of certificates.
+    pub(crate) store_changed: watch::Sender<()>,
+}
+
+pub(super) fn start_actors(
+    ground: &Ground,
+    core: &Core,
+    supervisor: &Supervisor,
+    files: &Files,
+    health: &Arc<Health>,
+    links: &Arc<Links>,
+    watch: &Watch,
+) -> Result<Actors> {
+    let (node, session) = (ground.identity.node, ground.session);
+    let log = Arc::clone(&core.log);
+    let raft = Arc::new(RaftLevers { node, consensus: core.consensus.clone(), runtime: supervisor.runtime().clone() });
+    let clock: Arc<dyn Clock> = Arc::new(SystemClock::default());
+
+    let beats = Beats::new(Arc::clone(&clock));
+    let sink = beats.clone();
+    let _ = core.handler.heartbeats.set(Box::new(move |from, heartbeat| sink.put(from, heartbeat)));
+    let failover = FailoverPorts {
+        log: Arc::clone(&log),
+        raft: raft.clone(),
+        links: links.clone(),
+        beats: beats.clone(),
+        fitness: health.clone(),
+        clock: Arc::clone(&clock),
+    };
+    let membership =
+        MembershipPorts { log: Arc::clone(&log), raft: raft.clone(), links: links.clone(), clock: Arc::clone(&clock) };
+    let announcement = Announcement {
+        version: env!("CARGO_PKG_VERSION").to_owned(),
+        mesh_address: ground.config.cluster.advertise.to_string(),
+        admin_url: ground.config.admin.url.clone(),
+        transfer_url: ground.config.gateway.url.clone(),
+    };
+    let steps = Steps {
+        node,
+        cluster_id: ground.cluster_id,
+        log: Arc::clone(&log),
+        files: files.clone(),
+        http: Arc::clone(&core.http),
+        secrets: ground.secrets.clone(),
+        watch: watch.clone(),
+        cpu: CpuPool::for_this_machine().context("the threads that compute cannot be started")?,
+        commands_dir: ground.config.node.commands_dir.clone(),
+        guard: Guard::default(),
+        scratch_dir: ground.dir.fresh_scratch(),
+        services: Arc::clone(&core.services),
+    };
+    let pool = GmpPorts {
+        log: Arc::clone(&log),
+        raft: raft.clone(),
+        runner: Arc::new(steps),
+        clock: Arc::clone(&clock),
+        cpu: Arc::new(ProcStat::default()),
+    };
+    let store =
+        NodeCredentials { node, store: ground.pki.clone(), ports: ground.ports.clone(), mesh: core.mesh.clone() };
+    let store_changed = watch::Sender::new(());
+    let certificates = CertificatesPorts {
+        log: Arc::clone(&log),
+        store: Arc::new(store),
+        store_changed: store_changed.subscribe(),
+        clock: Arc::clone(&clock),
+        beats: beats.clone(),
+    };
+    let orders = AcmeProtocol {
+        node,
+        log: Arc::clone(&log),
+        secrets: ground.secrets.clone(),
+        store: ground.pki.clone(),
+        store_changed: store_changed.clone(),
+        beats: beats.clone(),
+        clock: Arc::clone(&clock),
+    };
+    let acme = AcmePorts {
+        log: Arc::clone(&log),
+        raft: raft.clone(),
+        orders: Arc::new(orders),
+        clock: Arc::clone(&clock),
+        beats: beats.clone(),
+    };
+    let rotation = RotationPorts {
+        log: Arc::clone(&log),
+        raft: raft.clone(),
+        secrets: Arc::new(Secrets { store: ground.pki.clone(), handle: ground.secrets.clone() }),
+        clock: Arc::clone(&clock),
+    };
+    let ticker =
+        TickerPorts { log: Arc::clone(&log), raft: raft.clone(), clock: Arc::clone(&clock), beats: beats.clone() };
+    Ok(Actors {
+        mesh_listener: mesh_listener::start(supervisor, Arc::new(Listening(core.mesh.clone())))?,
+        failover: failover::start(supervisor, failover, FailoverConfig { node, session })?,
+        membership: membership::start(supervisor, membership, MembershipConfig { node, session, announcement })?,
+        gmp: Gmp::start(supervisor, pool, PoolConfig { node, session, steal_after_ms: STEAL_AFTER_MS }, GMP_THREADS)?,
+        ticker: ticker::start(supervisor, ticker)?,
+        certificates: certificates::start(supervisor, certificates, CertificatesConfig { node, session })?,
+        acme: acme::start(supervisor, acme, AcmeConfig { node, session })?,
+        secret_rotation: secret_rotation::start(supervisor, rotation, node)?,
+        config_sync: config_sync::start(supervisor, ConfigSyncPorts { log, raft, beats, clock })?,
+        store_changed,
+    })
+}

@@ -1,0 +1,107 @@
+//! The parts on which all others stand: the node's folder, its mesh and its log.
+
+use std::sync::Arc;
+
+use anyhow::{Context, Result};
+use flotilla_actors::ports::ReplicatedLog;
+use flotilla_config::NodeConfig;
+use flotilla_consensus::disk::DirectoryDisk;
+use flotilla_consensus::{Config as ConsensusConfig, Consensus};
+use flotilla_loops::Loops;
+use flotilla_mesh::{Identity as MeshIdentity, Mesh, MeshConfig, PeerRole, TcpNetwork};
+use flotilla_model::SessionId;
+use flotilla_pki::{ReceiverTrust, SecretHandle, Store};
+use flotilla_tcp::Dialler;
+
+use super::Removed;
+use crate::credentials::own_credentials;
+use crate::damage::Damaged;
+use crate::data_dir::{DataDir, Identity};
+use crate::setup::random_number;
+use crate::setup::restore::check_finished;
+use crate::steps::HttpClients;
+use crate::tls_ports::PortCredentials;
+use crate::wiring::{MeshHandler, MeshTransport};
+
+/// What the disk says before anything runs.
+pub(super) struct Ground {
+    pub(super) config: NodeConfig,
+    pub(super) dir: DataDir,
+    pub(super) identity: Identity,
+    pub(super) cluster_id: u128,
+    pub(super) session: SessionId,
+    pub(super) pki: Store,
+    pub(super) secrets: SecretHandle,
+    pub(super) ports: PortCredentials,
+    pub(super) receivers: ReceiverTrust,
+    pub(super) lock: std::fs::File,
+}
+
+impl Ground {
+    pub(super) fn read(config: NodeConfig) -> Result<Self> {
+        let dir = DataDir::new(&config.node.data_dir);
+        let lock = dir.lock()?;
+        check_finished(&dir)?;
+        let identity: Option<Identity> = dir.read_json(&dir.identity_file())?;
+        if identity.is_none() && dir.raft().exists() {
+            return Err(Damaged(format!("{:?} is missing, but not the node's log", dir.identity_file())).into());
+        }
+        let identity = identity.with_context(|| {
+            format!("{:?} is not the folder of a node: create it with 'flotilla init' or 'flotilla join'", dir.root())
+        })?;
+        if dir.removed_file().exists() {
+            return Err(Removed(identity.node).into());
+        }
+        let cluster_id = identity.cluster_number();
+        let cluster_id = cluster_id.ok_or_else(|| Damaged("identity.json holds no cluster id".to_owned()))?;
+        let pki = Store::open(dir.pki())?;
+        let secrets = SecretHandle::new(pki.load_secrets()?);
+        let ports = PortCredentials::new(&pki, own_credentials(&pki)?);
+        let session = SessionId(random_number().context("the system gives no random bytes")? as u64);
+        let receivers = ReceiverTrust::new(ports.cluster.clone());
+        Ok(Self { config, dir, identity, cluster_id, session, pki, secrets, ports, receivers, lock })
+    }
+}
+
+/// Connections and log.
+pub(super) struct Core {
+    pub(super) handler: Arc<MeshHandler>,
+    pub(super) mesh: Mesh,
+    pub(super) consensus: Consensus,
+    pub(super) log: Arc<dyn ReplicatedLog>,
+    /// To the receivers of webhooks.
+    pub(super) http: Arc<HttpClients>,
+    pub(super) services: Arc<flotilla_services::Services>,
+}
+
+impl Core {
+    pub(super) async fn start(ground: &Ground, dialler: &Dialler, loops: &Loops) -> Result<Self> {
+        let identity = MeshIdentity {
+            node_id: ground.identity.node,
+            role: PeerRole::Member,
+            cluster_id: ground.identity.cluster_id.clone(),
+            software_version: env!("CARGO_PKG_VERSION").to_owned(),
+        };
+        let mut mesh_config = MeshConfig::new(identity, ground.config.cluster.listen.to_string());
+        mesh_config.limits.connections_max = ground.config.limits.cluster_connections_max;
+        mesh_config.network = Arc::new(TcpNetwork::new(dialler.clone()));
+        mesh_config.loops = loops.clone();
+        let handler = Arc::new(MeshHandler::default());
+        let mesh =
+            Mesh::open(mesh_config, ground.ports.cluster.clone(), ground.secrets.clone(), handler.clone()).await?;
+        let seeds = ground.identity.seeds.iter().map(|seed| (seed.node, seed.mesh_address.clone()));
+        mesh.set_peers(seeds.collect());
+        let disk = Arc::new(DirectoryDisk::open(&ground.dir.raft()).context("the log's folder cannot be used")?);
+        let transport = Arc::new(MeshTransport(mesh.clone()));
+        let config = ConsensusConfig { loops: loops.clone(), ..ConsensusConfig::new(ground.identity.node) };
+        let consensus = Consensus::start(config, disk, transport).await?;
+        // The handler is new: nobody else can have set it.
+        let _ = handler.consensus.set(consensus.clone());
+        let log = Arc::new(consensus.clone());
+        let http = Arc::new(HttpClients::new(ground.receivers.clone()));
+        let (secrets, trust, sites_dir) =
+            (ground.secrets.clone(), ground.receivers.clone(), ground.config.node.sites_dir.clone());
+        let services = Arc::new(flotilla_services::Services::new(log.clone(), secrets, trust, sites_dir));
+        Ok(Self { handler, mesh, consensus, log, http, services })
+    }
+}

@@ -1,0 +1,157 @@
+//! The listening side of SFTP and FTPS: limits for connections, load balancers, and the ordered stop.
+
+use std::io;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+use flotilla_loops::Loops;
+use ipnet::IpNet;
+use tokio::io::AsyncRead;
+use tokio::net::{TcpListener, TcpStream};
+use tokio::time::{sleep, timeout};
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
+
+use crate::waiting_room::{Place, WaitingRoom};
+use crate::{OwnedGauge, Partners, add};
+
+/// Time from the connection to the login: people type passwords.
+pub const LOGIN_TIMEOUT: Duration = Duration::from_secs(60);
+/// Time for last words to a client, and to the log.
+pub const FAREWELL_TIMEOUT: Duration = Duration::from_secs(1);
+/// Connections that the kernel holds ready.
+const BACKLOG: i32 = 1024;
+/// Limits for connections before their login: together, and from one address.
+const WAITING_MAX: usize = 512;
+const WAITING_BY_ADDRESS_MAX: usize = 64;
+/// Time to store the received bytes after the budget of a stop is spent.
+const CUT_TIMEOUT: Duration = Duration::from_secs(5);
+/// Pause while the system has no room for a new connection.
+const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
+
+#[derive(Clone, Debug)]
+pub struct PortConfig {
+    /// Connections beyond this are closed as they come.
+    pub connections_max: usize,
+    /// Load balancers whose connections begin with the PROXY protocol.
+    pub proxy_protocol: Vec<IpNet>,
+    pub loops: Loops,
+}
+
+#[derive(Debug, Default)]
+pub struct ConnectionCounters {
+    pub open: AtomicU64,
+    pub accepted: AtomicU64,
+    /// Closed immediately because there were too many.
+    pub refused: AtomicU64,
+}
+
+#[derive(Debug, thiserror::Error)]
+#[error("cannot listen on {address}")]
+pub struct ListenError {
+    pub address: SocketAddr,
+    pub source: io::Error,
+}
+
+/// Opens a socket for [`Port::serve`].
+pub fn listen(address: SocketAddr) -> Result<TcpListener, ListenError> {
+    flotilla_tcp::listen(address, BACKLOG)
+        .and_then(TcpListener::from_std)
+        .map_err(|source| ListenError { address, source })
+}
+
+/// The connections of one protocol, from one listener or several.
+#[derive(Clone)]
+pub struct Port {
+    /// Transfers, which may outlive their connections.
+    pub tasks: TaskTracker,
+    /// The server stops: sessions end with their last transfer.
+    pub draining: CancellationToken,
+    /// The time is up: all sessions end.
+    pub cut: CancellationToken,
+    connections: TaskTracker,
+    room: WaitingRoom,
+    config: Arc<PortConfig>,
+    counters: Arc<ConnectionCounters>,
+}
+
+impl Port {
+    pub fn new(config: PortConfig, counters: Arc<ConnectionCounters>) -> Self {
+        let (tasks, connections) = (TaskTracker::new(), TaskTracker::new());
+        let (draining, cut) = (CancellationToken::new(), CancellationToken::new());
+        Self { tasks, draining, cut, connections, room: WaitingRoom::default(), config: Arc::new(config), counters }
+    }
+
+    /// Runs `serve` for each connection as a task of its own, so that a panic costs no other one. The stop closes the listener.
+    pub fn serve<S, F>(&self, name: &'static str, listener: TcpListener, serve: S)
+    where
+        S: Fn(TcpStream, SocketAddr) -> F + Clone + Send + Sync + 'static,
+        F: Future<Output = ()> + Send + 'static,
+    {
+        let (port, listener) = (self.clone(), Arc::new(listener));
+        let accepting = self.config.loops.keep(name, move || port.clone().accept(Arc::clone(&listener), serve.clone()));
+        tokio::spawn(self.draining.clone().run_until_cancelled_owned(accepting));
+    }
+
+    async fn accept<F>(self, listener: Arc<TcpListener>, serve: impl Fn(TcpStream, SocketAddr) -> F)
+    where
+        F: Future<Output = ()> + Send + 'static,
+    {
+        loop {
+            match listener.accept().await {
+                Ok(_) if self.counters.open.load(Ordering::Relaxed) >= self.config.connections_max as u64 => {
+                    add(&self.counters.refused, 1);
+                }
+                Ok((stream, peer)) => {
+                    add(&self.counters.accepted, 1);
+                    let open = OwnedGauge::enter(&self.counters, |counters| &counters.open);
+                    let serving = serve(stream, flotilla_tcp::canonical(peer));
+                    self.connections.spawn(async move {
+                        serving.await;
+                        drop(open);
+                    });
+                }
+                Err(error) => {
+                    tracing::warn!(%error, "a connection could not be accepted");
+                    sleep(ACCEPT_PAUSE).await;
+                }
+            }
+        }
+    }
+
+    /// The client of a connection. `None`: the peer is a load balancer that did not name it.
+    pub async fn client(&self, stream: &mut (impl AsyncRead + Unpin), peer: SocketAddr) -> Option<SocketAddr> {
+        if !self.config.proxy_protocol.iter().any(|network| network.contains(&peer.ip())) {
+            return Some(peer);
+        }
+        let Ok(Ok(client)) = timeout(LOGIN_TIMEOUT, flotilla_tcp::proxied_client(stream)).await else {
+            tracing::debug!(%peer, "a load balancer did not name its client");
+            return None;
+        };
+        Some(client.unwrap_or(peer))
+    }
+
+    /// A place among the connections that wait for their login, if one is free.
+    pub fn admit(&self, client: SocketAddr) -> Option<Place> {
+        let place = self.room.enter(client.ip(), WAITING_MAX, WAITING_BY_ADDRESS_MAX);
+        if place.is_none() {
+            add(&self.counters.refused, 1);
+            tracing::debug!(%client, "too many connections wait for their login");
+        }
+        place
+    }
+
+    /// Takes nothing new from now on, lets transfers end within `graceful`, and stores what came of the rest. Says whether all could end.
+    pub async fn stop(&self, graceful: Duration, partners: &Partners) -> bool {
+        self.draining.cancel();
+        self.connections.close();
+        let finished = timeout(graceful, self.connections.wait()).await.is_ok();
+        self.cut.cancel();
+        self.tasks.close();
+        let _ = timeout(CUT_TIMEOUT, async { tokio::join!(self.connections.wait(), self.tasks.wait()) }).await;
+        let _ = timeout(FAREWELL_TIMEOUT, partners.activity.flush()).await;
+        finished
+    }
+}
