@@ -60,7 +60,7 @@ async fn only_the_legacy_port_offers_weak_algorithms_and_only_until_its_last_day
         "-oKexAlgorithms=diffie-hellman-group14-sha256",
         "-oKexAlgorithms=diffie-hellman-group-exchange-sha256",
         "-oHostKeyAlgorithms=ssh-rsa",
-        "-oPubkeyAcceptedAlgorithms=ssh-rsa -i old",
+        "-oPreferredAuthentications=publickey -oPubkeyAcceptedAlgorithms=ssh-rsa -i old",
         "-oCiphers=aes128-cbc -oMACs=hmac-sha1",
         "-oCiphers=aes256-cbc",
     ] {
