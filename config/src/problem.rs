@@ -1,4 +1,4 @@
-//! How mistakes in a configuration are reported, all at once: where, what is wrong, and what to write instead.
+//! Reports all mistakes of a configuration together, each with its place, its cause and a correction.
 
 use std::fmt;
 

@@ -44,7 +44,7 @@ pub(super) struct Pauses {
     pub(super) longest_ms: u64,
 }
 
-/// After refused publications, and reads of the store or proposals that failed; a changed wish is tried at once.
+/// Pause after a refused publication, a failed read of the store or a failed proposal. Changed settings are tried immediately.
 pub(super) const PUBLISH: Pauses = Pauses { first_ms: 1_000, longest_ms: 60_000 };
 
 impl Pauses {

@@ -1,6 +1,6 @@
 //! Certificates that near their end: when to renew them, and warnings, once for each limit. Pure.
 //!
-//! Events belong to accounts. Whoever wants to act on a warning gives an account a route for the kind `certificate.expiring`
+//! Events belong to accounts. To act on a warning, give an account a route for the kind `certificate.expiring`
 //! (a webhook, a command); each such account gets the event once.
 
 use std::collections::BTreeMap;

@@ -10,7 +10,7 @@ use tokio::time::Instant;
 /// Between two looks of an actor that need not follow every entry of the log.
 const CALM: Duration = Duration::from_millis(20);
 
-/// The first change at once, and after it at most one each `calm`. Under load every entry of the log is a change; who acts
+/// Reports the first change immediately, then at most one per `calm`. Under load every entry of the log is a change; an actor that acts
 /// on rare ones would otherwise be woken thousands of times a second for nothing.
 pub(crate) fn calmed(changes: Changes, calm: Duration) -> Changes {
     Box::pin(futures::stream::unfold((changes.fuse(), Instant::now()), move |(mut changes, calm_until)| async move {
@@ -34,7 +34,7 @@ pub(crate) fn settings_changes(log: &Arc<dyn ReplicatedLog>) -> Changes {
     }))
 }
 
-/// At most one change each [`CALM`], except for urgent ones, which come at once.
+/// Reports at most one change per [`CALM`], but urgent ones immediately.
 pub(crate) fn calmed_unless(changes: Changes, is_urgent: impl Fn() -> bool + Send + 'static) -> Changes {
     Box::pin(futures::stream::unfold(
         (changes, is_urgent, Instant::now()),

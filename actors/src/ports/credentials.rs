@@ -136,9 +136,9 @@ pub trait SecretStore: Send + Sync + 'static {
     /// Opens the new secret, puts it on disk and into force; the old one stays accepted.
     async fn adopt(&self, rotation: SecretRotation) -> Result<(), String>;
 
-    /// Accepts the former secret no longer.
+    /// Stops accepting the former secret.
     async fn retire(&self) -> Result<(), String>;
 
-    /// What seals the values of the state anew that are sealed under another secret than the current one.
+    /// Commands that seal values of the state under the current secret, where they use another one.
     fn seal_anew(&self, state: &State) -> Result<Vec<Command>, String>;
 }

@@ -141,7 +141,7 @@ impl State {
 }
 
 impl State {
-    /// Makes or changes a delegate. Accounts that are not named are theirs no longer.
+    /// Makes or changes a delegate. The delegate loses all accounts that are not named.
     pub(super) fn put_delegate(
         &mut self,
         name: &AccountName,
@@ -167,7 +167,7 @@ impl State {
         Ok(outcome)
     }
 
-    /// Who has another role is a delegate no longer.
+    /// An administrator with another role stops being a delegate.
     pub(super) fn keep_delegation_of(&mut self, name: &AccountName, role: Option<AdministratorRole>) {
         if role != Some(AdministratorRole::Delegate) {
             self.delegations.remove(name);
