@@ -126,7 +126,9 @@ impl RaftLogReader<TypeConfig> for LogReader {
     }
 
     async fn limited_get_log_entries(&mut self, start: u64, end: u64) -> Result<Vec<Entry>, io::Error> {
-        self.read(start, end, CHUNK_BYTES)
+        let entries = self.read(start, end, CHUNK_BYTES)?;
+        // A replication that a snapshot has overtaken asks for purged entries. Later ones must not go out in their place.
+        Ok(if entries.first().is_some_and(|first| first.log_id.index == start) { entries } else { Vec::new() })
     }
 
     async fn entries_stream<RB>(&mut self, range: RB) -> impl Stream<Item = io::Result<Entry>> + OptionalSend

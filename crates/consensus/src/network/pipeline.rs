@@ -61,6 +61,9 @@ where
 struct Message {
     before: Option<LogId>,
     last: Option<LogId>,
+    /// Whether the entries that would follow are purged. openraft would send empty requests for ever, even after the follower has got
+    /// a snapshot: it looks where the follower stands only when it begins a pipeline.
+    is_overtaken: bool,
     encoded: Result<Vec<Bytes>, WireError>,
     _on_the_way: OnTheWay,
 }
@@ -115,11 +118,12 @@ where
         let request = with_entries(request, &mut requests, client.awaits_beyond(gate.told)).await;
         let before = request.prev_log_id;
         let last = request.entries.last().map_or(before, |entry| Some(entry.log_id));
+        let is_overtaken = request.entries.is_empty() && request.leader_commit > before;
         let encoded = wire::encode_append(&request);
         let on_the_way = gate.on_the_way(slot, encoded.iter().flatten().map(Bytes::len).sum());
         gate.sent = Instant::now();
         gate.told = request.leader_commit.map_or(0, |id| id.index);
-        Some((Message { before, last, encoded, _on_the_way: on_the_way }, (requests, gate)))
+        Some((Message { before, last, is_overtaken, encoded, _on_the_way: on_the_way }, (requests, gate)))
     })
 }
 
@@ -150,12 +154,12 @@ where
 
 /// The answer, and whether what follows is of use.
 async fn append(client: &PeerClient, message: Message) -> (Answer, bool) {
-    let Message { before, last, encoded, _on_the_way } = message;
+    let Message { before, last, is_overtaken, encoded, _on_the_way } = message;
     match client.append(encoded).await {
         Ok(answer) if is_possible(&answer, before, last) => {
             let result = answer.into_stream_result(before, last);
             let is_whole = matches!(&result, Ok(reached) if *reached == last);
-            (Ok(result), is_whole)
+            (Ok(result), is_whole && !is_overtaken)
         }
         Ok(_) => (Err(malformed(WireError::InvalidField { field: "answer" })), false),
         Err(error) => (Err(error), false),

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use flotilla_consensus::disk::Disk;
-use flotilla_consensus::sim::{DiskFaults, SimDisk};
+use flotilla_consensus::sim::{DiskCopy, DiskFaults, SimDisk};
 use flotilla_consensus::{CHECKPOINT_INTERVAL, Lane, random_below, seed_randomness};
 use flotilla_model::NodeId;
 
@@ -42,6 +42,31 @@ async fn a_node_that_is_far_behind_catches_up_by_a_snapshot() {
     cluster.crash(NodeId(3)).await;
     cluster.start(NodeId(3)).await;
     cluster.wait_converged().await;
+}
+
+/// The primary waits up to half a second between attempts to reach a node. The snapshot can overtake such an attempt, which then goes
+/// on in a part of the log that is purged.
+#[tokio::test(start_paused = true)]
+async fn a_node_with_an_empty_disk_gets_entries_after_its_snapshot_whenever_it_starts() {
+    for phase in (0..500).step_by(100) {
+        let mut cluster = Cluster::formed(|config| {
+            config.snapshot_entries = 1_000_000;
+            config.kept_entries = 1;
+        })
+        .await;
+        cluster.crash(NodeId(3)).await;
+        cluster.disks[&NodeId(3)].restore(&DiskCopy::default());
+        write(&cluster, 0..100).await;
+        tokio::time::sleep(Duration::from_millis(3000 + phase)).await;
+        write(&cluster, 100..105).await;
+        let applied = cluster.node(1).status().applied_index;
+        cluster.node(1).trigger_snapshot().await.unwrap();
+        wait_until("the snapshot is made", || cluster.node(1).status().snapshot_index >= applied).await;
+        cluster.start(NodeId(3)).await;
+        write(&cluster, 105..110).await;
+        cluster.wait_converged().await;
+        assert_eq!(value(cluster.node(3), "p9").as_deref(), Some("109"), "after {phase} ms");
+    }
 }
 
 #[tokio::test(start_paused = true)]
