@@ -21,7 +21,8 @@
 //! `cargo xtask sim --seeds 2000` runs many seeds, with our crates optimised. A seed that fails leaves its trace in a file, and the command
 //! that repeats it. With the feature `planted-bugs` the simulation has to find bugs that are put in on purpose: `cargo xtask sim --planted`.
 //!
-//! `SIM_SEEDS` says how many seeds to run (by default a few, for CI), `SIM_FIRST_SEED` where to begin.
+//! `SIM_SEEDS` says how many seeds to run (by default a few, for CI), `SIM_FIRST_SEED` where to begin. `SIM_LOG=openraft=debug` adds
+//! log lines to the trace.
 //!
 //! | file | subject |
 //! |---|---|

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use flotilla_consensus::{Consensus, random_below};
@@ -64,6 +65,10 @@ fn check(world: &World, up: &[NodeId]) -> Result<(), String> {
             || !view.state.leaving.is_empty()
         {
             return Err(format!("not all members of the state vote: {status:#?}"));
+        }
+        // A change of voters that was decided while a node was leaving takes place even if the node stays by now.
+        if process.is_changing.load(Ordering::Relaxed) {
+            return Err(format!("node {node} is changing the members"));
         }
         for member in NODES {
             let known = view.state.members.get(&member).and_then(|member| member.session);

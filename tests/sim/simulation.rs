@@ -1,6 +1,5 @@
 //! One run: form a cluster, let everything go wrong while clients work, mend it, check.
 
-use std::any::Any;
 use std::collections::BTreeSet;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
@@ -16,10 +15,10 @@ use crate::clients;
 use crate::copies;
 use crate::members;
 use crate::nemesis;
-use crate::oracles::check_order;
+use crate::oracles::{check_order, panics};
 use crate::setup::{form_cluster, wait_until};
 use crate::small_files;
-use crate::trace::Trace;
+use crate::trace::{self, Trace};
 use crate::wires::{DirectWires, MeshWires, Wires};
 use crate::world::{NODES, World};
 
@@ -57,17 +56,14 @@ pub(crate) fn run(seed: u64, joined_by: JoinedBy) -> Result<Trace, Failure> {
     seed_randomness(seed);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build().unwrap();
     let world = runtime.block_on(async { World::new(joined_by.wires()) });
-    let ended = catch_unwind(AssertUnwindSafe(|| runtime.block_on(live(&world))));
-    let panic = ended.err().map(|panic| format!("panic: {}", text_of(&*panic)));
+    let _log = trace::add_log(&world);
+    panics::record();
+    drop(catch_unwind(AssertUnwindSafe(|| runtime.block_on(live(&world)))));
+    let panic = panics::first();
     match panic.or(world.violation()) {
         None => Ok(world.trace()),
         Some(violation) => Err(Failure { violation, trace: world.trace() }),
     }
-}
-
-fn text_of(panic: &(dyn Any + Send)) -> &str {
-    let text = panic.downcast_ref::<String>().map(String::as_str);
-    text.or_else(|| panic.downcast_ref::<&str>().copied()).unwrap_or("without a text")
 }
 
 async fn live(world: &Arc<World>) {

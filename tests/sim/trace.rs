@@ -2,6 +2,12 @@
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::path::{Path, PathBuf};
+use std::sync::{Arc, Weak};
+
+use tracing::subscriber::DefaultGuard;
+use tracing_subscriber::EnvFilter;
+
+use crate::world::World;
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Trace {
@@ -36,5 +42,28 @@ impl Trace {
         let path = folder.join(name);
         std::fs::write(&path, self.events.join("\n"))?;
         Ok(path)
+    }
+}
+
+/// Adds the log lines of this thread that `SIM_LOG` selects to the trace, until the guard is dropped.
+pub(crate) fn add_log(world: &Arc<World>) -> Option<DefaultGuard> {
+    let filter = EnvFilter::new(std::env::var("SIM_LOG").ok()?);
+    let world = Arc::downgrade(world);
+    let log = tracing_subscriber::fmt().with_env_filter(filter).with_ansi(false).without_time();
+    Some(tracing::subscriber::set_default(log.with_writer(move || LogLines(Weak::clone(&world))).finish()))
+}
+
+struct LogLines(Weak<World>);
+
+impl std::io::Write for LogLines {
+    fn write(&mut self, line: &[u8]) -> std::io::Result<usize> {
+        if let Some(world) = self.0.upgrade() {
+            world.note(String::from_utf8_lossy(line).trim_end());
+        }
+        Ok(line.len())
+    }
+
+    fn flush(&mut self) -> std::io::Result<()> {
+        Ok(())
     }
 }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use flotilla_actors::failover::Beats;
@@ -34,6 +35,7 @@ const CLOCK_SPREAD_MS: u64 = 300;
 pub(crate) struct Running {
     pub(crate) consensus: Consensus,
     pub(crate) session: SessionId,
+    pub(crate) is_changing: Arc<AtomicBool>,
     actors: Arc<[AbortHandle]>,
 }
 
@@ -154,8 +156,10 @@ impl World {
             fence: Fence::new(Arc::clone(&clock) as Arc<dyn Clock>),
             clock,
             has_new_view: Arc::clone(&has_new_view),
+            is_changing: Arc::default(),
         };
-        let running = Running { consensus: consensus.clone(), session, actors: process.start().into() };
+        let is_changing = Arc::clone(&process.is_changing);
+        let running = Running { consensus: consensus.clone(), session, is_changing, actors: process.start().into() };
         self.running.lock().insert(node, running);
         tokio::spawn(Arc::clone(self).observe(node, consensus, session, has_new_view));
     }

@@ -5,13 +5,10 @@ use std::process::Command;
 use anyhow::Result;
 use clap::Args;
 
-use crate::step::{self, cargo, run_last};
+use crate::step::{cargo, run_last};
 
 /// Settings for our own crates, with which a seed takes a tenth of the time. Other builds keep what they have.
 const OPTIMISED: [&str; 4] = ["--config", "profile.dev.opt-level=2", "--config", "profile.dev.debug=false"];
-
-/// The simulated cluster of a seed, some 12 MB, is not freed before its process ends.
-const SEEDS_A_PROCESS: u64 = 100;
 
 /// The test that looks for bugs that were put in on purpose.
 const PLANTED: &str = "every_planted_bug_is_found";
@@ -37,14 +34,10 @@ pub(crate) fn run(options: &Options) -> Result<()> {
         command.arg(PLANTED);
         return run_last("planted bugs", command);
     }
-    let end = options.first + u64::from(options.seeds);
-    for first in (options.first..end).step_by(SEEDS_A_PROCESS as usize) {
-        let (mut command, seeds) = (simulation(), SEEDS_A_PROCESS.min(end - first));
-        command.args(["--skip", PLANTED]).args(&options.test);
-        command.env("SIM_SEEDS", seeds.to_string()).env("SIM_FIRST_SEED", first.to_string());
-        step::run(&format!("seeds {first} to {}", first + seeds - 1), command)?;
-    }
-    Ok(())
+    let mut command = simulation();
+    command.args(["--skip", PLANTED]).args(&options.test);
+    command.env("SIM_SEEDS", options.seeds.to_string()).env("SIM_FIRST_SEED", options.first.to_string());
+    run_last("simulation", command)
 }
 
 fn simulation() -> Command {

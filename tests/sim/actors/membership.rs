@@ -1,6 +1,7 @@
 //! Drives membership: this node's announcement, and on the primary the members and voters that the state wants.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use flotilla_actors::membership::{Announcement, Effect, MembershipConfig, MembershipCore};
 use flotilla_actors::ports::{Clock, RaftControl, RaftFailure};
@@ -68,6 +69,7 @@ pub(super) async fn run(process: Arc<Process>) {
                 }
             }
         }
+        process.is_changing.store(!pending.is_empty(), Ordering::Relaxed);
     }
 }
 

@@ -16,6 +16,7 @@ mod steps;
 mod ticker;
 
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use flotilla_actors::failover::Beats;
@@ -25,7 +26,7 @@ use flotilla_model::{NodeId, SessionId};
 use futures::future::BoxFuture;
 use futures::stream::FuturesUnordered;
 use tokio::sync::Notify;
-use tokio::task::{AbortHandle, JoinHandle};
+use tokio::task::AbortHandle;
 
 pub(crate) use clock::SimClock;
 
@@ -52,6 +53,8 @@ pub(crate) struct Process {
     pub(crate) fence: Fence,
     /// Rings for each new view. One task waits for it: tokio wakes several that wait for one channel in random order.
     pub(crate) has_new_view: Arc<Notify>,
+    /// Whether membership waits for the end of a change that it has asked for.
+    pub(crate) is_changing: Arc<AtomicBool>,
 }
 
 impl Process {
@@ -64,24 +67,10 @@ impl Process {
             tokio::spawn(ticker::run(Arc::clone(&process))),
             tokio::spawn(pool::run(Arc::clone(&process))),
         ];
-        let world = Arc::clone(&process.world);
-        tasks.map(|task| watch(&world, task)).into()
+        tasks.map(|task| task.abort_handle()).into()
     }
 
     fn note(&self, event: impl std::fmt::Debug) {
         self.world.note(format!("node {}: {event:?}", self.node));
     }
-}
-
-/// An actor that panics is a violation.
-fn watch(world: &Arc<World>, task: JoinHandle<()>) -> AbortHandle {
-    let (world, handle) = (Arc::clone(world), task.abort_handle());
-    tokio::spawn(async move {
-        if let Err(error) = task.await
-            && error.is_panic()
-        {
-            world.check("actors", Err(error.to_string()));
-        }
-    });
-    handle
 }

@@ -5,12 +5,14 @@
 //! | `acknowledged` | clients were told the truth |
 //! | `digests`, `leaders` | equal states at an index, one leader in a term |
 //! | `completions`, `order`, `work` | events end once, in order, and never run twice at a time |
+//! | `panics` | no task panics |
 
 mod acknowledged;
 mod completions;
 mod digests;
 mod leaders;
 mod order;
+pub(crate) mod panics;
 mod work;
 
 pub(crate) use acknowledged::{ACCOUNT, Acknowledged, Key};

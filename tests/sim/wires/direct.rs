@@ -10,6 +10,7 @@ use flotilla_model::NodeId;
 
 use super::liveness::Liveness;
 use super::{Plug, Wires};
+use crate::world::NODES;
 
 pub(crate) struct DirectWires {
     network: SimNetwork,
@@ -20,6 +21,13 @@ impl DirectWires {
     pub(crate) fn new() -> Self {
         let network = SimNetwork::new();
         Self { liveness: Liveness::new(network.clone()), network }
+    }
+}
+
+impl Drop for DirectWires {
+    /// The network and each attached node hold each other.
+    fn drop(&mut self) {
+        NODES.into_iter().for_each(|node| self.network.detach(node));
     }
 }
 

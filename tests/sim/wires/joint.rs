@@ -1,6 +1,6 @@
 //! Consensus over the mesh and back. The node's own joint also serves files, which are no part of this simulation.
 
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -10,6 +10,7 @@ use flotilla_adapters::decode_heartbeat;
 use flotilla_consensus::{Consensus, Lane, Transport, TransportError};
 use flotilla_mesh::{CallError, Handler, Mesh, Refusal};
 use flotilla_model::NodeId;
+use parking_lot::Mutex;
 
 pub(super) struct MeshTransport(pub(super) Mesh);
 
@@ -33,15 +34,15 @@ impl Transport for MeshTransport {
     }
 }
 
-/// Closed until the consensus is there, as a starting node's is.
+/// Refuses calls until the consensus is there, as a starting node does.
 #[derive(Clone)]
-pub(super) struct Door {
-    pub(super) consensus: Arc<OnceLock<Consensus>>,
+pub(super) struct MeshHandler {
+    pub(super) consensus: Arc<Mutex<Option<Consensus>>>,
     pub(super) beats: Beats,
 }
 
 #[async_trait]
-impl Handler for Door {
+impl Handler for MeshHandler {
     async fn request(&self, from: NodeId, lane: flotilla_mesh::Lane, body: Bytes) -> Result<Bytes, Refusal> {
         let lane = match lane {
             flotilla_mesh::Lane::Raft => Lane::Raft,
@@ -52,7 +53,7 @@ impl Handler for Door {
             }
             other => return Err(Refusal::new(400, format!("nothing is asked on the lane {other:?}"))),
         };
-        let consensus = self.consensus.get().ok_or_else(|| Refusal::new(503, "the node is starting"))?;
+        let consensus = self.consensus.lock().clone().ok_or_else(|| Refusal::new(503, "the node is starting"))?;
         Ok(consensus.handle(from, lane, body).await)
     }
 }

@@ -13,13 +13,15 @@ use flotilla_model::NodeId;
 use parking_lot::Mutex;
 use tokio::runtime::Handle;
 
-use super::joint::{Door, MeshTransport};
+use super::joint::{MeshHandler, MeshTransport};
 use super::{Plug, Wires, trust};
 use crate::world::{NODES, address};
 
 pub(crate) struct MeshWires {
     network: MemoryNetwork,
     running: Mutex<BTreeMap<NodeId, Mesh>>,
+    /// The handlers of all processes that ever ran.
+    handlers: Mutex<Vec<MeshHandler>>,
 }
 
 fn name(node: NodeId) -> String {
@@ -28,7 +30,14 @@ fn name(node: NodeId) -> String {
 
 impl MeshWires {
     pub(crate) fn new(seed: u64) -> Self {
-        Self { network: MemoryNetwork::seeded(seed), running: Mutex::default() }
+        Self { network: MemoryNetwork::seeded(seed), running: Mutex::default(), handlers: Mutex::default() }
+    }
+}
+
+impl Drop for MeshWires {
+    /// A mesh holds its handler, the handler its consensus, and the consensus the mesh.
+    fn drop(&mut self) {
+        self.handlers.get_mut().iter().for_each(|handler| *handler.consensus.lock() = None);
     }
 }
 
@@ -45,14 +54,15 @@ impl Wires for MeshWires {
         config.network = Arc::new(self.network.node(&name(node)));
         config.seed = Some(random_u64());
         let (credentials, secrets) = trust::of(node);
-        let door = Door { consensus: Arc::default(), beats };
-        let mesh = Mesh::bind(config, credentials, secrets, Arc::new(door.clone())).await.unwrap();
+        let handler = MeshHandler { consensus: Arc::default(), beats };
+        self.handlers.lock().push(handler.clone());
+        let mesh = Mesh::bind(config, credentials, secrets, Arc::new(handler.clone())).await.unwrap();
         mesh.set_peers(NODES.map(|peer| (peer, address(peer).address)).into());
         self.running.lock().insert(node, mesh.clone());
         Plug {
             links: Arc::new(Links { mesh: mesh.clone(), runtime: Handle::current() }),
             transport: Arc::new(MeshTransport(mesh)),
-            open: Box::new(move |consensus| assert!(door.consensus.set(consensus).is_ok())),
+            open: Box::new(move |consensus| *handler.consensus.lock() = Some(consensus)),
         }
     }
 
