@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use instant_acme::{Error, Problem};
 
-/// What a CA tells is for people to read, and is kept in the replicated state.
+/// Length limit for a failure reason. The CA's message is meant for people to read, and is stored in the replicated state.
 const REASON_MAX_BYTES: usize = 1000;
 
 /// An order that came to nothing.

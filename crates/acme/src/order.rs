@@ -54,7 +54,7 @@ pub struct OrderRequest<'a> {
     pub external_account: Option<ExternalAccount<'a>>,
 }
 
-/// What the CA is to be answered about a name.
+/// The response to the CA's challenge for one name.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Answer {
     /// The name or address.
@@ -77,7 +77,7 @@ pub trait Keeping: Send + Sync {
 
 /// A new certificate.
 pub struct Issued {
-    /// It and the chain behind it.
+    /// The certificate, followed by its chain.
     pub chain_pem: String,
     /// Its key (PKCS#8).
     pub key_pem: Zeroizing<String>,
@@ -160,7 +160,7 @@ fn kind(challenge: ChallengeKind) -> ChallengeType {
     }
 }
 
-/// What the CA is to be answered about the names that are not proven yet.
+/// The challenge responses for the names that the CA has not validated yet.
 async fn answers(order: &mut Order, challenge: ChallengeKind) -> Result<Vec<Answer>, OrderFailure> {
     let mut answers = Vec::new();
     let mut authorizations = order.authorizations();

@@ -22,7 +22,7 @@ use zeroize::Zeroizing;
 
 use pebble_server::{EXTERNAL_KEY, EXTERNAL_KEY_ID, Options, Pebble};
 
-/// What a cluster would keep in its log.
+/// The accounts and challenge responses that a cluster would store in its log.
 #[derive(Default)]
 struct Kept {
     accounts: Mutex<Vec<String>>,

@@ -21,7 +21,7 @@ const START_TIMEOUT: Duration = Duration::from_secs(180);
 /// How it is to be.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Options {
-    /// It asks for an external account.
+    /// Whether Pebble requires an external account binding.
     pub(crate) external_account: bool,
     /// Where it looks for answers to TLS-ALPN-01; without it somewhere free.
     pub(crate) tls_port: Option<u16>,
@@ -89,7 +89,7 @@ impl Pebble {
 
     fn end(&self) {
         for mut process in self.processes.lock().drain(..) {
-            // It may have ended by itself.
+            // The process may have exited already.
             let _ = process.kill();
             let _ = process.wait();
         }
@@ -102,8 +102,8 @@ impl Pebble {
         names.args(["-https01", "", "-tlsalpn01", "", "-management", &format!("127.0.0.1:{}", free_port()?)]);
         let mut authority = Command::new("pebble");
         authority.arg("-config").arg(self.path("config.json")).args(["-dnsserver", &name_server]);
-        // It looks at once, and always: whether an answer is given is what tests are about. It refuses some good nonces to try the
-        // client's patience, now and then more of them than the client has.
+        // Pebble must validate immediately and for every order, because the tests are about whether challenges are answered. By default it
+        // also rejects some valid nonces to exercise retries, occasionally more often than the client retries.
         authority.envs([("PEBBLE_VA_NOSLEEP", "1"), ("PEBBLE_AUTHZREUSE", "0"), ("PEBBLE_WFE_NONCEREJECT", "0")]);
         for (mut command, log) in [(names, "names.log"), (authority, "pebble.log")] {
             let log = std::fs::File::create(self.path(log))?;

@@ -22,7 +22,7 @@ pub fn acme_context(alias: &str) -> Vec<u8> {
     [b"flotilla v1 acme certificate ", alias.as_bytes()].concat()
 }
 
-/// What people want, as the log keeps it.
+/// Validates a request and converts it to the ACME settings that the log stores.
 pub(crate) fn settings(
     alias: &str,
     request: &AcmeCertificateRequest,
@@ -105,7 +105,7 @@ fn renewal_ms(not_before_ms: u64, not_after_ms: u64) -> u64 {
     not_before_ms.saturating_add(not_after_ms.saturating_sub(not_before_ms) / 3 * 2)
 }
 
-/// Those that the CA refuses to issue now.
+/// The certificates that the CA currently refuses to issue.
 pub(crate) fn refused(state: &State) -> Vec<AcmeCertificateView> {
     let refused = state.acme_certificates.iter().filter(|(_, row)| row.failure.is_some());
     refused.map(|(alias, row)| describe(state, alias, row)).collect()

@@ -1,4 +1,4 @@
-//! What the admin server needs from the rest of a node. `crates/node` joins these with the consensus and the actors.
+//! The interfaces that the admin server needs from the rest of a node. `crates/node` connects them to the consensus and the actors.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -11,7 +11,7 @@ use flotilla_model::{BlobId, NodeId, Sha256};
 use futures::Stream;
 use prometheus_client::registry::Registry;
 
-/// What this node heard of another member.
+/// The status of another member, as last received by this node.
 #[derive(Debug, Clone, PartialEq)]
 pub struct PeerFacts {
     pub node: NodeId,
@@ -21,7 +21,7 @@ pub struct PeerFacts {
     pub link: LinkStatus,
 }
 
-/// What this node knows of the others' states.
+/// This node's view of whether the other nodes' states match its own.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct SyncFacts {
     /// Log index up to which all parameters are in effect here.
@@ -33,7 +33,7 @@ pub struct SyncFacts {
     pub differs: BTreeMap<NodeId, u64>,
 }
 
-/// What the actors publish about themselves and about the other members. Answers at once, from published values.
+/// The status that the actors publish about themselves and the other members. Methods return immediately, from published values.
 pub trait NodeFacts: Send + Sync + 'static {
     fn status(&self) -> NodeStatus;
 

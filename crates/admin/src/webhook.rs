@@ -1,4 +1,4 @@
-//! What the receivers of webhooks are sent about a file. Here, since a dry run shows the very text that the step sends.
+//! The notice about a file that webhook receivers get. It is defined here because a dry run shows the exact text that the step sends.
 
 use flotilla_model::{AccountName, EventKind, FileSubject};
 use serde::Serialize;

@@ -1,4 +1,4 @@
-//! What one event on a stream costs the gateway, apart from the log: TLS, HTTP, parsing, the command, the answer.
+//! Measures the gateway's cost per event on a stream, excluding the log: TLS, HTTP, parsing, the command, the response.
 //!
 //!     cargo run --release -p flotilla-gateway --example event_stream_cost
 //!

@@ -10,17 +10,17 @@ const ATTRIBUTES: &str = "Path=/; Secure; HttpOnly; SameSite=Strict";
 const CSRF_BYTES: usize = 16;
 const LENGTH: usize = 16 + CSRF_BYTES + 8;
 
-/// What is sealed: the id (16 bytes), the CSRF token (16), when it was given out (8, milliseconds since 1970), big-endian.
+/// The sealed contents: the id (16 bytes), the CSRF token (16), the time of issue (8, milliseconds since 1970), big-endian.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SessionCookie {
     pub id: LoginSessionId,
-    /// What a page of ours sends in a header besides, and a page of another site does not know.
+    /// The token that our own pages also send in a header, and that pages of other sites do not know.
     pub csrf: [u8; CSRF_BYTES],
     /// The session was used at this time or a little later.
     pub given_ms: u64,
 }
 
-/// Whose sessions they are. A cookie of one kind is none of another.
+/// The kind of user that a session cookie is for. A cookie of one kind is not valid as another.
 #[derive(Clone, Copy, Debug)]
 pub struct CookieKind {
     name: &'static str,

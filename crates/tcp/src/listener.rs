@@ -36,7 +36,7 @@ fn open(address: SocketAddr, is_only_v6: Option<bool>, queue: i32) -> io::Result
     Ok(socket.into())
 }
 
-/// Who is refused a port below 1024 seldom knows what is missing.
+/// Adds a hint when a port below 1024 is refused, because users seldom know which privilege is missing.
 fn explained(error: io::Error, port: u16) -> io::Error {
     let is_refused = error.kind() == ErrorKind::PermissionDenied && (1..1024).contains(&port);
     if is_refused {

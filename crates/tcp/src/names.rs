@@ -52,7 +52,7 @@ pub(crate) type Lookup = Shared<BoxFuture<'static, Found>>;
 /// Asks the system; a test asks something else.
 type Resolver = fn(String) -> BoxFuture<'static, io::Result<Vec<IpAddr>>>;
 
-/// What is known of names; clones share it.
+/// A cache of name lookups, shared by its clones.
 #[derive(Clone)]
 pub(crate) struct Names {
     resolver: Resolver,
@@ -63,7 +63,7 @@ pub(crate) struct Names {
 
 struct Name {
     lookup: Option<Lookup>,
-    /// What the last lookup brought that succeeded.
+    /// The addresses from the last successful lookup.
     found: Vec<IpAddr>,
     /// The address that worked last.
     proven: Option<IpAddr>,
@@ -85,7 +85,7 @@ impl Names {
         Self { resolver, table: Arc::default(), changes: watch::Sender::new(()) }
     }
 
-    /// What is to be dialled now, and the lookup that may still bring more.
+    /// The addresses to dial now, and the pending lookup that may still yield more.
     pub(crate) async fn candidates(&self, name: &str) -> Result<(Candidates, Option<Lookup>), LookupError> {
         let (mut lookup, known) = (self.look_up(name), self.known(name));
         if known.addresses.is_empty() {

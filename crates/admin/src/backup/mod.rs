@@ -1,7 +1,7 @@
-//! What a backup is made of, for who makes it: the state, and the contents that it names.
+//! The parts of a backup, served to the client that makes it: the state, and the file contents that the state refers to.
 //!
-//! Whoever makes one has to read every partner's files. An administrator is let in once, with a row in the audit log, and gets a permission
-//! that is good on every node for as long as a large cluster takes.
+//! The client has to read every partner's files. An administrator is authorised once, with a row in the audit log, and gets a permission
+//! that is valid on every node for as long as the backup of a large cluster takes.
 
 mod parts;
 mod permission;

@@ -23,7 +23,7 @@ pub(crate) fn check_departure(state: &State, node: NodeId) -> Result<(), ApiErro
     let list =
         |text: fn(&(NodeId, &str)) -> String, between| cut_off.iter().map(text).collect::<Vec<_>>().join(between);
     let shown = list(|(other, alias)| format!("{alias} of node {other}"), ", ");
-    // Of its own CA, which the others trust already.
+    // Each node renews with its own CA, which the other nodes already trust.
     let renewals = list(|(other, alias)| format!("flotilla cert renew --node {other} --alias {alias}"), "; ");
     let detail = format!("a CA of node {node} has signed certificates in force, and goes with it: {shown}");
     Err(ApiError::new(Code::CertificateInUse, detail)

@@ -12,7 +12,7 @@ use super::verdict::{Verdicts, alias_by, alias_of};
 use crate::error::ApiError;
 use crate::problems::Code;
 
-/// What keeps a node from a new alias, and how that is put right.
+/// The reason why a node cannot switch to a new alias, and the fix.
 struct Fault {
     text: String,
     mend: &'static str,
@@ -71,7 +71,7 @@ fn fault(
     let chain = |alias: &str| -> Option<Vec<CertificateDer<'static>>> {
         parse_chain_pem(state.certificates.get(&(node, alias.to_owned()))?.chain_pem.as_bytes()).ok()
     };
-    // What is not given now cannot be lost: a proxy may stand before the port, with a certificate of its own.
+    // Only properties of the current certificate can be lost. The port may be behind a proxy that has its own certificate.
     let (next, now) = (chain(alias)?, chain(former)?);
     let (next, now) = (HttpsChain(&next), HttpsChain(&now));
     if now.is_for_browsers() && !next.is_for_browsers() {
@@ -89,7 +89,7 @@ fn fault(
 /// The value of a parameter on a node after the changes: its own goes before the cluster's, and that before the default.
 fn after(state: &State, changes: &[ParameterChange], node: NodeId, name: &str) -> Option<String> {
     let value = |place: Option<NodeId>| {
-        // Of several changes of one row the last one counts.
+        // If a row is changed several times, the last change wins.
         match changes.iter().rev().find(|change| change.name == name && change.node == place) {
             Some(change) => change.value.clone(),
             None => state.parameters.get(&(name.to_owned(), place)).map(|row| row.value.clone()),

@@ -18,7 +18,7 @@ impl<'a> Verdicts<'a> {
     pub(crate) fn new(state: &'a State, now_ms: u64) -> Self {
         let mut trust = TrustStore::new();
         for authority in state.authorities.values() {
-            // One that cannot be read is trusted by no node.
+            // No node trusts a CA whose certificate cannot be parsed.
             if trust.add_pem(authority.certificate_pem.as_bytes()).is_err() {
                 tracing::warn!(fingerprint = authority.fingerprint, "a CA of the log cannot be read");
             }
@@ -81,7 +81,7 @@ impl<'a> Verdicts<'a> {
             None => (Vec::new(), String::new(), Vec::new(), None),
         };
         let uses = self.uses(node, &record.alias);
-        // Of one that no port shows: what the other nodes would say of it.
+        // A certificate that no port uses is judged as the other nodes would judge it on the cluster port.
         let judges = if uses.is_empty() { vec![TlsPort::Cluster] } else { uses.clone() };
         let names_of = |ports: &[TlsPort]| ports.iter().map(|port| port.name().to_owned()).collect();
         let good_for: Vec<TlsPort> =

@@ -50,7 +50,7 @@ fn mark(kind: ChangeKind, state: &State) -> u64 {
         }
         ChangeKind::Sessions => state.login_sessions.digest().hash(&mut hasher),
         ChangeKind::ApiTokens => state.api_tokens.digest().hash(&mut hasher),
-        // What is not in the state: compared as it is.
+        // The nodes' status is not in the replicated state, so it is compared directly.
         ChangeKind::Nodes => {}
     }
     hasher.finish()

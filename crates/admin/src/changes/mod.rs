@@ -1,8 +1,7 @@
-//! What changes while somebody looks: which parts of the state differ from what they were, told as it happens.
+//! Live change notifications: a stream that reports which parts of the state have changed.
 //!
-//! A change says which kinds of things have to be read again, not what they are now: whoever is told reads through the interface that
-//! everybody uses, with its rights and its forms. Only what is small and changes all the time, the numbers of the queue and the standing of the
-//! nodes, comes with it.
+//! A notification names the kinds of resources to read again, not their new values: the client reads those through the regular API, with
+//! its permissions and formats. Only small, constantly changing data is included: the queue's counts and the nodes' status.
 
 mod marks;
 mod stream;

@@ -97,7 +97,7 @@ pub(super) fn deed(row: &AuditView) -> String {
         ("route.put", None, _) => format!("added a route for {subject}"),
         (operation, ..) => match DEEDS.iter().find(|(known, _)| *known == operation) {
             Some((_, sentence)) => sentence.replace("{}", subject),
-            // Of a later release, while the cluster is upgraded.
+            // An operation from a later release, seen during a rolling upgrade.
             None => format!("{operation} {subject}"),
         },
     }

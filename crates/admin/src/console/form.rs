@@ -30,7 +30,7 @@ pub(super) struct Form<T> {
     pub(super) fields: T,
 }
 
-/// What every form of ours has.
+/// The CSRF token field, which every console form has.
 #[derive(Deserialize)]
 struct Signature {
     csrf: String,
@@ -51,7 +51,7 @@ impl<T: DeserializeOwned + 'static> FromRequest for Form<T> {
     }
 }
 
-/// Who sent fields that have the right token.
+/// The visitor who submitted the form, provided that the fields carry the right CSRF token.
 pub(super) async fn visitor_of(request: &HttpRequest, fields: &str) -> Result<Visitor, Refusal> {
     let Signature { csrf } = read(fields)?;
     let caller = identify_with(request, csrf.as_bytes()).await;
@@ -102,7 +102,7 @@ pub(super) fn draw_key() -> Result<String, ApiError> {
     Ok(drawn.iter().map(|byte| format!("{byte:02x}")).collect())
 }
 
-/// Of a form that makes something: version 0, so that one that is there is not changed by mistake.
+/// The precondition of a form that creates a resource: version 0, so that an existing resource is not changed by mistake.
 pub(super) const ONLY_NEW: Precondition = Precondition(Some(0));
 
 /// The refusal of [`ONLY_NEW`] in the words of a form, which has no conditions to be left out.
@@ -123,7 +123,7 @@ pub(super) fn text_of(file: &[u8]) -> Result<String, ApiError> {
 pub(super) fn new_password(text: String) -> Result<String, ApiError> {
     match text::new_secret(text.as_bytes()) {
         Err(error @ SecretTextError::Blank) => Err(ApiError::invalid("password", error.to_string())),
-        // What else is wrong with it, its own check says.
+        // The password's own validation reports any other problem.
         _ => Ok(text),
     }
 }

@@ -85,7 +85,7 @@ pub(super) const MENU: [(&str, &[Entry]); 6] = [
     ),
 ];
 
-/// What belongs to accounts; delegates see nothing of the rest of the cluster.
+/// The menu for delegates has only pages about accounts; delegates see nothing else of the cluster.
 const MENU_OF_DELEGATES: [(&str, &[Entry]); 2] = [
     (
         "Transfers",
@@ -125,7 +125,7 @@ pub(super) struct Frame {
     pub(super) may_operate: bool,
     pub(super) may_administer: bool,
     pub(super) is_delegate: bool,
-    /// What they see of the event queue begins here.
+    /// The path of the first event queue page that this visitor may see.
     pub(super) queue_path: &'static str,
     pub(super) csrf: String,
     pub(super) notice: Option<String>,

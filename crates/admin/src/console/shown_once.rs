@@ -11,11 +11,11 @@ pub(super) struct ShownOnce {
     /// Where one came from.
     pub(super) back: &'static str,
     pub(super) back_name: &'static str,
-    /// What the secret is.
+    /// The label that names the kind of secret.
     pub(super) what: &'static str,
     pub(super) secret: String,
     pub(super) explanation: String,
-    /// What to do with it.
+    /// A command that shows how to use the secret.
     pub(super) command: String,
     pub(super) command_explanation: &'static str,
 }

@@ -8,7 +8,7 @@ use flotilla_model::NodeId;
 use super::{Examined, failed};
 use crate::nodes::MemberCertificate;
 
-/// Who accepts the certificate of one member, and who does not.
+/// The nodes that accept one member's certificate, and those that refuse it.
 #[derive(Default)]
 struct Seen<'a> {
     accepting: usize,

@@ -1,4 +1,4 @@
-//! What a node finds in itself: its clock, its disk, its certificates.
+//! Findings about a node's own clock, disk and certificates.
 
 use flotilla_client::api::{Finding, FindingLevel, from_ms};
 use flotilla_model::NodeId;
@@ -24,7 +24,7 @@ pub(super) fn judge(one: &Examined, found: &Examination, findings: &mut Vec<Find
         let detail = "it started from a copy of its data and has no vote before it has caught up with a primary";
         findings.push(warning(one.node, "vote", detail.to_owned(), Some("start the other nodes; see flotilla status")));
     }
-    // Of one that its own TLS refuses more is said elsewhere: that its time has not come yet would mislead.
+    // A certificate that the node's own TLS refuses is reported elsewhere; reporting here that it has not expired would mislead.
     let is_refused = found.members.iter().any(|member| member.node == one.node && member.refusal.is_some());
     findings.extend(Some(certificate(one, found)).filter(|found| found.level != FindingLevel::Ok || !is_refused));
     findings.extend(found.ports.iter().filter_map(|port| port_certificate(one, found, port)));
@@ -32,7 +32,7 @@ pub(super) fn judge(one: &Examined, found: &Examination, findings: &mut Vec<Find
 }
 
 fn clock(one: &Examined, found: &Examination) -> Finding {
-    // What the way of the answer may account for is not held against the clock.
+    // Half the round trip is subtracted, so that network delay does not count as clock skew.
     let skew_ms = found.now_ms.abs_diff(one.asked_ms).saturating_sub(one.round_trip_ms / 2);
     let detail = format!("the clock is {skew_ms} ms off");
     let mend = Some("run chrony or another NTP client on the host");
@@ -84,7 +84,7 @@ fn certificate(one: &Examined, found: &Examination) -> Finding {
     })
 }
 
-/// What is wrong with a certificate that people see. Of one that is that of the cluster too, more than this is said elsewhere.
+/// The problem, if any, with the certificate of a port for people. If the cluster port uses it too, its expiry is reported elsewhere.
 fn port_certificate(one: &Examined, found: &Examination, port: &PortFacts) -> Option<Finding> {
     let (name, shown) = (&port.port, &port.certificate.alias);
     if *shown != port.alias && port.alias != found.alias {

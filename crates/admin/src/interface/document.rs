@@ -108,7 +108,7 @@ fn describe(operations: Vec<Operation>) -> OpenApi {
     let tags =
         Tag::ALL.iter().map(|tag| TagBuilder::new().name(tag.name()).description(Some(tag.description())).build());
     let info = InfoBuilder::new()
-        .title("Flotilla") // Of the interface. Which program it is, is told to those who have logged in.
+        .title("Flotilla") // The API's version. Only logged-in clients are told the program's version.
         .version("2.0")
         .description(Some(DESCRIPTION))
         .build();

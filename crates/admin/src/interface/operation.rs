@@ -13,7 +13,7 @@ use utoipa::openapi::{Content, ContentBuilder, Ref, RefOr, Required, Response, R
 
 use crate::problems::Code;
 
-/// What is known of an operation; everything that its handler's types do not tell is added where it is routed.
+/// The description of an API operation. Anything that the handler's types do not provide is added where the operation is routed.
 pub(crate) struct Operation {
     pub(super) method: Method,
     pub(super) path: String,
@@ -70,7 +70,7 @@ impl Operation {
         self
     }
 
-    /// What a line does not hold.
+    /// Sets the longer description, for details that do not fit the one-line summary.
     pub(crate) fn explained(&mut self, description: &'static str) -> &mut Self {
         self.description = Some(description);
         self
@@ -177,9 +177,9 @@ pub(super) fn header(description: &str) -> Header {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Access {
-    /// Whoever reaches the port.
+    /// Any client that can reach the port.
     Public,
-    /// Whoever shows a join token in the body.
+    /// Any client that presents a join token in the body.
     JoinToken,
     /// An administrator of this role, or of a higher one.
     Role(AdministratorRole),

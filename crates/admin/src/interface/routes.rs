@@ -39,12 +39,12 @@ impl Routes {
         Self { is_described, prefix: BASE_PATH, tag: Tag::Cluster, resources: Vec::new(), operations: Vec::new() }
     }
 
-    /// What follows is below [`BASE_PATH`], in this chapter.
+    /// Puts the routes that follow below [`BASE_PATH`], in this chapter.
     pub(crate) fn chapter(&mut self, tag: Tag) {
         (self.prefix, self.tag) = (BASE_PATH, tag);
     }
 
-    /// What follows is at the top, where other programs look for it.
+    /// Puts the routes that follow at the root path, where other programs expect them.
     pub(crate) fn chapter_at_top(&mut self, tag: Tag) {
         (self.prefix, self.tag) = ("", tag);
     }
@@ -101,7 +101,7 @@ impl Routes {
         F::Output: Responder + Answer + 'static,
     {
         let path = format!("{}{path}", self.prefix);
-        // What can be read answers HEAD alike; the server leaves the body out.
+        // Every GET route also answers HEAD; the server omits the body.
         let head = (method == Method::GET).then(|| (Method::HEAD, web::head().to(handler.clone())));
         let route = (method.clone(), web::method(method.clone()).to(handler));
         let routes = std::iter::once(route).chain(head);

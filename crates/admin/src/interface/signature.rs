@@ -1,4 +1,4 @@
-//! What a handler's types say of the operation.
+//! Derives the description of an operation from its handler's argument and return types.
 
 use actix_web::http::StatusCode;
 use actix_web::{HttpRequest, HttpResponse, web};
@@ -13,12 +13,12 @@ use crate::Admin;
 use crate::error::ApiError;
 use crate::problems::Code;
 
-/// What an argument of a handler asks of a request.
+/// A handler argument that can describe what it requires of a request.
 pub(crate) trait Input {
     fn describe(operation: &mut Operation);
 }
 
-/// What a handler answers.
+/// A handler's return type that can describe its responses.
 pub(crate) trait Answer {
     fn describe(operation: &mut Operation);
 }

@@ -1,8 +1,8 @@
-//! What passes between a member and a node that wants to become one: the token that a person carries over, and the
-//! cluster secret that the answer carries back.
+//! The data exchanged between a member and a joining node: the token that a person carries over, and the cluster secret that the response
+//! carries back.
 //!
-//! The token pins the CA of the node that made it, so the joining node knows whom it talks to before it says anything. Its
-//! secret is sent over that connection only; the cluster keeps nothing but its SHA-256.
+//! The token pins the CA of the node that made it, so the joining node authenticates that node before it sends anything. The token's secret
+//! is sent over that connection only; the cluster stores only its SHA-256.
 
 mod seal;
 mod token;

@@ -45,12 +45,12 @@ impl TokenSecret {
         random_bytes().map(|bytes| Self(Zeroizing::new(bytes))).map_err(|_| TokenError::NoRandomness)
     }
 
-    /// Of a host that has the cluster secret already: both sides work it out. The host's name in lower case.
+    /// The token secret for a host that already has the cluster secret. Both sides derive it, from the host's name in lower case.
     pub fn by_hand(secret: &ClusterSecret, host: &str) -> Self {
         Self(Zeroizing::new(secret.derive(Purpose::JoinByHand).mac(&[host.to_lowercase().as_bytes()])))
     }
 
-    /// What the cluster keeps of it.
+    /// The hash that the cluster stores in place of the secret.
     pub fn hash(&self) -> Sha256 {
         Sha256(sha256(self.0.as_ref()))
     }

@@ -1,8 +1,8 @@
-//! What stands between a guesser and the passwords: this node's own limits first, then the count of failures in the log.
+//! Protection against password guessing: first this node's own rate limits, then the count of failures in the log.
 //!
-//! The limits are for each name that is tried, whether anybody has it or not, and for each address. They bound how many failures
-//! there can be; those of names that somebody has are counted in the log, at most one entry a second from each node, and lock the
-//! name on all nodes. Success costs nothing here.
+//! The limits apply to each name that is tried, whether it exists or not, and to each address. They bound the number of failures. Failures
+//! for existing names are counted in the log, at most one entry a second from each node, and lock the name on all nodes. A successful login
+//! does not count against the limits.
 
 mod reports;
 
@@ -19,9 +19,9 @@ use crate::error::ApiError;
 use crate::problems::Code;
 use reports::Reports;
 
-/// Of one name: more than lock it, so that the lock comes first.
+/// The limit per name. It allows more failures than it takes to lock the name, so that the lockout comes first.
 const OF_NAME: Rate = Rate { burst: 30, recover: Duration::from_secs(5) };
-/// Of one address, behind which there may be many people.
+/// The limit per address, which many people may share.
 const OF_ADDRESS: Rate = Rate { burst: 100, recover: Duration::from_secs(1) };
 
 pub(crate) struct LoginGuard {

@@ -1,4 +1,4 @@
-//! What one node finds when it looks at itself and around: facts, judged elsewhere (`crate::doctor`).
+//! The facts that a node collects about itself and its surroundings. `crate::doctor` evaluates them.
 
 use flotilla_model::NodeId;
 use serde::{Deserialize, Serialize};
@@ -23,13 +23,13 @@ pub struct Examination {
     /// The certificates that the members show, its own too, as its TLS judges them. Older versions do not tell.
     #[serde(default)]
     pub members: Vec<MemberCertificate>,
-    /// What the ports for people show. Older versions do not tell.
+    /// The certificates that the administration and partner ports present. Older versions do not report them.
     #[serde(default)]
     pub ports: Vec<PortFacts>,
     /// Nodes whose state differs from its own, and the index of the log where that was seen. Older versions do not tell.
     #[serde(default)]
     pub differing: Vec<(NodeId, u64)>,
-    /// It started from a copy of its data and has no vote yet. Older versions do not tell.
+    /// Whether the node started from a copy of its data and has no vote yet. Older versions do not report this.
     #[serde(default)]
     pub is_restored: bool,
 }
@@ -67,12 +67,12 @@ pub struct CertificateFacts {
 pub struct DiskFacts {
     pub free_bytes: u64,
     pub size_bytes: u64,
-    /// Of a small write with its sync; absent when it failed or did not end in time.
+    /// The duration of a small write and its sync; absent if it failed or timed out.
     pub sync_us: Option<u64>,
     pub failure: Option<String>,
 }
 
-/// What a host and port are for.
+/// The purpose of a host and port.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum TargetKind {
@@ -103,9 +103,9 @@ pub struct TargetFacts {
     pub node: Option<NodeId>,
     pub host: String,
     pub port: u16,
-    /// What the name resolves to; or why it does not.
+    /// The addresses that the name resolves to, or the lookup error.
     pub addresses: Result<Vec<String>, String>,
-    /// What the first address resolves back to.
+    /// The result of a reverse lookup of the first address.
     pub reverse: Result<String, String>,
     /// How long a connection took, in microseconds; or why there was none. To an integration over HTTPS it includes the handshake.
     pub connected: Result<u64, String>,
@@ -113,7 +113,7 @@ pub struct TargetFacts {
     /// TLS only the proxy is known to answer.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub proxy: Option<String>,
-    /// It answers, and its certificate is refused.
+    /// The target responds, but its certificate is refused.
     #[serde(default)]
     pub refused_certificate: bool,
 }

@@ -1,4 +1,4 @@
-//! What a node is asked of the last lines of its log.
+//! The request for the latest lines of a node's log, and its response.
 
 use std::collections::BTreeMap;
 
@@ -26,7 +26,7 @@ pub struct LogRequest {
     pub limit: usize,
 }
 
-/// What the node has of them.
+/// The requested lines that the node still has.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LogLines {
     pub lines: Vec<NodeLogLine>,

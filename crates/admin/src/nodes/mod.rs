@@ -1,7 +1,7 @@
-//! What is asked of one node: of its own process, its own disk. Asked of another node than the one that answers, it
-//! travels over the mesh, so that every operation works through any node.
+//! Requests to one specific node, about its own process or disk. A request for a node other than the one that received it travels over the
+//! mesh, so that every operation works through any node.
 //!
-//! On the way it is JSON: a request that an older node does not know is refused by it by name, and fields may be added.
+//! Requests travel as JSON: an older node refuses an unknown request by name, and fields may be added.
 
 mod examination;
 mod log_lines;

@@ -1,4 +1,4 @@
-//! What is asked of a node's own store of keys and certificates.
+//! Requests to a node's own store of keys and certificates.
 
 use flotilla_client::api::{
     ExportCertificate, ExportedCertificate, GenerateAuthority, GenerateCertificate, Hidden, ImportCertificate,
@@ -48,7 +48,7 @@ impl PkiRequest {
         Self::Import(ImportCertificate { alias, node: None, file: pem, password: None, replace: true })
     }
 
-    /// What is asked for, whatever the condition.
+    /// The underlying request, without its fingerprint condition.
     pub fn deed(&self) -> &Self {
         match self {
             Self::IfFingerprint { request, .. } => request.deed(),
@@ -57,7 +57,7 @@ impl PkiRequest {
     }
 }
 
-/// What the store answers.
+/// The store's response to a request.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum PkiAnswer {
     /// The CA that there is now, in PEM.

@@ -10,11 +10,11 @@ use super::{LogLines, LogRequest, PkiAnswer, PkiRequest};
 /// Question to one node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum NodeRequest {
-    /// Of the primary: hand the lead over, to this node or to the first of the `servers` list that has caught up.
+    /// Asks the primary to hand its role over, to the given node or to the first node of the `servers` list that has caught up.
     HandOver { to: Option<NodeId> },
     /// How its pool of workers stands.
     Workers,
-    /// It is about to be removed from the cluster, or (`false`) is not after all.
+    /// Tells the node that it is about to be removed from the cluster, or (`false`) that the removal is cancelled.
     ExpectRemoval { is_expected: bool },
     /// The digests of its state at the last indexes of the log.
     Digests,

@@ -6,7 +6,7 @@ use flotilla_client::api::BASE_PATH;
 /// Each line: the code, its statuses (the usual one first), its title, what to do, and where the book says more.
 macro_rules! codes {
     ($($code:ident $name:literal [$($status:ident),+] $title:literal, $mend:literal $(, see $see:literal)?;)*) => {
-        /// What a refusal is called. Stable, made for programs.
+        /// The stable, machine-readable name of a refusal.
         #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
         pub(crate) enum Code {
             $($code,)*
@@ -36,7 +36,7 @@ macro_rules! codes {
                 }
             }
 
-            /// What to do, whatever the occurrence; code stands between backticks.
+            /// The general remedy for this problem, independent of the occurrence. Backticks enclose code.
             pub(crate) const fn mend(self) -> &'static str {
                 match self {
                     $(Self::$code => $mend,)*

@@ -1,4 +1,4 @@
-//! What all pages have in common.
+//! The parts that all reader pages share.
 
 use askama::Template;
 

@@ -77,7 +77,7 @@ struct Field<'a> {
 }
 
 impl<'a> InFull<'a> {
-    /// What it is put together of, and the word between the parts.
+    /// The subschemas that this schema is composed of, and the word that joins them.
     fn parts(&self) -> Option<(&'static str, &'a [Value])> {
         let schema = self.0;
         let word = if schema["allOf"].is_array() { "and" } else { "or" };

@@ -4,7 +4,7 @@ use askama::Template;
 
 use crate::problems::Code;
 
-/// What stands between backticks is code; the code of a problem leads to its page.
+/// Text in which backticks enclose code. A problem code links to its page.
 #[derive(Template)]
 #[template(path = "reader/words.html")]
 pub(super) struct Words<'a>(pub(super) &'a str);

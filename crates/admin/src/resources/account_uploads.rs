@@ -55,7 +55,7 @@ fn describe(id: UploadId, row: &PartialUpload) -> UploadView {
     UploadView {
         id: id.to_string(),
         path: row.path.to_string(),
-        // What has come, as long as nobody has said how much it will be.
+        // The bytes received so far, until the client declares the total length.
         size_bytes: if row.length == LENGTH_UNKNOWN { row.offset() } else { row.length },
         received_bytes: row.offset(),
         parts: row.parts.len() as u64,

@@ -134,7 +134,7 @@ fn read(pem: &str, state: &State, now_ms: u64) -> Result<CertificateInfo, ApiErr
     let info = chain.first().map(|certificate| CertificateInfo::read(certificate));
     let info = info.unwrap_or(Err(flotilla_pki::CertificateError::NoCertificate));
     let info = info.map_err(|error| invalid(error.to_string()))?;
-    // One that its owner has made alone often may issue others, too: it does not matter, since only itself is registered.
+    // A self-signed certificate is often marked as a CA too. That is harmless, because only the certificate itself is registered.
     let is_for_clients = info.is_authority || info.usages.iter().any(|usage| usage == CLIENT_USAGE);
     let is_of_cluster = info.node_id.is_some() || state.authorities.contains(&info.fingerprint.to_string());
     if is_of_cluster || !is_for_clients {

@@ -117,7 +117,7 @@ pub(crate) async fn import(
         let mut one = TrustStore::new();
         one.add(der.clone()).map_err(|error| ApiError::internal(error.to_string()))?;
         let fingerprint = info.fingerprint.to_string();
-        // One that is there keeps its node.
+        // A CA that is already trusted is not added again, so it keeps its node.
         if !admin.view().state.authorities.contains(&fingerprint) {
             let authority = Authority {
                 fingerprint: fingerprint.clone(),

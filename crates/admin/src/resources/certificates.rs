@@ -163,7 +163,7 @@ pub(crate) async fn renew(
     let request = if_fingerprint(&alias, expected, PkiRequest::Renew { alias: alias.clone() });
     let renewed = certificate(&admin, &caller, Some(node), "certificate.renew", alias.clone(), request).await?;
     if let Err(error) = hand_on(&admin, &caller, node, &alias, &sharers).await {
-        // It is renewed all the same.
+        // The renewal itself has succeeded, so this is only a warning.
         tracing::warn!(alias, detail = error.detail, "the other nodes keep the former certificate for now");
     }
     Ok(renewed)

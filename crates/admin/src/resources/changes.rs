@@ -34,7 +34,7 @@ async fn follow(admin: web::Data<Admin>, request: HttpRequest, Read(caller): Rea
         let detail = format!("{STREAMS_MAX} clients follow the changes at this node");
         ApiError::new(Code::TooManyRequests, detail).mend("close a page of the console, or ask another node")
     })?;
-    // One that is no number of ours is of another cluster or nothing: whoever sends it has seen nothing.
+    // An id that is not a number comes from another cluster or is invalid: the client is treated as having seen nothing.
     let seen = request.headers().get("last-event-id").and_then(|value| value.to_str().ok()?.parse().ok());
     let events = stream(admin.get_ref().clone(), caller, seen, place);
     // A proxy that gathers answers would hold the events back.

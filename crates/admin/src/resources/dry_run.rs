@@ -238,7 +238,7 @@ impl Subject {
             .then(|| "the contents are gone: the file was removed or replaced".to_owned())
     }
 
-    /// What a receiver gets: a notice of the file, or the data as it was published.
+    /// The body that a receiver gets: a notice about the file, or the data as it was published.
     fn body(&self) -> Option<String> {
         let bytes = match (&self.file, &self.data) {
             (Some(file), _) => webhook_notice(self.event, &self.account, file, self.received_ms).ok()?,

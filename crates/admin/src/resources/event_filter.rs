@@ -21,7 +21,7 @@ pub(super) struct EventFilter {
     /// In lower case.
     reason: Option<String>,
     created_before_ms: Option<u64>,
-    /// Whose events they may be at all.
+    /// The accounts whose events the caller may see.
     scope: Scope,
 }
 

@@ -193,8 +193,8 @@ async fn change(
     Ok((applied, changed, refused.collect()))
 }
 
-/// Those that may be changed, and those that are not there for a delegate: an event keeps its account, so that this holds when the log
-/// takes the change.
+/// Splits events into those that the caller may change and those that a delegate cannot see. An event never changes its account, so the
+/// result still holds when the log applies the change.
 fn split(state: &State, scope: &Scope, events: Vec<EventId>) -> (Vec<EventId>, Vec<(EventId, ApiError)>) {
     if !scope.is_of_delegate() {
         return (events, Vec::new());

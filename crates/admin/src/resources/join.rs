@@ -61,7 +61,7 @@ async fn join(
     answer(&admin, &secret, node, again).map(web::Json)
 }
 
-/// Who joins by hand with another secret cannot work out a permission that is known here: it is told why.
+/// Explains the refusal to a node that joins by hand with another cluster secret, and so cannot derive a permission known here.
 fn check_fingerprint(admin: &Admin, theirs: &str) -> Result<(), ApiError> {
     let secrets = admin.parts().secrets.current();
     let ours = secrets.current().fingerprint();
@@ -77,7 +77,7 @@ fn check_fingerprint(admin: &Admin, theirs: &str) -> Result<(), ApiError> {
     ))
 }
 
-/// Who joins by hand has no token that could be wrong: a member has to name the host.
+/// Rewords a token refusal for a node that joins by hand. Such a node has no token that could be wrong: a member has to name the host.
 fn by_hand(error: ApiError, name: &str) -> ApiError {
     if error.code != Code::JoinTokenRefused {
         return error;

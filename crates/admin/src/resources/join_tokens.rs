@@ -61,8 +61,9 @@ pub(super) fn expiry_ms(state: &State, now_ms: u64, lifetime_s: u64) -> u64 {
     now_ms.max(state.clock_ms()).saturating_add(lifetime_s * 1000)
 }
 
-/// What a joining node recognises this server by: the CA at the end of the chain that is sent, completed from the trust if the file of the
-/// certificate had none. Of a CA that the cluster does not trust anybody may have a certificate: then this server's own one.
+/// The fingerprint by which a joining node recognises this server: the CA at the end of the chain that is sent, completed from the trust
+/// store if the certificate's file had none. Anybody may hold a certificate from a CA that the cluster does not trust, so in that case the
+/// server's own certificate is used.
 fn authority(admin: &Admin) -> Result<Fingerprint, ApiError> {
     let credentials = admin.parts().credentials.current();
     let chain = &credentials.parts().local.chain;

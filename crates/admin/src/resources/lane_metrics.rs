@@ -123,8 +123,8 @@ fn add(a: LaneCounts, b: LaneCounts) -> LaneCounts {
     }
 }
 
-/// Of the shown lanes alone: which these are changes, so a counter of all others would fall, and its reader would take
-/// that for a restart. It is the queue's counter less the sum of these.
+/// Registers a counter for the shown lanes only. That set changes, so a counter for all other lanes could decrease, which a scraper would
+/// mistake for a restart. Their total is the queue's counter minus the sum of these.
 fn lane_counter(registry: &mut Registry, name: &str, help: &str, lanes: &[&Lane], of: fn(&LaneTotals) -> u64) {
     let family = Family::<LaneLabels, Counter>::default();
     for lane in lanes {

@@ -113,7 +113,7 @@ pub(crate) async fn change_many(
     Ok(done(&admin.change(&caller, command).await?))
 }
 
-/// What the catalogue alone cannot judge.
+/// Runs the checks that need the cluster's state, which the catalogue alone cannot do.
 async fn check(admin: &Admin, changes: &[ParameterChange]) -> Result<(), ApiError> {
     if changes.iter().any(is_switch) {
         check_switch(&admin.fresh_view().await?.state, changes, now_ms())?;

@@ -27,7 +27,7 @@ pub(super) fn add(routes: &mut Routes) {
         .refuses(&[Code::Forbidden, Code::WrongState]);
 }
 
-/// One's own only: whoever enrols it holds it.
+/// Administrators may enrol only their own second factor, because the caller receives its secret.
 pub(crate) async fn enrol(
     admin: web::Data<Admin>,
     Anybody(caller): Anybody,

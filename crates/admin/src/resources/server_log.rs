@@ -78,7 +78,7 @@ async fn follow(
         let detail = format!("{STREAMS_MAX} clients follow changes and logs at this node");
         ApiError::new(Code::TooManyRequests, detail).mend("close one, or ask another node")
     })?;
-    // One that is no position of ours is of another cluster or nothing: whoever sends it begins now.
+    // An id that is not a valid position comes from another cluster or is invalid: the client's stream starts now.
     let seen = request.headers().get("last-event-id").and_then(|value| Position::parse(value.to_str().ok()?));
     let events = stream(admin.get_ref().clone(), caller, wanted, seen, place);
     // A proxy that gathers answers would hold the events back.

@@ -134,7 +134,7 @@ pub(crate) async fn invite(
     let is_former =
         |row: &SecretRotation| row.finished_ms.is_none() && row.fingerprint != secrets.current().fingerprint();
     if state.secret_rotations.values().any(is_former) {
-        // What follows from the former secret must not be good for the new one.
+        // A permission derived from the former secret must not be valid for the new one.
         let detail = "the cluster secret is being changed, and this node does not have the new one yet";
         return Err(ApiError::new(Code::Unavailable, detail).mend("try again in a moment"));
     }
@@ -174,7 +174,7 @@ pub(crate) async fn remove(
     remove_one(&admin, &caller, NodeId(*node)).await
 }
 
-/// What the member has goes to others from now on; it is removed when that is done.
+/// Starts moving the member's data and duties to other nodes; the member is removed when that is done.
 pub(crate) async fn leave(
     admin: web::Data<Admin>,
     Administer(caller): Administer,
@@ -182,12 +182,12 @@ pub(crate) async fn leave(
 ) -> Result<web::Json<Done>, ApiError> {
     check_departure(&admin.fresh_view().await?.state, NodeId(*node))?;
     let applied = set_leaving(&admin, &caller, NodeId(*node), true).await?;
-    // Who looks at the list next, to see how far it is, must find it there.
+    // A client that reads the list next, to check progress, must see the member as leaving.
     admin.fresh_view().await?;
     Ok(done(&applied))
 }
 
-/// It is not removed after all.
+/// Cancels a member's departure.
 pub(crate) async fn stay(
     admin: web::Data<Admin>,
     Administer(caller): Administer,
@@ -226,8 +226,8 @@ async fn give_up_vote(admin: &Admin, caller: &Caller, state: &State, node: NodeI
     Ok(has_begun)
 }
 
-/// What would be refused in the end is refused before the lead and the vote are moved. Beyond what the log refuses, a member that is up keeps
-/// contents of which the other copies are out of reach: only a dead one has nothing to give.
+/// Refuses a removal that would fail in the end, before the primary role and the vote are moved. Beyond the log's own checks, a live member
+/// must stay while it holds contents whose other copies are unreachable: only a dead member has nothing to hand over.
 fn check_removal(state: &State, node: NodeId) -> Result<(), ApiError> {
     // On a copy of the state, which costs nothing.
     State::clone(state).apply(&Command::SetMemberLeaving { node, is_leaving: true, now_ms: now_ms() })?;
@@ -259,13 +259,13 @@ async fn remove_one(admin: &Admin, caller: &Caller, node: NodeId) -> Result<web:
         tracing::info!(%node, detail = %error.detail, "the primary role could not be handed over before the removal");
     }
     let has_begun = give_up_vote(admin, caller, &state, node).await?;
-    // It ends by itself when it knows; a node that is away cannot be told, and need not be.
+    // A node that knows of its removal shuts itself down; an unreachable node cannot be told, and need not be.
     let told = admin.ask(node, NodeRequest::ExpectRemoval { is_expected: true }).await.is_ok();
     match admin.change(caller, Command::RemoveMember { node, now_ms: now_ms() }).await {
         Ok(applied) => Ok(done(&applied)),
         Err(error) => {
             if told {
-                // It forgets by itself if this does not arrive.
+                // If this message is lost, the node stops expecting the removal by itself.
                 let _ = admin.ask(node, NodeRequest::ExpectRemoval { is_expected: false }).await;
             }
             if has_begun {

@@ -103,7 +103,7 @@ async fn open_for(
     Ok(HttpResponse::Created().insert_header((SET_COOKIE, header)).json(session))
 }
 
-/// What stands beside the password: nothing, if the administrator needs nothing.
+/// Checks the second factor that accompanies the password. Returns `None` if the administrator has no second factor.
 fn second_factor(
     admin: &Admin,
     row: &Administrator,

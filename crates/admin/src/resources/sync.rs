@@ -76,7 +76,7 @@ async fn verification(admin: &Admin) -> Result<Verification, ApiError> {
             return Ok(compare(index, &digests, primary, &state));
         }
         if Instant::now() >= until {
-            // One that is far behind does not hide whether the others agree.
+            // A node that is far behind must not hide whether the others agree.
             let index = most_common_index(&digests).ok_or_else(|| no_index(&digests))?;
             let primary = admin.parts().facts.status().consensus.primary;
             return Ok(compare(index, &digests, primary, &state));

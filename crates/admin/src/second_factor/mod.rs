@@ -32,7 +32,7 @@ pub(crate) fn step_of(
     code_step(&secret, code, now_ms)
 }
 
-/// What a code proves: one of the authenticator, or a recovery code. `None`: nothing.
+/// Verifies a code, which is either an authenticator code or a recovery code. Returns `None` if it is neither.
 pub(crate) fn proof_of(
     name: &AccountName,
     factor: &SecondFactor,

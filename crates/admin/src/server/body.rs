@@ -44,7 +44,7 @@ impl<T: DeserializeOwned + 'static> FromRequest for Body<T> {
     }
 }
 
-/// What any body may be refused for.
+/// The refusals that are possible for any request body.
 pub(super) const REFUSALS: &[Code] = &[Code::InvalidBody, Code::BodyTooLarge, Code::BodyTooSlow];
 
 impl<T: ToSchema> Input for Body<T> {

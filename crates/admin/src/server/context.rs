@@ -91,7 +91,7 @@ impl Admin {
         Ok(self.shared.parts.nodes.ask(node, request).await?)
     }
 
-    /// Of an answer that comes from all nodes: one that is frozen or cut off holds the others' back for a moment only.
+    /// Asks one node for a response that combines all nodes. The timeout keeps a frozen or cut-off node from delaying it for long.
     pub(crate) async fn ask_patiently(&self, node: NodeId, request: NodeRequest) -> Result<NodeAnswer, String> {
         match timeout(NODE_PATIENCE, self.ask(node, request)).await {
             Ok(answer) => answer.map_err(|error| error.detail),
@@ -150,7 +150,7 @@ impl Admin {
         Ok(self.shared.parts.log.latest().await?)
     }
 
-    /// What the log shows after a node has done something; without a majority, what this node knows of it.
+    /// The latest state of the log, for use after a node has acted. Without a majority, falls back to this node's local view.
     pub(crate) async fn latest_view(&self) -> View {
         self.fresh_view().await.unwrap_or_else(|_| self.view())
     }

@@ -67,7 +67,7 @@ impl Input for IdempotencyKey {
     }
 }
 
-/// What is made at most once: `operation` and `request` say what is asked for.
+/// A creation that is applied at most once. `operation` and `request` identify what is requested.
 pub(crate) struct Making<'a, R> {
     pub(crate) key: &'a IdempotencyKey,
     pub(crate) operation: &'static str,
@@ -125,7 +125,7 @@ fn open(secrets: &SecretSet, sealed: &[u8]) -> Option<Vec<u8>> {
     })
 }
 
-/// Of parts, each with its length in front.
+/// The SHA-256 of the parts, each prefixed with its length.
 fn digest(parts: &[&[u8]]) -> Sha256 {
     let mut context = Context::new(&SHA256);
     for part in parts {

@@ -104,7 +104,7 @@ fn if_fingerprint(headers: &HeaderMap) -> Result<Option<Fingerprint>, ApiError> 
     })
 }
 
-/// What is between the quotes, which may be missing.
+/// The entity tag in `If-Match`, without its optional quotes.
 fn expected_tag(headers: &HeaderMap) -> Option<&str> {
     let text = headers.get(IF_MATCH)?.to_str().unwrap_or_default().trim();
     Some(text.strip_prefix('"').and_then(|rest| rest.strip_suffix('"')).unwrap_or(text))

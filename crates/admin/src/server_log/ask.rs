@@ -49,7 +49,7 @@ pub(crate) async fn page(admin: &Admin, wanted: &Wanted, cursor: Option<Cursor>)
     ServerLog { items, next_cursor: next.map(|cursor| cursor.to_string()), position: position.to_string(), nodes }
 }
 
-/// What was said behind a position, oldest first.
+/// The lines logged after a position, oldest first.
 pub(crate) async fn since(admin: &Admin, wanted: &Wanted, mut position: Position) -> (ServerLog, Position) {
     let ask = |node: NodeId| LogRequest { after_us: Some(position.of(node)), ..wanted.request() };
     let asked = ask_all(admin, wanted, ask).await;
@@ -60,7 +60,7 @@ pub(crate) async fn since(admin: &Admin, wanted: &Wanted, mut position: Position
             }
             // A process that has started anew, on a clock that was set back, has no later line than that.
             Ok(lines) => position.advance(*node, lines.newest_us),
-            // It is asked for the same again.
+            // The position stays, so the node is asked for the same lines next time.
             Err(_) => position.advance(*node, position.of(*node)),
         }
     }

@@ -8,7 +8,7 @@ use flotilla_model::NodeId;
 /// Most nodes that a text may name: a cluster has no more.
 const NODES_MAX: usize = 100;
 
-/// Of each node the time of the last line that was seen, in microseconds since the Unix epoch. As text: `1-1795861442838123_2-…`.
+/// The time of the last line seen from each node, in microseconds since the Unix epoch. As text: `1-1795861442838123_2-…`.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Position(BTreeMap<NodeId, u64>);
 
@@ -30,7 +30,7 @@ impl Position {
         parts.into_iter().map(of_one).collect::<Option<_>>().map(Self)
     }
 
-    /// Of a node that is not named, as of one that joined: since the earliest of the others.
+    /// The position of a node. An unlisted node, such as one that has just joined, gets the earliest position of the others.
     pub(crate) fn of(&self, node: NodeId) -> u64 {
         let named = self.0.get(&node).or_else(|| self.0.values().min());
         named.copied().unwrap_or(0)

@@ -29,7 +29,7 @@ struct Followed {
     caller: Caller,
     wanted: Wanted,
     position: Position,
-    /// Of each node whether it was missing: told of when it changes.
+    /// For each node, whether it was missing. The client is notified when this changes.
     missing: Option<Vec<bool>>,
     ends_at: Instant,
     asked_at: Instant,
@@ -37,9 +37,9 @@ struct Followed {
     _place: OwnedSemaphorePermit,
 }
 
-/// What is said from now on, or behind `position`.
+/// Streams the lines logged from now on, or after `position`.
 ///
-/// It ends when the server stops, when the caller may not look any more, and after [`LIFE`].
+/// The stream ends when the server stops, when the caller loses access, and after [`LIFE`].
 pub(crate) fn stream(
     admin: Admin,
     caller: Caller,
@@ -106,7 +106,7 @@ fn told(log: &ServerLog, missing: &mut Option<Vec<bool>>) -> String {
         event::<[LogSourceView]>(&mut text, "nodes", &log.position, log.items.is_empty(), &log.nodes);
         *missing = Some(now);
     }
-    // Whoever comes again begins behind all of them or none: only the last has the id.
+    // Only the last line carries the id, so a client that reconnects resumes either after all of these lines or before all of them.
     for (index, line) in log.items.iter().enumerate() {
         event(&mut text, "line", &log.position, index + 1 == log.items.len(), line);
     }

@@ -1,4 +1,4 @@
-//! Who gets in, and how far.
+//! Authentication, and the permissions of each role.
 
 use flotilla_client::Login;
 use flotilla_client::api::{AccountChange, AdministratorChange, ApiTokenRequest, BASE_PATH};

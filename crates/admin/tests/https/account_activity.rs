@@ -1,4 +1,4 @@
-//! What accounts' holders are at: their logins in browsers and their uploads in parts.
+//! The activity of account holders: their browser sessions and their partial uploads.
 
 use flotilla_client::api::AuditQuery;
 use flotilla_model::{AccountName, BlobId, Command, FilePath, LoginSessionId, NodeId, PutCondition, Sha256, UploadId};
@@ -74,7 +74,7 @@ async fn log_ins_of_partners_are_seen_and_ended() {
     harness.stop().await;
 }
 
-/// What a page of the console offers, or the status of its refusal.
+/// Whether an account's console page offers to end sessions and to cancel uploads, or the status code if the page is refused.
 async fn offered(harness: &Harness, who: &str, path: &str) -> Result<(bool, bool), u16> {
     let request = harness.raw().get(format!("{}/console/accounts/{path}", harness.url()));
     let answer = request.basic_auth(who, Some(PASSWORD)).send().await.unwrap();
@@ -95,7 +95,7 @@ async fn the_page_of_an_account_offers_what_one_may_do() {
         ("auditor", (false, false)),
         ("operator", (false, true)),
         ("root", (true, true)),
-        // Of accounts of theirs delegates may both.
+        // Delegates may do both for their own accounts.
         ("dora", (true, true)),
     ] {
         assert_eq!(offered(&harness, who, "ann").await, Ok(may), "{who}");

@@ -199,7 +199,7 @@ async fn a_repeated_request_makes_no_second_token_and_is_answered_alike() {
     let body = r#"{"name": "three", "role": "auditor"}"#;
     let answer = request.header("content-type", "application/json").body(body).send().await.unwrap();
     assert_eq!(answer.status(), 200);
-    // What was revoked does not come back by a repeated request.
+    // Repeating the request does not bring back a revoked token.
     harness.local().revoke_api_token("one").await.unwrap();
     let request = harness.raw().post(&url).basic_auth("root", Some(PASSWORD)).header("idempotency-key", "k1");
     let body = r#"{"name": "one", "role": "auditor"}"#;

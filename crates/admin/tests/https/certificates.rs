@@ -98,7 +98,7 @@ async fn an_alias_is_switched_only_if_every_node_has_a_good_certificate() {
     client.set_parameter(ALIAS, Some("mesh"), None).await.unwrap();
     let shown = client.certificates(Some(NodeId(2))).await.unwrap();
     assert_eq!((shown.len(), shown[0].is_in_use, shown[0].bound_to), (1, true, None));
-    // What is in force is not looked at again: a change that changes nothing is no switch.
+    // The alias in use is not checked again: setting the same value is not a switch.
     report(&harness, 2, Vec::new());
     client.set_parameter(ALIAS, Some("mesh"), None).await.unwrap();
     assert_eq!(

@@ -64,7 +64,7 @@ async fn who_shows_a_registered_certificate_is_its_owner_until_it_is_taken_away(
     let lower = AdministratorChange { role: Some(AdministratorRole::Auditor), ..AdministratorChange::default() };
     root.put_administrator("operator", &lower).await.unwrap();
     assert_eq!(code(program.retry_event(7).await), "forbidden");
-    // It ends at once, on the connection that is open; clients are asked all the same, for there is another one.
+    // Removal applies immediately, even on an open connection. Certificates are still requested, because another one is registered.
     root.add_administrator_certificate("root", &request(&certificate("third", HOUR))).await.unwrap();
     program.cluster().await.unwrap();
     assert_eq!(root.administrator_certificates("operator").await.unwrap().as_slice(), std::slice::from_ref(&made));

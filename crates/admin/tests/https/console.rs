@@ -42,7 +42,7 @@ impl Console {
     }
 }
 
-/// What stands in the page behind `before`, up to the next quotation mark.
+/// The text after each occurrence of `before` in the page, up to the next quotation mark.
 fn quoted<'a>(page: &'a str, before: &str) -> Vec<&'a str> {
     page.split(before).skip(1).filter_map(|rest| rest.split('"').next()).collect()
 }
@@ -73,7 +73,7 @@ async fn nothing_leads_a_delegate_where_they_may_not_go() {
     publish(&harness.log, "ann", vec![event("x"), event("x")], 0);
     bury(&harness.log, "gone");
     let dora = Console::of(&harness, "dora").await;
-    // What was done is told on a page that they may see.
+    // The result is reported on a page that the delegate may see.
     let done = dora.send("/console/queue/events/1", &[("deed", "discard")]).await;
     assert_eq!((done.status(), done.url().path()), (StatusCode::OK, "/console/queue/events/1"));
     assert!(done.text().await.unwrap().contains("discarded"));

@@ -1,4 +1,4 @@
-//! What a delegate sees and does: what belongs to their accounts, and nothing else.
+//! The permissions of delegates: they see and change the resources of their own accounts, and nothing else.
 
 use flotilla_client::Client;
 use flotilla_client::api::{

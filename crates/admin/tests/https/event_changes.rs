@@ -1,4 +1,4 @@
-//! What people do with events, one or many at once.
+//! Manual operations on events, singly and in bulk.
 
 use flotilla_client::api::{EventQuery, Resolution, ResolveRequest, StepChange};
 use flotilla_model::{EventId, Step, WorkEnd};

@@ -1,4 +1,4 @@
-//! What callers see of the last hour when no node can be asked, and what is refused.
+//! The last hour's history when no node can be asked, and the requests that are refused.
 
 use flotilla_client::Login;
 use flotilla_client::api::{HistoryQuery, SAMPLE_EVERY_MS};

@@ -1,4 +1,4 @@
-//! What guessing at passwords leads to.
+//! Lockout after repeated password guesses.
 
 use flotilla_client::Login;
 use flotilla_client::api::{AuditQuery, to_ms};

@@ -1,4 +1,4 @@
-//! What the tests of the queue share: accounts with routes, applications' events, work on them.
+//! Shared helpers for the queue tests: accounts with routes, application events, and work on those events.
 
 use flotilla_log::MemoryLog;
 use flotilla_model::{

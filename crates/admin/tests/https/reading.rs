@@ -1,4 +1,4 @@
-//! What can be read: the cluster, one node, health, metrics, the servers list.
+//! Read-only endpoints: the cluster, one node, health, metrics, the servers list.
 
 use flotilla_client::Login;
 use flotilla_client::api::NodeRole;

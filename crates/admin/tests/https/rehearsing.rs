@@ -1,4 +1,4 @@
-//! What a route would do, and the same done again.
+//! Dry runs of routes, and resubmission of transfers.
 
 use flotilla_client::api::{DryRunRequest, StepChange};
 use flotilla_log::MemoryLog;
@@ -92,7 +92,7 @@ async fn a_transfer_is_resubmitted_by_who_may_steer() {
     set_route(&harness.log, vec![Step::Checksum]);
     let done = operator.resubmit_transfer(transfer.0).await.unwrap();
     assert_eq!(operator.transfer(transfer.0).await.unwrap().event, Some(done.event));
-    // It is worked on.
+    // The transfer is still being processed.
     assert_eq!(code(operator.resubmit_transfer(transfer.0).await), "wrong-state");
     harness.stop().await;
 }

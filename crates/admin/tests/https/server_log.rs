@@ -1,4 +1,4 @@
-//! What callers see of the server log when no node can be asked, and what is refused.
+//! The server log when no node can be asked, and the requests that are refused.
 
 use flotilla_client::api::{BASE_PATH, ServerLogQuery};
 use flotilla_client::{ClientError, Login};

@@ -1,4 +1,4 @@
-//! Who asks: HTTP Basic, or the session of a browser, against the accounts of the replicated state, with a bound on guesses.
+//! Authentication by HTTP Basic or browser session against the accounts of the replicated state, with a limit on guesses.
 
 mod login;
 mod session;

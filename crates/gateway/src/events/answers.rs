@@ -6,7 +6,7 @@ use serde::Serialize;
 
 use crate::events::batch::{Answer, Answers};
 
-/// Of a line with an id of eight digits.
+/// The size of a response line with an eight-digit id.
 const LINE_BYTES: usize = 16;
 
 #[derive(Serialize)]

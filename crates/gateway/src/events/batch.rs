@@ -8,7 +8,7 @@ use flotilla_partners::Problem;
 const BYTES_MAX: usize = 256 << 10;
 /// Nor with more events: some milliseconds of work for each node.
 const EVENTS_MAX: usize = 512;
-/// What an event takes besides its data and its keys.
+/// The overhead of an event, in addition to its data and its keys.
 const EVENT_BYTES: usize = 64;
 /// Seconds after which an event that was not taken may be sent again. Events are small and the queue moves fast.
 const RETRY_AFTER_S: u64 = 1;
@@ -29,7 +29,7 @@ pub(crate) struct Batch {
 #[derive(Debug)]
 pub(crate) enum Answer<'a> {
     Published(EventId),
-    /// It was published before.
+    /// The event had already been published.
     Repeated(EventId),
     Refused(&'a Problem),
 }
@@ -95,7 +95,7 @@ impl Batch {
         refused.for_each(|(_, problem)| self.add(Err(problem)));
     }
 
-    /// What the log gets, and what waits for its answer.
+    /// Splits the batch into the events for the log and the part that waits for the log's response.
     pub(crate) fn split(self) -> (Vec<NewEvent>, Unanswered) {
         let count = self.events.len();
         (self.events, Unanswered { count, refused: self.refused })

@@ -28,7 +28,7 @@ pub(crate) struct Follower {
     standing: Standing,
     client_left: CancellationToken,
     journal: watch::Receiver<EventId>,
-    /// What the client knows to have seen, as its next `Last-Event-ID`.
+    /// The last id that the client knows it has seen, which it will send as its next `Last-Event-ID`.
     told: EventId,
     heartbeat_at: Instant,
     stage: Stage,
@@ -52,7 +52,7 @@ impl Follower {
         client_left: CancellationToken,
     ) -> Self {
         let mut journal = context.observed.journal.clone();
-        // It may have grown since the position was determined.
+        // The journal may have grown since the position was determined.
         journal.mark_changed();
         Self {
             journal,
@@ -96,7 +96,7 @@ impl Follower {
             if self.context.draining.is_cancelled() {
                 return None;
             }
-            // Who is behind has always something to read, and never comes to the wait below.
+            // A follower that is behind always has something to read, and never reaches the wait below.
             if let Some(problem) = self.standing.lost(&self.context).now_or_never() {
                 return self.end(&problem);
             }

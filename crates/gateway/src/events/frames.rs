@@ -60,7 +60,7 @@ fn frame(name: Option<&str>, id: EventId, data: &impl Serialize, out: &mut Vec<u
     }
     out.extend_from_slice(format!("id: {id}\ndata: ").as_bytes());
     let start = out.len();
-    // What goes in was read from JSON, so it serialises.
+    // The data was parsed from JSON, so serialising it cannot fail.
     let _ = serde_json::to_writer(&mut *out, data);
     // An end of a line can only be between the parts of JSON, where it means what a space means.
     out[start..].iter_mut().filter(|byte| matches!(byte, b'\n' | b'\r')).for_each(|byte| *byte = b' ');

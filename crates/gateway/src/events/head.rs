@@ -1,4 +1,4 @@
-//! What the heads of requests for events have in common.
+//! Header handling shared by all event requests.
 
 use actix_web::http::header;
 

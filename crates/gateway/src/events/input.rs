@@ -29,11 +29,11 @@ pub(crate) struct Input {
     lines: Lines,
     reader: EventReader,
     metrics: Arc<Metrics>,
-    /// What was read and not taken yet.
+    /// The events that have been read but not yet taken.
     pub(crate) batch: Batch,
 }
 
-/// What a call of [`Input::read`] came upon.
+/// The outcome of a call to [`Input::read`].
 pub(crate) enum Read {
     /// Events, or as many as there may be.
     More,

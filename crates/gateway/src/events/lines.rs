@@ -15,7 +15,7 @@ pub(crate) struct TooLong;
 pub(crate) struct Lines {
     /// The beginning of a line, from earlier pieces.
     begun: Vec<u8>,
-    /// What is left of the last piece.
+    /// The unread remainder of the last piece.
     rest: Bytes,
 }
 
@@ -48,7 +48,7 @@ impl Lines {
         Ok(Some(line))
     }
 
-    /// What stands behind the last end of a line.
+    /// Takes the bytes after the last line break, if there are any.
     pub(crate) fn last_line(&mut self) -> Option<Bytes> {
         let line = std::mem::take(&mut self.begun);
         (!line.is_empty()).then(|| line.into())

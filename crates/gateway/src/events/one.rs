@@ -59,14 +59,14 @@ fn is_known(state: &State, account: &AccountName, id: EventId) -> bool {
 fn view(state: &State, account: &AccountName, id: EventId) -> Result<Option<Vec<u8>>, Problem> {
     let (queued, ended) = (queued(state, account, id), ended(state, account, id));
     let data = queued.and_then(EventRecord::data).or_else(|| ended.map(|entry| &entry.data));
-    // Of a long queue it may lie in a file, which is in the page cache as a rule.
+    // In a long queue the data may be in a file, which is usually in the page cache.
     let data = data.map(Payload::read).transpose()?.unwrap_or_default();
     let view = match (queued, ended) {
         (Some(event), _) => of_queued(event, raw(&data)),
         (None, Some(entry)) => of_ended(entry, raw(&data)),
         (None, None) => return Ok(None),
     };
-    // What goes in was read from JSON, so it serialises.
+    // The data was parsed from JSON, so serialising it cannot fail.
     Ok(serde_json::to_vec(&view).ok())
 }
 
@@ -144,7 +144,7 @@ pub(crate) async fn cancel(context: &Context, head: Head<'_>, id: EventId) -> Re
     match commit(context, command, Repeat::Harmless).await? {
         Outcome::EventsChanged { refused, .. } => match refused.into_iter().next() {
             None => Ok(HttpResponse::NoContent().finish()),
-            // It ended in between, perhaps by this very command, the answer to which was lost.
+            // The event ended in the meantime, perhaps through this same command if its response was lost.
             Some((_, Rejection::NoSuchEvent { .. })) => has_ended(&context.state(), &account, id),
             Some((_, rejection)) => Err(Problem::new(&codes::EVENT_BUSY, rejection)),
         },

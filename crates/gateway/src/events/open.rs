@@ -101,7 +101,7 @@ fn kind_pattern(text: &str) -> Result<KindPattern, Problem> {
 /// Where a follower begins: behind the event that its client saw last, behind the one it asks for, or now.
 async fn position(context: &Context, head: Head<'_>, after: Option<u64>) -> Result<EventId, Problem> {
     let known = *context.observed.journal.borrow();
-    // What a client sends when it comes back counts for more than what stands in its URL.
+    // The header that a client sends on reconnecting takes precedence over the position in its URL.
     let last = text(head.headers, LAST_EVENT_ID)?.filter(|last| !last.is_empty());
     let (position, is_header) = match (last, after) {
         (Some(last), _) => (last.parse().map_err(|_| Problem::header(LAST_EVENT_ID, "not an event's id"))?, true),
@@ -112,7 +112,7 @@ async fn position(context: &Context, head: Head<'_>, after: Option<u64>) -> Resu
         && let Some(latest) = context.latest().await
         && EventId(position) > newest(&latest)
     {
-        // Of another cluster, or of this one before it was set back: to wait for it would be to skip all before it.
+        // The id is from another cluster, or from before this one was rolled back. Waiting for it would skip all earlier events.
         let detail = format!("no event has the id {position} yet: begin with after=0, or without a position");
         let problem = Problem::new(&codes::BAD_QUERY, detail);
         return Err(if is_header { problem.field(LAST_EVENT_ID) } else { problem.field("after") });

@@ -68,7 +68,7 @@ pub(crate) async fn publish(context: &Context, account: AccountName, mut batch: 
     answers
 }
 
-/// What the first spans of events say, once the events have their ids. Empty unless traces are exported.
+/// The data for the first span of each event, recorded once the events have their ids. Empty unless traces are exported.
 struct Traces {
     account: AccountName,
     /// Kind, and the trace that the publisher has named.

@@ -150,7 +150,7 @@ impl EventStream {
             match pressure {
                 Pressure::None => {}
                 Pressure::Slow(delay) => slow_down(&context, delay).await,
-                // Who sends on whatever the answers are is at least held up.
+                // A client that ignores the responses and keeps sending is at least slowed down.
                 Pressure::Full => slow_down(&context, DELAY_MAX).await,
             }
             Proposed { answers: publish(&context, account, batch).await, has_order }

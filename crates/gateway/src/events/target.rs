@@ -7,7 +7,7 @@ use flotilla_partners::codes;
 
 const ROOT: &str = "/events";
 
-/// What a path names.
+/// The event resource that a request path addresses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Target {
     All,

@@ -1,4 +1,4 @@
-//! What a follower asked for, read from the journal piece by piece.
+//! The events that a follower subscribed to, read from the journal piece by piece.
 
 use std::io;
 use std::sync::Arc;
@@ -7,12 +7,12 @@ use flotilla_model::{AccountName, EventId, JournalEntry, KindPattern, State};
 
 use crate::events::frames;
 
-/// What is handed to the connection at once.
+/// The size at which a piece is handed to the connection.
 const PIECE_BYTES: usize = 64 << 10;
 /// Entries of the journal that are looked at in one go, before other connections have their turn.
 const ENTRIES_AT_ONCE: usize = 4096;
 
-/// What a follower asked for.
+/// A follower's subscription: its filter and its position.
 #[derive(Clone)]
 pub(crate) struct Wanted {
     pub(crate) account: AccountName,
@@ -21,7 +21,7 @@ pub(crate) struct Wanted {
     pub(crate) after: EventId,
 }
 
-/// What is new, or the beginning of it.
+/// The new events, or the first part of them.
 pub(super) struct Piece {
     pub(super) frames: Vec<u8>,
     /// The events in it.

@@ -1,4 +1,4 @@
-//! Whose address counts behind a load balancer, and which web sites may use the gateway from a browser.
+//! The client address that is used behind a load balancer, and the web sites that may use the gateway from a browser.
 
 use std::net::SocketAddr;
 use std::sync::Arc;

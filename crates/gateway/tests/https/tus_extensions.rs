@@ -54,7 +54,7 @@ async fn a_damaged_part_is_found_by_its_sha1() {
     let rig = rig().await;
     let at = create(&rig, "x", 11).await;
     let send = |body: &'static str| {
-        // Of "hello world", from tus' specification.
+        // The checksum of "hello world", from the tus specification.
         let part = part(&rig, &at, 0).header("upload-checksum", "sha1 Kq5sNclPz7QV2+lfQIuc6R7oRu0=");
         part.body(body).send()
     };

@@ -24,7 +24,7 @@ fn resolve(name: String) -> BoxFuture<'static, io::Result<Vec<IpAddr>>> {
     .boxed()
 }
 
-/// What may be dialled and whether a lookup runs on, with the seconds that it took.
+/// The addresses to dial and whether a lookup is still running, with the elapsed seconds.
 async fn ask(names: &Names, name: &str) -> (Result<(Candidates, bool), LookupError>, f32) {
     let begun = Instant::now();
     let outcome = names.candidates(name).await.map(|(candidates, lookup)| (candidates, lookup.is_some()));
@@ -54,7 +54,7 @@ async fn a_name_that_was_never_reached_has_to_be_found() {
 async fn an_address_that_worked_serves_while_no_name_server_answers() {
     let names = Names::with(resolve);
     for (name, expected) in [
-        // It has moved, and the name server says so.
+        // The host has moved, and the name server returns its new address.
         ("quick.test", (Ok((only(NEW, false), false)), 0.0)),
         ("slow.test", (Ok((only(OLD, true), true)), 0.25)),
         ("empty.test", (Ok((only(OLD, true), false)), 0.0)),

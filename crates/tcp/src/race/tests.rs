@@ -4,7 +4,7 @@ use tokio::time::sleep;
 
 use super::*;
 
-/// What an address does after how many milliseconds.
+/// The simulated behaviour of an address, with its delay in milliseconds.
 #[derive(Clone, Copy)]
 enum Host {
     Answers(u64),
@@ -40,7 +40,7 @@ async fn dial(hosts: &[(&str, Host)], wanted: IpAddr) -> io::Result<()> {
     }
 }
 
-/// Who connects, or how it fails, and after how many milliseconds.
+/// The address that connects, or the kind of error, and the elapsed milliseconds.
 async fn outcome(hosts: &[(&str, Host)], proven: Option<&str>) -> (Result<String, ErrorKind>, u128) {
     let addresses = hosts.iter().map(|(text, _)| address(text)).collect();
     let candidates = Candidates { addresses, proven: proven.map(address) };
@@ -69,7 +69,7 @@ async fn a_silent_address_costs_a_quarter_of_a_second() {
         (&[("fd00::1", HasNoWay), ("10.0.0.1", Refuses(1))], None, (refused.clone(), 1)),
         (&[("fd00::1", Refuses(1)), ("10.0.0.1", Drops)], None, (late.clone(), 2001)),
         (&[("fd00::1", Drops), ("10.0.0.1", Refuses(1))], Some("10.0.0.1"), (refused, 351)),
-        // It has moved, and its old address refuses.
+        // The host has moved, and its old address refuses connections.
         (&[("10.0.0.1", Refuses(1)), ("10.0.0.2", Answers(300))], Some("10.0.0.1"), (connects("10.0.0.2"), 301)),
         (&[], None, (Err(ErrorKind::AddrNotAvailable), 0)),
         (&[("fd00::1", Drops), ("10.0.0.1", Drops)], None, (late, 2250)),

@@ -44,7 +44,7 @@ pub(super) struct Subject {
 #[derive(Template)]
 #[template(path = "chart.html")]
 pub(super) struct Chart {
-    /// Of the figure; the subject's own, or the name of a node.
+    /// The figure's title: the subject's title, or the name of a node.
     title: String,
     subject: Subject,
     end: f64,
@@ -113,7 +113,7 @@ impl Chart {
         Self { title: title.to_owned(), ..self }
     }
 
-    /// Of its only line.
+    /// The SVG path of a chart that has a single line.
     pub(super) fn path(&self) -> &str {
         self.lines.first().map_or("", |line| line.path.as_str())
     }
@@ -210,7 +210,7 @@ fn steps_of(subject: Subject, line: &Line, is_sum: bool) -> Vec<Option<f64>> {
     steps.into_iter().map(value).collect()
 }
 
-/// What is said of a line in one number: its last value, of bars their sum.
+/// The number that summarises a series: the last value of a line, or the sum of bars.
 fn told(values: &[Option<f64>], is_bars: bool) -> Option<f64> {
     if is_bars { Some(values.iter().flatten().sum()) } else { values.iter().rev().flatten().next().copied() }
 }

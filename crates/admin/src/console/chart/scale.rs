@@ -1,6 +1,6 @@
 //! Where the scale of a chart ends, and how its values are written.
 
-/// What the values of a chart are.
+/// The unit of a chart's values.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::console) enum Unit {
     Count,

@@ -67,7 +67,7 @@ impl Deed {
     }
 }
 
-/// What is done, and to which events.
+/// A bulk action and the filter that selects its events.
 #[derive(Deserialize)]
 struct Selection {
     deed: Deed,
@@ -84,7 +84,7 @@ struct Selection {
     /// Reason of one of the events: all with the same cause are meant, and `reason` says nothing.
     #[serde(default)]
     cause: String,
-    /// Of the ids that were counted.
+    /// The digest of the event ids that were counted.
     #[serde(default)]
     counted: String,
 }
@@ -125,7 +125,7 @@ struct BulkPage {
     /// There are more than one form may change.
     is_cut: bool,
     counted: String,
-    /// Others came or went between the question and the answer: it is asked again.
+    /// The matching events changed between the count and the confirmation, so the user is asked again.
     has_changed: bool,
 }
 
@@ -193,7 +193,7 @@ async fn act(Form { visitor, fields: selection }: Form<Selection>) -> Answer {
                 changed += done.changed;
                 refused.extend(done.refused);
             }
-            // What was changed before is told all the same.
+            // The changes made before the error are still reported.
             Err(error) => {
                 failure = Some(error.detail);
                 break;

@@ -55,7 +55,7 @@ async fn show(visitor: Visitor, id: web::Path<u64>) -> Answer {
 /// Far more than any data that people write; what is nested deeply could grow to a hundred times its size.
 const INDENTED_BYTES_MAX: usize = 1 << 20;
 
-/// What would become too long is shown as it came.
+/// Indents an event's data. If the result would be too long, the data is shown unchanged.
 fn indented(data: &str) -> String {
     let (text, is_whole) = lay_out(data, usize::MAX, INDENTED_BYTES_MAX);
     if is_whole { text } else { data.to_owned() }

@@ -73,7 +73,7 @@ async fn read(visitor: &Visitor, frame: &Frame, id: u64) -> Result<Live, ApiErro
     let admin = &visitor.admin;
     let transfer = transfers::show(admin.clone(), visitor.read_of()?, web::Path::from(id)).await?.into_inner();
     let event = match transfer.event {
-        // It may end in between.
+        // The event may end between the two reads.
         Some(event) => events::show(admin.clone(), visitor.read_of()?, web::Path::from(event)).await.ok(),
         None => None,
     };

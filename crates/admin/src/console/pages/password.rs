@@ -1,4 +1,4 @@
-//! One's own login: the password, and whether a code is needed beside it.
+//! The page for the visitor's own login: the password, and whether a second factor is required.
 
 use actix_web::web;
 use askama::Template;
@@ -38,7 +38,7 @@ struct NewPassword {
     again: String,
 }
 
-/// It ends all sessions of the name, this one too: the login follows.
+/// Changing the password ends all of the administrator's sessions, including this one, so the login page follows.
 async fn change(Form { visitor, fields }: Form<NewPassword>) -> Answer {
     if fields.password != fields.again {
         return Err(ApiError::invalid("again", "The passwords differ").into());

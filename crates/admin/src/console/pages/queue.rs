@@ -105,7 +105,7 @@ async fn show(visitor: Visitor, list: ListRequest, which: web::Query<Which>) -> 
     Ok(page(&QueuePage { frame, period, charts: draw(&visitor, period).await?, live }))
 }
 
-/// Of the last hour, as the node saw it that runs longest.
+/// Charts of the last hour, as recorded by the longest-running node.
 #[derive(Template)]
 #[template(path = "queue_charts.html")]
 struct Charts {
@@ -181,7 +181,7 @@ struct Filter {
 }
 
 impl Filter {
-    /// What may be done to all of them at once: in this state, or in each that it names.
+    /// The bulk actions that apply to all matching events: those allowed in the filter's state, or in every state that it covers.
     fn deeds(&self) -> &'static [(&'static str, &'static str)] {
         match self.state.as_str() {
             "dead" => &[("retry", "Retry all"), ("discard", "Discard all")],

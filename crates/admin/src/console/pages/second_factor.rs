@@ -1,4 +1,4 @@
-//! One's own second factor: shown once, and in force when a code of it was shown.
+//! Enrolment of the visitor's own second factor: the secret is shown once, and takes effect when a code from it is confirmed.
 
 use actix_web::web;
 use askama::Template;

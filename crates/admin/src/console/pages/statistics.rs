@@ -81,7 +81,7 @@ impl StatisticsPage {
         format!("{:.1} %", failed / all * 100.0)
     }
 
-    /// What has left the logs, if that is within the period.
+    /// The logs that have dropped entries within the period, each with the time since which it is complete.
     fn missing(&self) -> Vec<(&'static str, jiff::Timestamp)> {
         let kept = [("transfers", self.found.transfers_complete_since), ("events", self.found.events_complete_since)];
         let within = kept.into_iter().filter_map(|(what, since)| Some((what, since?)));
@@ -187,7 +187,7 @@ fn measures(found: &History, period: Period) -> Vec<(&'static str, Vec<Chart>)> 
     ]
 }
 
-/// Of one node, with the measures as titles.
+/// The charts of one node, each titled with its measure.
 pub(super) fn node_charts(found: &History, period: Period) -> Vec<Chart> {
     let titled = |(title, charts): (&'static str, Vec<Chart>)| charts.into_iter().map(|chart| chart.titled(title));
     measures(found, period).into_iter().flat_map(titled).collect()

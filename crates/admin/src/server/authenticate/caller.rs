@@ -1,4 +1,4 @@
-//! Who is asking, and how they showed it.
+//! The identity of a request's caller, and the credential that proved it.
 
 use std::fmt;
 
@@ -18,18 +18,18 @@ pub(crate) enum Credential {
     PasswordAndRecoveryCode,
     /// A login at the company's provider.
     SignOn,
-    /// What lies in a node's data folder, which belongs to no administrator.
+    /// The token in a node's data folder, which belongs to no administrator.
     LocalToken(FolderReader),
-    /// Of this name.
+    /// An API token, by its name.
     ApiToken(AccountName),
     Session(LoginSessionId),
     /// A client certificate, by its SHA-256.
     Certificate(Sha256),
-    /// Of this id.
+    /// A join token, by its id.
     JoinToken(String),
 }
 
-/// Who can read the data folder of a node.
+/// A caller who can read the data folder of a node.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct FolderReader {
     /// Another member, if it is not this node's own folder.
@@ -80,12 +80,12 @@ pub(crate) struct Caller {
     pub(crate) role: AdministratorRole,
     pub(crate) credential: Credential,
     pub(crate) must_change_password: bool,
-    /// Of the administrator's row with which a password was compared.
+    /// The version of the administrator's row that the password was checked against.
     pub(super) row_version: Option<u64>,
 }
 
 impl Caller {
-    /// Who has access to the folder of this node, or of another member.
+    /// A caller with access to the data folder of this node or of another member.
     pub(super) fn local(reader: FolderReader, remote: String) -> Self {
         Self {
             name: "local".to_owned(),
@@ -178,7 +178,7 @@ impl Caller {
             }
             Credential::Certificate(fingerprint) => certificate::is_of(state, fingerprint, &row.name),
             Credential::Session(id) => state.login_sessions.get(id).is_some_and(|session| session.expires_ms > now_ms),
-            // Whatever was changed of the row: who is still good comes again.
+            // Any change to the row revokes access; a caller whose credentials are still valid reconnects.
             _ => Some(row.version) == self.row_version,
         }
     }

@@ -65,7 +65,7 @@ pub(super) fn short(fingerprint: &Sha256) -> String {
     fingerprint.to_string()[..32].to_owned()
 }
 
-/// Of whom a certificate is, if it is still theirs.
+/// Whether the certificate is still registered to `owner` and valid.
 pub(super) fn is_of(state: &State, fingerprint: &Sha256, owner: &AccountName) -> bool {
     let row = state.administrator_certificates.get(fingerprint);
     row.is_some_and(|row| row.owner == *owner && row.is_valid_at(now_ms()))

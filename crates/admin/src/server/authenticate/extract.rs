@@ -73,7 +73,7 @@ macro_rules! guard {
     )*};
 }
 
-/// What a guard may answer instead of letting a request pass.
+/// Documents the refusals that a guard may return instead of letting a request pass.
 fn describe_guard(operation: &mut Operation, access: Access) {
     operation.open_to(access).refuses(&[
         Code::NoCredentials,
@@ -93,7 +93,7 @@ fn describe_guard(operation: &mut Operation, access: Access) {
     }
 }
 
-/// Who has the role, with all accounts; and delegates, with theirs.
+/// The caller's scope: all accounts for a caller with the required role, their own accounts for a delegate.
 fn within(caller: &Caller, least: AdministratorRole, state: &State) -> Result<Scope, ApiError> {
     let scope = Scope::of(caller, state);
     if !scope.is_of_delegate() {

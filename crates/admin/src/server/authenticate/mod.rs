@@ -1,4 +1,4 @@
-//! Who is asking, and whether they may.
+//! Authentication and authorisation of requests.
 //!
 //! | file | subject |
 //! |---|---|
@@ -118,7 +118,7 @@ pub(crate) fn bad_credentials() -> ApiError {
         .mend("check name and password; an API token may have expired; a local token is only good for its own node")
 }
 
-/// What a given-out password is good for: to set another one, and to log out.
+/// Whether the request is allowed with a temporary password, which permits only setting a new password and logging out.
 fn is_open_before_new_password(request: &HttpRequest, name: &str) -> bool {
     let Some(resource) = request.path().strip_prefix(flotilla_client::api::BASE_PATH) else {
         return [PASSWORD_PATH, LOGOUT_PATH].contains(&request.path());

@@ -1,4 +1,4 @@
-//! Of which accounts somebody may see and steer what belongs to them.
+//! The accounts whose resources a caller may see and control.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +10,7 @@ use crate::problems::Code;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Scope {
-    /// Of all: whoever has another role than a delegate's.
+    /// All accounts: the scope of every role except delegate.
     All,
     /// A delegate's.
     Accounts(BTreeSet<AccountName>),

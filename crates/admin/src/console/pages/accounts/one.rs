@@ -121,7 +121,7 @@ async fn show(visitor: Visitor, name: Name, list: ListRequest, which: web::Query
     let admin = visitor.admin.clone();
     let name = name.into_inner();
     let of = || Name::from(name.clone());
-    // Others than those of the visitor are refused here already.
+    // This call already refuses accounts outside the visitor's scope.
     let account = accounts::show(admin.clone(), visitor.read_of()?, of()).await?.document;
     let keys = ssh_keys::list(admin.clone(), visitor.read_of()?, of()).await?.into_inner();
     let sessions = sessions::list(admin.clone(), visitor.read_of()?, of()).await?.into_inner();
@@ -159,7 +159,7 @@ async fn show(visitor: Visitor, name: Name, list: ListRequest, which: web::Query
     }))
 }
 
-/// What a form does not have stays as it is.
+/// A change to an account. Settings that the form omits stay unchanged.
 #[derive(Deserialize)]
 struct Change {
     version: u64,
@@ -197,7 +197,7 @@ async fn remove(Form { visitor, fields: Nothing {} }: Form<Nothing>, name: Name)
 #[derive(Deserialize)]
 struct OneFile {
     path: String,
-    /// Of the contents that were shown.
+    /// The hash of the contents that the page showed.
     sha256: String,
 }
 

@@ -46,7 +46,7 @@ struct Addition {
 }
 
 async fn add(Upload { visitor, fields, file }: Upload<Addition>) -> Answer {
-    // Of two the first would be taken, and nobody would know which that is.
+    // A file and pasted text together are refused: the first would be used, and the user could not tell which that is.
     let certificate_pem = match (file.is_empty(), filled(&fields.text)) {
         (false, None) => match text_of(&file) {
             // As it is: a private key in it is reported.

@@ -39,7 +39,7 @@ struct AdministratorsPage {
     tokens: Vec<ApiTokenView>,
     certificates: Vec<certificates::Row>,
     roles: [AdministratorRole; 3],
-    /// Those that one may give away.
+    /// The roles that the visitor may grant.
     own_roles: Vec<AdministratorRole>,
     key: String,
 }

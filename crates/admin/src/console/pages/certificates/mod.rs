@@ -49,7 +49,7 @@ impl CertificatesPage {
         days_until(end)
     }
 
-    /// Of a year and a bit, as the width of a bar.
+    /// The remaining validity as a percentage of 397 days, used as the width of a bar.
     fn share_left(&self, end: &Timestamp) -> i64 {
         (days_until(end) * 100 / 397).clamp(0, 100)
     }
@@ -92,7 +92,7 @@ async fn show(visitor: Visitor) -> Answer {
 struct Renewal {
     node: NodeId,
     alias: String,
-    /// Of the one that was looked at: it is not issued anew twice.
+    /// The fingerprint of the certificate that the page showed, so that it is not renewed twice.
     fingerprint: Fingerprint,
 }
 

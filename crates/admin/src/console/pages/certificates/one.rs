@@ -97,7 +97,7 @@ async fn revoke(Form { visitor, fields }: Form<Revocation>, place: Place) -> Ans
 
 #[derive(Deserialize)]
 struct Deletion {
-    /// Of the one that was looked at.
+    /// The fingerprint of the certificate that the page showed.
     fingerprint: Fingerprint,
 }
 

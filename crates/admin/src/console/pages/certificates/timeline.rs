@@ -1,17 +1,17 @@
-//! What ends when, drawn as bars on one scale: close at its beginning, where days matter, and wide at its end.
+//! Expiry dates of certificates and CAs, drawn as bars on one scale: fine at the start, where days matter, and coarse at the end.
 
 use flotilla_client::api::{AuthorityView, CertificateView};
 
 use super::{days_until, tone_of};
 
-/// Those that end first; of the others the tables tell.
+/// The number of bars, for the earliest expiry dates. The tables list the rest.
 const SHOWN: usize = 12;
 /// Days at which a fifth of the scale is over, two fifths, and so on; the page names them.
 const MARKS: [i64; 5] = [7, 30, 90, 365, 3650];
 
 pub(super) struct Ending {
     pub(super) name: String,
-    /// Whose it is.
+    /// The owner: a node, or the subject of a CA that belongs to no node.
     pub(super) of: String,
     pub(super) days: i64,
     pub(super) tone: &'static str,
@@ -25,7 +25,7 @@ impl Ending {
     }
 }
 
-/// Of what is refused already the end is of no interest.
+/// The certificates and CAs that expire first. Revoked certificates are left out, because their expiry no longer matters.
 pub(super) fn endings(certificates: &[CertificateView], authorities: &[AuthorityView]) -> Vec<Ending> {
     let node = |node: Option<flotilla_model::NodeId>| node.map_or_else(String::new, |node| format!("node {node}"));
     let of_certificate = |row: &CertificateView| Ending::new(&row.alias, node(row.node), days_until(&row.not_after));

@@ -55,7 +55,7 @@ struct Which {
 struct Live {
     node: ClusterNode,
     name: String,
-    /// Of a node that answers.
+    /// The node's status, if the node responds.
     status: Option<NodeStatus>,
     leaving: Option<LeavingView>,
     can_lead: bool,

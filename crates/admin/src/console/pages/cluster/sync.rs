@@ -69,7 +69,7 @@ async fn live(visitor: Visitor) -> Answer {
 #[derive(Deserialize)]
 struct Nothing {}
 
-/// It changes nothing: the answer is the page itself, and a reload asks again.
+/// Verification changes nothing, so the response is the page itself and a reload verifies again.
 async fn verify(Form { visitor, fields: Nothing {} }: Form<Nothing>) -> Answer {
     let found = sync::verify(visitor.admin.clone(), visitor.operate()?).await?.into_inner();
     with(&visitor, Some(found), None).await

@@ -83,7 +83,7 @@ async fn change(visitor: &Visitor, changes: Vec<BulkParameterChange>, dry_run: b
     parameters::change_many(visitor.admin.clone(), visitor.administer()?, body).await.map(|_| ())
 }
 
-/// What was shown, and not what the file would mean by now: each change names the version that it was compared with.
+/// The changes as previewed, not as the file would produce them now: each change names the version that it was compared with.
 #[derive(Deserialize)]
 struct Application {
     changes: String,

@@ -142,7 +142,7 @@ async fn show(visitor: Visitor, name: web::Path<String>) -> Answer {
 #[derive(Deserialize)]
 struct Change {
     value: String,
-    /// Of the page that the form is on: if somebody else has changed it meanwhile, nothing is done.
+    /// The version that the page showed. If somebody else has changed the parameter since, nothing is changed.
     version: u64,
     reset: Option<String>,
 }

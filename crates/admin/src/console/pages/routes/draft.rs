@@ -14,7 +14,7 @@ pub(super) struct Draft {
     pub(super) kind: String,
     pub(super) lane: String,
     pub(super) priority: String,
-    /// Of the route that is there; 0: there is none.
+    /// The version of the existing route; 0 if there is none.
     pub(super) version: u64,
     pub(super) steps: Vec<DraftStep>,
 }
@@ -33,7 +33,7 @@ pub(super) struct DraftStep {
     /// The route that is there has a key for this URL.
     pub(super) has_key: bool,
     pub(super) keep_key: bool,
-    /// Of the CAs that this receiver alone is trusted by.
+    /// The CA certificates that are trusted for this receiver only.
     pub(super) ca_pem: String,
     pub(super) timeout_ms: String,
     pub(super) idempotent: bool,
@@ -192,7 +192,7 @@ impl Draft {
         draft
     }
 
-    /// What a button of the form does to the draft alone: `add webhook`, `up 2`, `down 2`, `drop 2`.
+    /// Applies a form button that changes only the draft: `add webhook`, `up 2`, `down 2`, `drop 2`.
     pub(super) fn rearrange(&mut self, deed: &str) {
         let (deed, on) = deed.split_once(' ').unwrap_or((deed, ""));
         if deed == "add" && kinds().any(|kind| kind == on) && self.steps.len() < STEPS_MAX {

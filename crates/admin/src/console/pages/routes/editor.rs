@@ -20,7 +20,7 @@ use crate::problems::Code;
 use crate::resources::{dry_run, events, routes, steps, transfers};
 use crate::server::{Body, IfMatch, Precondition};
 
-/// Of the latest transfers or events, to choose one for a dry run.
+/// The number of recent transfers or events that are offered for a dry run.
 const SUBJECTS_SHOWN: usize = 20;
 
 pub(super) fn configure(config: &mut web::ServiceConfig) {
@@ -106,7 +106,7 @@ struct Which {
     /// The name of a further route for files, or of a schedule.
     #[serde(default)]
     name: String,
-    /// What is put into the field for a dry run.
+    /// The initial value of the dry run field.
     #[serde(default)]
     subject: String,
 }
@@ -124,7 +124,7 @@ async fn open(visitor: Visitor, which: web::Query<Which>) -> Answer {
     let found = routes::show(visitor.admin.clone(), visitor.read_of()?, web::Path::from(account.clone()), query).await;
     let draft = match found {
         Ok(found) => Draft::of_view(&found.document),
-        // It is to be made.
+        // The route does not exist yet: start a new draft.
         Err(error) if error.code == Code::NotFound => Draft { account, kind, steps, ..Draft::default() },
         Err(error) => return Err(error.into()),
     };
@@ -164,7 +164,7 @@ async fn subjects(visitor: &Visitor, draft: &Draft) -> Result<Vec<(u64, String)>
     Ok(found.into_iter().map(|row| (row.id.0, format!("{}, {}", row.kind, row.state))).collect())
 }
 
-/// What the buttons say; any other rearranges the draft.
+/// The values that the form's buttons submit; any other value rearranges the draft.
 const SET: &str = "set";
 const REMOVE: &str = "remove";
 const TRY: &str = "try";
@@ -242,7 +242,7 @@ async fn rehearse(visitor: &Visitor, draft: &Draft, Trial { subject, size }: &Tr
             return Err(ApiError::invalid("subject", "Enter a file name, or the number of a transfer or event").into());
         }
         (true, Ok(id)) => DryRunRequest { transfer: Some(TransferId(id)), ..wanted },
-        // Of a partner who has sent nothing yet.
+        // A file name allows a dry run for a partner who has sent nothing yet.
         (true, Err(_)) => DryRunRequest { path: Some(subject.trim().to_owned()), size_bytes, ..wanted },
         (false, Ok(id)) => DryRunRequest { event: Some(EventId(id)), ..wanted },
         (false, Err(_)) => return Err(ApiError::invalid("subject", "Enter the number of an event").into()),

@@ -29,7 +29,7 @@ struct RoutesPage {
 }
 
 impl RoutesPage {
-    /// What one can do with a route.
+    /// The label of the action that the visitor may take on a route.
     fn deed(&self) -> &'static str {
         if self.frame.may_administer {
             "Edit"

@@ -1,4 +1,4 @@
-//! What the steps are judged by.
+//! The cluster facts from which the status of each set-up step is determined.
 
 use actix_web::web;
 use flotilla_client::api::{

@@ -66,7 +66,7 @@ async fn names(visitor: &Visitor) -> Result<Step, ApiError> {
     Ok(steps::names(Some(failed_names(&diagnosis))))
 }
 
-/// What the doctor says of names and of what cannot be reached.
+/// The doctor's failed findings about names, ports and reachability.
 fn failed_names(diagnosis: &Diagnosis) -> Vec<String> {
     let is_meant = |check: &str| matches!(check, "names" | "ports" | "reach");
     let failed = diagnosis.items.iter().filter(|one| one.level == FindingLevel::Failed && is_meant(&one.check));

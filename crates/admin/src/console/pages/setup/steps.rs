@@ -11,13 +11,13 @@ const SIZING: &str = "Cluster.ThreadPools.ThreadPool.GeneralMessageProcessing.si
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Tone {
     Done,
-    /// It is somebody's turn.
+    /// The step is waiting for somebody to act.
     Open,
     Failed,
 }
 
 pub(super) struct Step {
-    /// Of the procedure.
+    /// The step's number in the set-up procedure.
     pub(super) number: &'static str,
     pub(super) title: &'static str,
     pub(super) tone: Tone,
