@@ -143,7 +143,7 @@ pub(crate) enum Command {
     /// Sessions of administrators in browsers.
     #[command(subcommand)]
     Session(SessionCommand),
-    /// What is done with the files that an account sends, and with its applications' events.
+    /// Routes: the steps that process an account's files and its applications' events.
     #[command(subcommand)]
     Route(RouteCommand),
     /// The files that accounts have.
@@ -164,7 +164,7 @@ pub(crate) enum Command {
     /// The members, in order of promotion.
     #[command(subcommand)]
     Servers(ServersCommand),
-    /// Who leads, and who is to lead.
+    /// The primary: show it, or hand the role over to another node.
     #[command(subcommand)]
     Primary(PrimaryCommand),
     /// An upgrade to a new release, and its end.
@@ -197,7 +197,7 @@ pub(crate) enum Command {
     /// The keys by which SFTP clients recognise the cluster.
     #[command(subcommand)]
     HostKey(HostKeyCommand),
-    /// What partners did: logins, downloads and changes of names.
+    /// The activity log of partners: logins, downloads and changes of names.
     #[command(subcommand)]
     Activity(ActivityCommand),
     /// The audit log: who changed what.

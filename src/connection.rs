@@ -30,12 +30,12 @@ pub(crate) enum Way {
     NodeFile(PathBuf),
     Profile {
         name: String,
-        /// What has chosen it.
+        /// The option, variable or command that selected the profile.
         by: &'static str,
     },
 }
 
-/// What there is to choose from where the command runs.
+/// The connection settings available where the command runs: the profile variable and the node files.
 struct Surroundings {
     variable: Option<String>,
     near: Search,
@@ -88,7 +88,7 @@ impl Access {
         made.map_err(|error| coded(USAGE, error))
     }
 
-    /// One that would rather ask again than wait.
+    /// A client with a short timeout, for callers that prefer retrying to waiting.
     pub(crate) fn hasty_client(&self, patience: Duration) -> Result<Client> {
         let endpoints = self.endpoints.clone().with_patience(patience);
         Client::through(&endpoints, self.tls.clone(), self.login.clone()).map_err(|error| coded(USAGE, error))
@@ -99,7 +99,7 @@ impl Access {
         Self { login: Login::Token(token), ..self }
     }
 
-    /// Of one node of the cluster, by its URL.
+    /// A client for one node of the cluster, given its URL.
     pub(crate) fn client_of(&self, url: &str, patience: Duration) -> Result<Client> {
         let endpoints = Endpoints::new([url]).with_patience(patience);
         Ok(Client::through(&endpoints, self.tls.clone(), self.login.clone())?)
@@ -232,7 +232,7 @@ fn by_profile(name: &str) -> Result<Access> {
     access_of(name, &profile).with_context(|| format!("profile {name}"))
 }
 
-/// What a profile makes of itself; errors of the client name it.
+/// Builds the access that a profile describes; the client's errors name the profile.
 pub(crate) fn access_of(name: &str, profile: &Profile) -> Result<Access> {
     let tls = match (&profile.certificate_file, &profile.key_file) {
         (Some(certificate), Some(key)) => showing(&profile.ca_file, certificate, key)?,
@@ -339,7 +339,7 @@ mod tests {
                 choose(&arguments, here, default_profile)
             };
             assert_eq!(chosen(none).unwrap(), ways[count - 1].1, "case {count}");
-            // What is nearer does not need them.
+            // Damaged profiles do not matter when a source with higher precedence applies.
             assert_eq!(chosen(damaged).is_ok(), count <= 5, "case {count}");
             let default = if count <= 5 { ways[count - 1].1.clone() } else { profile("default", "profile use") };
             assert_eq!(chosen(|| Ok(Some("default".to_owned()))).unwrap(), default, "case {count}");

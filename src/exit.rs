@@ -13,7 +13,7 @@ pub(crate) const UNAVAILABLE: u8 = 3;
 pub(crate) const FATAL: u8 = 70;
 pub(crate) const REMOVED: u8 = 71;
 
-/// What each says. Where a command means something closer, its own help says it.
+/// The meaning of each exit code. If a command uses a code more specifically, its own help explains that.
 pub(crate) const CODES: [(u8, &str); 6] = [
     (0, "Done"),
     (CHECK_FAILED, "The command failed or was refused, or a check says no"),
@@ -54,7 +54,7 @@ pub(crate) fn listed() -> String {
     format!("Exit codes:{}", lines.collect::<String>())
 }
 
-/// What went wrong, and why. Many errors name their cause in their own text: it is not said twice.
+/// Formats an error with its causes. Many errors include their cause in their own text; such a cause is not repeated.
 pub(crate) fn in_full(error: &anyhow::Error) -> String {
     error.chain().fold(String::new(), |said, cause| match cause.to_string() {
         first if said.is_empty() => first,

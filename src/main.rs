@@ -38,7 +38,7 @@ use std::process::ExitCode;
 use clap::Parser;
 
 fn main() -> ExitCode {
-    // What the node starts beside itself, and nobody else.
+    // Only the node uses this argument, to start its guard process.
     if std::env::args_os().nth(1).is_some_and(|argument| argument == flotilla_node::GUARD_ARGUMENT) {
         return flotilla_node::guard_commands();
     }

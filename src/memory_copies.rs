@@ -36,7 +36,7 @@ pub(crate) fn speed_up() {
     if !is_slow() {
         return;
     }
-    // It returns only if it has failed; slow copies are right, too.
+    // This call returns only on failure, which is harmless: slow copies are still correct.
     let _ = restart::again(|command| {
         command.env(TUNABLES, tunables).env(STARTED_AGAIN, "1");
     });

@@ -13,7 +13,7 @@ const NEAR: [&str; 2] = ["flotilla.toml", "flotilla/flotilla.toml"];
 /// Where packages and the manual put it.
 const OF_SYSTEM: [&str; 2] = ["/etc/flotilla/flotilla.toml", "/var/lib/flotilla/flotilla.toml"];
 
-/// What was found in some places.
+/// The result of searching a list of paths for the node file.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct Search {
     pub(crate) file: Option<PathBuf>,
@@ -63,7 +63,7 @@ fn missing() -> anyhow::Error {
 pub(crate) fn require_readable(file: &Path) -> anyhow::Result<()> {
     match File::open(file) {
         Err(error) if error.kind() == ErrorKind::PermissionDenied => Err(closed(file)),
-        // What else is wrong with it is for its reader to say.
+        // Any other error is reported by the code that reads the file.
         _ => Ok(()),
     }
 }

@@ -1,4 +1,4 @@
-//! What commands print: a table for people, one JSON document for programs.
+//! Command output: a table for people, one JSON document for programs.
 
 use std::io::{self, Write};
 
@@ -53,7 +53,7 @@ pub(crate) fn answer<T: Serialize>(format: Format, value: &T, text: impl FnOnce(
     }
 }
 
-/// What came from outside, a reason or an application's data, must not steer the terminal.
+/// Escapes control characters, so that external text, such as a reason or an application's data, cannot control the terminal.
 pub(crate) fn printable(text: &str) -> String {
     let is_harmless = |c: char| !c.is_control() || c == '\n';
     let mut shown = String::with_capacity(text.len());

@@ -1,4 +1,4 @@
-//! What is being done, on standard error: a spinner on a terminal, lines elsewhere.
+//! Progress display on standard error: a spinner on a terminal, lines elsewhere.
 
 use std::io::{IsTerminal, Write};
 use std::sync::atomic::{AtomicU64, Ordering};

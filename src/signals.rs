@@ -1,4 +1,4 @@
-//! What tells a command that goes on by itself to end: Ctrl-C, SIGTERM, or that its terminal was closed.
+//! Signals that end a long-running command: Ctrl-C, SIGTERM, or the hang-up of its terminal.
 
 use anyhow::{Context, Result};
 use flotilla_node::is_hang_up_ignored;

@@ -84,7 +84,7 @@ fn ask(what: &str) -> io::Result<String> {
     // Ctrl-C comes as a key, too: the signal would end the process before the terminal is as it was.
     unseen.local_modes.remove(LocalModes::ECHO | LocalModes::ICANON | LocalModes::ISIG);
     tcsetattr(&input, OptionalActions::Now, &unseen)?;
-    // What cannot be asked is typed all the same.
+    // Input is read even if the prompt cannot be written.
     let _ = write!(io::stderr(), "{what}: ");
     let typed = line_of(input.by_ref().bytes());
     tcsetattr(&input, OptionalActions::Now, &usual)?;
@@ -98,7 +98,7 @@ fn ask(what: &str) -> io::Result<String> {
     }
 }
 
-/// What these keys make; nothing after Ctrl-C.
+/// The line that these keystrokes produce; `None` after Ctrl-C.
 fn line_of(keys: impl Iterator<Item = io::Result<u8>>) -> io::Result<Option<String>> {
     let mut line = Zeroizing::new(Vec::new());
     for key in keys {

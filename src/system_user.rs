@@ -1,6 +1,6 @@
 //! Users of this host's system, by name.
 
-/// Who runs this command: with `sudo`, the user who typed it.
+/// The name of the user who runs this command; with `sudo`, the user who typed it.
 pub(crate) fn system_user() -> String {
     let by_other = ["SUDO_USER", "DOAS_USER"].into_iter().filter_map(|name| std::env::var(name).ok());
     let mut by_other = by_other.filter(|user| !user.is_empty());

@@ -58,7 +58,7 @@ fn fit<const COLUMNS: usize>(header: &[&str; COLUMNS], rows: &mut [[String; COLU
     is_shortened
 }
 
-/// Of a sentence the beginning says most; of a name or an address the ends tell it from others.
+/// Shortens a text. A sentence keeps its beginning, which matters most; a name or an address keeps both ends, which distinguish it.
 fn shortened(text: &str, length: usize) -> String {
     let characters: Vec<char> = text.chars().collect();
     let kept = length.saturating_sub(1);

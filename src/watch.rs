@@ -21,7 +21,7 @@ use crate::signals::Signals;
 /// To the first column of the first line; lines that are too long end at the margin.
 const BEGIN: &str = "\x1b[H\x1b[?7l";
 const END_OF_LINE: &str = "\x1b[K\r\n";
-/// What is left of the picture before.
+/// Erases the rest of the previous frame and turns line wrapping back on.
 const END: &str = "\x1b[J\x1b[?7h";
 const CLEAR: &str = "\x1b[2J";
 
@@ -58,12 +58,12 @@ pub(crate) async fn show<T: Serialize>(
     }
 }
 
-/// What stands there now.
+/// The output that is currently on the screen.
 struct Picture {
     format: Format,
     seconds: u64,
     is_drawn: bool,
-    /// What was answered last, and by whom.
+    /// The text of the last answer; `answered_by` is the URL of the node that sent it.
     text: String,
     answered_by: Option<String>,
 }

@@ -80,7 +80,7 @@ fn known_variables(
     known
 }
 
-/// What an environment variable is to a node.
+/// The node's classification of an environment variable.
 enum Meaning {
     Key,
     /// Meant for a key, and for this one if one is near.

@@ -1,4 +1,4 @@
-//! What a node is told before it starts, and what its cluster can be told while it runs.
+//! Configuration: the settings that a node reads at start, and the cluster parameters that can change at run time.
 //!
 //! Three texts that people write and read: the node file (TOML, one node, read once at start), the `servers` file (the
 //! order of promotion, in the reference product's format) and the parameter catalogue (what may be set, live, for the

@@ -72,7 +72,7 @@ pub(crate) fn nearest<'a>(name: &str, known: impl Iterator<Item = &'a str>) -> O
         .map(|(_, candidate)| candidate)
 }
 
-/// Of similar names the one that begins alike is meant: people remember how a word begins.
+/// Ranks a similar name higher if it shares a prefix with `name`: people remember how a word begins.
 fn rank(name: &str, (similarity, candidate): &(f64, &str)) -> f64 {
     let candidate = candidate.to_lowercase();
     let begins = match candidate.rsplit_once('.') {

@@ -11,7 +11,7 @@ const TRACES_PATH: &str = "/v1/traces";
 /// The base URL of an OTLP receiver, without a trailing slash.
 pub(crate) fn parse_otlp_endpoint(text: &str) -> Result<String, Mismatch> {
     const MEND: &str = "write http:// or https://, a host, a port and perhaps a path, such as http://127.0.0.1:4318";
-    // What may be a password is not repeated.
+    // The URL may contain a password, so this error does not quote it.
     if text.contains(['?', '#', '@']) {
         return Err(Mismatch::new("the URL has more than a host, a port and a path", MEND));
     }

@@ -86,7 +86,7 @@ fn first_line(text: &str) -> Result<&str, SecretTextError> {
     Ok(line)
 }
 
-/// What leaves no trace on a screen at the end of a line: spaces of all widths, joiners, direction marks.
+/// Whether a character is invisible at the end of a line: spaces of all widths, joiners, direction marks.
 fn is_blank(character: char) -> bool {
     character.is_whitespace() || matches!(character, '\u{ad}' | '\u{200b}'..='\u{200f}' | '\u{2060}' | BYTE_ORDER_MARK)
 }

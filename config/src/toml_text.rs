@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::fmt;
 
-/// What is wrong with a text that is not TOML.
+/// A TOML syntax error and how to fix it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TomlProblem {
     pub message: String,

@@ -30,7 +30,7 @@ const MISSING_PATIENCE: Duration = Duration::from_secs(60);
 /// Until they are asked for again.
 const PAUSE: Duration = Duration::from_secs(5);
 
-/// What a backup is made with.
+/// The connection, progress counters and options with which a backup is made.
 pub(crate) struct Rounds {
     pub(crate) connection: Connection,
     pub(crate) meter: Arc<Meter>,
@@ -57,7 +57,7 @@ impl Rounds {
             for batch in wanted.chunks(BATCH) {
                 missing.extend(self.write(archive, batch)?);
             }
-            // What was deleted is missing once only.
+            // A deleted content is missing in one round only, because the next state no longer lists it.
             let is_stuck = !missing.is_disjoint(&before);
             stuck_since = stuck_since.or_else(|| Some(Instant::now())).filter(|_| is_stuck);
             let is_hopeless = stuck_since.is_some_and(|since| since.elapsed() > MISSING_PATIENCE);

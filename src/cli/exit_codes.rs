@@ -1,4 +1,4 @@
-//! What exit codes mean for commands where they say more than the common table.
+//! Help texts for commands whose exit codes are more specific than the common table.
 
 pub(crate) const DOCTOR: &str =
     "Exit codes: 0 if nothing failed (warnings do not count), 1 if something failed or a node gave no answer.";

@@ -179,7 +179,7 @@ const WITHOUT: &[(&str, &str)] = &[
 
 const METHODS: [&str; 5] = ["GET", "POST", "PUT", "PATCH", "DELETE"];
 
-/// What the tables of the page name; a row with no path is of the path above.
+/// The operations listed in the page's tables; a row without a path uses the path of the row above.
 fn documented(page: &str) -> BTreeSet<String> {
     let mut operations = BTreeSet::new();
     let mut path = "";

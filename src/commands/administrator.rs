@@ -111,7 +111,7 @@ pub(super) fn named_role(name: &str) -> Result<AdministratorRole> {
     Ok(role?)
 }
 
-/// Whom a delegate looks after; nobody else looks after named accounts.
+/// Validates the accounts that a delegate manages; no other role may name accounts.
 fn of_delegate(role: &str, accounts: Vec<String>) -> Result<Option<Vec<String>>> {
     match (role, accounts.is_empty()) {
         ("delegate", true) => Err(coded(USAGE, "name the accounts that the delegate looks after: --account NAME")),

@@ -27,7 +27,7 @@ pub(crate) enum AdministratorCertificateCommand {
         name: String,
         /// PEM file with the certificate, without its key; of a chain the first counts.
         file: PathBuf,
-        /// What it is for.
+        /// The purpose of the certificate.
         #[arg(long)]
         description: Option<String>,
     },

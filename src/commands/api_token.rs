@@ -24,7 +24,7 @@ pub(crate) enum ApiTokenCommand {
         /// How long it is good for, in days. [default: until it is revoked]
         #[arg(long, value_parser = units::days::<1, 3650>)]
         days: Option<u64>,
-        /// What it is for.
+        /// The purpose of the token.
         #[arg(long)]
         description: Option<String>,
         /// Administrator for whom it works; needed, and allowed, through a member's own folder only.

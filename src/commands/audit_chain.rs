@@ -19,7 +19,7 @@ use crate::whole_file::WholeFile;
 /// No row comes near this; a longer line is no row.
 const LINE_BYTES_MAX: u64 = 1 << 20;
 
-/// What a check found: nothing wrong.
+/// The result of a check that found nothing wrong.
 #[derive(Serialize)]
 pub(super) struct Verified {
     rows: u64,

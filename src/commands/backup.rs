@@ -179,7 +179,7 @@ pub(super) fn password(file: Option<&Path>) -> Result<Option<Arc<Password>>> {
     Ok(Some(Arc::new(Password::new(first_line_of_secret(file)?)?)))
 }
 
-/// Of an archive that was named on the command line.
+/// Opens the archive named on the command line; `-` means standard input.
 pub(super) fn source(archive: &Path) -> Result<Source> {
     if archive == Path::new("-") {
         ensure!(!io::stdin().is_terminal(), "an archive is expected on standard input");
@@ -196,7 +196,7 @@ async fn check(archive: &Path, password: Option<Arc<Password>>) -> Result<Verifi
     metered("read", &meter, &total_bytes, work).await?.map_err(|error| coded(CHECK_FAILED, error))
 }
 
-/// What an archive holds, in words.
+/// A readable summary of an archive.
 pub(super) fn told(archive: &Verified) -> String {
     let mut text = format!(
         "cluster        {} ({})\ntaken          {} to {}, at log index {}\naccounts       {}\nfiles          {}\ncontents       {}, {}",

@@ -115,7 +115,7 @@ async fn collect(
     }
 }
 
-/// Those that match, once a person has agreed. A file that is replaced meanwhile stays.
+/// The matching files, once the user has confirmed their deletion. A file that is replaced in the meantime is not deleted.
 async fn found(client: &Client, filter: &FileFilterArguments, yes: bool) -> Result<Vec<FileName>> {
     let files = collect(client, filter, usize::MAX, None).await?.items;
     if !files.is_empty() && !yes {

@@ -33,7 +33,7 @@ pub(crate) struct HistoryArguments {
 pub(super) async fn run(arguments: HistoryArguments, format: Format) -> Result<()> {
     let HistoryArguments { connection, watch, node, last } = arguments;
     let client = connect(&connection)?;
-    // What was longer ago than there are seconds to count is not kept anyway.
+    // Clamping loses nothing: no samples are kept for as long as `i64::MAX` seconds.
     let back = i64::try_from(last.0).unwrap_or(i64::MAX);
     let ask = async || {
         let since = Timestamp::now().checked_sub(SignedDuration::from_secs(back)).ok();

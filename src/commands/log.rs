@@ -86,7 +86,7 @@ async fn go_on(client: &Client, mut query: ServerLogQuery, mut log: ServerLog, f
         for item in &log.items {
             let text = match format {
                 Format::Json => serde_json::to_string(item)?,
-                // One that holds line ends would look like several.
+                // An entry that contains line breaks would look like several entries.
                 Format::Text => printable(&line(item)).replace('\n', "\\n"),
             };
             if !print_while_read(&format!("{text}\n"))? {

@@ -15,7 +15,7 @@ use crate::output::{Format, answer, print};
 
 #[derive(Debug, Args)]
 pub(crate) struct CompletionsArguments {
-    /// Whose script: of bash, put it into ~/.local/share/bash-completion/completions/flotilla.
+    /// The shell to generate the script for. For bash, save the script as ~/.local/share/bash-completion/completions/flotilla.
     pub(crate) shell: Shell,
 }
 

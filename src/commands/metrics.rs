@@ -48,7 +48,7 @@ fn selected(text: &str, search: &str) -> String {
     text.lines().filter(is_meant).map(|line| format!("{line}\n")).collect()
 }
 
-/// Of a sample, or of a line that describes one: `# HELP name …`.
+/// The metric name in a sample, or in a line that describes one: `# HELP name …`.
 fn name_of(line: &str) -> &str {
     let name = match line.strip_prefix("# ") {
         Some(described) => described.split(' ').nth(1).unwrap_or_default(),
@@ -69,7 +69,7 @@ fn sample(line: &str) -> Option<Sample> {
     Some(Sample { name: name.to_owned(), labels, value })
 }
 
-/// What stands up to the closing brace, and what follows it.
+/// Parses the labels up to the closing brace, and returns them with the rest of the line.
 fn labels(mut rest: &str) -> Option<(BTreeMap<String, String>, &str)> {
     let mut labels = BTreeMap::new();
     loop {

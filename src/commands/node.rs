@@ -245,7 +245,7 @@ pub(super) fn run(arguments: &RunArguments) -> Result<()> {
     }
 }
 
-/// What is not in the file itself: that others can find the node by its name.
+/// Checks that the node's name resolves, so that other nodes can find it. The file alone cannot show this.
 fn check_name(config: &NodeConfig) -> Result<()> {
     let name = &config.node.name;
     let addresses = (name.as_str(), 0).to_socket_addrs();

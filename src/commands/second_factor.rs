@@ -22,7 +22,7 @@ pub(crate) enum SecondFactorCommand {
         #[command(flatten)]
         connection: ConnectionArguments,
         name: String,
-        /// What the authenticator shows.
+        /// The code that the authenticator shows.
         code: String,
     },
     /// Take the second factor of another administrator away.

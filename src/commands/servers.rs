@@ -171,7 +171,7 @@ async fn taken_over(client: &Client, node: NodeId, patience: Duration) -> Result
     }
 }
 
-/// What others still have to take over from a member; nothing of one that is a member no more.
+/// The contents and events that other nodes must still take over from a member; `None` once it is no longer a member.
 fn left_on(rows: &[ServerView], node: NodeId) -> Result<Option<LeavingView>> {
     let Some(row) = rows.iter().find(|row| row.node == node) else { return Ok(None) };
     // To remove it all the same would go against whoever keeps it.

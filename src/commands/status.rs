@@ -40,7 +40,7 @@ struct Status {
 }
 
 pub(super) async fn run(arguments: &StatusArguments, format: Format) -> Result<()> {
-    // What is waited for is this node.
+    // `--wait` waits for this node, so no other node may answer in its place.
     let connect = if arguments.wait.is_some() { connect_to_this_node } else { connect };
     let client = connect(&arguments.connection)?;
     if let Some(seconds) = arguments.wait {
@@ -183,7 +183,7 @@ fn certificate_warnings(cluster: &ClusterStatus, node: &NodeStatus) -> String {
     text
 }
 
-/// What keeps the queue from being served or filled: a line each, none on a quiet day.
+/// Warnings about conditions that keep events from being processed or published, one per line; normally empty.
 fn queue_warnings(cluster: &ClusterStatus) -> String {
     let mut text = String::new();
     let (names, count) = (&cluster.paused_lanes, cluster.lanes_paused);

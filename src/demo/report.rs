@@ -1,4 +1,4 @@
-//! What the demo has to tell.
+//! The demo's report.
 
 use flotilla_client::api::{NodeRole, TransferView};
 use serde::Serialize;
@@ -30,7 +30,7 @@ pub(crate) struct NodeRow {
     pub(crate) process_id: Option<u32>,
 }
 
-/// Of a demo on the loopback interface; shown on purpose.
+/// The credentials of a demo on the loopback interface; shown on purpose.
 #[derive(Debug, Serialize)]
 pub(crate) struct Credentials {
     pub(crate) administrator: String,

@@ -1,4 +1,4 @@
-//! What is known of the cluster, what of it is looked at, and what a key does.
+//! The state of `top`: the latest cluster data, the current selection, and the handling of keys.
 
 use std::time::{Duration, Instant};
 
@@ -86,7 +86,7 @@ impl App {
 
     pub(super) fn press(&mut self, key: Key) -> Next {
         match key {
-            // Whoever reads the help wants it closed first.
+            // If the help is open, the quit key closes it first.
             Key::Quit if self.shows_help => self.shows_help = false,
             Key::Quit => return Next::End,
             Key::Help => self.shows_help = !self.shows_help,

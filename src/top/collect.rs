@@ -125,7 +125,7 @@ impl Collector {
         }
     }
 
-    /// What each node says of itself; those that say nothing are left out.
+    /// Fetches each node's own status; nodes that do not answer are left out.
     async fn ask_each(&self, client: &Client, answered_by: NodeId) -> BTreeMap<NodeId, NodeStatus> {
         let mut asked = JoinSet::new();
         if self.members.is_empty() {

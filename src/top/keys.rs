@@ -8,7 +8,7 @@ use tokio::sync::mpsc::Sender;
 /// How long it may take until the thread sees that it is not wanted any more.
 const WAIT_MAX: Duration = Duration::from_millis(100);
 
-/// What a key means.
+/// The action that a key triggers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Key {
     Quit,

@@ -1,4 +1,4 @@
-//! What one round of questions has brought, and what of it needs attention.
+//! The cluster data from one round of polling, and the alerts derived from it.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -58,17 +58,17 @@ pub(super) struct Picture {
     pub(super) lanes: Vec<LaneView>,
     /// None: nothing is known of them this time.
     pub(super) managers: Vec<ManagerView>,
-    /// Of the nodes that have answered for themselves.
+    /// The status of each node that answered for itself.
     pub(super) nodes: BTreeMap<NodeId, NodeStatus>,
 }
 
-/// What comes from the one who asks.
+/// A message from the task that polls the cluster.
 #[derive(Debug)]
 pub(super) enum Report {
     Picture(Box<Picture>),
     /// No node has answered, and why.
     Failure(String),
-    /// What the doctor found, or why he could not look.
+    /// The findings of `doctor`, or the reason why it could not run.
     Diagnosis(Result<Diagnosis, String>),
 }
 
@@ -81,7 +81,7 @@ pub(super) enum Health {
     Stopping,
     /// Its Transaction Manager was stopped.
     NoWork,
-    /// It was, and lets what it has begun end.
+    /// The node's Transaction Manager was stopped and is finishing the events in progress.
     Draining,
     Good,
 }

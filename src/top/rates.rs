@@ -32,7 +32,7 @@ pub(super) struct Rates {
 }
 
 impl Rates {
-    /// Of all nodes that have answered; none if none has.
+    /// The total traffic of all nodes that answered; `None` if no node did.
     pub(super) fn traffic(&self) -> Option<Traffic> {
         let sum = |sum: Traffic, one: &Traffic| Traffic {
             uploads: sum.uploads + one.uploads,

@@ -7,7 +7,7 @@ use flotilla_client::api::{ClusterNode, LaneView};
 use super::picture::Picture;
 use super::rates::Rates;
 
-/// Of the nodes.
+/// The sort order of the nodes.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) enum NodeOrder {
     /// As the `servers` list has them.
@@ -19,7 +19,7 @@ pub(super) enum NodeOrder {
     Traffic,
 }
 
-/// Of the lanes.
+/// The sort order of the lanes.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) enum LaneOrder {
     #[default]
@@ -55,7 +55,7 @@ impl NodeOrder {
         match self {
             Self::Promotion => {}
             Self::Health => nodes.sort_by_key(|node| picture.health(node)),
-            // Who is not heard of is the furthest behind.
+            // A node whose lag is unknown counts as the furthest behind.
             Self::Lag => nodes.sort_by_key(|node| Reverse(node.lag_entries.unwrap_or(u64::MAX))),
             Self::Busy => nodes.sort_by_key(|node| Reverse(picture.workers(node.node).map_or(0, |(busy, _)| busy))),
             Self::Traffic => {

@@ -1,6 +1,6 @@
 //! The table itself. A parameter without a reader says so in its help.
 
-/// Whom a value is for.
+/// The scope of a parameter's value: the whole cluster or one node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Scope {
     /// One value, replicated to all nodes.

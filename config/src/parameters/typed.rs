@@ -40,7 +40,7 @@ impl FailBack {
     }
 }
 
-/// Who decides how many GMP workers there are.
+/// The sizing mode of the GMP worker pool, which determines who sets the number of workers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum GmpSizing {
     /// The operator.

@@ -31,7 +31,7 @@ impl ContentFolder {
         self.path(name).exists()
     }
 
-    /// It has its name only when it is whole.
+    /// Writes a content file, which gets its final name only when it is complete.
     pub(crate) fn write(
         &self,
         name: &ContentName,

@@ -23,7 +23,7 @@ const BLOCK_BYTES: u64 = 512;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Beginning {
     pub format_version: u32,
-    /// Of the program that wrote it.
+    /// The version of the program that wrote the archive.
     pub software_version: String,
     pub cluster_id: String,
     pub cluster_name: String,
@@ -53,7 +53,7 @@ pub struct PartSummary {
     pub sha256: String,
 }
 
-/// What names one content.
+/// The name of one content in an archive: its blob id and its hash.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ContentName {
     pub id: BlobId,
@@ -93,17 +93,17 @@ pub(crate) fn header(part: &str, length: u64) -> Result<tar::Header, ArchiveErro
     Ok(header)
 }
 
-/// What stands before the bytes of a part, for those who send parts as they come.
+/// The tar header that precedes the bytes of a part, for callers that stream parts.
 pub fn begin_part(part: &str, length: u64) -> Result<Vec<u8>, ArchiveError> {
     Ok(header(part, length)?.as_bytes().to_vec())
 }
 
-/// What stands behind them.
+/// The padding that follows the bytes of a part.
 pub fn padding_after(length: u64) -> Vec<u8> {
     vec![0; (length.next_multiple_of(BLOCK_BYTES) - length) as usize]
 }
 
-/// What stands behind the last part.
+/// The end-of-archive marker that follows the last part.
 pub fn end_of_parts() -> Vec<u8> {
     vec![0; 2 * BLOCK_BYTES as usize]
 }

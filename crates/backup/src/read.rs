@@ -26,7 +26,7 @@ const DOCUMENT_BYTES_MAX: u64 = 16 << 20;
 pub struct Source {
     reader: Box<dyn Read + Send>,
     beside: Option<ContentFolder>,
-    /// Of what is read; a folder's contents are not counted.
+    /// The size of the archive in bytes, if known; contents in the folder beside it are not counted.
     pub length: Option<u64>,
 }
 
@@ -46,7 +46,7 @@ impl Source {
     }
 }
 
-/// What becomes of the contents.
+/// A destination for the contents that are read from an archive.
 pub trait Contents {
     /// Takes one. `bytes` ends with an error if they are not what the name says.
     fn take(&mut self, name: &ContentName, length: u64, bytes: &mut dyn Read) -> Result<(), ArchiveError>;
@@ -56,7 +56,7 @@ pub trait Contents {
 #[derive(Debug, Default)]
 pub struct Meter {
     pub contents: AtomicU64,
-    /// Of contents, those under way included.
+    /// Bytes of contents so far, including contents still in progress.
     pub bytes: AtomicU64,
 }
 
@@ -95,7 +95,7 @@ pub fn read(
         Reading { scratch, contents, meter, seen: HashMap::new(), parts: Vec::new(), found: Found::default() };
     let layer = open_layer(source.reader, password)?;
     let rest = each_part(layer, |part, length, bytes| reading.part(part, length, bytes))?;
-    // What is encrypted has an end of its own.
+    // An encrypted stream has its own end marker, so read on to verify it.
     io::copy(&mut { rest }, &mut io::sink())?;
     reading.finish(source.beside.as_ref(), password)
 }

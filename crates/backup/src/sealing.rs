@@ -24,9 +24,9 @@ const SALT_BYTES: usize = 16;
 const HEAD_BYTES: usize = 8 + 2 + 3 * 4 + 2 * SALT_BYTES;
 const PIECE_BYTES: usize = 64 << 10;
 const TAG_BYTES: usize = 16;
-/// What RFC 9106 recommends where memory is scarce.
+/// The Argon2 parameters that RFC 9106 recommends where memory is scarce.
 const USUAL: Work = Work { memory_kib: 64 << 10, passes: 3, lanes: 4 };
-/// What a file may ask for: whoever wrote it decides how long its reader computes.
+/// The highest Argon2 parameters that a file may request: without a limit, its author would decide how long the reader computes.
 const MOST: Work = Work { memory_kib: 1 << 20, passes: 16, lanes: 16 };
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]

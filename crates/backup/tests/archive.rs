@@ -17,7 +17,7 @@ use flotilla_model::{
 use ring::digest::{SHA256, digest};
 use zeroize::Zeroizing;
 
-/// What is taken out of an archive.
+/// The contents extracted from an archive.
 #[derive(Default)]
 struct Taken(BTreeMap<BlobId, Vec<u8>>);
 

@@ -14,9 +14,9 @@ use subtle::ConstantTimeEq;
 use thiserror::Error;
 use zeroize::Zeroizing;
 
-/// Of what is made here.
+/// The number of random bytes in a generated token.
 const LENGTH_RANDOM: usize = 32;
-/// Of the text.
+/// The minimum length of a token's text.
 const LENGTH_MIN: usize = 32;
 const LENGTH_MAX: usize = 256;
 

@@ -29,7 +29,7 @@ pub enum MemberLoginError {
     NoAuthority,
 }
 
-/// What a member's folder says for those who can read it.
+/// Credentials from a member's folder, with which anyone who can read that folder logs in to the other members.
 #[derive(Clone)]
 pub struct MemberLogin {
     node: NodeId,
@@ -38,7 +38,7 @@ pub struct MemberLogin {
 }
 
 impl MemberLogin {
-    /// Of the member whose keys these are.
+    /// Loads the credentials of `node`, the member whose keys are in `store`.
     pub fn load(store: &Store, node: NodeId) -> Result<Self, MemberLoginError> {
         let authority = store.load_authority()?.ok_or(MemberLoginError::NoAuthority)?;
         let key = store.load_secrets()?.current().derive(Purpose::MemberLogin);

@@ -39,7 +39,7 @@ pub struct PlannedParameter {
     /// Empty for a node that has no value of its own.
     pub before: String,
     pub after: String,
-    /// Of the row that it changes; 0 of one that is not there.
+    /// The current version of the row to change; 0 if the row does not exist.
     #[serde(skip)]
     pub expected_version: u64,
 }
@@ -57,7 +57,7 @@ impl PlannedParameter {
 }
 
 impl ParameterFile {
-    /// What differs from the defaults, or with `all` everything.
+    /// Builds a file from the values that differ from the defaults or, with `all`, from all values.
     pub fn of(rows: Vec<ParameterView>, all: bool) -> Self {
         let mut file = Self::default();
         for row in rows {
@@ -108,7 +108,7 @@ impl ParameterFile {
         self.cluster.len() + self.node.values().map(BTreeMap::len).sum::<usize>()
     }
 
-    /// What would change, and everything that is wrong.
+    /// Returns the changes that the file would make, and all problems found in it.
     pub fn plan(&self, rows: &[ParameterView]) -> (Vec<PlannedParameter>, Vec<String>) {
         let (mut plan, mut problems) = (Vec::new(), Vec::new());
         let of_cluster = self.cluster.iter().map(|(name, value)| (None, name, value));

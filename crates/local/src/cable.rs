@@ -1,4 +1,4 @@
-//! What a node's network cable drops without a word: packets of one direction, or a share of all.
+//! Silent packet loss on a node's network cable: all packets of one direction, or a share of all packets.
 //!
 //! The rules are those of nftables, at the bridge's end of the cable: nobody is told of a packet that is dropped there, while
 //! a program whose own host drops its packets gets errors.
@@ -36,7 +36,7 @@ impl Rules {
         }
     }
 
-    /// What is dropped on the way to the node, and on the way from it.
+    /// The nftables conditions for dropping packets to the node, and packets from it.
     fn conditions(self) -> [Option<String>; 2] {
         match self {
             Self::Block { packets, except } => [

@@ -19,7 +19,7 @@ use crate::wait::wait_until;
 const READY_DEADLINE: Duration = Duration::from_secs(60);
 const STOP_DEADLINE: Duration = Duration::from_secs(30);
 
-/// What is being done, for a progress display.
+/// The current step, for a progress display.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Step {
     Initialise { node: u16 },
@@ -210,7 +210,7 @@ impl LocalCluster {
     pub async fn stop(&mut self) -> Result<()> {
         let mut problems = Vec::new();
         for node in self.nodes.iter_mut().rev() {
-            // One that a test or a person has killed needs no stopping.
+            // A node that a test or a person has killed does not need to be stopped.
             if node.process_id().is_none() || node.has_ended()?.is_some() {
                 continue;
             }

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, bail};
 use serde::{Deserialize, Serialize};
 
-/// What is kept beside the nodes' folders, so that a cluster started again is the same one.
+/// The cluster's settings, saved beside the nodes' folders so that a restart brings up the same cluster.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Layout {
@@ -21,7 +21,7 @@ pub struct Layout {
 impl Layout {
     const FILE: &str = "cluster.json";
 
-    /// What was kept, or `None` in a new folder.
+    /// Loads the saved layout, or returns `None` in a new folder.
     pub fn load(dir: &Path) -> Result<Option<Self>> {
         let file = dir.join(Self::FILE);
         match fs::read(&file) {

@@ -55,7 +55,7 @@ impl Drop for NameServer {
     fn drop(&mut self) {
         self.stop.store(true, Ordering::Relaxed);
         if let Some(thread) = self.thread.take() {
-            // It has nothing to say at its end.
+            // The thread has no result to report.
             let _ = thread.join();
         }
     }

@@ -29,7 +29,7 @@ const DOMAIN: &str = "flotilla.test";
 /// The name servers that a node knows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum NameServers {
-    /// One that answers.
+    /// A single name server that answers.
     Answering,
     /// A silent one before it.
     FirstSilent,
@@ -40,7 +40,7 @@ pub enum NameServers {
 /// Removed with all that is in it when this is dropped; the processes must have ended by then.
 #[derive(Debug)]
 pub struct Namespaces {
-    /// Of the bridge, and the beginning of the names of all else.
+    /// The name of the bridge, and the prefix of all other names.
     name: String,
     block: u32,
     /// Numbers of the nodes that have a namespace.
@@ -111,7 +111,7 @@ impl Namespaces {
         if self.names.is_some() { self.resolve_through(number, NameServers::Answering) } else { Ok(()) }
     }
 
-    /// Of a node, or of any other host of the block.
+    /// The address of a node, or of any other host in the block.
     pub fn address(&self, number: u32) -> Ipv4Addr {
         address(self.block, number)
     }
@@ -204,8 +204,8 @@ fn address(block: u32, number: u32) -> Ipv4Addr {
 impl Drop for Namespaces {
     fn drop(&mut self) {
         let nodes = std::mem::take(self.nodes.get_mut().unwrap_or_else(PoisonError::into_inner));
-        // What is not there needs no removal. The cables by name: a namespace, and its end of the cable with it, stays until the last
-        // connection in it has given up.
+        // Errors are ignored: a missing item needs no removal. Cables are deleted by name because a namespace, and its end of the cable,
+        // remains until its last connection has timed out.
         for number in nodes {
             if self.has_rules.load(Ordering::Relaxed) {
                 let _ = self.block(number, None).and(self.lose(number, 0));

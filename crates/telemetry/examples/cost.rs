@@ -1,4 +1,4 @@
-//! What spans cost the work that they tell of, in processor time: `cargo run --release -p flotilla-telemetry --example cost`.
+//! Measures the processor time that spans add to the traced work: `cargo run --release -p flotilla-telemetry --example cost`.
 
 use std::net::SocketAddr;
 use std::sync::Arc;

@@ -42,7 +42,7 @@ trait Sink: Write + Send {
 impl Sink for io::Stderr {
     fn is_ready(&self, patience: &Timespec) -> bool {
         let mut polled = [PollFd::new(self, PollFlags::OUT)];
-        // What cannot be asked tells at the write what is wrong.
+        // A failed poll counts as ready, so that the write reports the error.
         poll(&mut polled, Some(patience)) != Ok(0)
     }
 }
@@ -101,7 +101,7 @@ impl Lines {
     }
 }
 
-/// What goes into one call: others may write to the same pipe between two.
+/// The bytes for one write call, cut at a line end if possible: other processes may write to the same pipe between two calls.
 fn whole_lines(bytes: &[u8]) -> &[u8] {
     if bytes.len() <= CALL_BYTES_MAX {
         return bytes;

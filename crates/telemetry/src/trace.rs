@@ -10,7 +10,7 @@ use ring::digest::{Context, SHA256};
 const EVENT_CONTEXT: &[u8] = b"flotilla trace of an event 1";
 const ROOT_CONTEXT: &[u8] = b"flotilla root span of a trace 1";
 
-/// What has a trace. Its ids are worked out when they are asked for: where nobody traces, nobody pays for hashes.
+/// The trace of a file or an event. Its ids are computed on demand, so no hashing is done when tracing is off.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Trace(Subject);
 
@@ -22,12 +22,12 @@ enum Subject {
 }
 
 impl Trace {
-    /// Of a file: the id of its contents, drawn by the node that takes the upload.
+    /// The trace of a file, identified by the id of its contents, which the node that accepts the upload generates.
     pub fn of_file(blob: BlobId) -> Self {
         Self(Subject::File(blob))
     }
 
-    /// Of an event that an application has published. The cluster's id keeps those of two clusters apart.
+    /// The trace of an event that an application has published. The cluster's id keeps the traces of two clusters apart.
     pub fn of_event(cluster_id: u128, event: EventId) -> Self {
         Self(Subject::Event { cluster_id, event })
     }

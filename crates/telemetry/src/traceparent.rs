@@ -20,7 +20,7 @@ impl Extractor for Header<'_> {
     }
 }
 
-/// What the header names; nothing when it is not well-formed, as the standard asks.
+/// The span context in the header, or `None` if the header is malformed, as the standard requires.
 pub(crate) fn parse(header: &str) -> Option<SpanContext> {
     if header.len() > LENGTH_MAX {
         return None;

@@ -27,7 +27,7 @@ pub(crate) struct Shared {
 }
 
 impl Tracer {
-    /// One that does nothing.
+    /// A tracer that records nothing.
     pub fn off() -> Self {
         Self::default()
     }
@@ -56,8 +56,8 @@ impl Tracer {
         EventSpan::begin(self, run)
     }
 
-    /// What spans of this trace need, when it is one of the share that is traced. The decision hangs on the id alone, so
-    /// that all nodes with the same share come to the same one.
+    /// The shared state that spans need, if this trace is sampled. The decision depends only on the trace id, so all nodes with the same
+    /// sampling ratio decide alike.
     pub(crate) fn sampled(&self, trace: Trace) -> Option<&Arc<Shared>> {
         let shared = self.0.as_ref()?;
         let sampled = shared.sampler.should_sample(None, trace.id(), "", &SpanKind::Internal, &[], &[]);
@@ -66,7 +66,7 @@ impl Tracer {
 }
 
 impl Shared {
-    /// What every span says.
+    /// The attributes that every span carries.
     pub(crate) fn common_attributes(&self) -> Vec<KeyValue> {
         vec![KeyValue::new("flotilla.node", self.node.0 as i64)]
     }

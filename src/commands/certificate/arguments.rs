@@ -147,7 +147,7 @@ pub(crate) struct AliasArgument {
     pub(crate) alias: String,
 }
 
-/// Whose certificate it is to be.
+/// The subject of the new certificate.
 #[derive(Debug, Args)]
 pub(crate) struct SubjectArguments {
     /// Common name. [default: the name of the node, or of the cluster for a shared one]

@@ -85,7 +85,7 @@ impl Target {
         }
     }
 
-    /// Of all nodes, unless one is named.
+    /// Lists the certificates of all nodes, unless one node is named.
     pub(super) async fn list(&self) -> Result<Vec<CertificateView>> {
         match self {
             Self::Folder(folder) => folder.certificates().map_err(refused),
@@ -203,7 +203,7 @@ impl Target {
         }
     }
 
-    /// Of one node only, if one is named.
+    /// Lists the CAs; if a node is named, only those of that node.
     pub(in crate::commands) async fn authorities(&self) -> Result<Vec<AuthorityView>> {
         match self {
             Self::Folder(folder) => folder.authorities().map_err(refused),

@@ -5,7 +5,7 @@ use flotilla_config::parameters::TlsPort;
 
 use crate::output::{list, or_dash, table};
 
-/// What there is to know about its state, in a word or two.
+/// The state of a certificate, in a few words.
 fn state(view: &CertificateView) -> String {
     let is_everywhere = view.ports.len() == TlsPort::ALL.len() || view.ports.is_empty();
     let used = if is_everywhere { "in use".to_owned() } else { format!("in use for {}", view.ports.join(" and ")) };

@@ -1,4 +1,4 @@
-//! What a parameter was, and the way back to it.
+//! The history of a parameter, and rollback to an earlier value.
 
 use anyhow::Result;
 use flotilla_client::Client;
@@ -34,7 +34,7 @@ pub(super) async fn revert(
     set(client, Change { node, name, value, expected_version }, format).await
 }
 
-/// What is set to go back.
+/// The change that restores an earlier value.
 #[derive(Debug, PartialEq, Eq)]
 struct WayBack {
     value: Option<String>,

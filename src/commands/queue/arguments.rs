@@ -137,19 +137,19 @@ pub(crate) struct FilterArguments {
     /// In one state: ready, waiting, blocked, leased, dead or outcome-unknown.
     #[arg(long)]
     pub(crate) state: Option<String>,
-    /// Of one account.
+    /// Only events of this account.
     #[arg(long)]
     pub(crate) account: Option<String>,
     /// In one lane.
     #[arg(long)]
     pub(crate) lane: Option<String>,
-    /// Of one kind, or of those with a beginning: 'order.*'.
+    /// Only events of this kind, or of all kinds with a prefix: 'order.*'.
     #[arg(long)]
     pub(crate) kind: Option<String>,
     /// Published longer ago than this: 90s, 15m, 2h, 7d.
     #[arg(long, value_name = "AGE", value_parser = parse_age)]
     pub(crate) older_than: Option<Duration>,
-    /// Whose reason contains a text, in any case.
+    /// Only events whose reason contains this text, ignoring case.
     #[arg(long, value_name = "TEXT")]
     pub(crate) reason: Option<String>,
 }
@@ -182,7 +182,7 @@ pub(crate) struct AnswerArguments {
     /// The step took effect: continue with the next one.
     #[arg(long)]
     pub(crate) happened: bool,
-    /// It has not, or may happen twice: run it once more.
+    /// The step did not take effect, or is safe to repeat: run it again.
     #[arg(long)]
     pub(crate) do_it_again: bool,
 }

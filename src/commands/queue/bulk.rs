@@ -26,7 +26,7 @@ pub(super) enum Operation {
     Resolve(Resolution),
 }
 
-/// What became of all of them.
+/// The combined outcome for all selected events.
 #[derive(Debug, Default, Serialize)]
 struct Changes {
     /// Events that were meant.
@@ -48,7 +48,7 @@ impl Operation {
         }
     }
 
-    /// What these are for when nobody says otherwise: the dead letters.
+    /// The default state filter: retry and discard apply to dead letters unless a state is given.
     fn usual_state(&self) -> Option<String> {
         match self {
             Self::Retry { .. } | Self::Discard => Some("dead".to_owned()),

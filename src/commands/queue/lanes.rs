@@ -13,7 +13,7 @@ use crate::output::{Format, table};
 const PAGE_ROWS: usize = 1000;
 const ROWS_SHOWN: usize = 50;
 
-/// What is shown of the lanes.
+/// The lanes to display.
 #[derive(Serialize)]
 pub(super) struct Shown {
     items: Vec<LaneView>,

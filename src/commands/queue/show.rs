@@ -6,7 +6,7 @@ use flotilla_client::json_text::lay_out;
 use super::route::steps_table;
 use crate::output::{bytes, or_dash, table};
 
-/// Of the data; `--json` gives all of it.
+/// The most lines of event data to print; `--json` prints all of the data.
 const DATA_LINES_MAX: usize = 100;
 const DATA_BYTES_MAX: usize = 16 << 10;
 

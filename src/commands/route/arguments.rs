@@ -28,7 +28,7 @@ pub(crate) enum RouteCommand {
         #[command(flatten)]
         connection: ConnectionArguments,
         account: String,
-        /// Of which events: `file.received`, a kind of the applications' own, or those with a beginning: 'order.*'.
+        /// The kind of events to route: `file.received`, an application's own kind, or all kinds with a prefix: 'order.*'.
         #[arg(long, default_value = "file.received")]
         kind: String,
         /// A further route for files. Named routes are tried in the order of their names, before the one without a name.
@@ -37,7 +37,7 @@ pub(crate) enum RouteCommand {
         /// Lane in which its events queue. [default: the account's]
         #[arg(long)]
         lane: Option<String>,
-        /// Of events that bring none of their own: 0 to 9, 9 goes first. [default: 4]
+        /// Priority of events that have none of their own: 0 to 9, 9 goes first. [default: 4]
         #[arg(long, value_parser = clap::value_parser!(u8).range(0..=9))]
         priority: Option<u8>,
         #[command(flatten)]

@@ -122,7 +122,7 @@ fn keep_known_keys(former: &[StepView], steps: &mut [StepChange]) {
     }
 }
 
-/// Of which webhooks the keys go with a change.
+/// The URLs of the webhooks that lose their signing key in this change.
 fn no_longer_signed(former: &[StepView], steps: &[StepChange]) -> Vec<String> {
     let is_signed = |wanted: &str| {
         let signs = |step: &StepChange| match step {
@@ -138,7 +138,7 @@ fn no_longer_signed(former: &[StepView], steps: &[StepChange]) -> Vec<String> {
     former.iter().filter_map(had_key).collect()
 }
 
-/// Of which webhooks the CAs go with a change.
+/// The URLs of the webhooks that lose their trusted CAs in this change.
 fn no_longer_trusted(former: &[StepView], steps: &[StepChange]) -> Vec<String> {
     let lacks = |wanted: &str| {
         steps.iter().any(|step| matches!(step, StepChange::Webhook { url, ca_pem: None, .. } if url == wanted))
@@ -171,7 +171,7 @@ fn read_authorities(file: &Path) -> Result<String> {
     Ok(authorities.with_context(|| format!("--webhook-ca {}", file.display()))?.to_pem())
 }
 
-/// What `--step` leaves out.
+/// Step settings that come from options other than `--step`.
 struct Options<'a> {
     webhook_key: Option<String>,
     webhook_ca: Option<String>,

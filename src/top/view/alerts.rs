@@ -1,4 +1,4 @@
-//! What somebody should look at.
+//! The pane of alerts that need an operator's attention.
 
 use flotilla_client::api::FindingLevel;
 use ratatui::Frame;

@@ -9,7 +9,7 @@ pub(super) struct Column {
     pub(super) name: &'static str,
     /// Columns of the terminal.
     pub(super) width: u16,
-    /// It takes what the others leave.
+    /// The column expands into the width that the other columns leave.
     pub(super) is_filled: bool,
 }
 

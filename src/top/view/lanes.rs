@@ -12,7 +12,7 @@ use crate::top::app::{App, Pane};
 use crate::top::picture::Picture;
 use crate::top::sort::depth;
 
-/// What matters first stands at the left.
+/// The columns, most important first: a narrow terminal drops those on the right.
 const COLUMNS: &[Column] = &[
     filled("lane", 14),
     fixed("depth", 7),

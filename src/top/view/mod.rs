@@ -24,7 +24,7 @@ use ratatui::widgets::{Block, Paragraph};
 
 use super::app::{App, Pane};
 
-/// What it takes to show anything of use.
+/// The smallest terminal size that can show anything useful.
 const COLUMNS_MIN: u16 = 60;
 const LINES_MIN: u16 = 18;
 /// Borders, the names of the columns, and a row.
@@ -84,7 +84,7 @@ fn heading(frame: &mut Frame<'_>, area: Rect, app: &App, now: Instant) {
     frame.render_widget(Paragraph::new(vec![Line::from(first), freshness(app, now)]), area);
 }
 
-/// Who has said it, and how long ago.
+/// The line that shows which node supplied the data, and how long ago.
 fn freshness(app: &App, now: Instant) -> Line<'static> {
     let age_s = app.age(now).as_secs();
     let paused = if app.is_paused { "PAUSED  " } else { "" };

@@ -12,7 +12,7 @@ use crate::output::{bytes, or_dash};
 use crate::top::app::{App, Pane};
 use crate::top::picture::{Health, Picture};
 
-/// What matters first stands at the left.
+/// The columns, most important first: a narrow terminal drops those on the right.
 const COLUMNS: &[Column] = &[
     fixed("node", 4),
     filled("name", 10),

@@ -63,7 +63,7 @@ fn curve(frame: &mut Frame<'_>, area: Rect, app: &App, title: String, values: &V
     let room = usize::from(area.width.saturating_sub(2));
     let newest: Vec<u64> = values.iter().skip(values.len().saturating_sub(room)).copied().collect();
     let block = framed(title, app, None);
-    // One is the least top: a line of zeros lies on the ground.
+    // The scale reaches at least 1, so that a series of zeros stays at the bottom.
     let top = newest.iter().copied().max().unwrap_or(0).max(1);
     frame.render_widget(
         Sparkline::default().data(newest).max(top).style(Style::new().fg(Color::Green)).block(block),

@@ -160,15 +160,15 @@ pub struct PartnerSessionView {
 pub struct UploadView {
     pub id: String,
     pub path: String,
-    /// Of the whole file.
+    /// Size of the whole file.
     pub size_bytes: u64,
-    /// What has come.
+    /// Bytes received so far.
     pub received_bytes: u64,
     /// Pieces that lie here until the file is whole.
     pub parts: u64,
     pub created_at: Timestamp,
     pub expires_at: Timestamp,
-    /// Of the file, once it is whole.
+    /// Id of the file's transfer, once the upload is complete.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub transfer: Option<u64>,
 }

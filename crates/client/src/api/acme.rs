@@ -53,7 +53,7 @@ pub struct AcmeCertificateView {
     pub names: Vec<String>,
     pub contacts: Vec<String>,
     pub challenge: AcmeChallengeName,
-    /// Of the external account, if there is one.
+    /// Key id of the external account, if there is one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub external_account_key_id: Option<String>,
     /// SHA-256 of the certificate, hexadecimal; absent until the CA has issued one.

@@ -1,4 +1,4 @@
-//! What partners do.
+//! The activity log of partners.
 
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};

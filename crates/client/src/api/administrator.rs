@@ -11,7 +11,7 @@ pub struct AdministratorView {
     #[schema(value_type = super::schemas::AdministratorRole)]
     pub role: AdministratorRole,
     pub must_change_password: bool,
-    /// Who is not cannot log in and has no API tokens.
+    /// A disabled administrator cannot log in and has no API tokens.
     #[serde(default = "yes")]
     pub is_enabled: bool,
     pub created_at: Timestamp,
@@ -19,7 +19,7 @@ pub struct AdministratorView {
     /// Until then nobody logs in under this name, unless an administrator unlocks it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub locked_until: Option<Timestamp>,
-    /// Of a delegate: the accounts that they look after.
+    /// The accounts that a delegate manages; delegates only.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub accounts: Option<Vec<String>>,
     /// Whether a login needs a code beside the password.
@@ -39,7 +39,7 @@ pub struct AdministratorChange {
     /// The password is good for one thing only: for setting another one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub must_change_password: Option<bool>,
-    /// Of a delegate: the accounts that they look after, and no others. Absent: those that they have.
+    /// The only accounts that a delegate may manage; delegates only. If absent, the current list is kept.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub accounts: Option<Vec<String>>,
 }
@@ -65,7 +65,7 @@ pub struct AdministratorCertificateView {
     pub fingerprint: String,
     /// As the certificate says it; nothing follows from it.
     pub subject: String,
-    /// What it is for.
+    /// The purpose of the certificate.
     pub description: String,
     pub not_before: Timestamp,
     pub not_after: Timestamp,
@@ -79,7 +79,7 @@ pub struct AdministratorCertificateView {
 pub struct AdministratorCertificateRequest {
     /// The certificate in PEM, without its key; of a chain the first.
     pub certificate_pem: String,
-    /// What it is for, a line.
+    /// The purpose of the certificate, in one line.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub description: Option<String>,
 }
@@ -105,6 +105,6 @@ impl std::fmt::Debug for SecondFactorEnrolment {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SecondFactorConfirmation {
-    /// Of the authenticator, six digits.
+    /// The six-digit code from the authenticator.
     pub code: String,
 }

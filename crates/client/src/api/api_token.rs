@@ -18,7 +18,8 @@ pub struct ApiTokenRequest {
     pub lifetime_s: Option<u64>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub description: Option<String>,
-    /// Whose it is. Only with a node's local token, which belongs to nobody; else it is the caller's.
+    /// The administrator who owns the token. Allowed only with a node's local token, which belongs to nobody; otherwise the caller is the
+    /// owner.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub owner: Option<String>,
 }

@@ -1,4 +1,4 @@
-//! What a backup is made of: `cluster/backup`.
+//! Access to the data for a backup: `cluster/backup`.
 
 use flotilla_model::NodeId;
 use jiff::Timestamp;
@@ -13,7 +13,7 @@ pub struct BackupPermission {
     pub expires_at: Timestamp,
     pub cluster_id: String,
     pub cluster_name: String,
-    /// Of the node that answers.
+    /// Software version of the answering node.
     pub version: String,
     /// Texts of secret files, the current one first: without them the sealed values of the state do not open.
     pub secrets: Vec<String>,

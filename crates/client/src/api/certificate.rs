@@ -126,7 +126,8 @@ pub struct CertificateView {
     #[serde(default)]
     pub good_for: Vec<String>,
     pub is_revoked: bool,
-    /// What is against it on a port that shows it, or for traffic between the nodes if none does; absent if nothing.
+    /// The reason why the certificate is unfit for a port that presents it or, if no port does, for traffic between nodes. Absent if there
+    /// is no such reason.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub refusal: Option<String>,
     /// Where one certificate is shown: the chain, its own first, in PEM.
@@ -135,7 +136,7 @@ pub struct CertificateView {
 }
 
 impl CertificateView {
-    /// What is against it, in words. One that only some ports can show is no worse for them.
+    /// Describes why the certificate is unfit. If it is unused and fits only some ports, the text names those ports first.
     pub fn restriction(&self) -> Option<String> {
         let refusal = self.refusal.clone()?;
         if self.is_in_use || self.good_for.is_empty() {
@@ -263,7 +264,7 @@ pub struct RequestView {
     /// DNS names and addresses that it asks for.
     #[serde(default)]
     pub names: Vec<String>,
-    /// What a certificate with these names will not do for.
+    /// A warning about the uses for which a certificate with these names will be unfit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub warning: Option<String>,
 }

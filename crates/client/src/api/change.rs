@@ -6,7 +6,7 @@ use utoipa::ToSchema;
 
 use super::{NodeRole, QueueStatus};
 
-/// What has to be read again.
+/// The kind of resource that has changed and that the client must read again.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum ChangeKind {
@@ -54,7 +54,8 @@ impl ChangeKind {
 pub struct Change {
     /// The state of the answering node at this index is what was compared.
     pub log_index: u64,
-    /// Of the event `present`: what may be different from what the client knows; of `change`: what is different from the event before.
+    /// The kinds of resource to read again. In a `present` event they may differ from the client's copy; in a `change` event they have
+    /// changed since the previous event.
     pub kinds: Vec<ChangeKind>,
     /// With the kind `queue`.
     #[serde(default, skip_serializing_if = "Option::is_none")]

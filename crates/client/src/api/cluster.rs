@@ -7,7 +7,7 @@ use utoipa::ToSchema;
 
 use super::{AcmeCertificateView, QueueStatus, RoomStatus};
 
-/// What a node is in the consensus now.
+/// A node's current role in the consensus.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum NodeRole {
@@ -193,7 +193,7 @@ pub struct UpgradeView {
     pub newest_formats: String,
     /// Whether both are the same, so that all features can be used and earlier releases cannot come back.
     pub is_finished: bool,
-    /// What cannot be used until the upgrade is finished.
+    /// Features that are unavailable until the upgrade is finished.
     pub waiting_features: Vec<String>,
     /// Nodes that have to be upgraded first.
     pub older_nodes: Vec<OlderNode>,

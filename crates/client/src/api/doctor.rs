@@ -1,4 +1,4 @@
-//! What is wrong with a cluster: `doctor`.
+//! The diagnosis of a cluster's problems: `doctor`.
 
 use flotilla_model::NodeId;
 use serde::{Deserialize, Serialize};
@@ -9,9 +9,9 @@ use utoipa::{IntoParams, ToSchema};
 #[serde(rename_all = "lowercase")]
 pub enum FindingLevel {
     Ok,
-    /// It works, and may not for long or not in all cases.
+    /// The checked item works, but may fail soon or in some cases.
     Warning,
-    /// It does not work.
+    /// The checked item does not work.
     Failed,
 }
 

@@ -45,7 +45,7 @@ pub struct DryRun {
     pub steps: Vec<DryStep>,
 }
 
-/// What one step would do.
+/// The action that one step would perform.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct DryStep {
     /// Counted from 0.

@@ -20,10 +20,10 @@ pub struct EventView {
     /// 0 to 9, 9 goes first.
     #[serde(default)]
     pub priority: u8,
-    /// Of an event that is about a file.
+    /// Path of the file, if the event is about one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub path: Option<String>,
-    /// Of the file, or of the data.
+    /// Size of the file, or of the event's data.
     pub size_bytes: u64,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<u64>)]
@@ -31,7 +31,7 @@ pub struct EventView {
     /// Events of one account and key run in order, one at a time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ordering_key: Option<String>,
-    /// It ends then unless a worker has it.
+    /// The event expires at this time unless a worker is processing it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expires_at: Option<Timestamp>,
     /// W3C trace id that its publisher gave: 32 hexadecimal digits.
@@ -68,10 +68,10 @@ pub struct EventView {
     /// The first step, counted from 0, that has not succeeded.
     pub next_step: u32,
     pub steps: Vec<StepView>,
-    /// What its steps did so far; of one event only, not in lists.
+    /// The step runs so far; returned for a single event only, not in lists.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub runs: Vec<StepRunView>,
-    /// What the application sent, as it sent it; of one event only, not in lists.
+    /// The application's data, exactly as sent; returned for a single event only, not in lists.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<serde_json::Value>)]
     pub data: Option<Box<RawValue>>,
@@ -172,7 +172,7 @@ pub struct ResolveManyRequest {
     pub answer: Resolution,
 }
 
-/// What became of the events of one request.
+/// The outcome of one request to change events.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct EventsChanged {
     pub changed: u64,

@@ -10,7 +10,7 @@ use super::QueueStatus;
 /// Between two samples.
 pub const SAMPLE_EVERY_MS: u64 = 10_000;
 
-/// What a node has seen at one time; what is counted in a second is the mean since the sample before.
+/// A node's measurements at one point in time. Rates per second are averages since the previous sample.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct Sample {
     pub at: Timestamp,

@@ -46,7 +46,7 @@ pub struct JoinRequest {
     pub transfer_url: String,
     /// The CA of the joining node.
     pub authority_pem: String,
-    /// Of the cluster secret that a node which joins by hand has already.
+    /// Fingerprint of the cluster secret, which a node that joins by hand already has.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub secret_fingerprint: Option<String>,
 }
@@ -61,7 +61,7 @@ impl std::fmt::Debug for JoinRequest {
     }
 }
 
-/// What a new member needs to know.
+/// The answer to a join request, with the details that the new member needs.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct JoinAnswer {
     #[schema(value_type = u64)]

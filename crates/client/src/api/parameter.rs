@@ -14,7 +14,7 @@ pub struct ParameterView {
     pub is_default: bool,
     /// Behind the number; empty for none.
     pub unit: String,
-    /// What is accepted, in words.
+    /// A description of the accepted values.
     pub range: String,
     /// `cluster`, `cluster or node`, or `local`.
     pub scope: String,
@@ -84,7 +84,7 @@ pub struct BulkParameterChange {
     pub expected_version: Option<u64>,
 }
 
-/// What a parameter was set to.
+/// A version in the history of a parameter's value.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ParameterVersionView {
     pub version: u64,

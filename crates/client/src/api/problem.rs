@@ -20,7 +20,7 @@ pub struct Problem {
     /// The field of the body, the query or the path at fault.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub field: Option<String>,
-    /// What to do.
+    /// Advice on how to fix the problem.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub mend: Option<String>,
 }

@@ -40,7 +40,7 @@ pub struct RoomStatus {
     pub events: u64,
     /// `EventQueue.maxEvents`.
     pub events_max: u64,
-    /// Of applications' events.
+    /// Total size of the data in applications' events.
     pub data_bytes: u64,
     /// `EventQueue.maxBytes`.
     pub data_bytes_max: u64,

@@ -17,7 +17,7 @@ pub struct RouteView {
     /// Where its events queue; absent: in the account's lane.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lane: Option<String>,
-    /// Of events that bring none of their own: 0 to 9, 9 goes first.
+    /// Priority of events that have none of their own: 0 to 9, 9 goes first.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub priority: Option<u8>,
     pub steps: Vec<StepView>,

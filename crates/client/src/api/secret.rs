@@ -8,9 +8,9 @@ use utoipa::ToSchema;
 /// How the cluster secret stands, seen from the node that answers.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct SecretView {
-    /// Of the secret for what is made now: 16 hexadecimal digits.
+    /// Fingerprint of the current secret, which is used for everything new: 16 hexadecimal digits.
     pub fingerprint: String,
-    /// Of the one that is accepted besides it.
+    /// Fingerprint of the previous secret, while it is still accepted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub previous: Option<String>,
     /// The change that is under way, or the last one.
@@ -20,9 +20,9 @@ pub struct SecretView {
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct RotationView {
-    /// Of the new secret.
+    /// Fingerprint of the new secret.
     pub fingerprint: String,
-    /// Of the one that it replaces.
+    /// Fingerprint of the secret that it replaces.
     pub previous: String,
     pub started_at: Timestamp,
     /// Since then the former one is refused.

@@ -52,7 +52,7 @@ pub struct LogLineView {
     pub fields: BTreeMap<String, String>,
 }
 
-/// What one node has, or why it could not be asked.
+/// The state of one node's log buffer, or the reason why the node could not be queried.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct LogSourceView {
     #[schema(value_type = u64)]
@@ -64,7 +64,7 @@ pub struct LogSourceView {
     /// Lines that had to make room since its process began.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lost: Option<u64>,
-    /// Of the first line that it keeps: what was before is only where the log of the process went.
+    /// Time of the oldest line kept. Earlier lines exist only in the log output of the process.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub oldest_at: Option<Timestamp>,
     /// Why it gave no answer: its lines are missing.

@@ -13,12 +13,12 @@ pub struct ServerView {
     pub node: NodeId,
     pub host: String,
     pub admin_url: String,
-    /// It is about to be removed.
+    /// Present if the member is about to be removed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub leaving: Option<LeavingView>,
 }
 
-/// What a member that is about to be removed still has.
+/// The contents and events that still depend on a member that is about to be removed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct LeavingView {
     pub since: Timestamp,
@@ -44,7 +44,7 @@ pub struct ServerInvitation {
 pub struct ServerInvited {
     pub host: String,
     pub expires_at: Timestamp,
-    /// Whom it is to name as `--primary`.
+    /// The URL that the joining server must pass as `--primary`.
     pub url: String,
 }
 
@@ -70,7 +70,7 @@ pub struct ServersImport {
     pub dry_run: bool,
 }
 
-/// What an import does.
+/// The changes that an import makes to the servers list.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ServersPlan {
     /// The order after it.

@@ -11,7 +11,7 @@ use utoipa::ToSchema;
 pub struct SessionRequest {
     pub name: String,
     pub password: String,
-    /// Of the second factor, or a recovery code.
+    /// A code from the authenticator, or a recovery code.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub code: Option<String>,
 }
@@ -37,14 +37,14 @@ pub struct SessionView {
     pub is_current: bool,
 }
 
-/// One's own session; the cookie is in the answer's header.
+/// The caller's own session; the cookie is in the response header.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct CurrentSession {
     #[serde(flatten)]
     pub view: SessionView,
     #[schema(value_type = super::schemas::AdministratorRole)]
     pub role: AdministratorRole,
-    /// What changes need in the header `X-CSRF-Token`.
+    /// The token that modifying requests must send in the `X-CSRF-Token` header.
     pub csrf_token: String,
     /// So long may it lie idle.
     pub idle_timeout_s: u64,

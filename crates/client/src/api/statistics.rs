@@ -1,10 +1,10 @@
-//! What accounts have sent, and what became of it, by hour or day.
+//! Statistics on the files and events that accounts have sent, and their outcomes, by hour or day.
 
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
-/// What one account did in one hour or day, or in the whole period.
+/// The statistics of one account for one hour or day, or for the whole period.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct StatisticsView {
     pub account: String,
@@ -37,7 +37,7 @@ pub struct EventCounts {
     pub discarded: u64,
     pub expired: u64,
     pub cancelled: u64,
-    /// Those that have not ended and are not dead.
+    /// Events that have not ended and are not dead letters.
     pub open: u64,
 }
 
@@ -56,7 +56,7 @@ pub struct Statistics {
     pub events_complete_since: Option<Timestamp>,
     /// By time, then by account; those with nothing are left out.
     pub items: Vec<StatisticsView>,
-    /// Of all items together.
+    /// Transfer totals across all items.
     pub transfers: TransferStatistics,
     pub events: EventCounts,
 }

@@ -17,7 +17,7 @@ pub struct NodeStatus {
     pub process_id: u32,
     pub started_at: Timestamp,
     pub uptime_ms: u64,
-    /// It takes no new work any more.
+    /// The node is stopping and accepts no new work.
     pub is_stopping: bool,
     pub consensus: ConsensusStatus,
     pub queue: QueueStatus,
@@ -33,7 +33,7 @@ pub struct NodeStatus {
     pub process: Option<ProcessStatus>,
 }
 
-/// What the node's process takes of the machine.
+/// The processor time and memory that the node's process uses.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ProcessStatus {
     /// Time on processors since it started, of all threads together.
@@ -75,17 +75,17 @@ pub struct ConsensusStatus {
 const QUORUM_SILENCE_MAX_MS: u64 = 2_000;
 
 impl ConsensusStatus {
-    /// It is the primary, and a majority has answered it lately.
+    /// Whether the node is the primary and a majority has answered it recently.
     pub fn leads(&self) -> bool {
         self.role == NodeRole::Primary && !self.has_lost_quorum()
     }
 
-    /// It calls itself primary still, and no majority answers.
+    /// Whether the node still considers itself the primary although no majority answers.
     pub fn has_lost_quorum(&self) -> bool {
         self.role == NodeRole::Primary && self.quorum_heard_ms_ago.is_none_or(|ago| ago > QUORUM_SILENCE_MAX_MS)
     }
 
-    /// It follows no primary, or is one that no majority answers: nothing can be changed through it.
+    /// Whether the node knows no primary, or is a primary that no majority answers. No change can be made through such a node.
     pub fn is_without_quorum(&self) -> bool {
         self.primary.is_none() || self.has_lost_quorum()
     }
@@ -171,7 +171,7 @@ pub struct CertificateStatus {
     pub alias: String,
     pub fingerprint: String,
     pub expires_at: Timestamp,
-    /// It is the one that the log asks for, with the trust that the log asks for.
+    /// The node uses the certificate and the trust settings that the replicated log specifies.
     #[serde(default)]
     pub is_current: bool,
     /// Why it is not, as far as that is known.
@@ -185,7 +185,7 @@ pub struct CertificateStatus {
     /// Certificates in the store, and the node's CA, whose end comes near.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<CertificateWarning>,
-    /// What each port shows. Older versions do not tell.
+    /// The certificate that each port presents. Older versions do not report this.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub ports: Vec<PortCertificate>,
 }
@@ -234,6 +234,6 @@ pub struct ActorStatus {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ReadyStatus {
     pub is_ready: bool,
-    /// What is missing.
+    /// The reasons why the node is not ready.
     pub reasons: Vec<String>,
 }

@@ -74,7 +74,7 @@ pub struct RepairRequest {
 pub struct Repaired {
     #[schema(value_type = u64)]
     pub node: NodeId,
-    /// Whose state it took.
+    /// The node whose state was copied.
     #[schema(value_type = u64)]
     pub from: NodeId,
     /// The index that it was brought to, and the digest there.

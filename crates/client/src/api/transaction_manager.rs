@@ -9,9 +9,9 @@ use utoipa::ToSchema;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum ManagerState {
-    /// It takes events and works on them.
+    /// The Transaction Manager claims and processes events.
     Running,
-    /// It was stopped and lets what it has begun end.
+    /// The Transaction Manager was stopped and is finishing the events in progress.
     Draining,
     Stopped,
     /// The cluster is passive and another node is the primary.

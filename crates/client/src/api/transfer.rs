@@ -44,7 +44,7 @@ pub struct TransferView {
     pub steps: Vec<StepRunView>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failure: Option<String>,
-    /// Who fetched the file to its end, under whichever name. Only in the answer about one transfer.
+    /// Complete downloads of the file, under any name. Returned for a single transfer only.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub deliveries: Vec<DeliveryView>,
 }
@@ -81,7 +81,7 @@ pub struct StepRunView {
     pub started_at: Timestamp,
     pub duration_us: u64,
     pub succeeded: bool,
-    /// What it did, or why it failed.
+    /// The result of the step, or the reason why it failed.
     pub detail: String,
 }
 

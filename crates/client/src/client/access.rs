@@ -1,4 +1,4 @@
-//! Who may do what.
+//! Calls that manage access: credentials, second factors and sessions.
 
 use reqwest::Method;
 
@@ -42,7 +42,7 @@ impl Client {
         self.read(self.request(Method::POST, &format!("administrators/{}/operations/{operation}", segment(name)))).await
     }
 
-    /// One's own. The answer holds the secret, this once; it is asked for when it is confirmed.
+    /// Enrols the caller's own second factor. The secret is returned only this once; logins require a code after confirmation.
     pub async fn enrol_second_factor(&self, name: &str) -> Result<SecondFactorEnrolment, ClientError> {
         self.read(self.request(Method::POST, &format!("administrators/{}/second-factor", segment(name)))).await
     }

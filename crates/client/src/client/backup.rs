@@ -1,4 +1,4 @@
-//! What a backup is made of, as it comes.
+//! Streaming downloads of the data for a backup.
 
 use std::io;
 use std::pin::Pin;

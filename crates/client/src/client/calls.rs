@@ -211,7 +211,7 @@ impl Client {
 
     /// Changes somebody who is there, and makes nobody.
     pub async fn change_administrator(&self, name: &str, change: &AdministratorChange) -> Result<Done, ClientError> {
-        // Whoever has to set another password may do that by `PUT` alone; that they are there is certain.
+        // An administrator who must change their password may do so only by `PUT`. The caller certainly exists, so `PUT` creates nobody.
         if matches!(&self.login, Login::Password { name: own, .. } if own == name) {
             return self.put_administrator(name, change).await;
         }
@@ -222,7 +222,7 @@ impl Client {
         self.read(self.request(Method::DELETE, &format!("administrators/{}", segment(name)))).await
     }
 
-    /// Of all accounts, or of one.
+    /// Lists the routes of all accounts, or of one.
     pub async fn routes(&self, account: Option<&str>) -> Result<Vec<RouteView>, ClientError> {
         let query = RoutesQuery { account: account.map(str::to_owned), ..RoutesQuery::default() };
         let page: Page<RouteView> = self.query("routes", &query).await?;
@@ -248,12 +248,12 @@ impl Client {
         self.read(self.request(Method::DELETE, &route_path(account, kind))).await
     }
 
-    /// What a route would do with a transfer or an event; nothing is done.
+    /// Reports what a route would do with a transfer or an event, without running it.
     pub async fn dry_run_route(&self, account: &str, request: &DryRunRequest) -> Result<DryRun, ClientError> {
         self.send(Method::POST, &format!("routes/{}/operations/dry-run", segment(account)), request, None).await
     }
 
-    /// What partners did, newest first.
+    /// Lists the activity of partners, newest first.
     pub async fn activity(&self, query: &ActivityQuery) -> Result<Page<ActivityView>, ClientError> {
         self.query("logs/activity", query).await
     }

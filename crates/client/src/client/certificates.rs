@@ -15,7 +15,7 @@ fn path_of(node: NodeId, alias: &str) -> String {
 }
 
 impl Client {
-    /// Of all nodes, or of one.
+    /// Lists the certificates of all nodes, or of one.
     pub async fn certificates(&self, node: Option<NodeId>) -> Result<Vec<CertificateView>, ClientError> {
         let page: Page<CertificateView> = self.query("certificates", &CertificateQuery { node }).await?;
         Ok(page.items)

@@ -34,12 +34,12 @@ impl Client {
         Ok(page.items)
     }
 
-    /// Of one node, or of all.
+    /// Stops the Transaction Manager of one node, or of all.
     pub async fn stop_transaction_manager(&self, node: Option<NodeId>) -> Result<Done, ClientError> {
         self.send(Method::POST, "transactionManager/operations/stop", &ManagerOperation { node }, None).await
     }
 
-    /// Of one node, or of all.
+    /// Starts the Transaction Manager of one node, or of all.
     pub async fn start_transaction_manager(&self, node: Option<NodeId>) -> Result<Done, ClientError> {
         self.send(Method::POST, "transactionManager/operations/start", &ManagerOperation { node }, None).await
     }

@@ -137,7 +137,7 @@ impl Nodes {
         }
     }
 
-    /// What errors say of a node.
+    /// The label of a node in error messages.
     pub(super) fn place(&self, index: usize) -> String {
         match &self.name {
             Some(name) => format!("{} ({name})", self.urls[index]),

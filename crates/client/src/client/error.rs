@@ -24,7 +24,7 @@ pub enum ClientError {
     /// A change was sent, and its answer was lost.
     #[error("{url} {failure}; the change may have been made: look before you repeat it", failure = lost_answer(source))]
     Unanswered { url: String, source: reqwest::Error },
-    /// Of several nodes none took the request.
+    /// Several nodes were tried, and none accepted the request.
     #[error("no node takes the request: {text}", text = listed(tried))]
     NoneAnswered { tried: Vec<ClientError> },
     /// The node says no, and why.
@@ -60,7 +60,7 @@ impl ClientError {
         }
     }
 
-    /// What is to be said when each of the nodes failed so.
+    /// Combines the failures of all tried nodes into one error.
     pub(super) fn of_all(mut failed: Vec<Self>) -> Self {
         match failed.pop() {
             Some(only) if failed.is_empty() => only,

@@ -43,7 +43,7 @@ use endpoints::Nodes;
 /// The largest answer is a page of 1000 transfers with all their steps.
 const ANSWER_BYTES_MAX: usize = 64 << 20;
 
-/// Who is calling.
+/// The caller's credentials.
 #[derive(Clone)]
 pub enum Login {
     /// Only `cluster/join`, `/livez` and `/readyz` answer.
@@ -67,12 +67,12 @@ pub struct Client {
     http: reqwest::Client,
     nodes: Arc<Nodes>,
     login: Login,
-    /// Of this host's system.
+    /// The caller's user name in this host's operating system.
     user: Option<String>,
     patience: Duration,
 }
 
-/// What a node said, and which one it was.
+/// A response, and the node that sent it.
 struct Answer {
     place: String,
     status: StatusCode,
@@ -103,7 +103,7 @@ impl Client {
         Ok(Self { http, nodes: Arc::new(nodes), login, user, patience: endpoints.request_timeout })
     }
 
-    /// Of the node that answered last.
+    /// The URL of the node that answered last.
     pub fn url(&self) -> &str {
         self.nodes.current()
     }
@@ -222,7 +222,7 @@ impl Client {
         let is_safe = request.method().is_safe();
         let failed = |source: reqwest::Error| {
             let url = place.clone();
-            // What never had a connection, or changes nothing, has done nothing.
+            // A request that never connected, or that is read-only, has had no effect.
             if is_safe || source.is_connect() {
                 ClientError::Unreachable { url, source }
             } else {

@@ -1,4 +1,4 @@
-//! What can be asked of the event queue.
+//! Calls that inspect and manage the event queue.
 
 use flotilla_model::EventId;
 use reqwest::Method;

@@ -64,7 +64,7 @@ impl Sink for Otlp {
     }
 }
 
-/// What all spans of this process have in common.
+/// The attributes that all spans of this process share.
 fn resource(config: &ExportConfig) -> Resource {
     Resource::builder()
         .with_service_name(config.service_name.clone())

@@ -14,7 +14,7 @@ const MESSAGE_BYTES_MAX: usize = 4096;
 const VALUE_BYTES_MAX: usize = 1024;
 /// `tracing` itself allows no more.
 const FIELDS_MAX: usize = 32;
-/// What a line takes up beside its texts, about.
+/// The approximate memory overhead of a line in bytes, in addition to its texts.
 const AROUND_THE_TEXTS: usize = 128;
 
 /// Nodes under load write a line for each event, so it is kept in few pieces.

@@ -13,7 +13,7 @@ use super::line::LogLine;
 /// oldest line goes, and is counted.
 const LINES_MAX: usize = 10_000;
 const BYTES_MAX: usize = 4 << 20;
-/// Of one answer, so that it fits into a message between nodes.
+/// The size limit of one answer, so that it fits into a message between nodes.
 const ANSWER_BYTES_MAX: usize = 1 << 20;
 
 /// The last lines of this process; a cheap handle.
@@ -45,7 +45,7 @@ impl Span {
     }
 }
 
-/// What was found.
+/// The result of a search in the ring.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Selection {
     pub lines: Vec<LogLine>,
@@ -80,7 +80,7 @@ impl RecentLines {
 
     /// The lines of a span that are wanted.
     pub fn select(&self, span: Span, limit: usize, wanted: impl Fn(&LogLine) -> bool) -> Selection {
-        // Whoever writes a line must not wait for a search.
+        // Search a copy, so that threads that log do not wait for the search.
         let (lines, lost, newest_us) = {
             let ring = self.0.lock();
             (ring.lines.iter().cloned().collect::<Vec<_>>(), ring.lost, ring.last_us)

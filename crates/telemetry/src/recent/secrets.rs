@@ -10,7 +10,7 @@ const HIDDEN: &str = "(hidden)";
 /// Fields that are called so hold secrets, or are refused to be told apart from them.
 const SECRET_NAMES: [&str; 7] =
     ["password", "secret", "token", "authorization", "cookie", "private_key", "credentials"];
-/// What a secret begins with, and whether that itself may be shown.
+/// Prefixes that introduce a secret. The prefix itself is shown; the value after it is hidden.
 const BEGINNINGS: [&str; 6] = ["flt_", "Bearer ", "Basic ", "password=", "token=", "secret="];
 /// From here on nothing is shown: a key goes over many lines.
 const PRIVATE_KEY: &str = "PRIVATE KEY-----";
@@ -21,7 +21,7 @@ static SIGNS: LazyLock<AhoCorasick> = LazyLock::new(|| {
     AhoCorasick::new(signs).unwrap_or_else(|error| unreachable!("seven short patterns: {error}"))
 });
 
-/// What is shown in place of the value of a field of this name; `None`: its value.
+/// The placeholder for the value of a field with this name, or `None` if the value may be shown.
 pub(super) fn hidden_value(name: &str) -> Option<&'static str> {
     SECRET_NAMES.iter().any(|secret| name.eq_ignore_ascii_case(secret)).then_some(HIDDEN)
 }

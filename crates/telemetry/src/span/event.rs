@@ -9,7 +9,7 @@ use super::Span;
 use crate::trace::Trace;
 use crate::tracer::Tracer;
 
-/// What is known of a run when it begins.
+/// The details of an event's run that are known when it begins.
 #[derive(Clone, Copy, Debug)]
 pub struct EventRun<'a> {
     pub trace: Trace,

@@ -93,19 +93,19 @@ impl Span {
         Some(format!("00-{}-{}-01", open.trace, open.id))
     }
 
-    /// It went well.
+    /// Ends the span as successful.
     pub fn end(mut self) {
         self.finish(Status::Unset);
     }
 
-    /// It went as `result` says.
+    /// Ends the span as successful or failed, according to `result`.
     pub fn end_with<T, E: fmt::Display>(mut self, result: &Result<T, E>) {
         if self.0.is_some() {
             self.finish(result.as_ref().map_or_else(|error| failed(&error.to_string()), |_| Status::Unset));
         }
     }
 
-    /// It went wrong.
+    /// Ends the span as failed.
     pub fn fail(mut self, reason: &str) {
         self.finish(failed(reason));
     }

@@ -10,7 +10,7 @@ use super::Span;
 use crate::trace::Trace;
 use crate::tracer::Tracer;
 
-/// What is known of it once the log has given it its id.
+/// The details of a published event, once the log has assigned its id.
 #[derive(Clone, Copy, Debug)]
 pub struct Publish<'a> {
     /// The event's own, or the one that its publisher has named.

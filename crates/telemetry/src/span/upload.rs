@@ -13,7 +13,7 @@ use crate::trace::Trace;
 use crate::traceparent;
 use crate::tracer::Tracer;
 
-/// What is known of an upload when it begins.
+/// The details of an upload that are known when it begins.
 #[derive(Clone, Copy, Debug)]
 pub struct Upload<'a> {
     pub blob: BlobId,
@@ -54,7 +54,7 @@ impl UploadSpan {
         self.0.child("store")
     }
 
-    /// They are there.
+    /// Records the size of the stored file and the nodes that hold it.
     pub fn stored(&mut self, bytes: u64, nodes: &[NodeId]) {
         if self.0.0.is_some() {
             self.0.set("file.size", bytes as i64);
