@@ -11,7 +11,7 @@ pub(crate) fn stored(state: &State, node: NodeId) -> Stored<'_> {
     Parameters(Box::new(move |name| state.parameter(name, Some(node)).map(|row| row.value.clone())))
 }
 
-/// What was read from the parameters, with their digest.
+/// A value read from the parameters, cached with their digest.
 #[derive(Debug)]
 pub(crate) struct Cached<T>(Option<(u64, T)>);
 

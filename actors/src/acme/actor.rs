@@ -17,7 +17,7 @@ const LOOK_EVERY: Duration = Duration::from_secs(1);
 /// CAs answer within seconds, and look at a name for some minutes at most.
 const ORDER_TIMEOUT: Duration = Duration::from_secs(900);
 
-/// What the actor is joined with.
+/// The dependencies of the ACME actor.
 #[derive(Clone)]
 pub struct AcmePorts {
     /// The log.

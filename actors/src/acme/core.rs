@@ -19,7 +19,7 @@ const UNTOLD_PAUSE_MS: u64 = 5 * MINUTE_MS;
 /// An operator has to repair a store that cannot be written.
 const INSTALL_PAUSE_MS: u64 = 10_000;
 
-/// Who this is.
+/// The identity of this node and process.
 #[derive(Debug, Clone, Copy)]
 pub struct AcmeConfig {
     /// This node.
@@ -28,14 +28,14 @@ pub struct AcmeConfig {
     pub session: SessionId,
 }
 
-/// What the shell does.
+/// An action that the core asks the shell to perform.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Effect {
     /// Order, tell the log if that fails, and bring the answer.
     Order {
         /// The certificate's alias.
         alias: String,
-        /// What is wanted, and what there is.
+        /// The requested settings, with the current certificate if there is one.
         wanted: Box<AcmeCertificate>,
     },
     /// Put it into the store, and bring the answer.
@@ -159,7 +159,7 @@ impl AcmeCore {
         }
     }
 
-    /// What is known.
+    /// The current status, which the actor publishes.
     pub fn status(&self) -> &AcmeStatus {
         &self.status
     }

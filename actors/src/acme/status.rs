@@ -1,4 +1,4 @@
-//! What everyone may know of this node's part.
+//! The published status of this node's ACME orders and installations.
 
 use std::collections::BTreeMap;
 

@@ -156,7 +156,7 @@ fn every_node_stores_what_was_issued() {
     assert_eq!(installed(&cluster, 10_001), [""; 0], "the log is told a little later");
     issue(&mut cluster, "a.example", "f2", 2 * DAY_MS);
     assert_eq!(installed(&cluster, 10_002), ["f2"]);
-    // What the log says is in the store need not be stored again by the next process.
+    // If the log shows that the certificate is in the store, the next process does not install it again.
     let record = CertificateRecord {
         alias: "site".to_owned(),
         chain_pem: String::new(),

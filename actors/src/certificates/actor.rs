@@ -22,7 +22,7 @@ const LOOK_EVERY: Duration = Duration::from_millis(500);
 /// The credential store writes a few small files and makes at most one key, an RSA key in some seconds; a disk that hangs for longer is a failure.
 const JOB_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// What the certificates actor is joined with.
+/// The dependencies of the certificates actor.
 #[derive(Clone)]
 pub struct CertificatesPorts {
     /// The log.

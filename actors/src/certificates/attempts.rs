@@ -18,7 +18,7 @@ pub(super) struct Attempts {
 
 impl Attempts {
     pub(super) fn is_due(&self, now: Now) -> bool {
-        // What succeeded while the wall clock was another may be of no use by this one.
+        // After a jump of the wall clock, the result of the last success may be useless at the new time.
         let has_jumped = began_unix_ms(now).abs_diff(self.began_unix_ms) > CLOCK_TOLERANCE_MS;
         now.monotonic_ms >= self.from_ms || (self.failures == 0 && has_jumped)
     }

@@ -1,4 +1,4 @@
-//! What to publish, when to renew, what to report, whom to warn. Pure: no clock, no I/O.
+//! Decides when to publish, renew and report certificates, and when to warn of their expiry. Pure: no clock, no I/O.
 //!
 //! - **Who calls:** the shell calls [`CertificatesCore::decide`] at each tick, and whenever the log or the store of certificates has changed
 //!   ([`CertificatesCore::on_store_changed`]).
@@ -27,7 +27,7 @@ const END_MARGIN_MS: u64 = 1_000;
 /// The name of this node's CA beside the aliases of certificates, which have no spaces.
 const AUTHORITY: &str = "internal CA";
 
-/// Who this is.
+/// The identity of this node and process.
 #[derive(Debug, Clone, Copy)]
 pub struct CertificatesConfig {
     /// This node.
@@ -36,7 +36,7 @@ pub struct CertificatesConfig {
     pub session: SessionId,
 }
 
-/// What the shell does.
+/// An action that the core asks the shell to perform.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Effect {
     /// Publish, and bring the answer.
@@ -55,11 +55,11 @@ pub enum Effect {
     Warn(Warning, Vec<Command>),
 }
 
-/// What is on its way. Each for itself: a key that takes seconds, or a log without a quorum, must not hold up a revocation.
+/// The jobs in progress. Each kind runs independently: slow key generation or a log without a quorum must not delay a revocation.
 #[derive(Debug, Default)]
 struct Jobs {
     publishing: Option<Trust>,
-    /// What is renewed, and how long it lives.
+    /// The name of the certificate or CA that is being renewed, and its lifetime in milliseconds.
     renewing: Option<(String, u64)>,
     is_inspecting: bool,
     is_reporting: bool,
@@ -191,7 +191,7 @@ impl CertificatesCore {
         }
     }
 
-    /// What is in the credential store.
+    /// Handles the result of reading the credential store.
     pub fn on_inspected(&mut self, answer: Result<StoredCredentials, String>, now: Now) {
         self.jobs.is_inspecting = false;
         match answer {
@@ -291,7 +291,7 @@ impl CertificatesCore {
     fn inspect(&mut self, now: Now) -> Option<Effect> {
         let wanted = self.wanted.as_ref()?;
         let is_due = self.must_inspect || now.monotonic_ms >= self.inspected_ms + INSPECT_EVERY_MS;
-        // What is renewed meanwhile, or published, changes what is read: it is read again after it.
+        // A renewal or publication that runs meanwhile changes the result, so the store is read again afterwards.
         if !is_due || self.jobs.is_inspecting || self.jobs.publishing.is_some() || !self.store.is_due(now) {
             return None;
         }
@@ -307,7 +307,7 @@ impl CertificatesCore {
         if self.jobs.renewing.is_some() || self.must_inspect || self.jobs.is_inspecting {
             return None;
         }
-        // What is made by a wrong clock is refused by the others.
+        // Peers would reject a certificate issued with a wrong clock.
         if self.is_clock_wrong {
             return None;
         }
@@ -398,7 +398,7 @@ impl CertificatesCore {
         }
     }
 
-    /// What is known.
+    /// The current status, which the actor publishes.
     pub fn status(&self) -> &CertificatesStatus {
         &self.status
     }

@@ -20,14 +20,14 @@ pub(super) struct Life {
     pub(super) to_ms: u64,
 }
 
-/// What is to be told about a certificate's end.
+/// The details of an expiry warning: how close a certificate is to its end.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub struct Expiry {
     /// The limit that was passed: 30, 14, 7 or 1 days before the end, or 0 at the end.
     pub within_days: u64,
     /// Whole days left.
     pub days_left: u64,
-    /// It is not valid any more: handshakes fail.
+    /// The certificate has expired, so handshakes fail.
     pub is_expired: bool,
 }
 
@@ -89,14 +89,14 @@ pub(super) struct Ending {
     pub(super) ports: Vec<TlsPort>,
 }
 
-/// What people were told of.
+/// The warnings issued so far: the tightest limit in days, by certificate fingerprint.
 #[derive(Debug, Default)]
 pub(super) struct Told(BTreeMap<String, u64>);
 
 impl Told {
     /// All warnings that hold, and those of them that are news.
     pub(super) fn look(&mut self, endings: &[Ending], now_ms: u64) -> (Vec<Warning>, Vec<Warning>) {
-        // What is no longer in the store is forgotten.
+        // Forget certificates that are no longer in the store.
         self.0.retain(|fingerprint, _| endings.iter().any(|ending| ending.fingerprint == *fingerprint));
         let warning = |ending: &Ending| {
             let expiry = ending.life.expiry(now_ms)?;

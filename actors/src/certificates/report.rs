@@ -1,4 +1,4 @@
-//! What the log has to be told of this node's store.
+//! Builds the commands that report this node's certificate store to the log.
 
 use flotilla_model::{CertificateRecord, Command, NodeId, State};
 

@@ -6,7 +6,7 @@ use flotilla_model::{CertificateRecord, NodeId, State};
 use super::expiry::Life;
 use crate::ports::StoredCertificate;
 
-/// Who sees to the renewal.
+/// This node's part in the renewal of a shared certificate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Turn {
     /// This node issues it.

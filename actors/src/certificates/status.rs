@@ -1,4 +1,4 @@
-//! What everyone may know about a node's credentials.
+//! The published status of a node's credentials.
 
 use serde::Serialize;
 
@@ -18,7 +18,7 @@ pub struct CertificatesStatus {
     pub authorities: usize,
     /// Serial numbers that are refused.
     pub revoked: usize,
-    /// What is in force is what the log asks for.
+    /// The credentials in force match those that the log requires.
     pub is_current: bool,
     /// Certificates in the store, those of the log included.
     pub stored: usize,

@@ -1,4 +1,4 @@
-//! What the view asks for.
+//! Reads from the replicated state which CAs to trust and which certificates to present.
 
 use flotilla_config::parameters::TlsPort;
 use flotilla_model::{NodeId, SessionId, State};
@@ -20,7 +20,7 @@ pub(super) struct Reader {
 }
 
 impl Reader {
-    /// What to trust and show, if it may differ from what the last call returned.
+    /// The CAs to trust and the certificates to present, if they may have changed since the last call.
     pub(super) fn read(&mut self, state: &State, node: NodeId, session: SessionId) -> Option<Trust> {
         // Once seen, the view is never older again within this process, even if the node is then declared lost.
         self.is_announced |= state.members.get(&node).is_some_and(|member| member.session == Some(session));

@@ -17,7 +17,7 @@ const TICK: Duration = Duration::from_secs(1);
 /// While the log grows: often enough to see nearly every checkpoint.
 const LOOK_EVERY: Duration = Duration::from_millis(100);
 
-/// What config sync is joined with.
+/// The dependencies of the config sync actor.
 #[derive(Clone)]
 pub struct ConfigSyncPorts {
     /// The log.

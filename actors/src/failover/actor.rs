@@ -18,7 +18,7 @@ use crate::supervision::{ActorHandle, Cause, Ctx, Policy, SpawnError, Supervised
 /// other actors look, too.
 const HEARTBEAT_EVERY: Duration = Duration::from_millis(250);
 
-/// What the failure detector is joined with.
+/// The dependencies of the failure detector.
 #[derive(Clone)]
 pub struct FailoverPorts {
     /// The log.

@@ -51,7 +51,7 @@ impl Beats {
         self.inside.latest.lock().clone()
     }
 
-    /// What the peers' clocks say now, as far as they have told; whatever they tell, it can be reckoned with.
+    /// The estimated current time of each peer that has reported its clock. Values are capped, so arithmetic on them is safe.
     pub fn clocks_ms(&self) -> Vec<u64> {
         let now_ms = self.inside.clock.monotonic_ms();
         let clock_ms = |(beat, came_ms): &(Heartbeat, u64)| {

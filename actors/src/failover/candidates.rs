@@ -1,4 +1,4 @@
-//! Who could be primary next: the first in promotion order that votes, is heard, is fit and has the log. Pure.
+//! Chooses the next primary: the first node in promotion order that votes, is reachable, is fit and has the log. Pure.
 
 use flotilla_model::NodeId;
 
@@ -10,7 +10,7 @@ pub(crate) struct Candidate {
     pub(crate) node: NodeId,
     pub(crate) last_log_index: u64,
     pub(crate) fitness: Fitness,
-    /// Of its nearest majority; see [`super::round_trips`].
+    /// The round-trip time to the node's nearest majority; see [`super::round_trips`].
     pub(crate) majority_round_trip_us: Option<u64>,
 }
 

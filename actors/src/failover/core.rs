@@ -19,7 +19,7 @@ use super::status::{FailoverStatus, PeerStatus};
 use super::steady::Steady;
 use crate::ports::{Fitness, Heartbeat, LinkView, RaftStatus, taken_after_ms};
 
-/// Who this is.
+/// The identity of this node and process.
 #[derive(Debug, Clone, Copy)]
 pub struct FailoverConfig {
     /// This node.
@@ -51,11 +51,11 @@ pub struct Observed<'a> {
     pub fitness: Fitness,
     /// Log index up to which this node's components run with the parameters.
     pub parameters_index: u64,
-    /// What this machine's clock says, right or wrong: the others compare it with theirs.
+    /// The time by this machine's clock, right or wrong: peers compare it with their own.
     pub machine_ms: u64,
 }
 
-/// What the shell does.
+/// An action that the core asks the shell to perform.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Effect {
     /// Tell Raft that the primary is dead, and who is to follow it.
@@ -92,13 +92,13 @@ const HAND_OVER_RETRY_MS: u64 = 5_000;
 /// A node that would do as well or better must have been so for this long before it gets the lead: nothing is broken.
 const STEADY_MS: u64 = 10_000;
 
-/// What the other voters could do as primary.
+/// The other voters, compared with this node as candidates for the primary role.
 struct Others {
     /// The next in order that can do a primary's duty.
     fitter: Option<NodeId>,
     /// The next in order of those beside which this node's links are slow.
     nearer: Option<NodeId>,
-    /// Those whose links are slow beside this node's.
+    /// The voters whose links are slow compared with this node's.
     farther: Vec<NodeId>,
 }
 
@@ -211,7 +211,7 @@ impl FailoverCore {
         }
     }
 
-    /// What is known.
+    /// The current status, which the actor publishes.
     pub fn status(&self) -> &FailoverStatus {
         &self.status
     }
@@ -326,7 +326,7 @@ impl FailoverCore {
         now_ms: u64,
         effects: &mut Vec<Effect>,
     ) {
-        // It may be this node that is lost: others live on behind the next primary.
+        // Without a majority, this node may be the one that is cut off, while its peers continue under the next primary.
         if !self.hears_majority(observed, healths) {
             return;
         }

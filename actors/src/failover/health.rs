@@ -1,4 +1,4 @@
-//! What one peer's link says about the peer. Pure.
+//! Derives a peer's health from the state of its link. Pure.
 
 use flotilla_model::SessionId;
 use serde::Serialize;
@@ -9,13 +9,13 @@ use crate::ports::LinkLevel;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Health {
-    /// It is heard.
+    /// The peer is connected and responds.
     Alive,
-    /// It is not heard, not for long enough to act on it.
+    /// The peer does not respond, but it is too early to act on that.
     Suspected,
     /// There is evidence that its process is gone.
     Gone,
-    /// It has been silent for the connection timeout: gone, cut off, or paused.
+    /// The peer has been silent for the connection timeout: gone, cut off, or paused.
     Lost,
 }
 

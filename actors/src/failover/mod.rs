@@ -1,4 +1,4 @@
-//! Who is alive, who is primary next, and whether this node may stay primary.
+//! Failure detection and failover: which nodes are alive, which becomes primary next, and whether this node may stay primary.
 //!
 //! `health` judges one peer, `core` decides, `actor` acts. Raft alone makes a primary: everything here only tells it
 //! earlier what its timers would find out later, so that a wrong suspicion costs an election and nothing else.

@@ -1,4 +1,4 @@
-//! What everyone may know about the health of the cluster as this node sees it.
+//! The published status of the cluster's health, as this node sees it.
 
 use flotilla_model::NodeId;
 use serde::Serialize;
@@ -9,7 +9,7 @@ use crate::ports::{Fitness, LinkLevel};
 /// A peer.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct PeerStatus {
-    /// Who.
+    /// The peer's node id.
     pub node: NodeId,
     /// How it is.
     pub health: Health,

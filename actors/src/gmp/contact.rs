@@ -72,7 +72,7 @@ impl Contact {
     }
 }
 
-/// What a pool's shell does about the fence after each decision.
+/// The fencing instructions for a pool's shell after each decision.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FenceOrder {
     /// When the fence closes by the monotonic clock, if nothing more is heard.

@@ -1,4 +1,4 @@
-//! What the pool decides: which leases to hand out, what to claim, what to report. Pure: no clock, no I/O.
+//! The pool's decisions: which leases to hand out, what to claim, what to report. Pure: no clock, no I/O.
 //!
 //! Level-triggered: leases are what the view says is leased to this process, whatever was answered to a claim. One
 //! proposal carries results, renewals and the next claim together; while two are on their way, results gather for the
@@ -35,7 +35,7 @@ const LONGEST_BARREN_PAUSE_MS: u64 = 250;
 /// and events would go to and fro between workers that begin and end together.
 const STANDSTILL_FACTOR: u64 = 5;
 
-/// Who the pool works for, and its patience.
+/// The identity of the pool's node and process, and the delay before it steals events.
 #[derive(Debug, Clone, Copy)]
 pub struct PoolConfig {
     /// This node.
@@ -46,7 +46,7 @@ pub struct PoolConfig {
     pub steal_after_ms: u64,
 }
 
-/// What the shell does.
+/// An action that the core asks the shell to perform.
 #[derive(Debug)]
 pub enum Effect {
     /// Give it to a worker.

@@ -19,14 +19,14 @@ const TICK: Duration = Duration::from_millis(250);
 /// How long a stopping pool may take, beyond its deadline, to give back what it has recalled: one entry of the log, and another try.
 const GIVING_BACK: Duration = Duration::from_secs(3);
 
-/// What the pool is joined with.
+/// The dependencies of the pool.
 #[derive(Clone)]
 pub struct GmpPorts {
     /// The log.
     pub log: Arc<dyn ReplicatedLog>,
     /// Raft, for passive mode.
     pub raft: Arc<dyn RaftControl>,
-    /// Who runs steps.
+    /// The runner that executes an event's steps.
     pub runner: Arc<dyn StepRunner>,
     /// Time.
     pub clock: Arc<dyn Clock>,

@@ -1,4 +1,4 @@
-//! What the pool holds: leases with its workers, results on their way to the log.
+//! The leases that the pool's workers hold, and the results on their way to the log.
 //!
 //! The view is the truth about leases, but asking it about each of a thousand at each of hundreds of changes a second is
 //! the pool's hot path. So leases are handed out from the answers to the pool's own claims, as soon as the view has
@@ -27,7 +27,7 @@ struct Pending {
     leases: Vec<(EventId, u32)>,
 }
 
-/// What the last comparison saw: while it stays the same, no lease of this process was lost.
+/// The lost-lease count and session at the last comparison. While both are unchanged, this process has lost no lease.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Witness {
     leases_lost: u64,
@@ -218,7 +218,7 @@ impl Leases {
     }
 }
 
-/// What handing out needs besides the leases.
+/// The context needed to hand out leases.
 struct HandOut<'a> {
     config: &'a PoolConfig,
     stopping: bool,

@@ -26,7 +26,7 @@ use crate::supervision::{
 /// How often workers are looked at that may hang.
 const LOOK_EVERY: Duration = Duration::from_millis(250);
 
-/// What outlives an incarnation of the pool.
+/// The state and dependencies that survive a restart of the pool actor.
 #[derive(Clone)]
 pub(crate) struct PoolParts {
     pub(crate) config: PoolConfig,
@@ -130,7 +130,7 @@ impl Pool {
     fn read_settings(&mut self, state: &State, now: Now) -> u32 {
         let settings = self.settings.read(state, self.parts.config.node, Settings::read);
         let own = self.parts.config.node;
-        // Who is about to be removed begins nothing new either.
+        // A node that is about to be removed starts no new work either.
         let is_halted = state.stopped_tms.contains(&own) || state.leaving.contains(&own);
         let may_work = settings.mode != ClusterMode::Passive || self.parts.raft.status().is_primary;
         self.fence_ms = settings.fence_ms;
@@ -281,7 +281,7 @@ impl Supervised for Pool {
                 handles.into_iter().for_each(|(id, handle)| self.watch(id, handle, ctx));
                 self.look_after_workers(ctx);
             }
-            // Of runs whose results are not reported: their leases were lost.
+            // Flush the log output buffered by runs that lost their lease, whose results are never reported.
             Cause::Tick => self.parts.tools.runner.flush(),
             Cause::Change => {}
         }

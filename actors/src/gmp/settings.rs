@@ -8,7 +8,7 @@ use flotilla_config::parameters::ClusterMode;
 /// How long a lease lasts when nothing else is set.
 pub(crate) const LEASE_TIMEOUT_MS: u64 = 300_000;
 
-/// What the pool reads.
+/// The cluster parameters that the pool uses.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Settings {
     pub(crate) bounds: Bounds,

@@ -13,7 +13,7 @@ const GROW_EVERY_MS: u64 = 250;
 const GROW_AGE_MS: u64 = 100;
 /// Share of the processor beyond which it counts as saturated.
 const CPU_SATURATED: f64 = 0.9;
-/// What was needed is looked at over two of these; nothing shrinks before.
+/// Peak demand is measured over two windows of this length; the pool does not shrink before both have passed.
 const SHRINK_WINDOW_MS: u64 = 5_000;
 /// Kept beyond what was needed at most, so that a small change of the load changes nothing: a quarter.
 const SPARE_SHARE: u32 = 4;

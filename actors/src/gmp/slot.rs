@@ -162,7 +162,7 @@ impl Slot {
         }
     }
 
-    /// What is to be told of a run that was stopped to be given back.
+    /// The result to report for a run that was stopped so that its event can return to the queue.
     pub(crate) fn recalled(&self, work: &WorkItem) -> Option<(WorkResult, u64)> {
         let job = self.job.lock().take_if(|job| job.is(work) && job.is_recalled)?;
         Some(self.abandon(job))
@@ -224,7 +224,7 @@ impl Slot {
         let reason = job.failure.take().unwrap_or_else(|| "the worker was cut off".to_owned());
         let mut outcome = interrupted(&job.work, self.worker, &job.progress, reason, job.started_ms);
         if job.is_recalled && matches!(outcome.end, WorkEnd::Failed { .. }) {
-            // It is not the event's fault, and no try of its own.
+            // A recall is not the event's fault, so it does not count as an attempt.
             outcome = WorkOutcome { steps: job.progress.ended(), end: WorkEnd::Returned };
         }
         job.result(self.worker, outcome)

@@ -1,4 +1,4 @@
-//! What everyone may know about a node's GMP pool.
+//! The published status of a node's GMP pool.
 
 use serde::Serialize;
 

@@ -1,4 +1,4 @@
-//! What the queue offers a node now. The one place where the pool asks the state about events that it does not hold.
+//! The events that a node can claim from the queue now. Only here does the pool query the state about events that it does not hold.
 
 use flotilla_model::{REST_MS, State};
 
@@ -41,7 +41,7 @@ impl Supply {
         Self { own, others, may_steal, oldest_ms, ripe_in_ms }
     }
 
-    /// What this node may claim now.
+    /// The number of events that this node may claim now.
     pub(crate) fn open(&self) -> u32 {
         self.own + if self.may_steal { self.others } else { 0 }
     }

@@ -206,7 +206,7 @@ impl WorkQueue {
         self.workers.lock().values().filter_map(|worker| worker.slot.overdue(now)).collect()
     }
 
-    /// What the workers have, queued or in a slot, or reported and not taken.
+    /// The leases assigned to workers: queued, running in a slot, or finished with a result that the pool has not collected.
     pub(crate) fn assigned(&self) -> BTreeSet<(EventId, u32)> {
         self.assigned.lock().keys().copied().collect()
     }

@@ -18,7 +18,7 @@ use super::work_queue::WorkQueue;
 use crate::ports::{Clock, Fence, StepRunner};
 use crate::supervision::{Cause, Ctx, Supervised};
 
-/// What all workers of a pool share.
+/// The resources that all workers of a pool share.
 #[derive(Clone)]
 pub(crate) struct Tools {
     pub(crate) queue: Arc<WorkQueue>,

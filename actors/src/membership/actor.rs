@@ -11,7 +11,7 @@ use crate::supervision::{ActorHandle, Cause, Ctx, Policy, SpawnError, Supervised
 /// The progress of learners is not reported as a change.
 const TICK: Duration = Duration::from_millis(250);
 
-/// What membership is joined with.
+/// The dependencies of the membership actor.
 #[derive(Clone)]
 pub struct MembershipPorts {
     /// The log.

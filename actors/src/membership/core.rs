@@ -1,4 +1,4 @@
-//! What the membership actor decides. Pure; level-triggered: it compares the `servers` list with the actual cluster.
+//! The membership actor's decisions. Pure; level-triggered: it compares the `servers` list with the actual cluster.
 //!
 //! - **Who calls:** the shell calls [`MembershipCore::decide`] at each tick, and whenever the log or Raft's status has changed.
 //! - **What comes back:** effects. Mesh and Raft are told of a list once for each change. An announcement ends with
@@ -28,21 +28,21 @@ pub struct Announcement {
     pub transfer_url: String,
 }
 
-/// Who this is.
+/// The identity of this node and process.
 #[derive(Debug, Clone)]
 pub struct MembershipConfig {
     /// This node.
     pub node: NodeId,
     /// This process.
     pub session: SessionId,
-    /// What it tells of itself.
+    /// The version and addresses that this node announces.
     pub announcement: Announcement,
 }
 
-/// What the shell does.
+/// An action that the core asks the shell to perform.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Effect {
-    /// Whom the mesh keeps connections with.
+    /// The peers that the mesh keeps connections with.
     SetPeers(Vec<Peer>),
     /// Former members, whom nobody lets in any more.
     SetBarred(Vec<NodeId>),
@@ -97,7 +97,7 @@ impl MembershipCore {
         }
     }
 
-    /// What is known.
+    /// The current status, which the actor publishes.
     pub fn status(&self) -> &MembershipStatus {
         &self.status
     }
@@ -234,7 +234,7 @@ impl MembershipCore {
                 long_gone: !member.is_up() && gone_ms >= LONG_GONE_MS,
             })
         };
-        // Who is about to be removed gives its vote up while it is there: of two voters, one alone could not change that.
+        // A node about to be removed gives up its vote while still running: with two voters, the other could not make that change alone.
         let may_vote = |node: &&NodeId| **node == own || view.state.keeps_contents(**node);
         let standings: Vec<_> = view.state.servers().iter().filter(may_vote).filter_map(standing).collect();
         let desired = desired_voters(&standings, own);

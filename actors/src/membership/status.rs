@@ -1,4 +1,4 @@
-//! What everyone may know about the membership.
+//! The published status of the cluster's membership.
 
 use flotilla_model::NodeId;
 use serde::Serialize;

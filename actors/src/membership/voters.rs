@@ -1,4 +1,4 @@
-//! Who should vote. Pure.
+//! Chooses the members that should vote. Pure.
 //!
 //! Five voters at most: each further one makes every commit wait for more disks and adds no failure that a transfer
 //! cluster needs to outlive. Odd numbers, because an even one outlives no more failures than the odd one below; except
@@ -19,14 +19,14 @@ pub(crate) fn voter_count(members: usize) -> usize {
     }
 }
 
-/// What is known of a member.
+/// The facts that decide whether a member should vote.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Standing {
     pub(crate) node: NodeId,
     pub(crate) votes: bool,
-    /// It follows, has the log almost to its end, and is heard.
+    /// The member is up and has replicated almost the whole log.
     pub(crate) caught_up: bool,
-    /// It has been gone for so long that another should vote in its place.
+    /// The member has been down for so long that another should vote in its place.
     pub(crate) long_gone: bool,
 }
 

@@ -25,7 +25,7 @@ pub trait Clock: Send + Sync + 'static {
 
     /// The cluster's time in milliseconds since the Unix epoch, for what goes into the log.
     fn unix_ms(&self) -> u64;
-    /// What the machine's clock says, in milliseconds since the Unix epoch.
+    /// The time by the machine's clock, in milliseconds since the Unix epoch.
     fn machine_ms(&self) -> u64;
     /// The clocks were compared: this is the cluster's time.
     fn set_unix_ms(&self, unix_ms: u64);

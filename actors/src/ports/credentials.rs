@@ -7,7 +7,7 @@ use flotilla_model::{
 };
 use serde::Serialize;
 
-/// Whom to trust and which certificate to show.
+/// The CAs to trust and the certificates to present.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Trust {
     /// The exchanged CAs.
@@ -54,13 +54,13 @@ pub struct CredentialReport {
 /// A certificate of the store.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StoredCertificate {
-    /// What the cluster is told of it.
+    /// The record that is reported to the cluster.
     pub record: CertificateRecord,
     /// When it stops being accepted: its own end, or that of the CA that issued it.
     pub ends_ms: u64,
     /// Whether this node can issue its successor: it comes from an internal CA, and this node has one.
     pub is_renewable: bool,
-    /// It names no node: several may have it.
+    /// The certificate names no node, so several nodes may hold it.
     pub is_shared: bool,
 }
 
@@ -69,7 +69,7 @@ pub struct StoredCertificate {
 pub struct OwnAuthority {
     /// Its certificate.
     pub authority: Authority,
-    /// Whose it is, for people.
+    /// The certificate's subject, for display.
     pub subject: String,
     /// Start of validity, milliseconds since the Unix epoch.
     pub not_before_ms: u64,
@@ -77,7 +77,7 @@ pub struct OwnAuthority {
     pub not_after_ms: u64,
 }
 
-/// What is in the store: certificates with a key that fits, and the internal CA.
+/// The contents of the store: certificates with a matching key, and the internal CA.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct StoredCredentials {
     /// By alias.

@@ -94,7 +94,7 @@ impl Fence {
     }
 }
 
-/// Others may work on the event: the step must not begin, and the event is to be given back.
+/// Other nodes may be working on the event: the step must not start, and the event must return to the queue.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("other nodes may work on the event")]
 pub struct Fenced;

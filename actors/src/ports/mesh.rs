@@ -10,7 +10,7 @@ use super::raft::Checkpoint;
 /// A node to keep a connection with.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Peer {
-    /// Who.
+    /// The peer's node id.
     pub node: NodeId,
     /// Its name.
     pub name: String,
@@ -38,7 +38,7 @@ pub enum LinkLevel {
         /// Since when.
         since_ms: u64,
     },
-    /// It said goodbye.
+    /// The peer announced its shutdown.
     Left {
         /// Since when.
         since_ms: u64,
@@ -102,10 +102,10 @@ pub trait FitnessSource: Send + Sync + 'static {
     fn fitness(&self) -> Fitness;
 }
 
-/// What nodes tell each other on the liveness lane. Fields are only added, at the end.
+/// The status message that nodes exchange on the liveness lane. Fields are only added, at the end.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Heartbeat {
-    /// Who tells it.
+    /// The sender.
     pub node: NodeId,
     /// Its process.
     pub session: SessionId,

@@ -1,4 +1,4 @@
-//! What the actors need from the rest of the node: traits and plain facts, joined with the real things in `crates/node`
+//! The actors' interfaces to the rest of the node: traits and plain data, wired to the real implementations in `crates/node`
 //! and with fakes in tests.
 //!
 //! | file | subject |

@@ -1,4 +1,4 @@
-//! What the actors see of Raft, and the few things they ask of it.
+//! The actors' interface to Raft: its status and a few commands.
 
 use std::collections::BTreeMap;
 

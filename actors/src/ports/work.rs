@@ -42,7 +42,7 @@ pub(crate) struct Running {
 #[derive(Debug)]
 struct Noted {
     running: Option<Running>,
-    /// Of the step that runs, or of the time between steps.
+    /// The timeout of the running step, or of the gap between steps.
     timeout: Duration,
     overdue_at: Instant,
     ended: Vec<StepReport>,
@@ -59,7 +59,7 @@ pub struct Progress {
 }
 
 impl Progress {
-    /// Of a run that begins nothing while the fence is closed.
+    /// Creates the progress of a run that starts no step while the fence is closed.
     pub(crate) fn behind(fence: Fence) -> Self {
         let overdue_at = Instant::now() + BETWEEN_STEPS;
         let noted = Noted {
@@ -99,7 +99,7 @@ impl Progress {
         self.noted.lock().is_stopped = true;
     }
 
-    /// What the run is stopped by when this node hears no majority.
+    /// The fence that stops the run when this node cannot reach a majority.
     pub fn fence(&self) -> &Fence {
         &self.fence
     }

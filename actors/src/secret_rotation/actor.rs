@@ -13,7 +13,7 @@ use crate::supervision::{ActorHandle, Cause, Ctx, Policy, SpawnError, Supervised
 /// For what came to nothing; changes wake it at once.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 
-/// What the rotation is joined with.
+/// The dependencies of the secret rotation actor.
 #[derive(Clone)]
 pub struct RotationPorts {
     /// The log.

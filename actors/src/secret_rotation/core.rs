@@ -1,4 +1,4 @@
-//! What to do next about the cluster secret. Pure; level-triggered: it compares the state with what is in force here.
+//! Decides the next step in rotating the cluster secret. Pure; level-triggered: it compares the state with this node's secrets.
 
 use flotilla_model::{NodeId, SecretRotation, State};
 
@@ -8,7 +8,7 @@ use crate::ports::Now;
 /// After a step that came to nothing.
 const RETRY_MS: u64 = 1_000;
 
-/// What the shell does; each is answered by [`RotationCore::on_done`].
+/// An action that the core asks the shell to perform; the result goes to [`RotationCore::on_done`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Effect {
     /// Take the new secret in.
@@ -86,7 +86,7 @@ impl RotationCore {
         }
     }
 
-    /// What is known.
+    /// The current status, which the actor publishes.
     pub fn status(&self) -> &RotationStatus {
         &self.status
     }

@@ -1,4 +1,4 @@
-//! What everyone may know about the cluster secret of a node.
+//! The published status of a node's cluster secret.
 
 use serde::Serialize;
 

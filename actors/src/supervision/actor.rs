@@ -1,4 +1,4 @@
-//! What a supervised actor implements. An actor has no messages: it reads the desired and the actual state again at each turn. It never
+//! The trait of a supervised actor. An actor has no messages: it reads the desired and the actual state again at each turn. It never
 //! sees actix's context, so that it cannot start a timer that a flooded mailbox would starve.
 
 use serde::Serialize;
@@ -28,7 +28,7 @@ pub enum Drain {
 
 /// An actor under supervision. All methods run on the actor's Arbiter and must not block; a panic costs one incarnation.
 pub trait Supervised: Sized + 'static {
-    /// What everybody may know about the actor, published after each turn.
+    /// The actor's public status, published after each turn.
     type Status: Clone + Default + PartialEq + Serialize + Send + Sync + 'static;
 
     /// Compares the desired state with the actual one, and acts.

@@ -1,4 +1,4 @@
-//! What an actor can do during a turn.
+//! The operations available to an actor during a turn.
 
 use std::future::Future;
 use std::panic::AssertUnwindSafe;
@@ -26,7 +26,7 @@ pub(super) enum Signal {
     Ping,
 }
 
-/// What one incarnation shares with its futures and the supervising task.
+/// The state that one incarnation shares with its futures and the supervising task.
 pub(super) struct Link {
     outstanding: [AtomicBool; 3],
     runtime: Handle,

@@ -4,12 +4,12 @@ use std::time::Duration;
 
 use super::restart::RestartPolicy;
 
-/// What a used-up restart budget means.
+/// The consequence when an actor exhausts its restart budget.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Weight {
     /// The node cannot do its duty without it: the process ends with a clear reason and the cluster takes over.
     Critical,
-    /// It is shown as failed, and rests before it is tried again.
+    /// The actor is shown as failed, and is started again after a pause.
     Ordinary,
 }
 
@@ -29,7 +29,7 @@ pub struct Policy {
     pub group: String,
     /// Back-off and budget of restarts.
     pub restart: RestartPolicy,
-    /// What a used-up budget means.
+    /// The consequence of an exhausted restart budget.
     pub weight: Weight,
     /// Period of the outside timer, if it needs one.
     pub tick: Option<Duration>,

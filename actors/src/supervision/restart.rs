@@ -28,7 +28,7 @@ impl Default for RestartPolicy {
     }
 }
 
-/// What to do about a failure.
+/// The supervisor's response to a failure.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Decision {
     /// Start a new incarnation after this time.

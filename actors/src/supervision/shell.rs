@@ -22,16 +22,16 @@ pub(super) enum End {
     /// In order: it is not restarted.
     Finished,
     Failed(Failure),
-    /// It missed the deadline of its stop.
+    /// The incarnation missed the deadline for stopping.
     CutOff {
-        /// It does not even end then: it blocks its thread.
+        /// The incarnation did not end even after it was cut off: it blocks its thread.
         hangs: bool,
     },
 }
 
 type Resume<A> = Box<dyn FnOnce(&mut A, &mut Ctx<'_, A>) + Send>;
 
-/// What travels through actix's mailbox.
+/// A message in the actix mailbox.
 pub(super) enum Delivery<A: Supervised> {
     Signal(Signal),
     /// A future that the actor spawned has ended.

@@ -1,4 +1,4 @@
-//! What supervision knows about an actor.
+//! An actor's lifecycle state and failures, as the supervisor records them.
 
 use flotilla_clock::now_ms;
 use serde::Serialize;
@@ -9,9 +9,9 @@ use serde::Serialize;
 pub enum ActorState {
     /// Its first incarnation is being built.
     Starting,
-    /// It has turns.
+    /// The actor is running and gets turns.
     Running,
-    /// It failed, and a new incarnation follows after a pause.
+    /// The actor failed, and a new incarnation starts after a pause.
     Restarting,
     /// Its restarts are used up: the process ends, or the actor rests for a while.
     Failed,
@@ -36,7 +36,7 @@ pub enum FailureKind {
 /// Why an incarnation ended.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Failure {
-    /// What kind.
+    /// The kind of failure.
     pub kind: FailureKind,
     /// The panic's or the error's message.
     pub message: String,

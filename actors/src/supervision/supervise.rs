@@ -226,7 +226,7 @@ mod tests {
         let (begun, mut seldom) = (Instant::now(), timer(period * 2));
         let due = seldom.tick().await;
         assert!(due > begun && due <= begun + period * 2);
-        // What was missed meanwhile is made up for by one tick, and the grid is kept.
+        // A single tick makes up for all missed ones, and later ticks keep the original schedule.
         assert!(often.tick().await < due);
         assert_eq!(often.tick().await, due + period);
         assert_eq!(often.tick().await, due + period * 2);

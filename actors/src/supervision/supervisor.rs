@@ -160,12 +160,12 @@ impl<S> Clone for ActorHandle<S> {
 }
 
 impl<S> ActorHandle<S> {
-    /// What the actor publishes.
+    /// The status that the actor publishes.
     pub fn status(&self) -> &Observer<S> {
         &self.status
     }
 
-    /// What supervision knows about the actor.
+    /// The actor's lifecycle state and failures, as the supervisor records them.
     pub fn life(&self) -> &Observer<ActorStatus> {
         &self.life
     }

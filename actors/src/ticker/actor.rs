@@ -11,7 +11,7 @@ use crate::failover::Beats;
 use crate::ports::{Changes, Clock, RaftControl, ReplicatedLog};
 use crate::supervision::{ActorHandle, Cause, Ctx, Policy, SpawnError, Supervised, Supervisor};
 
-/// What the ticker is joined with.
+/// The dependencies of the ticker.
 #[derive(Clone)]
 pub struct TickerPorts {
     /// The log.

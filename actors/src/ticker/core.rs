@@ -19,7 +19,7 @@ const SWEEP_EVERY_MS: u64 = 60_000;
 const FIRST_PAUSE_MS: u64 = 500;
 const LONGEST_PAUSE_MS: u64 = 5_000;
 
-/// What is looked at.
+/// The inputs to the ticker's decision.
 #[derive(Debug, Clone, Default)]
 pub struct Observed {
     /// This node is the primary.
@@ -63,7 +63,7 @@ impl TickerCore {
         self.status.is_ticking = observed.is_primary;
         self.status.next_deadline_ms = observed.next_deadline_ms;
         if !observed.is_primary {
-            // Whatever failed, failed in another term.
+            // Reset the back-off: any failures belong to an earlier term.
             (self.paused_until_ms, self.pause_ms, self.swept_monotonic_ms) = (0, 0, None);
             return None;
         }
@@ -105,7 +105,7 @@ impl TickerCore {
             Err(reason) => {
                 self.pause_ms = (self.pause_ms * 2).clamp(FIRST_PAUSE_MS, LONGEST_PAUSE_MS);
                 self.paused_until_ms = now.monotonic_ms + self.pause_ms;
-                // What is old is not to wait for another idle period.
+                // The retry of an overdue tick must not wait for another idle period.
                 self.last_monotonic_ms = None;
                 self.status.failures += 1;
                 self.status.last_failure = Some(reason);
@@ -118,7 +118,7 @@ impl TickerCore {
         self.time.unix_ms()
     }
 
-    /// What is known.
+    /// The current status, which the actor publishes.
     pub fn status(&self) -> &TickerStatus {
         &self.status
     }

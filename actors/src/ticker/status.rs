@@ -1,4 +1,4 @@
-//! What everyone may know about the ticker of a node.
+//! The published status of a node's ticker.
 
 use serde::Serialize;
 
@@ -7,7 +7,7 @@ use serde::Serialize;
 pub struct TickerStatus {
     /// This node is the primary, so it ticks.
     pub is_ticking: bool,
-    /// What waits for a time waits for this one first.
+    /// The earliest deadline in the replicated state, such as a retry or the expiry of a lease.
     pub next_deadline_ms: Option<u64>,
     /// By how much this node's clock is ahead of most others', if it is wrong.
     pub clock_error_ms: Option<i64>,

@@ -1,4 +1,4 @@
-//! What actix 0.13.5 does by itself. When one of these tests fails after an update of actix, a part of our supervision
+//! The behaviour of plain actix 0.13.5. When one of these tests fails after an update of actix, a part of our supervision
 //! may have become unnecessary; until then each names a reason for it.
 
 use std::sync::Arc;

@@ -29,7 +29,7 @@ pub(crate) enum Deed {
     Block(blocking::Receiver<()>),
 }
 
-/// What outlives the incarnations of a probe.
+/// The state that a probe keeps across its incarnations.
 #[derive(Default)]
 pub(crate) struct Orders {
     deeds: Mutex<VecDeque<Deed>>,

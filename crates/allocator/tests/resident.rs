@@ -1,4 +1,4 @@
-//! What is freed is not resident any more. One test: all of it is about this one process.
+//! Freed memory is no longer resident. There is only one test, because it measures the whole process.
 
 #![allow(clippy::unwrap_used, reason = "test code")]
 

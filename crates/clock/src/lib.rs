@@ -1,4 +1,4 @@
-//! What time it is in the cluster.
+//! The cluster's time.
 //!
 //! Expiries, locks, delays and time stamps are compared with the log's time, which is what most nodes' clocks say. The clock of one
 //! machine may be hours off, and may jump. A node that went by it would let things expire too early, or stamp them with a wrong time.
@@ -64,8 +64,8 @@ pub fn set_now_ms(now_ms: u64) {
     CLUSTER.set(now_ms);
 }
 
-/// What this machine's clock says, in milliseconds since the Unix epoch: to be compared with other clocks, or with certificates, which TLS
-/// judges by the same clock.
+/// The time by this machine's clock, in milliseconds since the Unix epoch: to be compared with other clocks, or with certificates,
+/// which TLS judges by the same clock.
 pub fn machine_ms() -> u64 {
     machine_time().duration_since(UNIX_EPOCH).map_or(0, |since| micros(since) / 1000)
 }

@@ -29,9 +29,9 @@ pub struct Loops(Arc<Mutex<BTreeMap<String, Entry>>>);
 /// How a loop fares.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LoopStatus {
-    /// What it is called. Loops of the same name, such as those of one peer, count as one.
+    /// The loop's name. Loops of the same name, such as those of one peer, count as one.
     pub name: String,
-    /// It panicked and pauses before it runs again.
+    /// The loop panicked and is pausing before it runs again.
     pub is_restarting: bool,
     /// How often it was started again.
     pub restarts: u64,

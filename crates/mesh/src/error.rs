@@ -1,5 +1,4 @@
-//! What a caller is told. The one question that matters is answered by the variant: may the request have had an
-//! effect?
+//! The errors returned to callers. The variant answers the one question that matters: may the request have had an effect?
 
 use std::io;
 
@@ -113,17 +112,17 @@ pub enum DialError {
     /// The transport failed, or did not come about in time.
     #[error("{address}: {source}")]
     Connect {
-        /// What was dialled.
+        /// The address that was dialled.
         address: String,
-        /// What the system said.
+        /// The I/O error.
         source: io::Error,
     },
     /// The handshake failed.
     #[error("{address}: {source}")]
     Handshake {
-        /// What was dialled.
+        /// The address that was dialled.
         address: String,
-        /// What failed.
+        /// The reason the handshake failed.
         source: HandshakeError,
     },
 }
@@ -143,7 +142,7 @@ pub enum BindError {
     Listen {
         /// The address.
         address: String,
-        /// What the system said.
+        /// The I/O error.
         source: io::Error,
     },
     /// TLS could not be set up.

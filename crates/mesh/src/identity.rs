@@ -1,11 +1,11 @@
-//! Who a node says it is, and who the other end turned out to be.
+//! The identity that a node claims, and the verified identity of its peer.
 
 use flotilla_model::NodeId;
 use serde::{Deserialize, Serialize};
 
 use crate::lane::Lane;
 
-/// What a node is in the cluster.
+/// A node's role in the cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum PeerRole {
@@ -27,7 +27,7 @@ impl PeerRole {
     }
 }
 
-/// Who we are.
+/// This node's identity.
 #[derive(Clone, Debug)]
 pub struct Identity {
     /// Our node id.
@@ -40,14 +40,14 @@ pub struct Identity {
     pub software_version: String,
 }
 
-/// Who an admitted peer is.
+/// The identity of an admitted peer.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct PeerIdentity {
     /// Its node id, proven by its certificate when that carries one, and by the cluster secret.
     pub node_id: NodeId,
     /// Its role.
     pub role: PeerRole,
-    /// What the connection is for.
+    /// The lane that the connection carries.
     pub lane: Lane,
     /// Its version.
     pub software_version: String,

@@ -28,9 +28,9 @@ use crate::peers::{Peers, Reachability};
 use crate::stats::LaneTraffic;
 use crate::tasks::Tasks;
 
-/// What a mesh is made of.
+/// The settings and dependencies of a mesh.
 pub struct MeshConfig {
-    /// Who we are.
+    /// This node's identity.
     pub identity: Identity,
     /// Where we listen, `host:port`; port 0 takes a free one.
     pub listen: String,

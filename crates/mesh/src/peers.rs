@@ -139,7 +139,7 @@ impl Peers {
             match event {
                 LinkEvent::Connected => {
                     tracker.on_connected(now_ms);
-                    // It is there: the other lanes need not wait for their pause to end.
+                    // The peer is reachable, so the other lanes need not wait for their redial pause to end.
                     peer.links.iter().for_each(|(_, link)| link.redial.notify_waiters());
                 }
                 LinkEvent::Ended(end) => tracker.on_ended(end, now_ms),

@@ -1,5 +1,5 @@
-//! What the log says of refused connections. A peer that is refused dials again on each lane, several times a second at first: one line
-//! tells as much as twenty.
+//! Rate-limited logging of refused connections. A refused peer dials again on each lane, several times a second at first, and one
+//! line is as informative as twenty.
 
 use std::collections::HashMap;
 use std::time::Duration;

@@ -15,7 +15,7 @@ pub(crate) struct Stats {
     /// run several, have no time in common.
     start: Instant,
     own: Traffic,
-    /// Of the whole lane, to which this link adds.
+    /// The traffic of the whole lane, to which this link adds.
     lane: Arc<Traffic>,
     round_trip_us: AtomicU64,
     last_heard_us: AtomicU64,
@@ -26,7 +26,7 @@ pub(crate) fn wall_clock_ms() -> u64 {
     flotilla_clock::machine_ms()
 }
 
-/// Of a connection that counts for itself alone.
+/// Statistics for a standalone connection, which adds to no shared lane total.
 impl Default for Stats {
     fn default() -> Self {
         Self::new(Arc::default())
@@ -109,7 +109,7 @@ impl Traffic {
     }
 }
 
-/// Of each lane, over the connections to all peers that there have been.
+/// The total traffic of each lane, over all past and present connections to all peers.
 #[derive(Debug, Default)]
 pub(crate) struct LaneTotals([Arc<Traffic>; Lane::ALL.len()]);
 

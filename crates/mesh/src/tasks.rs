@@ -16,7 +16,7 @@ pub(crate) struct Tasks {
 }
 
 impl Tasks {
-    /// Of the runtime in which this is called.
+    /// Creates a set of tasks on the current runtime.
     pub(crate) fn here() -> Self {
         Self { tracker: TaskTracker::new(), runtime: Handle::current() }
     }

@@ -146,7 +146,7 @@ async fn the_bytes_of_a_lane_never_become_less() {
     let before = first.mesh.traffic();
     assert!(before.iter().all(|lane| lane.sent_bytes > 0), "{before:?}");
     first.mesh.set_peers(BTreeMap::new());
-    // What was begun with the peer is still counted.
+    // An upload that started before the peer was removed is still counted.
     send().await;
     let after = first.mesh.traffic();
     for (before, after) in before.iter().zip(&after) {
@@ -194,7 +194,7 @@ async fn credentials_and_secrets_change_live_and_no_request_fails() {
     assert!(calls.await.unwrap() > 0);
     assert!(first.mesh.links().iter().all(|link| link.connections == 1), "no link was dropped");
     wait_until("all links have moved", || first.mesh.links().iter().all(|link| link.successions > 0)).await;
-    // Who was not told of the new secret is refused now.
+    // A node that did not get the new secret is now refused.
     let outdated = cluster.node(3).await;
     outdated.mesh.set_peers(BTreeMap::from([(PEER, second.mesh.local_address().to_owned())]));
     wait_for_level(&outdated, "rejected", |level| matches!(level, PeerReachability::Rejected { .. })).await;
@@ -202,7 +202,7 @@ async fn credentials_and_secrets_change_live_and_no_request_fails() {
     assert!(why.contains("cluster secret"), "{why}");
 }
 
-/// What node 1 sees of node 2's certificate when it asks over each lane.
+/// Calls node 2 over each request lane, then returns how often each link has moved to a new connection.
 async fn asked(node: &Node) -> Vec<u64> {
     for lane in Lane::REQUEST_LANES {
         assert_eq!(node.mesh.call(PEER, lane, "echo", TIMEOUT).await.unwrap(), "echo");
@@ -274,7 +274,7 @@ async fn a_certificate_that_the_peer_refuses_costs_no_connection() {
     let mut parts = stranger.credentials(1).parts().clone();
     parts.trust.add(cluster.authority.certificate().clone()).unwrap();
     first.credentials.publish(Credentials::new(parts).unwrap());
-    // It tries, is refused, and goes on with what it has.
+    // Node 1 dials with the new certificate, is refused, and keeps its existing connections.
     let is_told = |link: &LinkStatus| link.last_error.as_ref().is_some_and(|text| text.contains("take over"));
     wait_until("a link tells of the refusal", || first.mesh.links().iter().any(is_told)).await;
     assert_eq!(asked(&first).await, [0, 0, 0]);

@@ -332,7 +332,7 @@ fn people_are_told_once_per_threshold() {
                     assert_eq!(warning.ports, ["cluster", "administration", "partners"]);
                     warned.push((warning.expiry.within_days, warning.expiry.is_expired));
                 }
-                // It has ended: the credential store looks for another one.
+                // The certificate has expired, so the credential store looks for another one.
                 Effect::Publish(_) if day >= 365 => core.on_published(Err("it has expired".to_owned()), at_day(day)),
                 other => panic!("{other:?}"),
             }

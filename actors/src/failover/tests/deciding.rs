@@ -22,7 +22,7 @@ struct Scene {
     beats: BTreeMap<NodeId, (Heartbeat, u64)>,
     fitness: Fitness,
     fails_back: bool,
-    /// Of the links of this node.
+    /// The round-trip time of this node's links.
     round_trip_us: Option<u64>,
 }
 
@@ -143,7 +143,7 @@ fn a_later_one_stands_when_the_next_is_dead_too_or_far_behind() {
 #[test]
 fn a_primary_that_was_started_again_is_not_the_process_that_is_gone() {
     let mut scene = Scene::new(3, 2);
-    // What it was: gone, and dialled again after a while only.
+    // The link still shows the old process as gone, because it is only redialled after a pause.
     scene.links.insert(2, GONE);
     let mut started = scene.beats[&NodeId(2)].0.clone();
     started.session = SessionId(2001);
@@ -295,7 +295,7 @@ fn a_primary_that_is_cut_off_declares_nobody_lost() {
 #[test]
 fn a_node_that_starts_is_heard_before_it_is_reached() {
     let mut scene = Scene::new(1, 1);
-    // It has joined and does not run yet: it was never heard, and nobody answers at its address.
+    // Node 3 has joined but is not running yet: it has sent no heartbeat, and nothing answers at its address.
     scene.links.remove(&3);
     scene.beats.remove(&NodeId(3));
     scene.cluster.lose(3);
@@ -355,7 +355,7 @@ fn a_primary_whose_workers_hang_or_whom_most_do_not_hear_hands_over() {
     let mut unheard = Scene::new(1, 1);
     let mut handed_over = Vec::new();
     for now_ms in (100..=2_300).step_by(100) {
-        // One that is deaf may be so by its own fault; two are not.
+        // A single peer that cannot hear the primary may be at fault itself; if two cannot, the primary is.
         unheard.beat(2, 100, (now_ms < 300).then_some(1), now_ms);
         unheard.beat(3, 100, None, now_ms);
         handed_over.extend(unheard.at(now_ms).into_iter().map(|effect| (now_ms, effect)));

@@ -20,7 +20,7 @@ pub(super) const THREADS: &str = "Cluster.ThreadPools.ThreadPool.GeneralMessageP
 pub(super) const THREADS_MIN: &str = "Cluster.ThreadPools.ThreadPool.GeneralMessageProcessing.minThreads";
 pub(super) const SIZING: &str = "Cluster.ThreadPools.ThreadPool.GeneralMessageProcessing.sizing";
 
-/// What the next run does before anything else.
+/// A fault injected at the start of the next run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Mishap {
     Panic,

@@ -167,7 +167,7 @@ fn leases_whose_answer_was_lost_are_found() {
     let (id, commands) = only_proposal(pool.decide(&cluster.view, at(10)));
     pool.on_answer(id, Err(ProposalError::Unknown { reason: String::new() }), at(20));
     assert!(handed(&pool.decide(&cluster.view, at(20))).is_empty());
-    // It takes effect late.
+    // The claim takes effect late.
     apply(&mut cluster, &commands);
     assert_eq!(handed(&pool.decide(&cluster.view, at(21))), [event], "in doubt the view is asked each time");
     cluster.upload(1, 30);
@@ -267,7 +267,7 @@ fn a_result_without_quorum_is_kept_and_proposed_again() {
     let effects = pool.decide(&cluster.view, at(80));
     assert!(matches!(effects[..], [Effect::DecideAfter(100)]), "the pause doubles: {effects:?}");
 
-    // It had taken effect after all: nothing is left to propose.
+    // The proposal took effect after all, so nothing is left to propose.
     apply(&mut cluster, &commands);
     assert!(pool.decide(&cluster.view, at(500)).is_empty());
     assert!(pool.is_drained());

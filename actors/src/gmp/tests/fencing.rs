@@ -43,7 +43,7 @@ struct World {
     /// Whether anything gets from one node to another.
     is_up: [[bool; 3]; 3],
     nodes: [Node; 3],
-    /// Of nodes 1 and 2: when the others gave their last sign of life, and whether the link stands.
+    /// The links of nodes 1 and 2: when each peer was last heard, and whether the link is connected.
     links: [[(u64, bool); 3]; 2],
     detectors: [FailoverCore; 2],
     contact: Contact,

@@ -87,7 +87,7 @@ impl BulkConnection {
     }
 }
 
-/// What a frame means that comes from a receiver in the middle of a stream.
+/// The error for a frame that the receiver sends in the middle of a stream.
 fn early_answer(frame: Frame) -> StreamError {
     match frame.kind {
         Kind::Refused => StreamError::Receiver(RefusedBody::decode(frame.body).into()),
@@ -95,7 +95,7 @@ fn early_answer(frame: Frame) -> StreamError {
     }
 }
 
-/// What a refusal in the middle of a stream of chunks means to its reader.
+/// The error that the reader gets for a refusal in the middle of a stream of chunks.
 pub(super) fn aborted(body: Bytes) -> StreamError {
     let refused = RefusedBody::decode(body);
     StreamError::Aborted(Refusal::new(refused.code, refused.text))

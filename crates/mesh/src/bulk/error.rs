@@ -20,9 +20,9 @@ pub enum StreamError {
     /// The end frame announces another length than came.
     #[error("{received_bytes} bytes came, {announced_bytes} were announced")]
     Short {
-        /// What came.
+        /// The number of bytes received.
         received_bytes: u64,
-        /// What the sender says it sent.
+        /// The number of bytes that the sender claims to have sent.
         announced_bytes: u64,
     },
     /// A frame that does not belong here.

@@ -42,7 +42,7 @@ struct Shared {
 struct Idle {
     connection: BulkConnection,
     since: Instant,
-    /// Of the credentials under which it was made; after a change a new connection is made instead.
+    /// The generation of the credentials that the connection was made with; after a change, a new connection is made instead.
     generation: u64,
 }
 

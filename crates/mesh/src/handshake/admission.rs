@@ -1,4 +1,4 @@
-//! What both sides of a handshake need: who we are, what we trust, what we know.
+//! The state that both sides of a handshake need: this node's identity, credentials and secrets, and the nodes to refuse.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
@@ -33,7 +33,7 @@ pub(crate) struct Admission {
     pub(crate) barred: watch::Sender<HashSet<NodeId>>,
     /// Programs of earlier releases are refused: they cannot read what the cluster stores and sends.
     pub(crate) oldest: Mutex<Release>,
-    /// Whose turn it is to follow a connection by a new one.
+    /// A single permit, so that this node replaces only one connection at a time.
     pub(crate) succession: Semaphore,
     /// Reasons that could not be told over the connection that they ended; bounded by nodes times lanes.
     untold_cuts: Mutex<HashMap<(NodeId, Lane), CutReason>>,
@@ -130,7 +130,7 @@ impl Admission {
         hello
     }
 
-    /// What to tell a peer that is refused, when it can still be told anything.
+    /// The refusal message for a rejected peer, if one can still be sent.
     pub(super) fn refusal(&self, error: &HandshakeError) -> Option<Message> {
         let code = error.refusal()?;
         let is_proof = code == RefusalCode::Proof;
@@ -164,7 +164,7 @@ impl Admission {
         Ok((PeerIdentity { node_id, role, lane, software_version }, previous_cut))
     }
 
-    /// What the TLS handshake told about the channel and the peer.
+    /// Extracts the channel binding and the peer's certificates from a completed TLS handshake.
     ///
     /// `own` was in force before the handshake began: if another one has been shown since, the connection is followed by a
     /// new one once too often, and never once too seldom.
@@ -191,7 +191,7 @@ impl Admission {
     }
 }
 
-/// What is known of a channel after TLS.
+/// The channel binding and the peer's certificates, as established by TLS.
 pub(super) struct Channel {
     pub(super) binding: ChannelBinding,
     pub(super) certificate_node: Option<NodeId>,

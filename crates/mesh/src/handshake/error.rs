@@ -31,7 +31,7 @@ impl fmt::Display for HandshakeStep {
     }
 }
 
-/// What a refusing side tells the refused one.
+/// The reason for a refused handshake, as sent to the other side.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum RefusalCode {
@@ -47,7 +47,7 @@ pub enum RefusalCode {
     Certificate,
     /// Too many connections; try again later.
     Busy,
-    /// What was sent is no hello.
+    /// The message received is not a valid hello.
     Malformed,
     /// The node is no longer a member.
     Barred,
@@ -116,7 +116,7 @@ pub enum HandshakeError {
     Lost {
         /// The step.
         step: HandshakeStep,
-        /// What the transport said.
+        /// The transport's error.
         source: io::Error,
     },
     /// TLS failed for another reason than certificates, such as bytes that are no TLS.
@@ -131,7 +131,7 @@ pub enum HandshakeError {
     /// The peer refused us after TLS.
     #[error("the peer refuses us: {0}")]
     RefusedByPeer(RefusalCode),
-    /// What came is not our protocol.
+    /// The bytes received are not the mesh protocol.
     #[error("the peer does not speak the protocol of the mesh")]
     NotMesh,
     /// A message beyond its limit.
@@ -162,7 +162,7 @@ pub enum HandshakeError {
         mismatch(.theirs, .ours)
     )]
     WrongSecret {
-        /// Who it says it is.
+        /// The node id that the peer claims.
         claimed: NodeId,
         /// Fingerprint of its secret, if it says it.
         theirs: String,
@@ -178,10 +178,10 @@ pub enum HandshakeError {
         /// Fingerprint of its secret.
         theirs: String,
     },
-    /// It belongs to another cluster.
+    /// The peer belongs to another cluster.
     #[error("node {claimed:?} belongs to another cluster")]
     WrongCluster {
-        /// Who it says it is.
+        /// The node id that the peer claims.
         claimed: NodeId,
     },
     /// The certificate is for another node than the one it says it is.
@@ -189,29 +189,29 @@ pub enum HandshakeError {
     CertificateOfAnotherNode {
         /// The node of the certificate.
         certificate: NodeId,
-        /// Who it says it is.
+        /// The node id that the peer claims.
         claimed: NodeId,
     },
     /// Another node answered than the one dialled.
     #[error("node {dialled:?} was dialled, node {answered:?} answered; check the address in the servers list")]
     AnotherNodeAnswered {
-        /// Whom we meant.
+        /// The node that we dialled.
         dialled: NodeId,
-        /// Who it is.
+        /// The node that answered.
         answered: NodeId,
     },
     /// The dialling peer meant another node than us.
     #[error("node {claimed:?} meant to reach node {meant:?}; check its servers list")]
     MeantForAnotherNode {
-        /// Who dialled.
+        /// The node that dialled us.
         claimed: NodeId,
-        /// Whom it meant.
+        /// The node that the peer meant to reach.
         meant: NodeId,
     },
-    /// It answered for another lane, or the dialler takes us for itself.
+    /// The peer answered for another lane, or claims our own node id.
     #[error("node {claimed:?} answered for another lane or role than asked")]
     OutOfPlace {
-        /// Who it says it is.
+        /// The node id that the peer claims.
         claimed: NodeId,
     },
     /// The cluster has finished an upgrade that the node has missed.
@@ -219,29 +219,29 @@ pub enum HandshakeError {
         "node {claimed:?} runs {version}, but the cluster uses the formats of {oldest}: install that release on it"
     )]
     OldRelease {
-        /// Who it is.
+        /// The peer's node id.
         claimed: NodeId,
         /// Its version.
         version: String,
         /// The oldest release that can take part.
         oldest: Release,
     },
-    /// It was removed from the cluster.
+    /// The peer was removed from the cluster.
     #[error("node {claimed:?} is no longer a member")]
     Barred {
-        /// Who it is.
+        /// The peer's node id.
         claimed: NodeId,
     },
     /// We have no room.
     #[error("too many connections; node {claimed:?} may try again later")]
     Busy {
-        /// Who it is.
+        /// The peer's node id.
         claimed: NodeId,
     },
 }
 
 impl HandshakeError {
-    /// What to tell the peer, when it can still be told anything.
+    /// The refusal code for the peer, if one can still be sent.
     pub(crate) fn refusal(&self) -> Option<RefusalCode> {
         match self {
             Self::Deadline { .. } | Self::Lost { .. } | Self::Tls(_) => None,

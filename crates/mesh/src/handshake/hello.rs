@@ -38,7 +38,7 @@ pub(crate) struct Hello {
     pub(crate) previous_cut: Option<CutReason>,
     /// One for each secret that the sender has in force.
     pub(crate) proofs: Vec<Proof>,
-    /// Of the sender's current secret, so that an error can name both secrets if they differ.
+    /// The fingerprint of the sender's current secret, so that an error can name both secrets if they differ.
     pub(crate) secret_fingerprint: String,
 }
 
@@ -76,14 +76,14 @@ pub(crate) type Proof = [u8; 32];
 /// The exporter's label; private use, as RFC 5705 asks.
 pub(crate) const EXPORTER_LABEL: &[u8] = b"EXPORTER-flotilla-mesh-proof-v1";
 
-/// Who sends the hello.
+/// The side that sends the hello.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Direction {
     FromDialler,
     FromAcceptor,
 }
 
-/// What is unique to one TLS channel and known to both its ends only.
+/// Keying material that is unique to one TLS channel and known only to its two ends.
 #[derive(Clone)]
 pub(crate) struct ChannelBinding(pub(crate) [u8; 32]);
 

@@ -17,7 +17,7 @@ pub(crate) struct Evidence<'a> {
     pub(crate) binding: &'a ChannelBinding,
     /// The node that the peer's certificate names, if it names one.
     pub(crate) certificate_node: Option<NodeId>,
-    /// Whom and which lane we dialled; `None` when we were dialled.
+    /// The node and lane that we dialled; `None` when we were dialled.
     pub(crate) dialled: Option<(NodeId, Lane)>,
 }
 

@@ -1,5 +1,5 @@
-//! Who may talk to us. After mutual TLS both sides prove that they know the cluster secret, bound to this very TLS
-//! channel, and are compared with whom they claim to be and whom we meant to reach.
+//! Peer authentication. After mutual TLS, both sides prove that they know the cluster secret, bound to this very TLS
+//! channel. Each side is then checked against the identity that it claims and the node that the dialler meant to reach.
 //!
 //! ```text
 //! dialler                         acceptor
@@ -27,7 +27,7 @@ mod message;
 #[cfg(test)]
 mod tests;
 
-/// What TLS takes at once, encrypted, before it waits for the connection: a batch of frames is one write then.
+/// The encrypted bytes that TLS buffers before it waits for the connection: enough to send a batch of frames in one write.
 const SEND_BYTES: usize = 256 << 10;
 
 pub(crate) use admission::{Admission, Admitted, PeerChain};

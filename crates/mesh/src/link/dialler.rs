@@ -24,7 +24,7 @@ use crate::network::Network;
 use crate::rpc::{ConnectionEnd, RequestClient};
 use crate::stats::{Stats, Traffic, wall_clock_ms};
 
-/// What happened to a link, for whoever derives the peer's health from it.
+/// A change of a link's state, from which the caller derives the peer's health.
 pub(crate) enum LinkEvent<'a> {
     Connected,
     Ended(&'a ConnectionEnd),
@@ -129,7 +129,7 @@ impl Link {
         while !stop.is_cancelled() {
             self.enter(LinkState::Connecting, None);
             let dialled = tokio::select! {
-                // Who stops needs no new connection.
+                // A link that is stopping needs no new connection.
                 biased;
                 () = stop.cancelled() => return,
                 dialled = dial(network, admission, &self.address, self.peer, self.lane) => dialled,
@@ -176,7 +176,7 @@ impl Link {
             let mut successor = pin!(self.successor(network, admission, terms, running.client.clone()));
             let admitted = loop {
                 tokio::select! {
-                    // What is rare and needs no budget goes before what may be ready at every poll.
+                    // Poll rare branches that need no task budget before those that may be ready at every poll.
                     biased;
                     end = &mut running.end => {
                         self.current.send_replace(None);
@@ -191,7 +191,7 @@ impl Link {
             self.current.send_replace(Some(next.client.clone()));
             self.succeeded();
             tracing::debug!(peer = self.peer.0, lane = ?self.lane, "a new connection has taken over");
-            // One that still retires is dropped: its calls are told so.
+            // An earlier connection that is still draining is dropped; its pending calls get an error.
             retiring =
                 Some(retire(std::mem::replace(&mut running, next), admission.limits.drain_timeout).boxed()).into();
         }
@@ -220,7 +220,7 @@ impl Link {
             () = terms.over(admission) => {}
         }
         loop {
-            // It is never closed. One connection of this node moves at a time.
+            // The semaphore is never closed. This node replaces one connection at a time.
             let turn = admission.succession.acquire().await;
             match dial(network, admission, &self.address, self.peer, self.lane).await {
                 Ok(admitted) => return admitted,

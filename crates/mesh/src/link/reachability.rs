@@ -1,4 +1,4 @@
-//! What a node knows of a peer's health from the liveness lane. Pure: events in, a level out.
+//! A peer's reachability, derived from the liveness lane. Pure: events in, a level out.
 //!
 //! A reset followed by a refused re-dial is evidence that the process is gone; silence is only a suspicion (a stopped
 //! process, a lost network). Both are told apart for the failure detector.
@@ -36,17 +36,17 @@ pub enum PeerReachability {
         /// Since when.
         since_ms: u64,
     },
-    /// It said goodbye.
+    /// The peer announced its shutdown.
     Farewell {
         /// Since when.
         since_ms: u64,
     },
-    /// It runs, and it or we refuse the handshake.
+    /// The peer is running, but one side refuses the handshake.
     Rejected {
         /// Since when.
         since_ms: u64,
     },
-    /// It runs, and refuses us as a former member.
+    /// The peer is running, but refuses us as a former member.
     Barred {
         /// Since when.
         since_ms: u64,

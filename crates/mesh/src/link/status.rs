@@ -5,7 +5,7 @@ use serde::Serialize;
 
 use crate::lane::Lane;
 
-/// What a link is doing.
+/// The connection state of a link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum LinkState {
@@ -26,7 +26,7 @@ pub struct LinkStatus {
     pub address: String,
     /// The lane.
     pub lane: Lane,
-    /// What the link is doing.
+    /// The link's connection state.
     pub state: LinkState,
     /// When it came into this state, milliseconds since the Unix epoch.
     pub since_ms: u64,

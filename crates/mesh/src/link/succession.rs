@@ -18,9 +18,9 @@ const AGE_PAUSE_MIN: Duration = Duration::from_millis(500);
 
 /// The certificates under which a connection was made.
 pub(super) struct Terms {
-    /// What this node has shown.
+    /// The fingerprint of the certificate that this node presented.
     own: Fingerprint,
-    /// What the peer has shown.
+    /// The certificates that the peer presented.
     chain: PeerChain,
     /// When the peer's certificate has become so old that it should have a new one by now.
     aged: tokio::time::Instant,

@@ -158,7 +158,7 @@ impl RequestClient {
             let mut writing = std::pin::pin!(writing);
             let traffic = first_of(read_answers(&mut reader, shared, stats), writing.as_mut().map(ConnectionEnd::from));
             let end = tokio::select! {
-                // What is rare and needs no budget goes before what may be ready at every poll.
+                // Poll rare branches that need no task budget before those that may be ready at every poll.
                 biased;
                 () = stop.cancelled() => ConnectionEnd::Stopped,
                 () = outstayed(admission, &admitted.chain) => ConnectionEnd::Cut(CutReason::Distrusted),

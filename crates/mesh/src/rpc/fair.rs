@@ -20,7 +20,7 @@ const POLLS_MAX: usize = 3;
 /// Nobody polls: a ring wakes the task.
 const WAITING: u8 = 0;
 const POLLED: u8 = 1;
-/// It rang while it was polled.
+/// A wake-up arrived while the task was being polled.
 const RUNG: u8 = 2;
 
 /// Wakes the task, unless it is being polled.

@@ -23,7 +23,7 @@ use crate::wire::refusal::{RefusedBody, RefusedClass};
 /// its successor. So an honest peer never meets a limit of twice its own.
 const SLACK: usize = 2;
 
-/// They run in the connection's own task: a task for each would wake another thread for what mostly waits for somebody else.
+/// The requests in progress. They run in the connection's own task: a task for each would wake another thread for work that mostly waits.
 pub(super) struct Jobs {
     context: Arc<JobContext>,
     running: FuturesUnordered<Abortable<BoxFuture<'static, u64>>>,
@@ -108,7 +108,7 @@ impl Jobs {
     /// Waits until all have ended, at most so long.
     pub(super) async fn drain(&mut self, timeout: Duration) {
         let all_ended = async { while self.running.next().await.is_some() {} };
-        // What is left is dropped with the set.
+        // Requests still running after the timeout are dropped with the set.
         let _ = tokio::time::timeout(timeout, all_ended).await;
     }
 }

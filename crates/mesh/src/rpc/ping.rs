@@ -24,7 +24,7 @@ const INTERVALS_WHILE_HEARD: u32 = 5;
 /// How a connection ended.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum ConnectionEnd {
-    /// It broke.
+    /// The connection broke.
     Lost(String),
     /// The peer said goodbye.
     CutByPeer(CutReason),
@@ -97,7 +97,7 @@ pub(crate) async fn keep_alive(outbox: &Outbox, limits: &LaneLimits, stats: &Sta
         if outbox.push_control(Frame::bare(Kind::Ping, stats.monotonic_us())).is_err() {
             return std::future::pending().await;
         }
-        // What this side hears are answers, so it has asked, and the other side has heard it as well.
+        // This side only receives answers, so any traffic proves that the peer has heard from this side as well.
         let half = limits.silence_timeout / 2;
         let is_heard = silent < half;
         // Two halves are the time in which silence would count: what is silent meanwhile is noticed as early as otherwise.

@@ -23,7 +23,7 @@ use crate::wire::reader::FrameReader;
 use crate::wire::refusal::{CutReason, RefusedBody, RefusedClass};
 use crate::wire::writer::write_all;
 
-/// What a served connection is given from outside.
+/// The request handler and the stop signals of a served connection.
 pub(crate) struct Serving {
     pub(crate) handler: Arc<dyn Handler>,
     /// The process stops: running requests are finished, new ones refused.
@@ -59,7 +59,7 @@ pub(crate) async fn serve(admitted: Admitted, admission: &Admission, serving: Se
         let traffic =
             first_of(read_requests(&mut reader, &mut jobs, &outbox), writing.as_mut().map(ConnectionEnd::from));
         let end = tokio::select! {
-            // What is rare and needs no budget goes before what may be ready at every poll.
+            // Poll rare branches that need no task budget before those that may be ready at every poll.
             biased;
             () = serving.stop.cancelled() => ConnectionEnd::Stopped,
             () = serving.over(admission.limits.drain_timeout) => ConnectionEnd::Cut(CutReason::Superseded),
@@ -107,7 +107,7 @@ async fn read_requests<R: AsyncRead + Unpin>(
 ) -> ConnectionEnd {
     loop {
         let frame = tokio::select! {
-            // What has ended makes room first. It cannot starve the reader: each request ends once.
+            // Finished requests free their slots first. This cannot starve the reader: each request ends only once.
             biased;
             () = jobs.one_ended() => continue,
             frame = reader.next() => frame,

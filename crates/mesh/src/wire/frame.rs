@@ -9,7 +9,7 @@ const DEADLINE_BYTES: usize = 4;
 /// The longest head: a request's.
 pub(crate) const HEAD_MAX_BYTES: usize = LENGTH_BYTES + KIND_AND_ID_BYTES + DEADLINE_BYTES;
 
-/// What a frame is.
+/// The type of a frame.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Kind {
     /// Asks; the id names the request, `deadline_ms` is the time left.

@@ -1,4 +1,4 @@
-//! What goes over a connection once it is admitted.
+//! The wire format of an admitted connection.
 
 pub(crate) mod frame;
 pub(crate) mod outbox;

@@ -53,7 +53,7 @@ pub(crate) enum PushError {
     Flooded,
 }
 
-/// What the writer should do.
+/// The writer's next job: frames to write, or the end of the connection.
 pub(crate) enum Batch {
     Frames(Vec<Outgoing>),
     /// Everything is written and nothing more will come.

@@ -14,10 +14,10 @@ pub enum CutReason {
     /// The process ends in order.
     #[error("the node shuts down")]
     ShuttingDown,
-    /// It did not take what was sent to it.
+    /// The peer did not read the data sent to it in time.
     #[error("too slow: it did not take what was sent to it in time")]
     SlowPeer,
-    /// It sent no sign of life.
+    /// The peer sent no sign of life.
     #[error("silent: no sign of life in time")]
     Silent,
     /// A frame beyond the limit of the lane.
@@ -26,13 +26,13 @@ pub enum CutReason {
     /// A frame that cannot be read or makes no sense here.
     #[error("it sent a frame that cannot be understood")]
     Malformed,
-    /// It kept asking beyond all limits.
+    /// The peer kept sending requests beyond all limits.
     #[error("it kept asking beyond its limits")]
     Flood,
     /// Its certificate is no longer trusted, or it was removed from the cluster.
     #[error("its certificate is not trusted any longer, or the node was removed")]
     Distrusted,
-    /// It opened a newer connection for the same lane.
+    /// The peer opened a newer connection for the same lane.
     #[error("replaced by a newer connection")]
     Superseded,
     /// A reason that a newer version gave.
@@ -73,14 +73,14 @@ impl CutReason {
 /// Longer texts are cut: they are for people.
 const TEXT_MAX_BYTES: usize = 1024;
 
-/// What a refusal says about the request.
+/// The class of a refusal: how far the request was processed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum RefusedClass {
     /// The handler looked at it and said no.
     Application,
-    /// It was not looked at.
+    /// The request was not processed.
     NotProcessed,
-    /// It was begun and did not come to an answer.
+    /// Processing started but produced no answer.
     Unknown,
 }
 

@@ -37,7 +37,7 @@ pub(super) fn connect(shared: &Arc<Shared>, ends: [&str; 2], over: CancellationT
     tokio::spawn(async move {
         let _over = over.clone().drop_guard();
         tokio::select! {
-            // What is on its way when a process dies is lost.
+            // Data in flight is lost when a process dies.
             biased;
             () = over.cancelled() => {}
             _ = async { tokio::join!(forth.run(), back.run()) } => {}

@@ -42,7 +42,7 @@ struct Shared {
 
 #[derive(Default)]
 struct Table {
-    /// Whose host an address is on, whether something listens there or not.
+    /// The host of each address, whether or not anything listens there.
     hosts: BTreeMap<String, String>,
     listeners: BTreeMap<String, Entry>,
     connections: Vec<Connection>,

@@ -1,4 +1,4 @@
-//! What the network in memory does to data on its way: delays, stalls, cuts.
+//! The faults that the in-memory network applies to data in flight: delays, stalls, cuts.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -6,7 +6,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
-/// What a lost packet costs: the sender's kernel repeats it after so long (Linux's minimum).
+/// The delay caused by a lost packet: the sender's kernel retransmits it after this time (Linux's minimum).
 const RETRANSMISSION_TIMEOUT: Duration = Duration::from_millis(200);
 
 /// How bad the network is, between any two nodes.
