@@ -8,7 +8,7 @@ use flotilla_model::NodeId;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
-/// What the followers of this node wait for.
+/// The log entries that this node's followers are waiting for.
 #[derive(Default)]
 pub(crate) struct Awaited {
     peers: Mutex<HashMap<NodeId, Waiting>>,
@@ -60,7 +60,7 @@ impl Awaited {
 }
 
 impl ForwardedBatch {
-    /// It was applied here, at `index`.
+    /// Records that the batch was applied on this node, at `index`.
     pub(crate) fn applied(&self, index: u64) {
         self.awaited.entry(self.peer, index);
     }
@@ -101,7 +101,7 @@ mod tests {
         drop(batch);
         assert!(waits(sender, 100) && !waits(sender, 101) && !waits(idle, 0));
 
-        // It waits already when the entry becomes known.
+        // The wait has already begun when the entry becomes known.
         let later = timeout(Duration::from_secs(1), awaited.beyond(reader, 7));
         let (woken, ()) = tokio::join!(later, async { awaited.entry(reader, 8) });
         woken.unwrap();

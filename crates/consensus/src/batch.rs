@@ -34,7 +34,7 @@ pub enum BatchError {
     /// Not what the encoding allows.
     #[error("malformed batch")]
     Malformed(#[from] postcard::Error),
-    /// What a person's command has within it is of a later version.
+    /// A command nested in a user's command comes from a later version.
     #[error("the batch contains a nested command unknown to this version: update this node")]
     Unreadable,
     /// Something follows the last command.

@@ -18,7 +18,7 @@ const TERM: u64 = 0;
 /// Why the directory could not be filled.
 #[derive(Debug, thiserror::Error)]
 pub enum BeginError {
-    /// It holds the state of a node.
+    /// The directory already holds a node's state.
     #[error("the directory of the log is not empty")]
     NotEmpty,
     /// The state could not be written.

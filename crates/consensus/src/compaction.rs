@@ -25,7 +25,7 @@ const HURRY_FACTOR: u64 = 4;
 /// Raft drops an order while it takes another snapshot for unfinished: it is given again after this.
 const ORDER_PAUSE: Duration = Duration::from_millis(100);
 
-/// What was applied since the last snapshot, or since the start.
+/// Entries and bytes applied, and time elapsed, since the last snapshot or since the start.
 #[derive(Clone, Copy)]
 struct Since {
     entries: u64,

@@ -127,7 +127,7 @@ impl Consensus {
         self.inner.payloads.bytes()
     }
 
-    /// What this node is, and how far.
+    /// This node's role and its progress through the log.
     pub fn status(&self) -> Status {
         let inner = &self.inner;
         status::status(&inner.raft, !inner.right.is_full(), inner.log.syncs(), inner.log.failure())

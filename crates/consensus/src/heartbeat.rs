@@ -26,7 +26,7 @@ pub(crate) async fn beat(raft: Raft, period: Duration) {
                 ticks.tick().await;
                 raft.trigger().heartbeat().await.is_ok()
             }
-            // Whoever follows has nothing to say.
+            // Only the leader sends heartbeats.
             _ => metrics.changed().await.is_ok(),
         };
         if !goes_on {

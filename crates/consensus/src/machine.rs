@@ -29,7 +29,7 @@ pub struct Checkpoint {
     pub digest: u64,
 }
 
-/// What the commands of one entry answered, in their order.
+/// The results of one entry's commands, in command order.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(crate) struct BatchReply {
     pub(crate) index: u64,
@@ -66,7 +66,7 @@ impl Machine {
         Self { state, applied: self.applied, membership: self.membership.clone(), ..Self::default() }
     }
 
-    /// What a snapshot of this state is about.
+    /// The metadata for a snapshot of this state: last applied entry and membership.
     pub(crate) fn meta(&self) -> SnapshotMeta {
         SnapshotMeta { last_log_id: self.applied, last_membership: self.membership.clone() }
     }

@@ -23,7 +23,7 @@ pub enum MembershipError {
     /// Only the primary can.
     #[error("this node is not the primary")]
     NotPrimary {
-        /// Who is, if known.
+        /// The current primary, if known.
         primary: Option<NodeId>,
     },
     /// Another change is not finished.
@@ -44,7 +44,7 @@ pub enum MembershipError {
     /// The node has been initialized, or has joined a cluster.
     #[error("this node belongs to a cluster already")]
     AlreadyInitialized,
-    /// It may or may not have happened.
+    /// The membership change may or may not have taken effect.
     #[error("it is not known whether the members were changed")]
     Unknown,
     /// This node is shutting down, or has stopped taking part.

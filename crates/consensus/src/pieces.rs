@@ -81,7 +81,7 @@ impl fmt::Debug for Pieces {
 /// Puts pieces together.
 pub(crate) struct Gathering {
     pieces: Vec<Bytes>,
-    /// What was copied since the last piece.
+    /// Bytes copied since the last piece.
     copied: Vec<u8>,
 }
 

@@ -28,7 +28,7 @@ pub enum ReplaceError {
     Behind {
         /// Where the new state was taken.
         index: u64,
-        /// What this node has applied.
+        /// The last index that this node has applied.
         applied: u64,
     },
     /// This node ends.

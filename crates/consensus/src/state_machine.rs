@@ -30,7 +30,7 @@ const ENTRIES_PER_VIEW: usize = 64;
 /// A snapshot that found no room is tried again after this: each try takes room from the log for a while.
 const FULL_PAUSE: Duration = Duration::from_secs(60);
 
-/// What the state machine shows to the rest of the crate.
+/// The view and counters that the state machine publishes to the rest of the crate.
 pub(crate) struct Published {
     view: watch::Sender<Arc<View>>,
     checkpoints: Mutex<Vec<Checkpoint>>,
@@ -98,7 +98,7 @@ impl Published {
         (self.log_entries.load(Ordering::Relaxed), self.log_bytes.load(Ordering::Relaxed))
     }
 
-    /// What the last snapshot cost to write.
+    /// The size of the last snapshot's file: a measure of the cost of writing one.
     pub(crate) fn snapshot_bytes(&self) -> u64 {
         self.snapshot_bytes.load(Ordering::Relaxed)
     }
@@ -127,7 +127,7 @@ impl Published {
         self.log_bytes.fetch_add(bytes as u64, Ordering::Relaxed);
     }
 
-    /// What is applied now is in a snapshot, or will be.
+    /// Resets the counters: everything applied so far is in a snapshot, or will be.
     fn count_from_zero(&self) {
         *self.snapshot_ordered.lock() = None;
         self.log_entries.store(0, Ordering::Relaxed);

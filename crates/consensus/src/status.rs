@@ -1,4 +1,4 @@
-//! What a node shows of itself.
+//! The consensus status that a node reports.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::types::{PeerAddress, Raft, TypeConfig};
 
-/// What a node is in the cluster.
+/// A node's role in the cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Role {
@@ -40,7 +40,7 @@ pub struct PeerProgress {
 pub struct Status {
     /// This node.
     pub node: NodeId,
-    /// What it is.
+    /// This node's role.
     pub role: Role,
     /// Raft's term.
     pub term: u64,
@@ -66,7 +66,7 @@ pub struct Status {
     pub learners: BTreeMap<NodeId, PeerAddress>,
     /// The voters at the end of a change that is under way. Until then `voters` are the old and the new ones together.
     pub next_voters: Option<Vec<NodeId>>,
-    /// It started from a copy of its data, or with none, and has not caught up with a primary yet: until then it has no vote.
+    /// The node started from a copy of its data, or with none, and has not caught up with a primary yet; until then it has no vote.
     pub is_restored: bool,
     /// How many times the log was synced since the start.
     pub log_syncs: u64,

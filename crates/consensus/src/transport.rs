@@ -21,13 +21,13 @@ pub enum TransportError {
     /// The peer certainly did not get the request: refused, reset before it was sent, no such peer.
     #[error("node cannot be reached: {reason}")]
     Unreachable {
-        /// What happened.
+        /// The cause of the failure.
         reason: String,
     },
     /// The peer may have got the request, and may have acted on it: no answer in time, connection lost meanwhile.
     #[error("no answer from node: {reason}")]
     Unknown {
-        /// What happened.
+        /// The cause of the failure.
         reason: String,
     },
 }

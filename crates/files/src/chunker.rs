@@ -47,7 +47,7 @@ impl Chunker {
         Some(buffer.freeze())
     }
 
-    /// What waits for the rest of its chunk.
+    /// The bytes buffered for the chunk that is still being filled.
     pub(crate) fn filling(&self) -> &[u8] {
         self.filling.as_ref().map_or(&[], |(buffer, _)| buffer.filled())
     }

@@ -1,4 +1,4 @@
-//! What can go wrong, by operation. Causes are shared, because one failed sync fails many blobs.
+//! Error types, by operation. Causes are shared, because one failed sync fails many blobs.
 
 use std::{io, sync::Arc};
 

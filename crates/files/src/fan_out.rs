@@ -15,7 +15,7 @@ use tokio::{
 
 use crate::{BlobDigest, ChunkStream, FilesConfig, ReplicaError, Replicator, Seal, StreamError};
 
-/// What goes to one node. The end is said: a channel that closes without it means that the upload was given up.
+/// A message to one target node. The end is explicit: a channel that closes without `End` means that the upload was abandoned.
 #[derive(Clone)]
 enum Piece {
     Chunk(Bytes),
@@ -98,7 +98,7 @@ impl Target {
         let result = match &self.failure {
             Some(ReplicaError::Stalled) => Err(ReplicaError::Stalled),
             failure => match timeout(limit, &mut self.sending).await {
-                // It answered before it had all bytes.
+                // The node answered before it had received all bytes.
                 Ok(Ok(Ok(_))) if failure.is_some() => Err(ReplicaError::Mismatch),
                 Ok(Ok(result)) => result,
                 Ok(Err(_)) => Err(ReplicaError::Unreachable("the sending task ended".into())),

@@ -14,7 +14,7 @@ pub trait DiskGate: Send + Sync + 'static {
     /// Called before the operation; an error replaces it.
     fn before(&self, operation: DiskOperation, length_bytes: u64) -> io::Result<()>;
 
-    /// What counts as free, of what the disk says.
+    /// The free space to report, given the amount measured on the disk.
     fn free_bytes(&self, measured_bytes: u64) -> u64 {
         measured_bytes
     }

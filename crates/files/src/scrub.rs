@@ -52,8 +52,8 @@ pub(crate) async fn scrub(files: &Files, mut after: Option<BlobId>, limit_bytes:
     }
 }
 
-/// What the disk has lost it cannot give a second time either, as from a bad sector. Other failures, such as too many open files,
-/// say nothing of the blob.
+/// Verifies a blob, which counts as lost only if a second read fails too, as with a bad sector. Other failures, such as too many open
+/// files, do not indicate damage to the blob.
 async fn verify(files: &Files, blob: BlobId) -> Result<BlobDigest, StoreError> {
     let pace = Some(&*files.background);
     match files.store.verify_at(blob, pace).await {

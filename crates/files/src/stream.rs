@@ -12,7 +12,7 @@ use crate::StreamError;
 /// Chunks of one blob in order. The end without an error means that all bytes came; an error means that they did not.
 pub type ChunkStream = Pin<Box<dyn Stream<Item = Result<Bytes, StreamError>> + Send>>;
 
-/// What a blob holds, computed over bytes that are synced.
+/// A blob's SHA-256 and length, computed over synced bytes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BlobDigest {
     pub sha256: Sha256,

@@ -140,7 +140,7 @@ impl Outlet<'_> {
         let mut source = std::pin::pin!(source);
         let mut chunker = Chunker::new(self.files.store.buffers().clone());
         let mut length = 0;
-        // Of the chunk that is being filled, what the nodes have already.
+        // Bytes of the chunk being filled that were already sent to the nodes.
         let mut ahead = 0;
         let mut ticks = interval_at(Instant::now() + CHUNK_PATIENCE, CHUNK_PATIENCE);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);

@@ -1,4 +1,4 @@
-//! What one event costs in the state machine: published, claimed and completed in batches, as the log brings them.
+//! Measures the state machine's cost per event: published, claimed and completed in batches, as the log delivers them.
 //!
 //! `cargo run --release -p flotilla-model --example queue -- --backlog 1000000`
 #![expect(clippy::print_stdout, clippy::unwrap_used, reason = "a measurement for a terminal")]

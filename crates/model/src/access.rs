@@ -19,7 +19,7 @@ pub struct ApiToken {
     /// The token ends with this administrator, or when their role no longer includes the token's.
     pub owner: AccountName,
     pub role: AdministratorRole,
-    /// What it is for, in words.
+    /// The token's purpose, as free text.
     pub description: String,
     /// The owner, or `local`.
     pub created_by: String,
@@ -41,11 +41,11 @@ pub(crate) const CERTIFICATES_MAX: usize = 20;
 /// has issued it.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct AdministratorCertificate {
-    /// It ends with this administrator.
+    /// The certificate is removed together with this administrator.
     pub owner: AccountName,
     /// As the certificate says it: for people.
     pub subject: String,
-    /// What it is for, in words.
+    /// The certificate's purpose, as free text.
     pub description: String,
     pub not_before_ms: u64,
     pub not_after_ms: u64,

@@ -24,7 +24,7 @@ pub struct AcmeExternalAccount {
     pub key: Sealed,
 }
 
-/// What people set.
+/// The settings that an administrator chooses for an ACME certificate.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct AcmeSettings {
     /// The CA's directory.
@@ -37,7 +37,7 @@ pub struct AcmeSettings {
     pub external_account: Option<AcmeExternalAccount>,
 }
 
-/// What the CA is answered about a name.
+/// The response to the CA's challenge for one name.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct AcmeAnswer {
     pub name: String,
@@ -90,7 +90,7 @@ pub struct AcmeCertificate {
     pub is_renewal_asked: bool,
 }
 
-/// What [`crate::Command::ChangeAcmeCertificate`] does. Persisted: variants are only added, at the end.
+/// The change made by [`crate::Command::ChangeAcmeCertificate`]. Persisted: variants are only added, at the end.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum AcmeChange {
     /// People ask for a certificate, or for another one.

@@ -76,7 +76,7 @@ pub struct AuditRecord {
     pub origin: Origin,
     /// `noun.verb`, such as `parameter.set`.
     pub operation: String,
-    /// What it was done to: a name, an id.
+    /// The target of the operation: a name or an id.
     pub subject: String,
     /// How the subject stood before; `None`: it was not there. Without secrets.
     pub before: Option<String>,

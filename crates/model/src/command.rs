@@ -27,14 +27,14 @@ use crate::trust::CertificateRecord;
 use crate::upload::UploadId;
 use crate::work::WorkResult;
 
-/// What must hold of the old file when a new one takes its name.
+/// The condition that an existing file must meet when a new file takes its name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum PutCondition {
     Any,
     MustNotExist,
     MustExist,
     MustMatch(Sha256),
-    /// It never takes the name: an upload that is a piece of a larger one.
+    /// The upload never takes the name: it is a piece of a larger upload.
     Never,
 }
 
@@ -45,7 +45,7 @@ pub enum ResolveAnswer {
     DoItAgain,
 }
 
-/// What a person does with events that wait.
+/// An operator's action on waiting events.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum EventAction {
     /// A dead event, or one that waits for its next try, goes on from its failed step; with a route, that one is run
@@ -387,7 +387,7 @@ pub enum Command {
     OpenLoginSession {
         id: LoginSessionId,
         administrator: AccountName,
-        /// Of the row with which the password was compared.
+        /// The version of the administrator row against which the password was checked.
         administrator_version: u64,
         expires_ms: u64,
         remote: String,
@@ -436,11 +436,11 @@ pub enum Command {
     },
     /// Within `Attributed`: carried out only if nothing was carried out under this key before.
     Once {
-        /// Of who asks, for what, and the key that they gave.
+        /// Hash of the caller, the operation and the caller's idempotency key.
         key: Sha256,
-        /// Of all that they ask for.
+        /// Hash of the whole request.
         request: Sha256,
-        /// What they are answered, also when they ask again.
+        /// The response to the caller, returned again if the request is repeated.
         answer: Sealed,
         command: EncodedCommand,
     },
@@ -456,7 +456,7 @@ pub enum Command {
         node: NodeId,
         now_ms: u64,
     },
-    /// Whoever shows this certificate is the administrator.
+    /// Registers a client certificate that authenticates its holder as the administrator.
     AddAdministratorCertificate {
         administrator: AccountName,
         fingerprint: Sha256,
@@ -484,7 +484,7 @@ pub enum Command {
         account: AccountName,
         id: UploadId,
         path: FilePath,
-        /// Of the whole file.
+        /// The length of the whole file.
         length: u64,
         sha256: Option<Sha256>,
         condition: PutCondition,
@@ -511,7 +511,7 @@ pub enum Command {
         id: UploadId,
         file: EncodedCommand,
     },
-    /// What has come is not wanted any more.
+    /// Abandons an upload and discards the parts received so far.
     CancelUpload {
         account: AccountName,
         id: UploadId,
@@ -520,7 +520,7 @@ pub enum Command {
     OpenPartnerSession {
         id: LoginSessionId,
         account: AccountName,
-        /// Of the row with which the password was compared.
+        /// The version of the account row against which the password was checked.
         account_version: u64,
         expires_ms: u64,
         remote: String,
@@ -535,7 +535,7 @@ pub enum Command {
         account_created_ms: u64,
         file: EncodedCommand,
     },
-    /// Of a certificate from a CA that speaks ACME: what people want, or what came of it.
+    /// Changes an ACME certificate: an administrator's request, or the progress or result of an order.
     ChangeAcmeCertificate {
         alias: String,
         change: AcmeChange,
@@ -543,7 +543,7 @@ pub enum Command {
     },
     /// `FileStored` within, with what it has no place for.
     StoreFile {
-        /// Of the account that is meant: another one of its name gets nothing.
+        /// The creation time of the intended account: another account with the same name does not get the file.
         account_created_ms: Option<u64>,
         /// When the client has last changed the file.
         client_modified_ms: Option<u64>,
@@ -574,11 +574,11 @@ pub enum Command {
         from: FilePath,
         to: FilePath,
         replaces: Replaces,
-        /// Of a folder: not what is below it.
+        /// For a folder: copy it without its contents.
         is_shallow: bool,
         now_ms: u64,
     },
-    /// What a client notes on a file or folder.
+    /// Sets a client's properties and modification time on a file or folder.
     ChangeProperties {
         account: AccountName,
         /// Empty for the top folder.
@@ -719,7 +719,7 @@ pub enum Command {
     },
 }
 
-/// What a file or folder may take the place of.
+/// The kinds of existing entry that a file or folder may replace.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Replaces {
     Nothing,

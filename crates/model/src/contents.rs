@@ -177,7 +177,7 @@ impl Deref for Contents {
     }
 }
 
-/// What is asked of the copies of a content.
+/// The replication requirement for a file's contents.
 struct Wanted {
     /// Full members that run and stay: nobody knows whether a node that is down comes back with its copies.
     running: Vec<NodeId>,
@@ -227,7 +227,7 @@ impl State {
         let runs = |node: &NodeId| self.members.get(node).is_some_and(Member::is_up);
         self.blobs.count(|holders| {
             if !holders.contains(&leaving) {
-                // What was lost with other nodes cannot be copied, and is no reason to keep this one.
+                // Contents lost with other nodes cannot be copied, and are no reason to keep this node.
                 return wanted.is_short(holders) && holders.iter().any(runs);
             }
             // Nodes that are down keep the others from making a further copy, so this one is still needed for its own.

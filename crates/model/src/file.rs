@@ -36,8 +36,8 @@ impl FileRecord {
     }
 }
 
-/// What clients have noted on a file or a folder, by name. The state does not look into it. `None` and an empty map are the same, and only the
-/// former is stored.
+/// Properties that clients have set on a file or a folder, by name. The state does not interpret them. `None` and an empty map are
+/// equivalent, and only the former is stored.
 pub type Properties = Option<Arc<BTreeMap<String, String>>>;
 
 /// Contents, and who holds a whole, synced copy of them.
@@ -51,7 +51,7 @@ pub struct BlobRecord {
     pub references: u32,
 }
 
-/// What an account or a folder takes up.
+/// The storage used by an account or a folder.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Usage {
     pub bytes: u64,

@@ -27,7 +27,7 @@ pub struct Release {
     pub minor: u32,
 }
 
-/// What only nodes of some release on can read.
+/// A feature whose data only nodes of a certain release or later can read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Feature {
     /// [`Command::ChangeAcmeCertificate`], and its table.
@@ -105,7 +105,7 @@ impl Release {
             .unwrap_or(Self::OLDEST)
     }
 
-    /// Of a version such as `0.2.1`, or of a release as it is shown.
+    /// Parses a version such as `0.2.1`, or a release as it is displayed.
     pub fn parse(version: &str) -> Option<Self> {
         let mut numbers = version.split('.');
         let mut number = || numbers.next()?.parse().ok();

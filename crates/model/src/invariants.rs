@@ -1,4 +1,4 @@
-//! What holds between any two commands. Checked after every command in tests and in the simulation.
+//! Invariants that hold between any two commands. Checked after every command in tests and in the simulation.
 
 use std::collections::BTreeMap;
 
@@ -251,7 +251,7 @@ impl State {
         ensure(ended == totals.events_published, || "events were lost or doubled".to_owned())
     }
 
-    /// Of an ordering key, the first event alone may move.
+    /// Among the events with one ordering key, all but the first must be blocked.
     fn check_order(&self, event: &EventRecord) -> Result<(), Violation> {
         let Some(key) = event.ordering_key() else { return Ok(()) };
         let is_first = self.queue.of_key(&event.account, key).next() == Some(event.id);

@@ -21,7 +21,7 @@ pub enum EventEnd {
     Cancelled,
 }
 
-/// What events of one publisher and kind have in common.
+/// The header shared by journal entries of one publisher and kind.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct JournalHeader {
     pub kind: KindName,
@@ -107,7 +107,7 @@ impl Journal {
         self.entries.is_empty()
     }
 
-    /// What the entries take up.
+    /// The size of the entries, as counted against the journal's bound.
     pub fn bytes(&self) -> u64 {
         self.bytes
     }
@@ -135,7 +135,7 @@ impl Journal {
         self.entries.digest()
     }
 
-    /// What [`Journal::digest`] must be.
+    /// Computes from scratch the value that [`Journal::digest`] must have.
     pub(crate) fn recomputed_digest(&self) -> u64 {
         self.entries.recomputed_digest()
     }

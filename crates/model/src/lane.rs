@@ -12,7 +12,7 @@ use crate::state::State;
 
 /// Most lanes of a cluster: one for each account, and those that routes name.
 pub(crate) const MAX_LANES: usize = 100_000;
-/// What one event adds to the pass of a lane of weight 1. Divided by the largest weight it still tells lanes apart.
+/// The amount that one event adds to the pass of a lane of weight 1. Divided by the largest weight it still tells lanes apart.
 const STRIDE: u64 = 1 << 20;
 
 /// Events of one lane since it was made.
@@ -49,7 +49,7 @@ impl Lane {
         u64::from(self.weight) << 1 | u64::from(self.is_paused)
     }
 
-    /// What one event of it costs.
+    /// The amount that one event adds to this lane's pass.
     pub(crate) fn stride(&self) -> u64 {
         STRIDE / u64::from(self.weight.clamp(1, Self::MAX_WEIGHT))
     }

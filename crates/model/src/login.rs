@@ -46,7 +46,7 @@ pub struct LoginSession {
     pub has_second_factor: bool,
 }
 
-/// What failed of late for one administrator.
+/// The recent failed logins of one administrator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct LoginFailures {
     pub count: u32,
@@ -70,8 +70,8 @@ pub struct SecondFactor {
     pub recovery_codes: Vec<Sha256>,
 }
 
-/// What was shown beside the password. That a code is right is found out by the node that is asked, which can open the secret; that
-/// it was not used before is found out here.
+/// The second factor presented with the password. The node that receives the login can decrypt the secret, so it checks that the code
+/// is correct; the state machine checks that the code was not used before.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum FactorProof {
     /// The code of this time step.

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::ids::{NodeId, SessionId};
 
-/// What the cluster is, once for all.
+/// The cluster's identity, set once at creation.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Cluster {
     /// Random, drawn by `init`. 0 until the cluster was created.
@@ -13,7 +13,7 @@ pub struct Cluster {
     pub created_ms: u64,
 }
 
-/// What a member does.
+/// A member's role in the cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum MemberRole {

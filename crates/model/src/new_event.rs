@@ -1,4 +1,4 @@
-//! What an application publishes.
+//! Events as an application submits them for publication.
 
 use serde::{Deserialize, Serialize};
 

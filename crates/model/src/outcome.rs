@@ -1,4 +1,4 @@
-//! What a command answers.
+//! The results of commands: outcomes and rejections.
 
 use serde::{Deserialize, Serialize};
 
@@ -56,11 +56,11 @@ pub enum Outcome {
     },
 }
 
-/// What became of one event that an application published.
+/// The result of publishing one of an application's events.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Publication {
     New(EventId),
-    /// It was published before under its idempotency key.
+    /// The event was already published under its idempotency key.
     Again(EventId),
     Refused(Rejection),
 }

@@ -49,7 +49,7 @@ impl PartnerSessions {
         self.by_account.range(all).map(|(_, id)| *id).collect()
     }
 
-    /// Those that have ended by then.
+    /// The sessions that have expired by `at_ms`.
     pub(crate) fn ended(&self, at_ms: u64) -> Vec<LoginSessionId> {
         self.by_end.iter().take_while(|(end_ms, _)| *end_ms <= at_ms).map(|(_, id)| *id).collect()
     }

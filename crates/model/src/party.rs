@@ -68,7 +68,7 @@ impl fmt::Debug for Account {
     }
 }
 
-/// What an administrator may do.
+/// The role that determines an administrator's permissions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum AdministratorRole {
@@ -250,7 +250,7 @@ impl Step {
     }
 }
 
-/// What is done with each file that an account sends, or with its events of a kind, in order.
+/// The steps run, in order, for each file that an account sends, or for its events of one kind.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Route {
     pub steps: Vec<Step>,
@@ -258,7 +258,7 @@ pub struct Route {
     pub version: u64,
     /// Where its events queue; `None`: in their account's lane.
     pub lane: Option<LaneName>,
-    /// Of events that bring none of their own.
+    /// The priority of events that do not specify their own.
     pub priority: Option<Priority>,
 }
 

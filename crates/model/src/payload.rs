@@ -59,7 +59,7 @@ impl Payload {
         Bytes::copy_from_slice(bytes).into()
     }
 
-    /// What `decode` reads on this thread from `bytes` is not copied: it keeps all of them in memory.
+    /// Runs `decode` so that payloads it reads from `bytes` on this thread are not copied: each keeps all of `bytes` in memory.
     pub fn sharing<T>(bytes: &Bytes, decode: impl FnOnce() -> T) -> T {
         SHARED.set(Some(bytes.clone()));
         let decoded = decode();

@@ -9,7 +9,7 @@ const NONE: u8 = u8::MAX;
 
 static PLANTED: AtomicU8 = AtomicU8::new(NONE);
 
-/// What is broken.
+/// A deliberate bug that a test can enable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PlantedBug {
     /// The log acknowledges what it has written and not synced.
@@ -18,7 +18,7 @@ pub enum PlantedBug {
     SkipQuorum,
     /// A result counts although its lease was lost and given to another worker.
     AcceptStaleLease,
-    /// What a former process says, or what is said of it, counts for the one that runs.
+    /// Commands from or about a node's former process are accepted for its current process.
     IgnoreSession,
 }
 

@@ -16,10 +16,10 @@ const REQUESTS_MAX: usize = 1000;
 /// Answers are short documents.
 const ANSWER_BYTES_MAX: usize = 16 * 1024;
 
-/// What was done under a key.
+/// A request that was carried out under an idempotency key, and its response.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct RememberedRequest {
-    /// Of what was asked for.
+    /// Hash of the request.
     pub request: Sha256,
     pub answer: Sealed,
     pub at_ms: u64,

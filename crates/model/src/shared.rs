@@ -1,4 +1,4 @@
-//! What many rows have in common, kept once for all of them: events come by the hundred, and each is to cost little.
+//! Values common to many rows, stored once for all of them: events arrive by the hundred, and each must be cheap.
 
 use std::collections::HashSet;
 use std::fmt;

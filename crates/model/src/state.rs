@@ -144,7 +144,7 @@ pub struct Totals {
     pub events_repeated: u64,
 }
 
-/// What is true in the cluster.
+/// The replicated state of the cluster.
 #[derive(Clone, Default)]
 pub struct State {
     pub(crate) header: Header,
@@ -161,7 +161,7 @@ pub struct State {
     pub events: EventTable<EventRecord>,
     pub transfers: Table<TransferId, Transfer>,
     pub lanes: Table<LaneId, Lane>,
-    /// What is done with applications' events.
+    /// Routes for applications' events, by account and kind pattern.
     pub kind_routes: Table<(AccountName, KindPattern), std::sync::Arc<Route>>,
     pub idempotency_keys: Table<(AccountName, EventKey), RememberedKey>,
     pub journal: Journal,
@@ -182,11 +182,11 @@ pub struct State {
     pub login_sessions: Table<LoginSessionId, LoginSession>,
     pub login_failures: Table<AccountName, LoginFailures>,
     pub second_factors: Table<AccountName, SecondFactor>,
-    /// What people have asked for under an idempotency key.
+    /// Administrators' requests that were carried out under an idempotency key.
     pub requests: Table<Sha256, RememberedRequest>,
     /// By their SHA-256.
     pub administrator_certificates: Table<Sha256, AdministratorCertificate>,
-    /// Of administrators who are delegates.
+    /// The delegation of each administrator who has the delegate role.
     pub delegations: Table<AccountName, Delegation>,
     /// Files that come in parts.
     pub uploads: Table<(AccountName, UploadId), PartialUpload>,
@@ -227,7 +227,7 @@ pub struct State {
     pub(crate) tally: Vec<(LaneId, LaneTotals)>,
     // Derived: rebuilt from the tables, never persisted, not in the digest (but for the lanes' turns in the queue).
     pub(crate) queue: Queue,
-    /// Of uploads in parts; without those that have none.
+    /// Bytes held in upload parts, by account; accounts without parts have no entry.
     pub(crate) partial_bytes: OrderedMap<AccountName, u64>,
     pub(crate) upload_expiries: OrderedSet<(u64, AccountName, UploadId)>,
     pub(crate) transfer_of_blob: OrderedMap<BlobId, TransferId>,
@@ -282,7 +282,7 @@ impl State {
         self.parameter(name, None).and_then(|row| row.value.parse().ok()).unwrap_or(fallback)
     }
 
-    /// Whom to promote: as the `servers` list says, witnesses after all others, since they hold no files.
+    /// The order in which nodes are promoted: that of the `servers` list, but with witnesses last, since they hold no files.
     pub fn promotion_order(&self) -> Vec<NodeId> {
         let is_full = |node: &&NodeId| self.members.get(node).is_some_and(Member::is_full);
         let (full, witnesses): (Vec<&NodeId>, Vec<&NodeId>) = self.header.servers.iter().partition(is_full);

@@ -1,4 +1,4 @@
-//! What the cluster knows of its nodes' certificates, which ones it refuses, and how the change of its secret stands.
+//! The cluster's records of its nodes' certificates, of revoked certificates, and of the rotation of its secret.
 
 use serde::{Deserialize, Serialize};
 
@@ -28,7 +28,7 @@ pub struct CertificateRecord {
 pub struct Revocation {
     /// In lower-case hexadecimal, without leading zeros.
     pub serial: String,
-    /// Whose certificate it was, for people.
+    /// The certificate's subject, for display.
     pub subject: String,
     pub reason: String,
     pub revoked_ms: u64,
@@ -39,9 +39,9 @@ pub struct Revocation {
 /// The change of the cluster secret: old and new are accepted until every member has the new one.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct SecretRotation {
-    /// Of the new secret.
+    /// The fingerprint of the new secret.
     pub fingerprint: String,
-    /// Of the secret under which the new one is sealed.
+    /// The fingerprint of the secret under which the new one is sealed.
     pub previous: String,
     /// The new secret; empty once the rotation is over.
     pub sealed: Sealed,

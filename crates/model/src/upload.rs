@@ -45,18 +45,18 @@ pub struct UploadPart {
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct PartialUpload {
     pub path: FilePath,
-    /// Of the whole file, or [`LENGTH_UNKNOWN`].
+    /// The length of the whole file, or [`LENGTH_UNKNOWN`].
     pub length: u64,
-    /// What the whole file must have, if its sender has said so.
+    /// The expected SHA-256 of the whole file, if the sender supplied one.
     pub sha256: Option<Sha256>,
-    /// What must hold of the file that has the name when this one takes it.
+    /// The condition that an existing file must meet when this upload takes its name.
     pub condition: PutCondition,
     pub created_ms: u64,
     /// By the log's time. Each part puts it off.
     pub expires_ms: u64,
     /// In the order of the file, without gaps.
     pub parts: Vec<UploadPart>,
-    /// Of the file, since it has appeared; then there are no parts.
+    /// The file's transfer, set once the file has appeared; the upload then has no parts.
     pub transfer: Option<TransferId>,
 }
 
@@ -66,7 +66,7 @@ impl PartialUpload {
         if self.transfer.is_some() { self.length } else { self.parts_bytes() }
     }
 
-    /// It never becomes a file by itself.
+    /// Whether the upload is a piece of a larger one, and so never becomes a file by itself.
     pub fn is_piece(&self) -> bool {
         self.condition == PutCondition::Never
     }
@@ -76,7 +76,7 @@ impl PartialUpload {
         self.offset() == self.length && !self.is_piece()
     }
 
-    /// What the parts take up now.
+    /// The current total size of the parts.
     pub fn parts_bytes(&self) -> u64 {
         self.parts.iter().map(|part| part.length).sum()
     }

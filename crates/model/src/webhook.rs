@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::party::{Sealed, Step};
 
-/// What few webhooks need. New options are added at the end.
+/// A rarely needed webhook setting. New options are added at the end.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum WebhookOption {
     /// Certificates in PEM that the receiver's certificate may be signed by, besides those that every webhook trusts.

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use crate::event::{EventRecord, Lease};
 use crate::ids::{EventId, NodeId, WorkerId};
 
-/// What a worker needs to run an event. Made from the event's row by the pool; shares it.
+/// The event and lease that a worker needs for a run. The pool builds it from the event's row, which it shares.
 #[derive(Clone, Debug)]
 pub struct WorkItem {
     pub event: Arc<EventRecord>,
@@ -27,7 +27,7 @@ pub struct StepReport {
     pub result: StepResult,
 }
 
-/// What came of a step.
+/// The outcome of a step.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum StepResult {
     Succeeded { detail: String },

@@ -22,10 +22,10 @@ const ZEROS_BYTES: u64 = 1 << 20;
 /// Where the calls of a disk are made.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Pace {
-    /// They block on a device and belong on threads of their own.
+    /// Disk calls block on a device, so they run on dedicated threads.
     Threads,
-    /// They return at once and are made in the task; one batch takes `latency` of the runtime's time. A simulation
-    /// has no threads, or it would not be deterministic.
+    /// Disk calls return immediately and run in the task; one batch takes `latency` of the runtime's time. A simulation
+    /// must not use threads, or it would not be deterministic.
     Inline {
         /// How long the batch takes.
         latency: Duration,

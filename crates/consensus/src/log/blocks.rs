@@ -19,7 +19,7 @@ pub(super) struct Blocks {
     bytes: Vec<u8>,
     /// Where `bytes` lie in the file.
     start: u64,
-    /// What the file holds, if that is known since it was begun.
+    /// Checksums of the file's sectors, if they have been tracked since the segment began.
     sectors: Option<Sectors>,
 }
 
@@ -39,7 +39,7 @@ impl Blocks {
         Self { bytes: self.bytes, start: 0, sectors: Some(sectors) }
     }
 
-    /// What the file holds, if that is known. Nothing is written to it any more.
+    /// Takes the checksums of the file's sectors, if known. Nothing is written to the file afterwards.
     pub(super) fn take_sectors(&mut self) -> Option<Sectors> {
         self.sectors.take()
     }

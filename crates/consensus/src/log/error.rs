@@ -1,4 +1,4 @@
-//! What can be wrong with a log on disk.
+//! Errors of the on-disk log.
 
 use std::io;
 
@@ -15,7 +15,7 @@ pub enum LogError {
         file: String,
         /// Where in it.
         offset: u64,
-        /// What is wrong there.
+        /// The kind of damage found there.
         reason: &'static str,
     },
     /// A file of the log is gone.
@@ -48,7 +48,7 @@ pub enum LogError {
     /// The operating system failed.
     #[error("cannot {action} {file}")]
     Io {
-        /// What was tried.
+        /// The operation that failed.
         action: &'static str,
         /// On which file.
         file: String,

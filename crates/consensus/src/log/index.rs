@@ -1,4 +1,4 @@
-//! What the log holds, in memory: where each entry lies on disk, and the recent entries themselves.
+//! The log's in-memory index: each entry's location on disk, and a cache of the recent entries.
 //!
 //! The cache is bounded by bytes, so that replication of the recent past needs no disk. An entry leaves it only after it
 //! was written; where it lies takes some forty bytes, and snapshots bound how many there are.
@@ -203,7 +203,7 @@ impl Index {
     }
 }
 
-/// What a cached entry is counted with.
+/// The number of bytes that an entry counts against the cache's limit.
 fn cost(entry: &Entry) -> usize {
     const OVERHEAD_BYTES: usize = 128;
     match &entry.payload {

@@ -1,4 +1,4 @@
-//! What the writer is asked to do, in the order of asking.
+//! Operations queued for the log writer, in the order they were requested.
 
 use std::io;
 

@@ -27,7 +27,7 @@ pub(super) struct ClosedSegment {
     pub(super) entries_end: u64,
     /// Held by whoever reads from it.
     pub(super) file: Weak<dyn DiskFile>,
-    /// What it holds, if this process has written all of it.
+    /// Checksums of the segment's sectors, if this process wrote the whole segment.
     pub(super) sectors: Option<Sectors>,
 }
 
@@ -137,7 +137,7 @@ fn drop_unused(disk: &dyn Disk, numbers: &mut Vec<u64>, manifest: Option<u64>) -
 
 fn check_complete(numbers: &[u64], manifest: Option<u64>) -> Result<(), LogError> {
     let missing = |number| LogError::MissingSegment { file: segment_name(number) };
-    // It is there as soon as the first segment holds anything.
+    // The manifest exists as soon as the first segment holds any data.
     if manifest.is_none() && numbers.iter().any(|number| *number > 1) {
         return Err(LogError::MissingSegment { file: MANIFEST_NAME.to_owned() });
     }
@@ -151,8 +151,8 @@ fn check_complete(numbers: &[u64], manifest: Option<u64>) -> Result<(), LogError
     }
 }
 
-/// What a segment is read into, for one after the other: the first touch of new pages costs more than reading. It begins at the
-/// border of a block, so that the page cache is not in the way.
+/// A read buffer reused for one segment after another: the first touch of new pages costs more than reading. The buffer is
+/// block-aligned, so that reads can bypass the page cache.
 #[derive(Default)]
 struct Memory(BytesMut);
 
@@ -330,13 +330,13 @@ impl SegmentReplay<'_> {
     }
 }
 
-/// What is known to be committed of the entries up to here. In logs of earlier builds the head of a segment may tell of a commit in
-/// the frame behind it; if a crash has cut that off, Raft does not start with it.
+/// The last entry known to be committed among those recovered so far. In logs of earlier builds, a segment's head may record a commit
+/// in the frame that follows it; if a crash has cut that frame off, Raft would refuse to start with that commit position.
 fn held_commit(before: Option<LogId>, committed: Option<LogId>, last: Option<LogId>) -> Option<LogId> {
     if committed <= last {
         return committed;
     }
-    // What one leader has written is committed up to there. An entry of an earlier one may have been about to be replaced.
+    // Entries of the same leader are committed up to `last`. An earlier leader's entry may have been about to be replaced.
     let same_leader = committed.map(|id| term_of(&id)) == last.map(|id| term_of(&id));
     if same_leader { last } else { before }
 }

@@ -1,4 +1,4 @@
-//! What each sector of a segment's file holds, as a checksum.
+//! A checksum for each sector of a segment file.
 //!
 //! A file that was used before is overwritten as it is: its old frames are no zeros, so a gap of zeros does not tell there what a
 //! crash has cut off. The head of such a segment says what every sector held before: one that still does was not written since.
@@ -21,7 +21,7 @@ const PIECE_BYTES: u64 = 1 << 20;
 pub(super) struct Sectors(Vec<u32>);
 
 impl Sectors {
-    /// Of a file of zeros.
+    /// The checksums of a file filled with zeros.
     pub(super) fn of_zeros(file_bytes: u64) -> Self {
         Self(vec![crc32fast::hash(&[0; SECTOR_BYTES]); file_bytes as usize / SECTOR_BYTES])
     }
@@ -31,7 +31,7 @@ impl Sectors {
         self.0.resize(file_bytes as usize / SECTOR_BYTES, crc32fast::hash(&[0; SECTOR_BYTES]));
     }
 
-    /// Of the first `length` bytes of a file.
+    /// Computes the checksums of the first `length` bytes of a file.
     pub(super) fn read(file: &dyn DiskFile, length: u64) -> io::Result<Self> {
         let mut sectors = Self(vec![0; length as usize / SECTOR_BYTES]);
         let mut memory = Aligned::default();

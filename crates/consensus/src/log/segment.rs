@@ -94,7 +94,7 @@ impl SegmentHeader {
         SEGMENT_HEADER_BYTES + Sectors::stored_bytes(self.sectors)
     }
 
-    /// What the file of this segment held before, if that was not zeros.
+    /// The sector checksums of this segment's file before it was reused; `None` if the file held zeros.
     pub(super) fn before(&self, bytes: &[u8], file: &str) -> Result<Option<Sectors>, LogError> {
         if self.sectors == 0 {
             return Ok(None);
@@ -119,7 +119,7 @@ pub(super) fn is_used(name: &str) -> bool {
     name.starts_with(USED_PREFIX)
 }
 
-/// What is known of a log besides its segments.
+/// Metadata about the log, stored outside its segments.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Manifest {
     /// The newest segment that may hold acknowledged records.
@@ -148,7 +148,7 @@ fn with_checksum(mut bytes: Vec<u8>) -> Vec<u8> {
 /// `None` when no log was ever begun.
 pub(super) fn read_manifest(disk: &dyn Disk) -> Result<Option<Manifest>, LogError> {
     let Some(manifest) = read_known(disk, MANIFEST_NAME)? else { return Ok(None) };
-    // It says nothing of segments that were begun since, by a release that does not write it.
+    // Ignore the end marker if a release that does not write it has begun newer segments since.
     let end = read_known(disk, END_NAME)?.filter(|end| end.newest == manifest.newest);
     Ok(Some(Manifest { frames: end.map_or(0, |end| end.frames).max(manifest.frames), ..manifest }))
 }

@@ -1,4 +1,4 @@
-//! What the writer, the readers and the store share.
+//! State shared by the writer, the readers and the store.
 
 use std::io;
 use std::sync::atomic::{AtomicU64, Ordering};

@@ -42,7 +42,7 @@ pub(super) enum Zeros {
 }
 
 impl Zeros {
-    /// What suits a log that took so many bytes in this time.
+    /// Chooses the zeroing method for a log that received `bytes` during `lasted`.
     pub(super) fn after(bytes: u64, lasted: Duration) -> Self {
         let is_slow = (bytes as f64) < WRITTEN_BELOW_BYTES_PER_S as f64 * lasted.as_secs_f64();
         if is_slow { Self::Written } else { Self::Promised }
@@ -52,7 +52,7 @@ impl Zeros {
 /// An old segment, renamed durably, that nobody reads.
 pub(super) struct Used {
     pub(super) name: String,
-    /// What it holds, if known.
+    /// Checksums of the file's sectors, if known.
     pub(super) sectors: Option<Sectors>,
 }
 
@@ -61,7 +61,7 @@ pub(super) struct Prepared {
     name: String,
     pub(super) file: Arc<dyn DiskFile>,
     pub(super) capacity: u64,
-    /// What it holds; `None`: zeros.
+    /// Checksums of the file's previous contents; `None` if it holds zeros.
     pub(super) before: Option<Sectors>,
 }
 

@@ -46,7 +46,7 @@ impl Ground<'_> {
         0
     }
 
-    /// Of a range within a sector.
+    /// Whether a range within one sector was never written: it holds zeros, or the sector still has its previous contents.
     fn is_unwritten(&self, start: usize, end: usize) -> bool {
         if self.bytes[start..end].iter().all(|byte| *byte == 0) {
             return true;

@@ -57,7 +57,7 @@ pub(super) struct Writer {
     is_closing: bool,
     /// When the open segment was begun, if by this process.
     begun: Option<Instant>,
-    /// What zeros suit the next segment.
+    /// The zeroing method for the next segment.
     zeros: Zeros,
     /// Between two segments: the memory for the next one.
     blocks: Blocks,
@@ -167,7 +167,7 @@ impl Writer {
         open.file.sync()?;
         self.shared.count_sync();
         let newest = open.number;
-        // What is written and synced now must be there at the next start.
+        // The manifest must name this segment, so that the next start requires the data that was just synced.
         if self.manifest.is_none_or(|manifest| manifest.newest != newest) {
             write_manifest(self.disk.as_ref(), newest)?;
             self.manifest = Some(Manifest { newest, frames: 0 });
@@ -240,7 +240,7 @@ impl Writer {
     /// Takes the next segment into use, with room for `size` bytes. Its head is written together with the first frame.
     fn begin_segment(&mut self, size: usize) -> io::Result<()> {
         let number = self.next_segment;
-        // What a file held before takes less than a hundredth of it.
+        // The checksums of a file's previous contents take less than a hundredth of its size.
         let needed = (size + HEAD_BYTES) as u64;
         let Prepared { file, capacity, before, .. } =
             self.spare.take(&segment_name(number), needed + needed / 64 + SEGMENT_HEADER_BYTES as u64)?;

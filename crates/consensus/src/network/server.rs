@@ -135,7 +135,7 @@ impl RaftServer {
     }
 }
 
-/// What a node says that may have forgotten what it acknowledged.
+/// The refusal sent by a node that may have lost data it had acknowledged.
 #[derive(Debug, thiserror::Error)]
 #[error("this node started from a copy of its data: it has no vote and asks the others first whom to follow")]
 struct NoVote;

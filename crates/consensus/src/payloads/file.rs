@@ -91,7 +91,7 @@ impl Ahead {
         let start = (offset - self.offset) as usize;
         buffer.copy_from_slice(&self.bytes.held(self.length as usize)[start..start + buffer.len()]);
         if end + BLOCK > fixed {
-            // Who reads in order goes on in another file.
+            // A sequential reader continues in another file, so release the buffer.
             *self = Self { offset: self.end(), ..Self::default() };
         }
         Ok(())
@@ -119,7 +119,7 @@ impl<'a> Spool<'a> {
         Ok(Self { reader, kept: Arc::new(DataFile::new(Arc::clone(&file), 0, total)), file, length: 0 })
     }
 
-    /// What was read lies there, at its place in the whole.
+    /// The spool file, which holds each byte read so far at its offset in the stream.
     pub(super) fn kept(&self) -> Arc<dyn PayloadFile> {
         Arc::clone(&self.kept) as Arc<dyn PayloadFile>
     }
@@ -135,7 +135,7 @@ impl Read for Spool<'_> {
     }
 }
 
-/// What will move, and where it will lie.
+/// Payloads that will move to a new file, each with its offset there.
 #[derive(Default)]
 pub(crate) struct Moves(Vec<(WeakPayload, u64)>);
 

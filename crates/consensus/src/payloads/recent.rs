@@ -10,7 +10,7 @@ use super::file::DataFile;
 use crate::log::{Located, LogReader};
 use crate::pieces::Pieces;
 
-/// What an event's data takes besides its bytes.
+/// Memory overhead of one event's payload, in addition to its bytes.
 const PAYLOAD_BYTES: u64 = 96;
 
 pub(super) struct Recent {

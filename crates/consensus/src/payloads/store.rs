@@ -26,7 +26,7 @@ const BUFFER_BYTES: usize = 1 << 20;
 pub(crate) struct PayloadStore {
     disk: Arc<dyn Disk>,
     recent: Arc<Mutex<Recent>>,
-    /// Of events that are still there, in files.
+    /// Payload bytes that are stored in files, for events that still exist.
     bytes: Arc<AtomicU64>,
 }
 

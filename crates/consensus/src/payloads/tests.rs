@@ -237,7 +237,7 @@ async fn what_came_last_stays_in_memory() {
     bench.publish(10).await;
     assert!(bench.payloads().iter().all(Payload::is_in_memory));
 
-    // One is left of the first: all of its entry would stay with it.
+    // Only one event of the first entry remains: its payload would keep the whole entry in memory.
     let events = (2..=100).map(EventId).collect();
     bench.apply(&[&[Command::ChangeEvents { events, action: EventAction::Cancel, now_ms: 6 }]]).await;
     bench.publish(100).await;

@@ -39,7 +39,7 @@ pub(crate) struct Dispatcher {
     pub(crate) published: Arc<Published>,
 }
 
-/// What to do after a try.
+/// The result of one attempt, which decides whether to retry.
 enum Try {
     Done(BatchReply),
     /// Nothing was changed: look for the primary again.
@@ -66,7 +66,7 @@ impl Dispatcher {
                 let search_end = search_at.min(deadline - TIME_TO_TRY);
                 found = tokio::select! {
                     found = find_primary(&self.raft, self.node, &*self.transport, search_end) => found,
-                    // One that was elected meanwhile is not to wait for a dead one's answer.
+                    // A newly elected primary must not be kept waiting for a dead node's answer.
                     _ = metrics.changed() => continue,
                 };
             }
@@ -144,7 +144,7 @@ impl Dispatcher {
         }
     }
 
-    /// Who has proposed on this node sees its own change here.
+    /// Waits until the change is visible on this node, so that the proposer reads its own write.
     async fn wait_until_visible(&self, index: u64) {
         // Late or not: the change is made, and the view will come.
         drop(tokio::time::timeout(READ_YOUR_WRITES_TIMEOUT, self.published.view_at(index)).await);

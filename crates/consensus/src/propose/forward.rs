@@ -21,7 +21,7 @@ use crate::wire::{self, Refusal};
 /// tries again.
 const FORWARDED_MAX: usize = 64;
 
-/// What became of a forwarded batch.
+/// The outcome of a forwarded batch.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) enum ForwardReply {
     Applied(BatchReply),

@@ -21,7 +21,7 @@ pub(crate) use write::{WriteFailure, write};
 pub struct Applied {
     /// Index of its entry.
     pub index: u64,
-    /// What the state machine answered: a rejection is final, too.
+    /// The state machine's result; a rejection is final, too.
     pub outcome: Result<Outcome, Rejection>,
 }
 
@@ -34,7 +34,7 @@ pub enum ProposeError {
     /// Too much is waiting.
     #[error("the cluster is overloaded; nothing was changed, try again")]
     Overloaded,
-    /// It may or may not have happened, or may happen yet.
+    /// The change may or may not have been applied, and may still be applied later.
     #[error("it is not known whether the change was made")]
     Unknown,
     /// This node is shutting down, or has stopped taking part.

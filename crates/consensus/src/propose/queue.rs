@@ -52,7 +52,7 @@ impl Proposer {
         loops: &Loops,
     ) -> Self {
         let (queue, waiting) = mpsc::channel(QUEUE_PROPOSALS);
-        // What waits outlives a panic; the proposals in hand are answered as unknown.
+        // Queued proposals survive a panic; those being processed are answered as unknown.
         let waiting = Arc::new(Mutex::new(waiting));
         let own_tasks = tasks.clone();
         tasks.spawn(loops.keep("proposals", move || {

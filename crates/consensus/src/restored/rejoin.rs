@@ -33,7 +33,7 @@ const SKIPPED_TERMS: u64 = 1 << 16;
 /// No node has this id.
 const NOBODY: u64 = 0;
 
-/// What the way back takes.
+/// The task by which a restored node regains its right to vote.
 pub(crate) struct Rejoin {
     pub(crate) node: NodeId,
     pub(crate) raft: Raft,

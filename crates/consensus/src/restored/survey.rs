@@ -1,4 +1,4 @@
-//! What other nodes say of themselves to one that may have forgotten something, and what follows from it.
+//! A node that may have lost data asks its peers for their state, and decides from the answers how to rejoin.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -72,7 +72,7 @@ pub(crate) async fn ask_for_votes(
     join_all(nodes.iter().copied().map(question)).await.into_iter().collect()
 }
 
-/// What follows for a node that may have forgotten something.
+/// The next step for a node that may have lost data.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Verdict {
     /// Too little is known of the others.
@@ -87,7 +87,7 @@ pub(super) enum Verdict {
 
 /// `answers` are those of the nodes that were asked and of this one, `node`. If some are missing, they are waited for until `is_complete`.
 pub(super) fn judge(node: NodeId, answers: &BTreeMap<NodeId, Situation>, is_complete: bool) -> Verdict {
-    // Who has the newest log knows the members best.
+    // The node with the newest log has the most recent membership.
     let Some(newest) = answers.values().max_by_key(|situation| situation.last) else { return Verdict::Wait };
     let voters = &newest.voters;
     let count = |is_restored| {

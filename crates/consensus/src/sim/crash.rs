@@ -1,4 +1,4 @@
-//! What a crash leaves of a simulated disk.
+//! The effect of a crash on a simulated disk.
 
 use super::disk::{Contents, Store, overwrite};
 use crate::runtime::random_below;

@@ -15,7 +15,7 @@ use super::crash;
 use crate::disk::{Disk, DiskFile, FileIdentity, Pace};
 use crate::runtime::random_below;
 
-/// What is wrong with the disk at this moment.
+/// The faults currently injected into the disk.
 #[derive(Clone, Debug, Default)]
 pub struct DiskFaults {
     /// Writes that would make the files larger than this together fail with `StorageFull`.

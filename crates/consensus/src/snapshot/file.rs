@@ -31,7 +31,7 @@ pub enum SnapshotError {
     /// The disk failed.
     #[error("cannot {action} snapshot {file}")]
     Io {
-        /// What was tried.
+        /// The operation that failed.
         action: &'static str,
         /// The file.
         file: String,
@@ -46,7 +46,7 @@ pub enum SnapshotError {
     Corrupt {
         /// The file.
         file: String,
-        /// What is wrong.
+        /// The kind of damage found.
         reason: &'static str,
     },
     /// A version wrote it that this one does not know.
@@ -194,7 +194,7 @@ struct ChecksummedWriter<'a> {
     synced: u64,
     /// Since the last rest.
     working: Instant,
-    /// What is left of it.
+    /// The total time that the writer may still spend resting.
     rest: Duration,
     hasher: crc32fast::Hasher,
 }
@@ -226,7 +226,7 @@ impl<'a> ChecksummedWriter<'a> {
         self.working = Instant::now();
     }
 
-    /// What is left, and the checksum of all.
+    /// Writes the remaining buffered bytes, then the checksum of everything written.
     fn finish(mut self) -> io::Result<()> {
         self.write_buffer()?;
         self.file.write_at(self.offset, &self.hasher.finalize().to_le_bytes())

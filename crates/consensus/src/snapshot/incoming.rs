@@ -15,7 +15,7 @@ use crate::disk::{Disk, DiskFile};
 /// No snapshot comes near this; a longer one is refused.
 const SNAPSHOT_BYTES_MAX: u64 = 1 << 40;
 
-/// What is being received.
+/// The snapshot being received.
 struct Transfer {
     id: u64,
     length: u64,
@@ -29,7 +29,7 @@ pub(crate) struct Incoming {
     transfer: Option<Transfer>,
 }
 
-/// What came of a piece.
+/// The result of receiving one piece.
 pub(crate) enum Received {
     /// The sender goes on at this offset.
     Wanted(u64),

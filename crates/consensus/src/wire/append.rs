@@ -14,7 +14,7 @@ use crate::{batch, entry_codec};
 /// More entries than openraft puts into one message.
 const ENTRIES_MAX: u32 = 4096;
 
-/// What comes before the entries, and before the payload of each.
+/// Sizes of the header before the entries, and of the header before each entry's payload.
 const HEAD_BYTES: usize = 64;
 const ENTRY_HEAD_BYTES: usize = 21;
 

@@ -1,4 +1,4 @@
-//! What is around every message: version, kind or status.
+//! The envelope around every message: version, and kind or status.
 
 use bytes::Bytes;
 use serde::Serialize;
@@ -6,7 +6,7 @@ use serde::de::DeserializeOwned;
 
 use super::{MESSAGE_BYTES_MAX, VERSION, WireError};
 
-/// What a request asks for.
+/// The operation that a request asks for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
 pub(crate) enum Kind {
@@ -46,7 +46,7 @@ impl<E: std::error::Error> From<E> for Refusal {
     }
 }
 
-/// What a request begins with.
+/// The first two bytes of a request: version and kind.
 pub(crate) fn head(kind: Kind) -> [u8; 2] {
     [VERSION, kind as u8]
 }

@@ -29,7 +29,7 @@ pub(crate) enum WireError {
         /// Its length.
         length: usize,
     },
-    /// It ends too early.
+    /// The message ends too early.
     #[error("message is cut off")]
     Truncated,
     /// Something follows its end.
@@ -68,7 +68,7 @@ pub(crate) enum WireError {
     /// The peer refused the request.
     #[error("refused by the peer: {message}")]
     Refused {
-        /// What it said.
+        /// The peer's error message.
         message: String,
     },
 }

@@ -15,7 +15,7 @@ pub(crate) struct SnapshotPiece {
     pub(crate) vote: Vote,
     /// Tells one snapshot from another.
     pub(crate) id: u64,
-    /// Of the whole snapshot.
+    /// The length of the whole snapshot.
     pub(crate) length: u64,
     pub(crate) offset: u64,
     pub(crate) bytes: Bytes,

@@ -1,4 +1,4 @@
-//! What was acknowledged survives.
+//! Acknowledged writes survive failures.
 
 use std::time::Duration;
 

@@ -75,7 +75,7 @@ async fn sites_far_apart_have_a_primary_that_takes_writes_and_elect_another() {
     }
     let delay = Duration::from_millis(80);
     cluster.network.set_faults(LinkFaults { delay_min: delay, delay_max: delay, losses_per_mille: 0 });
-    // What was on its way over the fast links is forgotten. Time is paused, as everywhere here.
+    // Let the effects of messages sent over the fast links pass. Time is paused, as in all of these tests.
     tokio::time::sleep(Duration::from_secs(5)).await;
     for number in 1..=20 {
         let (written, waited) = time(cluster.node(1).propose(set("far", number))).await;

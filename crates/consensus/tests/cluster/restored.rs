@@ -159,7 +159,7 @@ async fn an_older_copy_catches_up_with_a_cluster_that_went_on() {
         assert_eq!(value(cluster.node(3), "p29").as_deref(), Some("1"));
         wait_until("it votes again", || !cluster.node(3).status().is_restored).await;
 
-        // It can be relied on: the others' votes go to it.
+        // Node 3 is a reliable voter again: the other nodes vote for it.
         cluster.node(1).transfer_leadership(NodeId(3)).await.unwrap();
         wait_until("node 3 leads", || cluster.primary() == Some(NodeId(3))).await;
         write(&cluster, "later").await;

@@ -49,7 +49,7 @@ pub(crate) struct Append {
     pub(crate) parts: Vec<Bytes>,
     pub(crate) entering: Entering,
     pub(crate) reply: oneshot::Sender<Result<(), StoreError>>,
-    /// Of what compaction moves, room was taken for the whole segment.
+    /// Reserved disk space. `None` for a blob moved by compaction, which reserves space for the whole segment.
     room: Option<Room>,
 }
 
@@ -135,7 +135,7 @@ impl Appender {
             let stored = self.store(&batch);
             if let Err(error) = &stored {
                 tracing::warn!(%error, blobs = batch.len(), "could not append small blobs");
-                // What the segment holds after a failed write or sync is not known: leave it.
+                // After a failed write or sync the segment's contents are unknown: stop appending to it.
                 self.seal();
             }
             for (position, append) in batch.into_iter().enumerate() {

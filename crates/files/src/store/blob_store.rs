@@ -40,7 +40,7 @@ impl StoreParts {
     }
 }
 
-/// What is known of a blob without touching the disk.
+/// Blob metadata that is available without disk access.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BlobStat {
     pub length: u64,

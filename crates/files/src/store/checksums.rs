@@ -10,7 +10,7 @@ use std::{fs::File, io, mem, ops::Range, os::unix::fs::FileExt};
 pub(crate) const PIECE_BYTES: u64 = 256 << 10;
 const CHECKSUM_BYTES: u64 = 4;
 
-/// What the checksums of a blob of this length take.
+/// The size in bytes of the checksums for a blob of this length.
 pub(crate) fn checksums_length(length: u64) -> u64 {
     length.div_ceil(PIECE_BYTES) * CHECKSUM_BYTES
 }

@@ -16,7 +16,7 @@ use crate::{DiskGate, StoreError};
 
 /// The log and others write to the same disk: within this they cannot use up the reserve unnoticed.
 const LOOK_INTERVAL: Duration = Duration::from_millis(100);
-/// What may be taken before the disk is asked again: what a blob takes is not exactly its length.
+/// Bytes that may be reserved before free space is measured again: a blob's disk usage is not exactly its length.
 const LOOK_BYTES: u64 = 8 << 20;
 
 pub(crate) struct FreeSpace {
@@ -54,7 +54,7 @@ impl FreeSpace {
         Arc::new(Self { directory, reserve_bytes, gate, known: Mutex::default() })
     }
 
-    /// What the disk says, the reserve included.
+    /// Measures the free bytes on the disk, including the reserve.
     pub(crate) fn measure(&self) -> Result<u64, StoreError> {
         let figures =
             rustix::fs::statvfs(&self.directory).map_err(|error| StoreError::io("ask for free space")(error.into()))?;
@@ -78,7 +78,7 @@ impl FreeSpace {
 
     fn take_above(self: &Arc<Self>, floor_bytes: u64, bytes: u64) -> Result<Room, StoreError> {
         let mut known = self.known.lock();
-        // What takes no room is never refused, however full the disk is: it may be what frees it.
+        // A request for zero bytes is never refused, however full the disk is: that operation may free space.
         if bytes > 0 {
             self.look(&mut known, bytes, floor_bytes)?;
         }

@@ -34,7 +34,7 @@ pub(crate) struct LargeReader {
     checksums: Option<File>,
 }
 
-/// What a blob is read for.
+/// The reason for reading a blob.
 #[derive(Clone, Copy)]
 pub(crate) enum Purpose {
     Use,
@@ -42,10 +42,10 @@ pub(crate) enum Purpose {
     Check,
 }
 
-/// What came from the disk.
+/// Data read from the disk and not yet verified.
 struct Unchecked {
     bytes: Bytes,
-    /// Of the whole pieces that the bytes are.
+    /// The stored checksums of the whole pieces that make up `bytes`.
     checksums: Option<Vec<u8>>,
     wanted: Range<usize>,
 }

@@ -194,7 +194,7 @@ mod tests {
     fn a_removal_that_is_cut_short_leaves_no_index_behind() {
         let directory = tempfile::tempdir().unwrap();
         let layout = Layout { root: directory.path().to_path_buf() };
-        // What cannot be unlinked stands for a crash before it.
+        // A directory cannot be unlinked, which simulates a crash before the segment is removed.
         fs::create_dir_all(layout.segment(1)).unwrap();
         fs::write(layout.segment_index(1), b"rows").unwrap();
         assert!(remove_segment(&layout, 1).is_err());

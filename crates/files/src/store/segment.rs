@@ -32,7 +32,7 @@ impl IndexRow {
     }
 }
 
-/// What a segment holds.
+/// A segment's index rows and written length.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct SegmentContents {
     pub(crate) rows: Vec<IndexRow>,

@@ -1,4 +1,4 @@
-//! What all parts of the store use: configuration, index, buffers, figures, and the rules by which a finished blob enters.
+//! State shared by all parts of the store: configuration, index, buffers, counters, and the rules for adding a finished blob.
 
 use std::{
     fs::File,

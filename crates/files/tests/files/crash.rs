@@ -1,4 +1,4 @@
-//! What a crash leaves: a copy of the directory taken while the store runs stands for the disk after a power cut.
+//! Crash recovery: a copy of the directory taken while the store runs simulates the disk after a power cut.
 
 use std::{
     fs::{self, File},

@@ -80,7 +80,7 @@ async fn a_file_without_checksums_of_its_pieces_is_read_and_verified() {
     assert!(store.is_damaged(BLOB));
 }
 
-/// What this process has had read from disks so far.
+/// The number of bytes that this process has read from disks so far.
 fn read_from_disk() -> u64 {
     let figures = std::fs::read_to_string("/proc/self/io").unwrap();
     figures.lines().find_map(|line| line.strip_prefix("read_bytes: ")).unwrap().parse().unwrap()

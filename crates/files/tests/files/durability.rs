@@ -1,4 +1,4 @@
-//! What is synced when, and what happens when the disk does not do it.
+//! Durability: when blobs are synced, and how the store handles a full, broken or hanging disk.
 
 use std::{io, sync::Arc, sync::atomic::Ordering};
 

@@ -167,7 +167,7 @@ impl SmallDisk {
     }
 }
 
-/// What each file of a folder takes on the disk, by its inode: one may go meanwhile, or move to a folder that comes later.
+/// Records the disk usage of each file under a folder, by inode: a file may vanish meanwhile, or move to a folder visited later.
 fn measure(directory: &Path, files: &mut BTreeMap<u64, u64>) {
     use std::os::unix::fs::MetadataExt;
     for entry in std::fs::read_dir(directory).into_iter().flatten().flatten() {

@@ -63,7 +63,7 @@ impl State {
             version,
             account: known.account.filter(|_| is_same_account),
             issue: known.issue,
-            // Whoever sets it anew has mended something: it is tried at once.
+            // New settings presumably fix the last failure, so the order is tried immediately.
             ..AcmeCertificate::default()
         };
         self.acme_certificates.insert(alias.clone(), row);

@@ -9,7 +9,7 @@ const JITTER_PER_MILLE: u64 = 100;
 /// Longest time that a receiver can have an event wait: a slip in its configuration must not keep events for years.
 const POSTPONED_MAX_MS: u64 = 24 * 3600 * 1000;
 
-/// Who is the cause.
+/// The cause of a retry, which determines its delay.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Cause {
     /// The step's receiver, or what the step found.

@@ -1,4 +1,4 @@
-//! What people do with events and lanes, and a file that is worked on again.
+//! Operator actions on events and lanes, and resubmission of a file.
 
 use std::sync::Arc;
 

@@ -28,7 +28,7 @@ pub(super) struct FileTarget {
     route: Option<(Arc<crate::party::Route>, LaneName)>,
     /// When the client has last changed it.
     client_modified_ms: Option<u64>,
-    /// It stays as it is, also if it is empty.
+    /// The file is final even if it is empty, so its event is not delayed.
     is_complete: bool,
     /// The scanner for which it is held.
     scanner: Option<AccountName>,
@@ -116,7 +116,7 @@ impl State {
         if !met {
             return Err(Rejection::ConditionFailed);
         }
-        // What follows on the upload begins with the final name.
+        // The upload's route starts only once the file has its final name.
         let is_final = !self.has_folders() || !self.temporary_names().contain(path.file_name());
         let scanner = self.scanner_of(account).filter(|_| *length > 0).cloned();
         let properties = old.as_ref().map_or(&None, |old| &old.properties);

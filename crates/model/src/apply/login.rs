@@ -14,7 +14,7 @@ use crate::outcome::{Outcome, Rejection};
 use crate::party::Sealed;
 use crate::state::{State, parameter_names};
 
-/// What stands in the audit log for what nobody's request has done.
+/// The actor recorded in the audit log for changes that no user requested.
 const SYSTEM: &str = "system";
 
 impl State {

@@ -223,7 +223,7 @@ impl State {
     ) -> Result<Outcome, Rejection> {
         let member = self.members.get(&node).cloned().ok_or(Rejection::NoSuchMember { node })?;
         if is_leaving {
-            // What the removal would be refused for in the end is refused at once.
+            // Refuse now if the eventual removal would be refused.
             self.check_others_serve(node)?;
             self.check_quorum_without(&member)?;
         }

@@ -94,7 +94,7 @@ impl State {
         }
         let top = Place { owner: name.clone(), path: "".into() };
         self.check_unshared(&top)?;
-        // They would hold up the events of another account of this name, which does not see them.
+        // Leftover ordered events would block those of a later account with this name, which cannot see them.
         if let Some(event) = self.queue.ordered_event_of(name) {
             return Err(Rejection::AccountHasEvents { name: name.clone(), event });
         }

@@ -16,14 +16,14 @@ use crate::state::{State, parameter_names};
 /// Bytes that the journal keeps at most, whatever their number.
 const JOURNAL_BYTES_MAX: u64 = 64 << 20;
 
-/// What is the same for all events of one kind in a command: looked up once.
+/// The headers shared by all events of one kind in a command, looked up once.
 struct Destination {
     journal: Shared<JournalHeader>,
     /// Without a route there is nothing to do: the event is journalled and has ended.
     header: Option<Shared<EventHeader>>,
 }
 
-/// What the events of a command add: put into the tables at once.
+/// The rows that a command's events add, inserted into the tables together.
 struct Arriving {
     ready: Arrivals,
     events: Vec<EventRecord>,
@@ -100,7 +100,7 @@ impl State {
         Ok(Destination { journal, header: Some(header) })
     }
 
-    /// What is done with an account's events of a kind: the route of that very kind, or of the longest beginning.
+    /// The route for an account's events of a kind: the exact match, or else the longest matching prefix.
     pub fn kind_route(&self, account: &AccountName, kind: &str) -> Option<&Arc<Route>> {
         let from = (account.clone(), KindPattern::lowest());
         let own = self.kind_routes.range(from..).take_while(|((owner, _), _)| owner == account);

@@ -53,14 +53,14 @@ impl State {
             self.leave_behind(member);
         }
         self.join_tokens = Table::default();
-        // Who has logged out since, or lost the right to be there, must not be back.
+        // Users who have logged out or lost access since the backup must not get their sessions back.
         self.login_sessions = Table::default();
         self.partner_sessions = PartnerSessions::default();
         self.login_failures = Table::default();
         self.header.skip_ids(home.now_ms);
         self.header.cluster.id = home.cluster_id;
         self.note_former_cluster(&former);
-        // What is noted from here on is of today, not of the time of the backup.
+        // Records written from here on carry the current time, not the time of the backup.
         self.apply(&Command::Tick { now_ms: home.now_ms })?;
         let node = self.move_in(home)?;
         // The archive contains the carried contents like all others.

@@ -146,7 +146,7 @@ impl State {
         Ok(outcome)
     }
 
-    /// What the state knows better than whoever proposes: the condition, and of a part who holds it and what it is.
+    /// Overrides the proposer's values with the state's: the condition and, for a part, its holders and SHA-256.
     fn with_contents_of_part(
         &self,
         mut command: Command,

@@ -181,7 +181,8 @@ impl State {
             self.put_file(target_account, &place, record);
             placed = Some(place);
         }
-        // Whoever publishes has done what comes before it. It does not appear again after its receiver has taken it away, if this try ends early.
+        // Publishing implies that the earlier steps are done. Record that progress, so that if this attempt ends early, the file is not
+        // published again after its receiver has removed it.
         self.events.update(event, |row| {
             row.next_step = next_step.unwrap_or(first);
             if let EventState::Leased(lease) = &mut row.state {

@@ -1,4 +1,4 @@
-//! What events that are published alike have in common.
+//! The header shared by events that are published alike.
 
 use std::sync::Arc;
 
@@ -8,7 +8,7 @@ use crate::lane::Priority;
 use crate::names::AccountName;
 use crate::party::Route;
 
-/// What an event is, where it came in, and what is done with it.
+/// An event's kind, account, origin, place in the queue and route.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct EventHeader {
     pub kind: EventKind,

@@ -21,7 +21,7 @@ pub use header::EventHeader;
 pub(crate) use run::Run;
 pub use table::{EventTable, OfEvent};
 
-/// What an event tells.
+/// The kind of occurrence that an event reports.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum EventKind {
     /// A partner's file came in.
@@ -45,11 +45,11 @@ impl EventKind {
     }
 }
 
-/// What an event is about.
+/// The file or data that an event is about.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum Subject {
     File(Box<FileSubject>),
-    /// What the application sent: JSON as a rule.
+    /// The data that the application sent, usually JSON.
     Data(Payload),
 }
 
@@ -110,12 +110,12 @@ pub struct Lease {
     pub begun_step: Option<u32>,
 }
 
-/// What few events have; apart, so that the many stay small.
+/// Rarely used fields of an event, stored separately so that most events stay small.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct EventOptions {
     /// Events of one account and key run in the order of their ids, one at a time.
     pub ordering_key: Option<EventKey>,
-    /// Of no use afterwards: ends unless a worker has it by then.
+    /// The expiry time: the event ends unless a worker has claimed it by then.
     pub expires_ms: Option<u64>,
     /// W3C trace id that the publisher gave.
     pub trace_id: Option<u128>,
@@ -158,7 +158,7 @@ impl Deref for EventRecord {
 }
 
 impl EventRecord {
-    /// One that nobody has worked on yet.
+    /// Creates an event that no worker has run yet.
     pub(crate) fn new(
         id: EventId,
         header: Shared<EventHeader>,

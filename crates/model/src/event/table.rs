@@ -1,4 +1,4 @@
-//! What is known of events, by their ids.
+//! A table of per-event rows, keyed by event id.
 //!
 //! Ids are given out one after the other and most events end soon, so the rows lie in blocks of neighbours: those that come,
 //! are claimed or end together cost one search and one copy of what readers of an older view share, not one each.

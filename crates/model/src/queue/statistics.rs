@@ -104,7 +104,7 @@ pub enum Room {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct QueueBounds {
     pub events: u64,
-    /// Of applications' data.
+    /// The limit on the total size of applications' event data.
     pub bytes: u64,
 }
 

@@ -1,4 +1,4 @@
-//! Whose turn it is: which events a claim gets, and how it is shared among the nodes whose events it may take.
+//! Fair scheduling: which events a claim gets, and how the claim is divided among the nodes whose events it may take.
 //!
 //! A node takes what came in through it and what came in through nodes that take nothing themselves; then what others have left for a
 //! while. Of each node's events, lanes take turns by weight, and within a lane urgent and old events go first.
@@ -11,7 +11,7 @@ use crate::mix::mixed;
 use crate::queue::ReadyKey;
 use crate::state::{State, parameter_names};
 
-/// What a claim gets, and what it does to the lanes' turns.
+/// The events chosen for a claim, and the resulting changes to the lanes' turns.
 #[derive(Debug, Default)]
 pub(crate) struct Choice {
     /// In the order in which they go to workers.
@@ -27,7 +27,7 @@ type Wanted<'a> = Option<&'a dyn Fn(&EventRecord) -> bool>;
 /// A lane whose turn has come, with its events at one node.
 struct Open<'a> {
     runs: Box<dyn Iterator<Item = (ReadyKey, Run)> + 'a>,
-    /// What is left of the run that is being given out.
+    /// The remainder of the run that is being handed out.
     next: (ReadyKey, Run),
     stride: u64,
 }
@@ -99,7 +99,7 @@ impl State {
             let Some(((mut pass, lane), mut served)) = open.pop_first() else { return };
             let next_open = open.first_key_value().map(|(turn, _)| *turn);
             let next = next_turn.into_iter().chain(next_open).min();
-            // It is served until another lane's turn comes.
+            // Serve this lane until another lane's turn comes.
             let mut is_open = true;
             while is_open && choice.count < count && next.is_none_or(|next| (pass, lane) < next) {
                 let times = next.map_or(u64::MAX, |(next_pass, _)| (next_pass - pass).div_ceil(served.stride).max(1));
@@ -138,7 +138,7 @@ impl State {
             if is_wanted.is_none_or(|is_wanted| self.events.get(&run.first).is_some_and(is_wanted)) {
                 return true;
             }
-            // What is behind it came later still; what is less urgent may have waited longer.
+            // The remaining events of this priority arrived even later, but less urgent events may have waited longer.
             let Some(rank) = rank.checked_add(1) else { return false };
             open.runs = self.ready_from((lane, origin, rank));
             open.next.1.count = 0;

@@ -1,4 +1,4 @@
-//! What partners did, and what follows from it: a file that its receiver has not fetched is not replaced.
+//! Partners' activity and its effects: a file that its receiver has not fetched is not replaced.
 
 use crate::common::*;
 use crate::folders::begin;

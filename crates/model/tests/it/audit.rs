@@ -151,7 +151,7 @@ fn a_request_under_a_key_is_carried_out_once() {
     assert_eq!(state.apply(&once(1, 2, "d")), Err(Rejection::RequestKeyReused));
     assert_eq!(state.digest(), before);
     assert_eq!(state.requests.get(&Sha256([1; 32])).unwrap().answer, Sealed(vec![1]));
-    // What is refused is not remembered.
+    // A rejected request is not remembered.
     let missing = EncodedCommand::new(&Command::RemoveAccount { name: name("nobody") });
     let (key, request, answer) = (Sha256([3; 32]), Sha256([3; 32]), Sealed(Vec::new()));
     assert!(state.apply(&attributed("password", &Command::Once { key, request, answer, command: missing })).is_err());

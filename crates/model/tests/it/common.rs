@@ -163,7 +163,7 @@ pub(crate) fn published(state: &mut State, account: &str, node: u64, events: Vec
     }
 }
 
-/// What a claim of up to `count` events gets.
+/// Claims up to `count` events and returns their ids.
 pub(crate) fn claimed(state: &mut State, node: u64, count: u32) -> Vec<EventId> {
     let (node, session) = (NodeId(node), SessionId(node));
     let claim = Command::Claim { node, session, count, steal_after_ms: 100, now_ms: state.clock_ms() };

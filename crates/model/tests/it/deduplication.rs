@@ -56,7 +56,7 @@ proptest! {
     fn the_number_of_keys_is_bounded_and_the_oldest_go(keys in prop::collection::vec(0u32..50, 1..100), limit in 1u64..10) {
         let mut state = three_nodes();
         state.apply(&set(parameter_names::MAX_DEDUPLICATION_KEYS, limit)).unwrap();
-        // What a window of that many keys remembers.
+        // Reference model: the keys that a window of `limit` keys remembers.
         let mut window: Vec<(u32, EventId)> = Vec::new();
         for text in keys {
             let expected = window.iter().find(|(known, _)| *known == text).map(|(_, id)| Publication::Again(*id));

@@ -1,4 +1,4 @@
-//! What people do with events, in bulk: each for itself.
+//! Operators' bulk actions on events: each event succeeds or is refused independently.
 
 use crate::common::*;
 use flotilla_model::*;

@@ -45,7 +45,7 @@ fn it_has_one_new_member_and_everything_that_people_made() {
     assert_eq!(state.accounts.digest(), former.accounts.digest());
     let noted = state.audit.last().unwrap().1;
     assert_eq!((noted.operation.as_str(), noted.at_ms), ("cluster.restore", home(false).now_ms));
-    // It reads as any other state does.
+    // The restored state survives a snapshot round trip like any other.
     let mut bytes = Vec::new();
     state.encode_snapshot(&mut bytes).unwrap();
     assert_eq!(State::decode_snapshot(&mut bytes.as_slice()).unwrap().digest(), state.digest());

@@ -123,7 +123,7 @@ fn keys_outlive_a_rest_of_the_logs_time() {
     };
     state.apply(&publish_at("before", CREATED_MS)).unwrap();
     let now_ms = CREATED_MS + 400_000;
-    // It comes in before the first tick, by which the log learns how late it is.
+    // This event arrives before the first tick, which brings the log's clock up to date.
     state.apply(&publish_at("after", now_ms)).unwrap();
     state.apply(&Command::Tick { now_ms }).unwrap();
     state.check_invariants().unwrap();

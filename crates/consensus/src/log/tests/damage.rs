@@ -91,7 +91,7 @@ async fn a_flipped_bit_in_a_segment_that_is_used_again_is_refused() {
     };
     assert!(end > header.frames_start() + 1000);
     refuses_each_flipped_bit(&disk, &name, (0..end).step_by(7));
-    // What is left of the segment before is nobody's.
+    // Leftover bytes of the file's previous segment are ignored.
     disk.damage(&name, |bytes| bytes[end.next_multiple_of(BLOCK_BYTES)..].fill(0x10)).unwrap();
     assert_eq!(entries(&open(&disk).unwrap()).await, kept);
 }
@@ -226,7 +226,7 @@ async fn a_segment_whose_first_write_is_cut_off_knows_of_no_commit_in_it() {
     let mut manifest = Vec::new();
     for index in 0..3 {
         manifest = if index > 0 { read_all(disk.open(MANIFEST_NAME).unwrap().as_ref()).unwrap() } else { manifest };
-        // Others have committed it by the time it is written here.
+        // The other nodes have committed the entry by the time it is written here.
         log.save_committed(Some(log_id(1, index))).await.unwrap();
         append(&mut log, vec![sized_entry(1, index, 3000)]).await.unwrap();
     }
