@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use anyhow::{Result, ensure};
 use clap::{Args, ValueEnum};
 
-/// Of the program under test.
+/// Options that select the program under test.
 #[derive(Clone, Debug, Args)]
 pub(crate) struct Binary {
     /// The program under test. [default: `flotilla` beside this program]
@@ -13,7 +13,7 @@ pub(crate) struct Binary {
     binary: Option<PathBuf>,
 }
 
-/// Of the cluster that is started.
+/// Options for the cluster that the harness starts.
 #[derive(Clone, Debug, Args)]
 pub(crate) struct ClusterArguments {
     #[command(flatten)]
@@ -26,7 +26,7 @@ pub(crate) struct ClusterArguments {
     pub(crate) json: bool,
 }
 
-/// Of what is measured, and how often.
+/// Options for the number and length of the measurement runs.
 #[derive(Clone, Debug, Args)]
 pub(crate) struct RunArguments {
     /// Runs of each measurement; the median is the figure.
@@ -37,7 +37,7 @@ pub(crate) struct RunArguments {
     pub(crate) seconds: u64,
 }
 
-/// Of publishing events through the stream.
+/// Options for publishing events through the stream.
 #[derive(Clone, Debug, Args)]
 pub(crate) struct StreamArguments {
     /// Events on the way at the same time, all connections together.
@@ -52,7 +52,7 @@ pub(crate) struct StreamArguments {
     /// The nodes to publish through.
     #[arg(long, value_enum, default_value_t = Through::Primary)]
     pub(crate) through: Through,
-    /// What keeps published events in the queue while the rate of publishing is taken.
+    /// The method that keeps published events in the queue while the publishing rate is measured.
     #[arg(long, value_enum, default_value_t = Hold::Lane)]
     pub(crate) hold: Hold,
     /// GMP workers of each node while events are worked off.

@@ -1,4 +1,4 @@
-//! Who used the processors during a measurement: the nodes, this program, and everybody else.
+//! Processor usage during a measurement, split into the nodes, this program and all other processes.
 
 use anyhow::{Context, Result, ensure};
 
@@ -15,9 +15,9 @@ pub(crate) struct Meter {
 /// Processor time from one moment to another.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Usage {
-    /// Of all nodes together.
+    /// Seconds used by all nodes together.
     pub(crate) nodes_s: f64,
-    /// Of this program.
+    /// Seconds used by this program.
     pub(crate) client_s: f64,
     /// Share of the machine that is neither; above a few percent, the figure is not to be trusted.
     pub(crate) others_percent: f64,

@@ -37,7 +37,7 @@ struct Counters {
     broken: AtomicU64,
 }
 
-/// What the receiver has seen so far.
+/// A snapshot of the receiver's counters.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Seen {
     pub(crate) answered: u64,

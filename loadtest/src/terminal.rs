@@ -14,7 +14,7 @@ pub(crate) fn print(text: &str) -> Result<()> {
     }
 }
 
-/// What came from outside, a name or what a check found, must not steer the terminal.
+/// Escapes control characters, so that external text such as a name or a check's finding cannot control the terminal.
 pub(crate) fn printable(text: &str) -> String {
     let is_harmless = |c: char| !c.is_control() || c == '\n';
     let mut shown = String::with_capacity(text.len());

@@ -50,7 +50,7 @@ fn the_smoke_scenario_passes_and_leaves_a_report() {
     let summary = String::from_utf8(output.stdout).unwrap();
     assert!(summary.contains("uploads") && summary.contains("every event has ended exactly once"), "{summary}");
 
-    // It is not overwritten by mistake, which is said before any load.
+    // An existing report is not overwritten by mistake; the run fails before any load starts.
     let again = self::run("smoke", &report, &["--seconds", "4"]);
     assert!(!again.status.success() && String::from_utf8_lossy(&again.stderr).contains("--overwrite"));
 }
@@ -115,7 +115,7 @@ fn a_limit_that_is_not_kept_fails_the_run_and_a_bad_scenario_is_told() {
     let failed = failed_checks(&report_of(&output, &report));
     assert!(failed.len() == 1 && failed[0].contains("up: p50"), "{failed:?}");
 
-    // What the scenario does must have been done, and the second deed is due when the first one is not over.
+    // A run fails unless every action was performed. Here the second action is due before the first has finished.
     let deeds = "[[at]]\ns = 0.5\ndo = 'kill'\nnode = 1\nfor_s = 1\n[[at]]\ns = 0.6\ndo = 'restart'\nnode = 1\n";
     let report = folder.path().join("late");
     std::fs::write(&scenario, format!("{load}{deeds}")).unwrap();

@@ -1,4 +1,4 @@
-//! Who comes in, through whichever node, and what ends it on all of them.
+//! Administrator access: logging in through any node, and losing access on all nodes.
 
 use std::path::Path;
 use std::process::{Command, Output};

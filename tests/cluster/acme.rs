@@ -58,7 +58,7 @@ impl Stage {
         .await
     }
 
-    /// What a node shows to partners.
+    /// Fingerprint of the certificate that a node presents to partners.
     async fn shown(&self, index: usize) -> Result<String> {
         // The one provider of cryptography; fails only when it is set already.
         let _ = rustls::crypto::ring::default_provider().install_default();

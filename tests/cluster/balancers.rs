@@ -17,7 +17,7 @@ pub(crate) struct Balancer(Child);
 
 impl Drop for Balancer {
     fn drop(&mut self) {
-        // It may have ended by itself.
+        // The process may have exited already.
         let _ = self.0.kill();
         let _ = self.0.wait();
     }
@@ -104,7 +104,7 @@ async fn nginx_names_the_client_in_a_header() -> Result<()> {
     let _ = rustls::crypto::ring::default_provider().install_default();
     let client = reqwest::Client::builder().tls_danger_accept_invalid_certs(true).no_proxy().build()?;
     let url = format!("https://127.0.0.1:{port}/files");
-    // What a client writes itself does not count.
+    // An `X-Forwarded-For` header set by the client is ignored.
     let send =
         client.put(format!("{url}/x")).basic_auth("alice", Some(PASSWORD)).header("x-forwarded-for", "192.0.2.7");
     let sent = send.body("x").send().await?;

@@ -34,7 +34,7 @@ struct Driver(Child);
 
 impl Drop for Driver {
     fn drop(&mut self) {
-        // They may have ended by themselves; there is nobody left to be told of a failure.
+        // The processes may have exited already, and `drop` cannot report a failure.
         if let Some(group) = Pid::from_raw(self.0.id().cast_signed()) {
             let _ = kill_process_group(group, Signal::KILL);
         }
@@ -281,7 +281,7 @@ impl Browser {
         }
     }
 
-    /// What axe-core finds on the page against WCAG 2.1 AA: rule, weight, and where.
+    /// The WCAG 2.1 AA violations that axe-core finds on the page: rule, impact and location.
     pub(crate) async fn barriers(&self) -> Result<Vec<String>> {
         const AXE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/target/tools/axe/node_modules/axe-core/axe.min.js");
         let axe =
@@ -321,7 +321,7 @@ impl Browser {
     }
 }
 
-/// What was written to the browser's console, an extension of chromedriver.
+/// A chromedriver extension command that fetches the browser's console log.
 #[derive(Debug)]
 struct BrowserLog;
 
@@ -335,7 +335,7 @@ impl WebDriverCompatibleCommand for BrowserLog {
     }
 }
 
-/// Of the DevTools protocol, an extension of chromedriver: what WebDriver has no word for.
+/// A DevTools protocol command, sent through a chromedriver extension, for features that WebDriver lacks.
 #[derive(Debug)]
 struct DevTools {
     command: &'static str,

@@ -66,7 +66,7 @@ pub(crate) async fn run(scene: &Scene, index: usize, arguments: &[&str]) -> Resu
     scene.cluster.command(index, arguments).await
 }
 
-/// What a command says that is refused.
+/// Runs a command that must be refused and returns its error message.
 pub(crate) async fn refused(scene: &Scene, index: usize, arguments: &[&str]) -> Result<String> {
     match scene.cluster.command(index, arguments).await {
         Ok(answer) => anyhow::bail!("{arguments:?} was not refused: {answer}"),
@@ -178,7 +178,7 @@ async fn certificates_that_would_cut_a_node_off_are_refused() -> Result<()> {
     let import = ["cert", "import", "--node", "2", "--alias", "other", "--file-password", &password, &bound];
     let said = refused(&scene, 0, &import).await?;
     assert!(said.contains("bound to node 1") && said.contains("--shared"), "{said}");
-    // Of a CA that the cluster does not trust: it may lie in the store, but not be used.
+    // A certificate from a CA that the cluster does not trust can be stored, but not used.
     desk.openssl(
         "req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout leaf.key -out leaf.csr -subj /CN=leaf",
     )?;
@@ -231,7 +231,7 @@ async fn switch_to_company(scene: &Scene, desk: &Desk) -> Result<()> {
         run(scene, 0, &["cert", "import-reply", "--node", node, "--alias", "company", &reply]).await?;
     }
     run(scene, 0, &["param", "set", "Cluster.Crypto.Alias", "company"]).await?;
-    // Whoever calls a node must trust the company now, too.
+    // Clients of a node must now trust the company's CA too.
     let own = scene.cluster.nodes.iter().map(|node| node.dir.join("pki/ca.pem"));
     let client = https_client(&own.chain([desk.path("company.pem")]).collect::<Vec<_>>())?;
     for node in &scene.cluster.nodes {
@@ -296,7 +296,7 @@ async fn a_revocation_cuts_a_node_off_within_a_second_and_the_mend_is_made_in_it
 #[tokio::test]
 async fn a_node_that_starts_shows_partners_the_certificate_of_the_cluster_from_the_first_connection_on() -> Result<()> {
     let mut scene = Scene::start(1).await?;
-    // It sorts before the one in force.
+    // This alias sorts before the alias of the active certificate.
     run(&scene, 0, &["cert", "generate", "--alias", "another"]).await?;
     let expected = certificate(&scene, 1, "flotilla-cluster").await?.fingerprint;
     let tls = tls_client_config(&[scene.cluster.nodes[0].authority_file()])?;

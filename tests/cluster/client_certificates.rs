@@ -89,7 +89,7 @@ async fn a_certificate_works_on_every_node_until_it_is_taken_away_on_one() -> Re
     }
     let refused = pair.ask(&scene, 1, &["param", "set", "EventQueue.maxRetryCount", "7"])?;
     ensure!(said(&refused).contains("role operator"), "{}", said(&refused));
-    // What it does is told of as done with it.
+    // The audit log names the certificate as the credential used for an operation.
     ensure!(pair.ask(&scene, 2, &["tm", "stop", "1", "--no-wait"])?.status.success());
     let audit = scene.cluster.command(0, &["audit", "list", "--operation", "transaction-manager.stop"]).await?;
     assert_eq!(

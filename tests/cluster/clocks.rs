@@ -14,7 +14,7 @@ const LIFETIME_MS: u64 = 600_000;
 /// Nodes that agree on the time differ by less, and a loaded machine takes its time for an answer.
 const NEAR_MS: u64 = 60_000;
 
-/// What makes a process see a clock that is off by this much.
+/// Environment variables that shift a process's clock by `offset`.
 fn clock_off_by(offset: &str) -> Result<[(String, String); 3]> {
     let folders = std::fs::read_dir("/usr/lib")?.flatten().map(|entry| entry.path());
     let find = |folder: PathBuf| Some(folder.join("faketime/libfaketime.so.1")).filter(|file| file.exists());

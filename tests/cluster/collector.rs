@@ -53,7 +53,7 @@ impl Collector {
 
 impl Drop for Collector {
     fn drop(&mut self) {
-        // It is told at once; nobody waits for it.
+        // `stop` sends the command immediately; there is no need to await its completion.
         drop(self.server.stop(false));
     }
 }

@@ -15,7 +15,7 @@ fn text_of(output: std::process::Output) -> Result<String> {
     Ok(String::from_utf8(output.stdout)?)
 }
 
-/// What bash would offer for this line.
+/// The completions that bash offers for this command line.
 fn completed_by_bash(script: &Path, words: &[&str]) -> Result<BTreeSet<String>> {
     let line: Vec<String> = words.iter().map(|word| format!("'{word}'")).collect();
     let (last, before) = (words[words.len() - 1], words[words.len() - 2]);

@@ -1,4 +1,4 @@
-//! What all scenarios need: a running cluster, a partner, what the cluster says of itself.
+//! Helpers shared by all scenarios: a running cluster, a partner, and queries of the cluster's status.
 
 use std::path::Path;
 use std::process::{Command, Output};

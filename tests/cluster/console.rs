@@ -110,7 +110,7 @@ async fn the_cluster_is_watched_while_a_node_dies_and_the_lead_moves() -> Result
     let browser = at(&scene, 0, "cluster").await?;
     browser.reads("main", "The primary is node").await?;
     browser.picture("cluster").await?;
-    // Whoever works by keyboard keeps their place on a page that renews itself.
+    // The keyboard focus is preserved when the page refreshes itself.
     browser.run("document.querySelector('tbody tr:nth-child(2) form[action$=handover] button').focus()").await?;
     scene.cluster.nodes[2].kill()?;
     browser.reads("tbody tr:nth-child(3)", "down").await?;

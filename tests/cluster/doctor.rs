@@ -10,7 +10,7 @@ use flotilla_local::{NodePorts, wait_until};
 
 use crate::common::{DEADLINE, Scene, binary};
 
-/// What the doctor says through a node, and the exit code.
+/// Runs `flotilla doctor` through a node and returns the diagnosis and the exit code.
 fn doctor(scene: &Scene, index: usize, more: &[&str]) -> Result<(Diagnosis, Option<i32>)> {
     let config = scene.cluster.nodes[index].config_file().display().to_string();
     let output = Command::new(binary()).args(["doctor", "--json", "--config", &config]).args(more).output()?;
@@ -58,7 +58,7 @@ async fn a_cluster_is_looked_at_from_every_node() -> Result<()> {
 }
 
 fn join(scene: &Scene, dir: &Path, name: &str, primary: &str, token: &str) -> Result<Output> {
-    // Of the block of the tenth node: the scene has one.
+    // Use the ports of node 9, which are unused because the scene has only one node.
     let ports = NodePorts::of(scene.cluster.layout.base_port, 9);
     let ports = [ports.cluster, ports.admin, ports.transfer].map(|port| port.to_string());
     let mut command = Command::new(binary());

@@ -1,4 +1,4 @@
-//! What nodes write when they end in order: an error in the log is a fault that somebody has to look into.
+//! Log output during a graceful shutdown: any error in the log is a fault that needs investigating.
 
 use std::time::Duration;
 
@@ -33,7 +33,7 @@ async fn an_orderly_stop_writes_no_error() -> Result<()> {
         scene.cluster.wait_ready(index).await?;
     }
     load.finish().await?;
-    // Whoever is primary goes among them, and the last has no majority.
+    // Stopping all nodes also stops the primary, and leaves the last node without a majority.
     scene.cluster.stop().await?;
     scene.cluster.nodes.iter().try_for_each(check_errors)
 }

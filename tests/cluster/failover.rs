@@ -13,7 +13,7 @@ use reqwest::StatusCode;
 
 use crate::common::{DEADLINE, PASSWORD, Scene, flotilla};
 
-/// What a partner has been told, and the longest time that it had to wait for that.
+/// The uploads acknowledged to partners, and the longest wait for an acknowledgement.
 #[derive(Default)]
 struct Told {
     acknowledged: BTreeMap<String, Vec<u8>>,

@@ -31,7 +31,7 @@ async fn a_file_of_parameters_is_set_whole_or_not_at_all() -> Result<()> {
     let plan = scene.cluster.command(1, &["param", "import", &file, "--dry-run"]).await?;
     assert_eq!(plan.as_array().map(Vec::len), Some(2), "{plan}");
     assert_eq!(value(&scene, 1, RETRIES).await?, "5");
-    // What only the cluster knows is found by a trial too.
+    // A dry run also finds the errors that only the cluster can detect.
     for (more, part) in [
         ("[node.9]\n\"Cluster.ThreadPools.ThreadPool.GeneralMessageProcessing.maxThreads\" = \"8\"\n", "no member 9"),
         ("[node.3]\n\"EventQueue.maxRetryCont\" = \"8\"\n", "did you mean EventQueue.maxRetryCount"),

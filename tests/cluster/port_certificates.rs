@@ -105,7 +105,7 @@ async fn the_command_line_reaches_its_node_whatever_certificate_the_admin_port_s
     let said = refused(&scene, 0, &["param", "set", "Admin.Crypto.Alias", "elsewhere"]).await?;
     assert!(said.contains("by which operators reach it"), "{said}");
 
-    // Of a CA that neither the node nor the cluster trusts.
+    // This certificate comes from a CA that neither the node nor the cluster trusts.
     let console = issue(&desk, "console", "DNS:localhost,IP:127.0.0.1")?;
     run(&scene, 0, &["cert", "import", "--alias", "console", "--no-password", &console]).await?;
     run(&scene, 0, &["param", "set", "Admin.Crypto.Alias", "console"]).await?;
@@ -121,7 +121,7 @@ async fn the_command_line_reaches_its_node_whatever_certificate_the_admin_port_s
     // A new node trusts the server that has made its token, and nobody else who has a certificate of that CA.
     scene.cluster.add_node().await?;
 
-    // Whatever names it has: here it was put into the folder while the node did not run.
+    // A certificate imported into the folder of a stopped node is used regardless of the names in it.
     scene.cluster.nodes[0].kill()?;
     let dir = scene.cluster.nodes[0].dir.display().to_string();
     let import = ["cert", "import", "--dir", &dir, "--alias", "console", "--replace", "--no-password", &elsewhere];
@@ -158,7 +158,7 @@ fn issue_for_nodes(desk: &Desk, company: &Authority, name: &str, lifetime: Durat
     Ok(desk.text(name))
 }
 
-/// What a node shows to the others, asked on its own host.
+/// The certificate that a node presents to other nodes, queried on the node's own host.
 async fn shown_to_nodes(scene: &Scene, index: usize) -> Result<CertificateStatus> {
     let status = scene.cluster.command(index, &["status"]).await?;
     Ok(serde_json::from_value(status["node_status"]["certificate"].clone())?)

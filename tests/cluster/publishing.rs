@@ -117,7 +117,7 @@ impl Orders {
     }
 }
 
-/// What a follower is told from the beginning up to a last event that is published for this: id and number of each.
+/// Publishes a marker event, then reads the stream from the beginning up to that marker. Returns each event's id and number.
 async fn told(scene: &Scene, index: usize) -> Result<Vec<(u64, u64)>> {
     let last = wait_until("the last event is published", DEADLINE, async || {
         let request = scene.cluster.client().post(url(scene, index, "")).basic_auth("alice", Some(PASSWORD));
@@ -165,7 +165,7 @@ async fn a_stream_goes_on_when_the_primary_dies() -> Result<()> {
     let primary = scene.primary_as_seen_by(0).await?;
     let secondary = (primary + 1) % 3;
     let mut orders = Orders::new();
-    // What an election refuses is sent again; the stream itself stays.
+    // Events refused during an election are sent again; the stream itself stays open.
     while !orders.open.is_empty() {
         orders.publish(&mut scene, secondary, primary).await?;
     }

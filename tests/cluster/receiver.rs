@@ -11,7 +11,7 @@ use rustls::{ServerConfig, ServerConnection, StreamOwned};
 
 use crate::common::DEADLINE;
 
-/// What it does with a request that it has read.
+/// The receiver's reaction to a request that it has read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Behaviour {
     /// Answers with a status line's code and reason.
@@ -53,7 +53,7 @@ impl Receiver {
         let (behaviour, requests) = (Mutex::new(behaviour), Mutex::default());
         let shared = Arc::new(Shared { behaviour, changed: Condvar::new(), requests });
         let handed = Arc::clone(&shared);
-        // It and the threads of its connections end with the test's process.
+        // This thread and its connection threads end with the test process.
         std::thread::spawn(move || {
             for stream in listener.incoming().flatten() {
                 let shared = Arc::clone(&handed);

@@ -1,4 +1,4 @@
-//! What REST promises scripts when a node dies: repeated requests, conditions, live changes.
+//! The REST API's guarantees to scripts when a node dies: repeated requests, conditional requests, live changes.
 
 use anyhow::{Context, Result};
 use flotilla_client::api::{BASE_PATH, Change, ChangeKind};
@@ -154,7 +154,7 @@ async fn changes_are_followed_from_one_node_to_the_next() -> Result<()> {
     assert!(change.log_index > present.log_index, "{change:?}");
     scene.cluster.nodes[followed].kill()?;
     while changes.next().await?.is_some() {}
-    // What happened meanwhile is not told in full, but that something did.
+    // After reconnecting, the client learns that something has changed, but does not receive each missed change.
     scene.cluster.command(primary, &["param", "set", "EventQueue.maxRetryCount", "8"]).await?;
     let mut changes = Changes::follow(&scene, next, Some(change.log_index)).await?;
     let present = changes.next().await?.context("no first event")?;

@@ -36,7 +36,7 @@ async fn the_logs_of_all_nodes_are_one_and_a_dead_node_is_named() -> Result<()> 
         ensure!(all.items.iter().any(|line| line.node.0 == node && line.message == "the node serves"), "{node}");
     }
     ensure!(all.items.is_sorted_by(|later, earlier| later.at >= earlier.at), "newest first");
-    // What was said of one event, wherever.
+    // Search all nodes for the log lines about one event.
     let of_event = log(&scene, 2, &["--contains", &format!("EVENT={event}")]).await?;
     ensure!(of_event.items.iter().any(|line| line.target == "flotilla::route"), "{:?}", of_event.items);
     // Page by page it is the same.

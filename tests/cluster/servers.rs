@@ -30,7 +30,7 @@ async fn remove_last(scene: &mut Scene) -> Result<()> {
     scene.cluster.command(0, &["servers", "remove", &id]).await?;
     let status = wait_until("the removed node ends", DEADLINE, async || node.has_ended()).await?;
     assert_eq!(status.code(), Some(REMOVED), "{}", node.log_tail(20));
-    // It does not come back by itself.
+    // A removed node does not rejoin when it is restarted.
     node.start(&[])?;
     let status = wait_until("the removed node ends again", DEADLINE, async || node.has_ended()).await?;
     assert_eq!(status.code(), Some(REMOVED), "{}", node.log_tail(20));

@@ -79,7 +79,7 @@ impl Running {
 
 impl Drop for Running {
     fn drop(&mut self) {
-        // It may have ended by itself.
+        // The process may have exited already.
         let _ = self.0.kill();
         let _ = self.0.wait();
     }
@@ -116,7 +116,7 @@ async fn a_service_manager_is_told_of_each_part_of_a_nodes_life() -> Result<()> 
 
     let starting = manager.hears("READY=1")?;
     ensure!(starting[0].contains("\nEXTEND_TIMEOUT_USEC="), "{starting:?}");
-    // It is the last port to open.
+    // The transfer port is the last port to open.
     TcpStream::connect(("127.0.0.1", host.transfer_port)).context("it does not serve partners")?;
     for _ in 0..3 {
         manager.hears("WATCHDOG=1")?;
@@ -136,7 +136,7 @@ async fn the_journal_gets_the_priority_of_each_line_and_other_readers_do_not() -
     let stream = format!("{}:{}", log.dev(), log.ino());
     let mut node = host.start(&[("JOURNAL_STREAM", &stream)])?;
     host.check_that_it_serves()?;
-    // It says why it ends at once: the folder is in use.
+    // A second node exits immediately and logs the reason: the folder is in use.
     let mut second = host.start(&[("JOURNAL_STREAM", &stream)])?;
     ensure!(!second.ended().await?.success());
     node.send(Signal::TERM)?;

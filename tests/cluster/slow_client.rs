@@ -17,7 +17,7 @@ const PIECE: usize = 300;
 const PAUSE: Duration = Duration::from_millis(100);
 const TOTAL: usize = 48 * PIECE;
 
-/// What a node has sent to others of contents.
+/// Bytes of file contents that a node has sent to other nodes.
 async fn sent(scene: &Scene, index: usize) -> Result<usize> {
     let metrics = scene.metrics(index).await?;
     let value = metrics.lines().find_map(|line| line.strip_prefix("flotilla_mesh_sent_bytes_total{lane=\"bulk\"} "));

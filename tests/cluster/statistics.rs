@@ -1,4 +1,4 @@
-//! What accounts have sent, counted by any node, and how the nodes fared.
+//! Statistics: traffic per account, as reported by any node, and the history of each node.
 
 use anyhow::{Result, ensure};
 use flotilla_client::api::{History, Statistics};
@@ -70,7 +70,7 @@ async fn the_last_hour_of_each_node_is_told_by_any() -> Result<()> {
     assert_eq!(of_one.nodes.iter().map(|node| node.node.0).collect::<Vec<_>>(), [2]);
     let refused = history(&scene, 2, &["--node", "9"]).await.unwrap_err().to_string();
     ensure!(refused.contains('9'), "{refused}");
-    // One that is away is named, and does not keep the others from being told of.
+    // An unreachable node is reported as such, and the other nodes' samples are still returned.
     scene.cluster.nodes[1].kill()?;
     let found = wait_until("the dead one is named", DEADLINE, async || {
         let found = history(&scene, 2, &[]).await?;

@@ -92,7 +92,7 @@ async fn a_node_whose_state_was_damaged_is_found_and_mended_while_all_work() -> 
     load.finish().await?;
     let row = scene.cluster.command(victim, &["param", "get", "EventQueue.maxRetryCount"]).await?;
     assert_eq!(row["value"], "5");
-    // It was mended on disk too.
+    // The repair also reached the disk, so it survives a restart.
     scene.cluster.nodes[victim].kill()?;
     scene.cluster.start_node(victim)?;
     scene.cluster.wait_ready(victim).await?;

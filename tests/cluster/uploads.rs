@@ -31,7 +31,7 @@ pub(crate) async fn begin(scene: &Scene, index: usize, length: usize) -> Result<
     Ok(begun.headers().get("location").context("no address")?.to_str()?.to_owned())
 }
 
-/// What a node says of how much is here; waits for one that can tell.
+/// The upload's offset as reported by a node. Waits until the node can report it.
 async fn offset(scene: &Scene, index: usize, at: &str) -> Result<usize> {
     wait_until("the upload is known", DEADLINE, async || {
         let Ok(answer) = ask(scene, index, Method::HEAD, at).send().await else { return Ok(None) };
@@ -51,7 +51,7 @@ async fn a_node_is_killed_under_an_upload_and_another_one_goes_on() -> Result<()
     let first = part(&scene, 0, &at, 0).body(body[..8 * MIB].to_vec()).send().await?;
     ensure!(first.status() == StatusCode::NO_CONTENT, "{}", first.text().await?);
 
-    // Whoever administers sees it, through any node.
+    // An administrator sees the unfinished upload through any node.
     let seen = scene.cluster.command(2, &["account", "upload", "list", "alice"]).await?;
     assert_eq!((&seen[0]["path"], &seen[0]["received_bytes"]), (&"in/large.bin".into(), &(8 * MIB).into()), "{seen}");
 
@@ -75,7 +75,7 @@ async fn a_node_is_killed_under_an_upload_and_another_one_goes_on() -> Result<()
     scene.cluster.nodes[0].kill()?;
     ensure!(!cut.await?.is_ok_and(|answer| answer.status().is_success()), "a dead node has acknowledged");
 
-    // What was acknowledged is here, on any node.
+    // The acknowledged bytes are available through any node.
     let here = offset(&scene, 1, &at).await?;
     assert_eq!(here, 8 * MIB);
     let next = part(&scene, 1, &at, here).body(body[here..20 * MIB].to_vec()).send().await?;

@@ -34,7 +34,7 @@ impl Scene {
         Ok(row)
     }
 
-    /// What the log says of an event at level WARN, as soon as there are so many lines.
+    /// Waits until the log has at least `count` lines about the event at level WARN, and returns them.
     async fn warnings(&self, event: u64, count: usize) -> Result<Vec<LogLineView>> {
         wait_until(&format!("{count} warnings of event {event}"), DEADLINE, async || {
             let arguments = ["log", "--level", "warn", "--contains", &format!("event={event}")];
@@ -44,7 +44,7 @@ impl Scene {
         .await
     }
 
-    /// What the doctor has found wrong with integrations.
+    /// The failed checks that `flotilla doctor` reports; these tests use them to find broken integrations.
     async fn diagnosed(&self) -> Result<Vec<Finding>> {
         let config = self.cluster.nodes[0].config_file().display().to_string();
         let output = std::process::Command::new(crate::common::binary())
@@ -162,7 +162,7 @@ fn authority(name: &str) -> Result<Authority> {
     Ok(Authority::generate(&AuthorityParameters { common_name: name.to_owned(), lifetime: 100 * DAY, algorithm })?)
 }
 
-/// What a receiver of the company shows.
+/// TLS configuration of a receiver whose certificate is signed by the company's CA.
 fn signed_by(authority: &Authority) -> Result<rustls::ServerConfig> {
     let parameters = IssueParameters {
         common_name: "erp".to_owned(),
@@ -249,7 +249,7 @@ async fn without_ca_certificates_only_https_suffers() -> Result<()> {
 
 #[tokio::test]
 async fn a_proxy_of_the_environment_is_used_by_webhooks_and_by_the_doctor() -> Result<()> {
-    // It answers in the receiver's place, whose name nobody knows here.
+    // The proxy answers in place of the receiver, whose host name does not resolve.
     let proxy = Receiver::start(0, OK)?;
     let address = proxy.url.strip_suffix("/hook").context("no address")?.to_owned();
     let direct = Receiver::start(0, OK)?;

@@ -46,7 +46,7 @@ async fn two_nodes_with_a_witness_survive_the_loss_of_one() -> Result<()> {
     assert_eq!(scene.primary_as_seen_by(other).await?, other, "the witness leads only when no other node can");
     assert_eq!(scene.get(other, "alice", "before/7").await?.1, b"x");
 
-    // What came in meanwhile is copied when the other one is back.
+    // Files uploaded in the meantime are copied to the former primary when it returns.
     scene.cluster.start_node(leader)?;
     scene.cluster.wait_ready(leader).await?;
     wait_until("the copies are made", DEADLINE, async || {

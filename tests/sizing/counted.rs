@@ -10,7 +10,7 @@ use flotilla_consensus::sim::SimTransport;
 use flotilla_consensus::{Lane, Transport, TransportError};
 use flotilla_model::NodeId;
 
-/// Of all nodes together.
+/// Message and byte counters for all nodes together.
 #[derive(Default)]
 pub(crate) struct Traffic {
     messages: AtomicU64,

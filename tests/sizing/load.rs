@@ -15,7 +15,7 @@ use tokio::time::{Instant, sleep};
 use crate::cluster::{ACCOUNT, Cluster, NOW_MS};
 use crate::model::{PERIOD, Shape, TRANSFERS};
 
-/// What the model is held against.
+/// The measured values that the model is compared with.
 pub(crate) struct Measured {
     /// Median of a commit proposed on the primary.
     pub(crate) commit_ms: f64,

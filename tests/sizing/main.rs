@@ -1,5 +1,5 @@
-//! What a cluster costs as it grows: the sizing model of `docs/how-to/size-and-tune.md`, held against the real consensus, log and state of
-//! 5 to 100 members in one deterministic process, over links of 1, 10 and 80 ms.
+//! The cost of a cluster as it grows: checks the sizing model of `docs/how-to/size-and-tune.md` against the real consensus, log and state
+//! of 5 to 100 members in one deterministic process, over links of 1, 10 and 80 ms.
 //!
 //! Time is simulated, so that processors do not count: what is checked is how long a commit waits, how many messages it takes
 //! and how many bytes. `--nocapture` shows both side by side. `SIZING_MEMBERS` says how many members (5 and 7; each doubling

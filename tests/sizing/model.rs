@@ -9,15 +9,15 @@ pub(crate) const PERIOD: Duration = Duration::from_millis(50);
 pub(crate) const TRANSFERS: u64 = 200;
 /// An upload, its claim, its completion.
 const COMMANDS_PER_TRANSFER: f64 = 3.0;
-/// Of the Raft lane, to each follower.
+/// Heartbeat rate on the Raft lane, per follower.
 const HEARTBEATS_PER_S: f64 = 10.0;
 /// With entries to each follower, at the pace of a pipeline over a long link.
 const APPENDS_PER_S: f64 = 200.0;
-/// What the log says of a transfer, to each follower.
+/// Size of one transfer's log entries, sent to each follower.
 const ENTRIES_BYTES: f64 = 210.0;
 /// Around the entries: a message and its answer.
 const CALL_BYTES: f64 = 68.0;
-/// What a node that does not lead hands to the primary, and what it hears of it.
+/// Bytes per transfer that a follower forwards to the primary, including the responses.
 const FORWARDED_BYTES: f64 = 400.0;
 
 /// A simulated disk takes up to so long for a sync.

@@ -1,4 +1,4 @@
-//! What the others are held against: one processor, one disk, one pair of sockets, without any code of ours.
+//! Baselines for the other benchmarks: one processor, one disk and one pair of sockets, without any Flotilla code.
 
 use std::fs::File;
 use std::hint::black_box;

@@ -30,7 +30,7 @@ pub(crate) fn run(programs: &Path) -> Result<()> {
 
 fn succeed(command: &mut Command) -> Result<()> {
     let program = command.get_program().to_string_lossy().into_owned();
-    // What it has to say goes beside the figures, not among them.
+    // The command's output goes to standard error, so that it does not mix with the figures.
     let status = command.stdout(std::io::stderr()).status().with_context(|| format!("cannot run {program}"))?;
     ensure!(status.success(), "{program} ended with {status}");
     Ok(())

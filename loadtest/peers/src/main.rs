@@ -112,7 +112,7 @@ async fn measure(command: Command) -> Result<Measured> {
 async fn unless_abandoned(work: impl Future<Output = Result<Measured>>) -> Result<Measured> {
     let (ended, input_ended) = tokio::sync::oneshot::channel();
     std::thread::spawn(move || {
-        // Whatever is read means nothing, and an error is an end, too.
+        // The input is discarded. A read error also counts as the end of the input.
         let _ = std::io::copy(&mut std::io::stdin(), &mut std::io::sink());
         let _ = ended.send(());
     });

@@ -1,4 +1,4 @@
-//! What a rival must be able to do to be measured.
+//! The traits that a rival must implement to be measured.
 
 use anyhow::Result;
 

@@ -137,7 +137,7 @@ pub(crate) fn version(program: &Path, flag: &str) -> Result<String> {
     Ok(String::from_utf8_lossy(&output.stdout).lines().next().unwrap_or_default().to_owned())
 }
 
-/// Of this program.
+/// Processor time that this program has used so far, in seconds.
 pub(crate) fn own_cpu_s() -> Result<f64> {
     let stat = fs::read_to_string("/proc/self/stat")?;
     let fields: Vec<&str> = stat.rsplit(')').next().unwrap_or_default().split_whitespace().collect();

@@ -14,7 +14,7 @@ const PLACES: [usize; 3] = [1, 2, 3];
 /// With faults that last a few seconds no client waits longer for an answer, unless the cluster waits for something else.
 const GAP_MAX_MS: u32 = 18_000;
 
-/// What is done in one round.
+/// The faults and the scenario of one round.
 pub(super) struct Plan {
     pub(super) faults: Vec<Fault>,
     pub(super) scenario: String,
@@ -111,7 +111,7 @@ pub(super) fn plan(seed: u64, number: u32, faults: &[Fault]) -> Plan {
         moments.push_str(&fault.moments(places[index], s, &mut random));
     }
     let gap = format!("expect = {{ gap_ms = {GAP_MAX_MS} }}");
-    // Those that have no majority for as long as folders are copied make clients wait.
+    // No gap limit for the restore faults: clients have to wait while folders are copied and the cluster has no majority.
     let gap = if faults.iter().any(|fault| fault.company() == Company::Alone) { String::new() } else { gap };
     let names = faults.iter().map(|fault| fault.name()).collect::<Vec<_>>().join(", ");
     let mut scenario = String::new();

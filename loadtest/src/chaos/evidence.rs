@@ -1,4 +1,5 @@
-//! What a breach leaves: the scenario, what was measured and verified, the nodes' logs, the webhooks that came, and how to repeat it.
+//! Evidence saved after a breach: the scenario, the measurements and checks, the nodes' logs, the received webhooks, and how to
+//! reproduce it.
 
 use std::fmt::Write;
 use std::path::Path;

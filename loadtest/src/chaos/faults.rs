@@ -63,7 +63,7 @@ pub(super) enum Company {
     Any,
     /// A disk is lost: a second one at the same time may have the only other copy of a file.
     NoOtherDisk,
-    /// It undoes what others do, or the book forbids others beside it.
+    /// The fault undoes the effects of other faults, or the manual forbids other faults at the same time.
     Alone,
 }
 
@@ -80,7 +80,7 @@ impl Fault {
         }
     }
 
-    /// What happens in the nodes' logs is said as an error, as it should be.
+    /// Whether the fault damages or rolls back a node's Raft log. Nodes are then expected to report errors about it.
     pub(super) fn damages_log(self) -> bool {
         matches!(self, Self::LogShortened | Self::LogFlipped | Self::RestoreOne | Self::RestoreAll)
     }

@@ -87,9 +87,9 @@ struct Ground {
     site: Site,
     peace: Peace,
     rounds: u32,
-    /// Of its former rounds: what they were told must hold to the end.
+    /// Loads of this cluster's earlier rounds. Their acknowledgements must stay valid until the last round.
     former: Vec<Running>,
-    /// Of the last round.
+    /// Loads of the latest round.
     loads: Vec<Running>,
     folder: tempfile::TempDir,
 }
@@ -138,7 +138,7 @@ fn died(run: &Run) -> Option<Check> {
     Some(Check { name: "no process dies by itself".to_owned(), passed: false, detail })
 }
 
-/// What has come of a round.
+/// The outcome of a round.
 struct Round {
     /// Why it could not be gone through, which is a breach too.
     run: Result<Run>,

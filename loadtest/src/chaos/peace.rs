@@ -1,5 +1,5 @@
-//! What must hold when a round's faults are over, beside what every scenario verifies: every node serves, every file has its copies, the
-//! logs have no error that needs an administrator, and no process grows without end.
+//! Health checks after a round's faults have ended, in addition to each scenario's own: every node serves, every file has its copies, the
+//! logs have no error that needs an administrator, and no process grows without bound.
 
 use std::time::Duration;
 

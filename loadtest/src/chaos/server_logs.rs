@@ -8,7 +8,7 @@ use anyhow::{Context, Result};
 
 const LEVEL: &str = " ERROR ";
 
-/// What an error line contains, and why it may stand there.
+/// Expected errors: a substring of the log line, and the reason why it is acceptable.
 const EXPLAINED: &[(&str, &str)] = &[
     ("openraft::raft::raft_inner", "release 0.1 lets openraft call an ordered stop an error"),
     ("the first step error", "openraft lost the lead before a change of voters began; the next primary makes it"),

@@ -9,7 +9,7 @@ use super::faults::Fault;
 use crate::report::run::Check;
 use crate::terminal::{printable, table};
 
-/// Of a breach's text, in the table; the rest is in its folder.
+/// Maximum length of a breach's text in the table; the full text is in the breach's folder.
 const DETAIL_CHARS: usize = 160;
 
 #[derive(Default)]

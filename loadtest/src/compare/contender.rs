@@ -1,9 +1,9 @@
-//! Who is compared, and in what.
+//! The contenders of a comparison and the groups of measurements.
 
 use clap::ValueEnum;
 use serde::Serialize;
 
-/// What is measured, each in a run of its own on fresh servers.
+/// A group of measurements. Each group has its own run on fresh servers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, ValueEnum, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Group {

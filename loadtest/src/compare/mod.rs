@@ -32,7 +32,7 @@ pub(crate) struct CompareArguments {
     /// The rivals. [default: all]
     #[arg(long, value_enum, value_delimiter = ',')]
     against: Vec<Rival>,
-    /// What is compared. [default: all]
+    /// The groups of measurements to compare. [default: all]
     #[arg(long, value_enum, value_delimiter = ',')]
     only: Vec<Group>,
     /// Kills of the leader in each round.
@@ -126,7 +126,7 @@ impl CompareArguments {
     }
 }
 
-/// What the rounds are run with.
+/// Programs, files and options shared by all rounds.
 struct Stage<'a> {
     binary: PathBuf,
     dir: PathBuf,
@@ -147,7 +147,7 @@ impl Stage<'_> {
         for round in 1..=runs {
             for contender in &order {
                 progress(format!("{group:?}, round {round} of {runs}: {}", contender.title()));
-                // What the one before has left in the page cache would be written in this one's time.
+                // Flush the previous contender's dirty pages, or they would be written during this measurement.
                 rustix::fs::sync();
                 let measured = self.measure_patiently(*contender, group, round).await?;
                 self.about.insert(*contender, measured.about);

@@ -59,7 +59,7 @@ impl Peers {
         }
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
         let mut child = command.spawn().with_context(|| format!("cannot run {}", self.program.display()))?;
-        // It stops its servers when this end is closed: also when this future is dropped, or this process is killed.
+        // The child stops its servers when this pipe closes, which also happens if this future is dropped or this process is killed.
         let held_open = child.stdin.take();
         let output = child.wait_with_output().await?;
         drop(held_open);

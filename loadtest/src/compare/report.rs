@@ -91,7 +91,7 @@ pub(super) struct Row {
 struct Against {
     rival: Rival,
     figure: Figure,
-    /// Of the medians; above 1, Flotilla is better.
+    /// Ratio of the medians; above 1, Flotilla is better.
     times_better: f64,
     /// The rounds' own ratios.
     rounds: Figure,

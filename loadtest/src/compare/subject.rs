@@ -1,4 +1,4 @@
-//! What is compared, and how many times better Flotilla means to be.
+//! The compared metrics, and the factor by which Flotilla aims to beat each rival.
 
 use super::contender::{Group, Rival};
 use Rival::{Etcd, EtcdTuned, Nats, NatsSyncAlways, Nginx, Openssh, Rabbitmq};
@@ -6,7 +6,7 @@ use Rival::{Etcd, EtcdTuned, Nats, NatsSyncAlways, Nginx, Openssh, Rabbitmq};
 /// One thing that all contenders of a group measure.
 pub(super) struct Subject {
     pub(super) what: String,
-    /// Of the contenders' figures.
+    /// Key of this metric in each contender's figures.
     pub(super) key: String,
     pub(super) unit: &'static str,
     pub(super) is_rate: bool,

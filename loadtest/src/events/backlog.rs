@@ -12,7 +12,7 @@ use crate::collector::{Collector, progress};
 use crate::publisher::{EventLines, Until};
 use crate::statistics::Figure;
 
-/// They wait for it as long as anything is measured.
+/// Due time of the backlog's events: far enough ahead that they wait throughout the measurement.
 const NOT_BEFORE: &str = "2100-01-01T00:00:00Z";
 const FILL_WINDOW: u64 = 2048;
 /// Published between two words on the progress.

@@ -104,7 +104,7 @@ async fn warm(target: &Target, mut lines: EventLines) -> Result<(Connection, Eve
     Ok((connection, lines))
 }
 
-/// What each connection has to do; none without a share of the window.
+/// Splits the load among the connections. A target that would get no share of the window is left out.
 fn shares(targets: &[Target], pace: Pace) -> Vec<(Target, Pace)> {
     let Pace::Window { size, until } = pace else {
         return targets.iter().take(1).map(|target| (target.clone(), pace)).collect();

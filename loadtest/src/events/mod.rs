@@ -37,7 +37,7 @@ const DRAIN_DEADLINE: Duration = Duration::from_secs(300);
 
 #[derive(Debug, Args)]
 pub(crate) struct EventsArguments {
-    /// What to measure. [default: all]
+    /// The measurements to run. [default: all]
     #[arg(value_enum)]
     measurements: Vec<Measurement>,
     #[command(flatten)]

@@ -15,7 +15,7 @@ pub(crate) struct Publishing {
     pub(crate) rate: f64,
     pub(crate) p50_ms: f64,
     pub(crate) p99_ms: f64,
-    /// Of processor time for each event, on all nodes together.
+    /// Processor time per event in microseconds, summed over all nodes.
     pub(crate) nodes_us: f64,
     pub(crate) client_us: f64,
     pub(crate) others_percent: f64,

@@ -22,7 +22,7 @@ const SETTLE_DEADLINE: Duration = Duration::from_secs(30);
 
 pub(crate) struct Queue<'a> {
     bed: &'a Bed,
-    /// Of each node.
+    /// One administrator client per node.
     clients: Vec<Client>,
 }
 

@@ -15,15 +15,15 @@ use crate::sink::Sink;
 const STEP: Duration = Duration::from_millis(50);
 /// Workers reach their pace within it.
 const WARM_UP: Duration = Duration::from_secs(1);
-/// Of work, beyond what the ideal rate takes: the queue must not run dry before the measurement ends.
+/// Extra work to queue, as time at the ideal rate: the queue must not run dry before the measurement ends.
 const RESERVE: Duration = Duration::from_secs(3);
 const PUBLISH_WINDOW: u64 = 512;
 
 pub(crate) struct Working {
     pub(crate) rate: f64,
-    /// Of what the workers could complete if nothing but the step took time.
+    /// The rate as a percentage of the ideal rate, at which only the step itself takes time.
     pub(crate) share_percent: f64,
-    /// What the receiver took over an answer, on average.
+    /// Average time that the receiver took to answer.
     pub(crate) step_ms: f64,
     pub(crate) nodes_us: f64,
     pub(crate) others_percent: f64,

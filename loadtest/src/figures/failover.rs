@@ -15,11 +15,11 @@ use crate::statistics::Figure;
 pub(super) const PERIOD: Duration = Duration::from_millis(10);
 const DEADLINE: Duration = Duration::from_secs(30);
 
-/// What happens to the primary.
+/// The fault injected into the primary.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Fate {
     Killed,
-    /// It answers nothing and its connections stay.
+    /// The primary stops responding, but its connections stay open.
     Frozen,
     /// Nothing reaches it any more, and nothing is reset.
     CutOff,

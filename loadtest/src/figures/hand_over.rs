@@ -17,7 +17,7 @@ use crate::statistics::Figure;
 /// Writes before and after, so that the hand-over is surrounded by acknowledgements.
 const AROUND: Duration = Duration::from_millis(500);
 
-/// What the writers saw.
+/// Acknowledgements and failures that the writers observed.
 #[derive(Default)]
 struct Seen {
     acknowledged: Vec<Instant>,

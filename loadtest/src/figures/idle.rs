@@ -1,4 +1,4 @@
-//! What a node costs when nothing happens, and how long it takes to start.
+//! Resource usage of an idle node, and its start-up time.
 
 use std::time::{Duration, Instant};
 

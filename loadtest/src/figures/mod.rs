@@ -27,7 +27,7 @@ use crate::bed::Bed;
 use crate::collector::{Collector, progress};
 use crate::events;
 
-/// What to measure.
+/// Options for measuring the figures.
 #[derive(Debug, clap::Args)]
 pub(crate) struct FiguresArguments {
     #[command(flatten)]

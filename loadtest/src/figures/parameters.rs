@@ -15,7 +15,7 @@ use crate::statistics::{latencies, percentile_ms};
 
 const PATH: &str = "/api/v2.0/configurations/options/EventQueue.internalRetryDelayInterval";
 
-/// What writers did for some time.
+/// Results of writing parameters for a fixed time.
 pub(crate) struct Written {
     /// Writes a second.
     pub(crate) rate: f64,

@@ -12,7 +12,7 @@ use tokio::net::TcpStream;
 use tokio::task::JoinHandle;
 use tokio_rustls::TlsConnector;
 
-/// What is kept of a refusal for its message.
+/// Maximum number of bytes kept from a refusal's body for the error message.
 const REFUSAL_BYTES_MAX: usize = 4096;
 
 /// Clones share the connection.

@@ -23,7 +23,7 @@ const WARM_UP: Duration = Duration::from_secs(2);
 const UPLOADERS: usize = 32;
 const WRITERS: usize = 64;
 
-/// What to draw.
+/// Options for drawing flame graphs.
 #[derive(Debug, clap::Args)]
 pub(crate) struct FlamesArguments {
     /// The loads to draw. [default: all]

@@ -16,14 +16,14 @@ pub(super) fn short(name: &str) -> String {
     for c in rest.chars() {
         match c {
             '<' => depth += 1,
-            // Of an arrow, `->`, it closes nothing.
+            // The `>` of an arrow (`->`) does not close a bracket.
             '>' if previous != '-' => depth = depth.saturating_sub(1),
             _ if depth == 0 => kept.push(c),
             _ => {}
         }
         previous = c;
     }
-    // What stood before brackets that are gone: `Vec::<T>::push`.
+    // Collapse the double separator that removed brackets leave behind, as in `Vec::<T>::push`.
     while kept.contains("::::") {
         kept = kept.replace("::::", "::");
     }

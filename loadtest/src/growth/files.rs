@@ -16,7 +16,7 @@ const CLIENTS_WHILE_IT_GROWS: usize = 128;
 /// Steps through the files in an order that no cache foresees.
 const STRIDE: u64 = 7_919;
 
-/// Of what is uploaded while it is measured: no name comes twice.
+/// Counter for the files uploaded during measurements, so that no name is used twice.
 static MEASURED: AtomicU64 = AtomicU64::new(0);
 
 fn path(folder: &str, number: u64) -> String {

@@ -13,7 +13,7 @@ use crate::bed::Bed;
 use crate::collector::{Collector, progress};
 use crate::statistics::Figure;
 
-/// What the small cluster has.
+/// Number of files and accounts in the small cluster.
 const FEW_FILES: u64 = 1000;
 const FEW_ACCOUNTS: u64 = 10;
 
@@ -89,7 +89,7 @@ pub(crate) async fn run(arguments: &GrowthArguments) -> Result<()> {
 fn compare(what: &str, few: &[f64], many: &[f64], collector: &mut Collector) {
     collector.add(Figure::of(format!("{what}, few"), "/s", few.to_vec()));
     collector.add(Figure::of(format!("{what}, many"), "/s", many.to_vec()));
-    // Of the two runs that were taken one after the other.
+    // Each ratio compares two runs that were measured back to back.
     let shares = few.iter().zip(many).map(|(few, many)| many / few * 100.0).collect();
     collector.add(Figure::of(format!("{what}, share of the rate with few"), "%", shares));
 }

@@ -19,7 +19,7 @@ use tokio_rustls::client::TlsStream;
 use super::lines::EventLines;
 use super::response::Response;
 
-/// What may wait to be written: keeps several TLS records ready and bounds the memory of a wide window.
+/// Limit of the write buffer: keeps several TLS records ready and bounds the memory of a wide window.
 const OUTGOING_BYTES_MAX: usize = 256 * 1024;
 /// One TLS record.
 const READ_BYTES: usize = 16 * 1024;
@@ -28,7 +28,7 @@ const ANSWER_DEADLINE: Duration = Duration::from_secs(30);
 /// How often the deadline is looked at.
 const WATCH_PERIOD: Duration = Duration::from_secs(1);
 
-/// Whom to publish to, and as whom.
+/// The node to publish to, and the account to log in with.
 #[derive(Clone)]
 pub(crate) struct Target {
     pub(crate) address: SocketAddr,

@@ -26,7 +26,7 @@ pub(crate) enum Until {
     Count(u64),
 }
 
-/// What was acknowledged, and when.
+/// Count and timing of the acknowledged events.
 pub(crate) struct Published {
     pub(crate) count: u64,
     /// Acknowledged before anything counted.

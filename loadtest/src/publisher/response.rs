@@ -6,7 +6,7 @@ use serde::Deserialize;
 use super::chunked::ChunkedDecoder;
 
 const HEAD_BYTES_MAX: usize = 16 * 1024;
-/// Of the text of a refusal, which goes into an error message.
+/// Maximum length of a refusal's text, which goes into an error message.
 const REFUSAL_BYTES_MAX: usize = 4096;
 
 pub(crate) struct Response {
@@ -57,7 +57,7 @@ impl Response {
         }
     }
 
-    /// What the end of the connection means here.
+    /// Handles the end of the connection: returns an error if the request was refused or the response is incomplete.
     pub(crate) fn end_of_connection(&self) -> Result<()> {
         match &self.state {
             State::Ended => Ok(()),

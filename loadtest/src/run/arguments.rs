@@ -1,4 +1,4 @@
-//! What `flotilla-loadtest run` and `scenarios` are told.
+//! Command-line arguments of `flotilla-loadtest run` and `scenarios`.
 
 use std::path::{Path, PathBuf};
 

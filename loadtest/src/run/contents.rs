@@ -51,7 +51,7 @@ pub(crate) fn random_of(seed: u64, load: usize, number: u64) -> ChaCha8Rng {
 }
 
 impl Contents {
-    /// Of operation `number` of the load at `load`.
+    /// Generates the contents for operation `number` of the load with index `load`.
     pub(crate) fn of(seed: u64, load: usize, number: u64, size: &Size) -> Self {
         let mut random = random_of(seed, load, number);
         let mut head = [0; HEAD_BYTES];

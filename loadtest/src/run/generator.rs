@@ -28,7 +28,7 @@ pub(crate) async fn generate(
     let slots = Arc::new(Semaphore::new(client.load.concurrency_max as usize));
     let mut operations = JoinSet::new();
     while let Some(due) = due.recv().await {
-        // Those that have ended.
+        // Reap finished operations.
         while operations.try_join_next().is_some() {}
         if operations.len() >= WAITING_MAX {
             recorder.record(due.at, begun.elapsed(), &End::NotBegun, 0);
@@ -36,7 +36,7 @@ pub(crate) async fn generate(
         }
         let (client, recorder, slots) = (Arc::clone(&client), Arc::clone(&recorder), Arc::clone(&slots));
         operations.spawn(async move {
-            // It is never closed.
+            // The semaphore is never closed.
             let Ok(_slot) = slots.acquire_owned().await else { return };
             let (end, repeated) = client.perform(due.number).await;
             recorder.record(due.at, begun.elapsed(), &end, repeated);

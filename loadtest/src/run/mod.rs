@@ -74,7 +74,7 @@ impl Running {
     }
 }
 
-/// What the load has shown, before anything is verified.
+/// Raw results of the load phase, before verification.
 struct Driven {
     duration: Duration,
     nodes: Vec<NodeRecord>,
@@ -89,7 +89,7 @@ pub(crate) async fn run(arguments: &RunScenarioArguments) -> Result<()> {
     arguments.check_report_folder()?;
     let mut site = Site::open(arguments, &scenario).await?;
     let outcome = run_on(&site, &scenario).await;
-    // Whatever became of the run.
+    // Close the site whether or not the run succeeded.
     let closed = site.close().await;
     let run = outcome?;
     let dir = arguments.report_dir(&run);
@@ -137,7 +137,7 @@ async fn measure(site: &Site, scenario: &Scenario, loads: &[Running], started_at
     let target = Arc::clone(&site.target);
     let mut sinks = Vec::new();
     for load in loads {
-        // They answer as long as they are held.
+        // The sinks answer webhooks until they are dropped.
         sinks.extend(prepare::prepare(&load.client).await?);
     }
     target.find_primary().await?;
@@ -290,7 +290,7 @@ async fn verify_all(
     let clients: Vec<_> = loads.iter().map(|load| Arc::clone(&load.client)).collect();
     let patience = Duration::from_secs_f64(scenario.drain_s);
     let mut drained = verify::drained(target, patience).await?;
-    // What is done again may end without an answer again.
+    // A retried webhook may go unanswered again, so repeat until no outcome is unknown.
     while drained.is_ok() && unknown::answer(target, &clients).await? {
         drained = verify::drained(target, patience).await?;
     }

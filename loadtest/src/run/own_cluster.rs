@@ -108,7 +108,7 @@ impl OwnCluster {
         target.open(number, gateway, administrator)
     }
 
-    /// Whatever a test needs a folder for, beside those of the nodes.
+    /// The cluster's folder, where a test may keep its own files next to the nodes' folders.
     pub(crate) fn dir(&self) -> PathBuf {
         self.with(|cluster| cluster.dir.clone())
     }

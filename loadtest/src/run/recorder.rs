@@ -24,7 +24,7 @@ pub(crate) enum End {
     NotBegun,
 }
 
-/// Of one load; shared by its operations.
+/// Collects the counts and latencies of one load; shared by its operations.
 pub(crate) struct Recorder {
     warm_up: Duration,
     state: Mutex<State>,

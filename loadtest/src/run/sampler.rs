@@ -1,4 +1,4 @@
-//! What the nodes' processes use, second by second.
+//! Samples the resource usage of the nodes' processes every second.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -15,7 +15,7 @@ use super::target::Target;
 use crate::meter::process_cpu_s;
 use crate::report::run::{NodeRecord, Sample};
 
-/// One that is frozen must not hold up the others' samples.
+/// A frozen node must not delay the samples of the other nodes.
 const ASK_TIMEOUT: Duration = Duration::from_millis(500);
 const NETWORK: [&str; 4] = [
     "flotilla_gateway_in_bytes_total",

@@ -22,9 +22,9 @@ pub(crate) struct Site {
     pub(crate) target: Arc<Target>,
     /// The harness' own.
     pub(crate) cluster: Option<OwnCluster>,
-    /// What its nodes run once they are upgraded.
+    /// The program that the nodes run after an upgrade.
     pub(crate) binary: Option<PathBuf>,
-    /// What they ran at the beginning, if that is another program.
+    /// The program that the nodes started with, if it is a different one.
     pub(crate) previous: Option<PathBuf>,
     pub(crate) processes: Processes,
     /// Values of before, of a cluster that is there when the run is over.
@@ -39,7 +39,7 @@ impl Site {
             Some(url) => Self::given(arguments, url).await?,
             None => Self::start(arguments, scenario).await?,
         };
-        // Of a cluster of its own nothing is put back; and an earlier program may not know them yet.
+        // Parameters are not restored on the harness's own cluster, so do not read them there: an older program may not have them yet.
         let touched = if site.cluster.is_none() { scenario.parameters_touched() } else { Default::default() };
         for name in touched {
             let known = site.target.ask(|client| client.parameter(name)).await;

@@ -16,7 +16,7 @@ use parking_lot::RwLock;
 
 use crate::scenario::Through;
 
-/// One that is frozen does not answer at all.
+/// Timeout for requests to a node; a frozen node never answers.
 const ASK_TIMEOUT: Duration = Duration::from_secs(5);
 /// A load balancer does not wait longer.
 const HEALTH_TIMEOUT: Duration = Duration::from_secs(2);
@@ -50,7 +50,7 @@ pub(crate) struct Target {
     count: AtomicUsize,
     /// For partners. One for all loads, as it trusts what the cluster trusts now.
     http: RwLock<reqwest::Client>,
-    /// Of the accounts that are made. Not one that others know: the cluster may be a real one.
+    /// Password of the accounts that the harness creates. It must not be publicly known, because the cluster may be a real one.
     pub(crate) password: String,
     /// Where the nodes reach programs of this machine.
     pub(crate) outside: IpAddr,

@@ -23,7 +23,7 @@ pub(crate) async fn answer(target: &Target, loads: &[Arc<LoadClient>]) -> Result
     let query = EventQuery { state: Some("outcome-unknown".to_owned()), limit: Some(PAGE), ..EventQuery::default() };
     let unknown: Vec<u64> =
         target.ask(|client| client.events(&query)).await?.items.iter().map(|event| event.id.0).collect();
-    // What is still on its way would come a second time.
+    // Wait for webhooks that are still in flight; retrying them now would deliver them twice.
     if let Some(time) =
         receivers.iter().filter_map(|receiver| receiver.all_has_come()).max().filter(|_| !unknown.is_empty())
     {
@@ -39,7 +39,7 @@ pub(crate) async fn answer(target: &Target, loads: &[Arc<LoadClient>]) -> Result
     Ok(!unknown.is_empty())
 }
 
-/// What must hold of the webhooks of a load.
+/// Checks the delivery guarantees for the webhooks of a load.
 pub(crate) fn webhooks(load: &LoadClient) -> Vec<Check> {
     let (Some(receiver), Some(Work::Webhooks(plan))) = (load.receiver.get(), load.load.work) else { return Vec::new() };
     let check = |promise: &str, wrong: Vec<String>, good: String| Check {
@@ -49,7 +49,7 @@ pub(crate) fn webhooks(load: &LoadClient) -> Vec<Check> {
     };
     let mut checks = Vec::new();
     let ledger = load.ledger.lock();
-    // What came before the cluster went back to copies is forgotten, and need not come again.
+    // After a restore from copies, earlier deliveries are forgotten and need not arrive again.
     if ledger.undone == 0 {
         let count = ledger.events.len();
         let good = format!("those of {count} events came");

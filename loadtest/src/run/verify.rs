@@ -1,4 +1,4 @@
-//! What must hold when the load is over: nothing that was acknowledged is lost, doubled or changed.
+//! Verification after the load has ended: no acknowledged data is lost, duplicated or changed.
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -45,7 +45,7 @@ pub(crate) async fn drained(target: &Target, patience: Duration) -> Result<Resul
     }
 }
 
-/// What must hold of the files of a load.
+/// The guarantee to verify for the files of this kind of load.
 fn promise_of(kind: Kind) -> Option<&'static str> {
     match kind {
         Kind::Upload => Some("every acknowledged file is there"),
@@ -125,7 +125,7 @@ pub(crate) fn completed(loads: &[Arc<LoadClient>], before: &EventStatistics, aft
         let acknowledged = match load.load.kind {
             Kind::Event => ledger.events.len(),
             Kind::Upload if load.load.work.is_some() => ledger.files.len(),
-            // They make no events.
+            // The other loads create no events.
             _ => continue,
         };
         least += acknowledged as u64;
@@ -146,7 +146,7 @@ pub(crate) async fn digests(target: &Target) -> Check {
     let mut detail = String::new();
     for _ in 0..DIGEST_TRIES {
         match target.ask(Client::verify_sync).await {
-            // Of a node that gives no digest nothing is known: it may be dead, or stuck far behind.
+            // A node that returns no digest fails the check: its state is unknown, and it may be dead or stuck far behind.
             Ok(verification) if verification.nodes.iter().all(|node| node.is_equal) => {
                 let (nodes, index) = (verification.nodes.len(), verification.index);
                 detail = format!("{nodes} nodes agree at index {index} of the log");

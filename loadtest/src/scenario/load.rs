@@ -17,9 +17,9 @@ pub(crate) struct Load {
     pub(crate) kind: Kind,
     /// Operations a second.
     pub(crate) rate: f64,
-    /// It grows, or falls, evenly to this.
+    /// The final rate, if the rate rises or falls linearly.
     pub(crate) rate_end: Option<f64>,
-    /// It has peaks.
+    /// Peaks in the rate.
     pub(crate) burst: Option<Burst>,
     #[serde(default)]
     pub(crate) arrivals: ArrivalKind,
@@ -35,10 +35,10 @@ pub(crate) struct Load {
     pub(crate) accounts: u32,
     #[serde(default)]
     pub(crate) through: Through,
-    /// Of a file's contents or an event's data.
+    /// Size of a file's contents or an event's data.
     #[serde(default)]
     pub(crate) size: Size,
-    /// What is done with each file or event. Events need something.
+    /// The processing applied to each file or event. Event loads should set it; without it they get no steps.
     pub(crate) work: Option<Work>,
     /// Events carry one of so many ordering keys in turn; 0: none.
     #[serde(default)]
@@ -94,7 +94,7 @@ pub(crate) enum Through {
     All,
     Primary,
     Secondaries,
-    /// Those that a load balancer would choose: it looks at `/readyz` each second.
+    /// The nodes that a load balancer would choose by polling `/readyz` every second.
     Balanced,
 }
 

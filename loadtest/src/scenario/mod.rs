@@ -29,7 +29,7 @@ pub(crate) use work::{Webhooks, Work};
 
 /// A cluster that the harness starts is made of at most so many processes.
 const NODES_MAX: u16 = 9;
-/// What loads of parameters write: nothing waits for it while all goes well.
+/// The parameter that parameter loads write. It is a retry delay, so it has no effect while nothing fails.
 pub(crate) const PARAMETER: &str = "EventQueue.internalRetryDelayInterval";
 const LOADS_MAX: usize = 16;
 /// No timeline is waited for longer than this.
@@ -45,7 +45,7 @@ pub(crate) struct Scenario {
     pub(crate) description: String,
     #[serde(default = "one")]
     pub(crate) seed: u64,
-    /// What begins before this is in no total.
+    /// Operations that are due before this time are excluded from the totals.
     #[serde(default)]
     pub(crate) warm_up_s: f64,
     pub(crate) duration_s: f64,
@@ -59,7 +59,7 @@ pub(crate) struct Scenario {
     pub(crate) cluster: ClusterPlan,
     #[serde(default, rename = "load")]
     pub(crate) loads: Vec<Load>,
-    /// What is done to the cluster.
+    /// The actions performed on the cluster during the run.
     #[serde(default, rename = "at")]
     pub(crate) timeline: Vec<Moment>,
 }
@@ -126,7 +126,7 @@ impl Scenario {
         if self.until_done { self.duration_s.max(UNTIL_DONE_MAX_S) } else { self.duration_s }
     }
 
-    /// Those that it may change.
+    /// Names of the parameters that the scenario may change.
     pub(crate) fn parameters_touched(&self) -> BTreeSet<&str> {
         let set = self.timeline.iter().filter_map(|moment| match &moment.deed {
             Deed::Set { parameter, .. } => Some(parameter.as_str()),

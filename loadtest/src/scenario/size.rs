@@ -14,7 +14,7 @@ const LARGEST: u64 = 1 << 40;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct ByteCount(pub(crate) u64);
 
-/// Of each file or event.
+/// Size of each file or event.
 #[derive(Clone, Copy, Debug, PartialEq, Deserialize)]
 #[serde(untagged)]
 pub(crate) enum Size {

@@ -1,4 +1,4 @@
-//! What is done to the cluster while the load comes.
+//! The timeline: actions performed on the cluster while the load runs.
 
 use anyhow::{Result, ensure};
 use flotilla_local::Packets;
@@ -8,7 +8,7 @@ use serde::Deserialize;
 #[derive(Clone, Debug, Deserialize)]
 pub(crate) struct Moment {
     pub(crate) s: f64,
-    /// It begins although the deeds before it are not over.
+    /// The action starts even if earlier actions have not finished.
     #[serde(default)]
     pub(crate) overlaps: bool,
     #[serde(flatten)]
@@ -50,7 +50,7 @@ pub(crate) enum Deed {
     Upgrade {},
     /// The way back: each node runs the program of `--previous` again.
     Downgrade {},
-    /// What the new program brings is refused until this, and can be used afterwards.
+    /// Finishes the upgrade. The new program's features are refused before this action and available after it.
     FinishUpgrade {},
     /// A further node joins.
     Join {},

@@ -1,4 +1,4 @@
-//! What is done with each file or event of a load: the steps of its route.
+//! The processing of each file or event of a load: the steps of its route.
 
 use anyhow::{Result, ensure};
 use serde::Deserialize;
@@ -23,7 +23,7 @@ pub(crate) enum Work {
 pub(crate) struct Webhooks {
     /// Requests for each event, one after the other.
     pub(crate) steps: u32,
-    /// They may be repeated.
+    /// Whether the requests may be repeated.
     pub(crate) idempotent: bool,
     /// From a request to its answer.
     pub(crate) ms: u64,

@@ -89,7 +89,7 @@ impl Hosts {
         Ok(())
     }
 
-    /// What its `/etc/hosts` says.
+    /// Writes the host's `/etc/hosts`.
     pub(super) fn write_hosts(&self, number: u16, text: &str) -> Result<()> {
         Ok(std::fs::write(self.files(number).join("hosts"), text)?)
     }

@@ -1,4 +1,4 @@
-//! What an account's holder is at: seen and ended on the account's page.
+//! A partner's sessions and uploads: viewing and ending them on the account's page.
 
 use anyhow::{Result, ensure};
 use flotilla_local::wait_until;

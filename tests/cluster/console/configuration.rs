@@ -37,7 +37,7 @@ async fn values_are_exported_compared_and_set_whole() -> Result<()> {
     browser.reads("[role=status]", "Nothing is changed yet").await?;
     assert_eq!((browser.text_of("del").await?, browser.text_of("ins").await?), ("8".to_owned(), "9".to_owned()));
     browser.picture("parameters-compare").await?;
-    // What was compared is what is set: not over somebody else's value.
+    // The change applies only to the values that were compared: it does not overwrite a concurrent change.
     scene.cluster.command(0, &["param", "set", RETRIES, "7"]).await?;
     scene.converged().await?;
     browser.click("form[action$=apply] button").await?;

@@ -43,14 +43,14 @@ async fn a_server_joins_with_the_command_that_was_shown_and_leaves_in_order() ->
     joined_by_page(&scene, &browser, folder.path()).await?;
     browser.open(&console(&scene, 0, "cluster")).await?;
     browser.reads("tbody tr:nth-child(3)", "node 3").await?;
-    // It has never run: at once it goes again.
+    // A node that has never run is removed immediately.
     browser.open(&console(&scene, 0, "cluster/nodes/3")).await?;
     browser.click("form[action$=remove] button").await?;
     let question = browser.confirm().await?;
     ensure!(question.contains("now and for good"), "{question}");
     browser.reads("[role=status]", "The node was removed").await?;
 
-    // One that runs leaves in order.
+    // A running node leaves gracefully.
     browser.open(&console(&scene, 0, "cluster/nodes/2")).await?;
     browser.click("form[action$=leave] button").await?;
     browser.confirm().await?;

@@ -59,7 +59,7 @@ async fn an_administrator_is_made_shut_out_and_let_in() -> Result<()> {
     ada.click("form[action$='sessions/end'] button").await?;
     ada.confirm().await?;
     ada.reads("[role=status]", "The session was ended").await?;
-    // She is the last who may administer.
+    // The last enabled account with the administrator role cannot be disabled.
     ada.open(&console(&scene, 0, "administrators/ada")).await?;
     for other in scene.cluster.command(0, &["admin", "list"]).await?.as_array().into_iter().flatten() {
         let name = other["name"].as_str().unwrap_or_default();

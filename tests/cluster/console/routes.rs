@@ -39,7 +39,7 @@ async fn a_route_is_tried_on_a_file_before_it_is_set() -> Result<()> {
     let shown = browser.text_of("[aria-labelledby=rehearsal]").await?;
     assert!(shown.contains("\"path\":\"in/a.txt\"") && shown.contains("POST http://127.0.0.1"), "{shown}");
     browser.picture("route-dry-run").await?;
-    // What was typed is still there, and nothing has run.
+    // The form keeps its input, and the dry run has sent no request.
     assert!(browser.has(&format!("[name='url.0'][value='{}']", receiver.url)).await?, "the draft is lost");
     assert_eq!(receiver.requests().len(), 0);
     browser.click("button[value=set]").await?;

@@ -40,7 +40,7 @@ async fn the_secret_is_changed_while_the_cluster_works() -> Result<()> {
         Ok(file.metadata().is_ok_and(|found| found.len() > 0).then_some(()))
     })
     .await?;
-    // It is the one in force, and that it left is noted.
+    // The downloaded secret is the current one, and the audit log records the export.
     let rows = scene.cluster.command(0, &["audit", "list"]).await?;
     assert!(rows.to_string().contains("secret.export"), "{rows}");
     let text = std::fs::read_to_string(&file)?;

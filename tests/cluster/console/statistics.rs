@@ -1,4 +1,4 @@
-//! What accounts have sent, and the charts of the last hour.
+//! The statistics page: traffic per account, and the charts of the last hour.
 
 use anyhow::{Result, ensure};
 use flotilla_local::wait_until;

@@ -18,7 +18,7 @@ use crate::server::{self, Server, version};
 
 const PREFIX: &str = "records/";
 
-/// Of the failure detector.
+/// Timers of etcd's failure detector.
 #[derive(Clone, Copy)]
 pub(crate) struct Timers {
     pub(crate) heartbeat_ms: u32,

@@ -22,7 +22,7 @@ const LOOK_AGAIN: Duration = Duration::from_millis(200);
 /// By the names that the harness looks them up with.
 pub(crate) type Figures = BTreeMap<String, f64>;
 
-/// What to do.
+/// The measurement to run.
 pub(crate) enum Plan {
     Rates {
         duration: Duration,
@@ -32,7 +32,7 @@ pub(crate) enum Plan {
     Kills(u32),
 }
 
-/// What the program prints.
+/// The result that the program prints.
 #[derive(Serialize)]
 pub(crate) struct Measured {
     /// Version and settings of the rival.

@@ -24,7 +24,7 @@ pub(super) struct Settings {
     distribution: String,
 }
 
-/// Of a quorum queue.
+/// Membership status of a quorum queue.
 pub(super) struct Members {
     pub(super) leader: usize,
     pub(super) online: usize,

@@ -36,7 +36,7 @@ impl Curl {
     }
 
     fn command(&self, name: &str, text: &str) -> Result<Command> {
-        // What a client is told is read when it starts: each has a file of its own.
+        // curl reads its configuration only when it starts, so each uploading client needs its own file.
         let file = self.dir.join(format!("curl-{name}.config"));
         let common = "silent\nshow-error\nfail\ntlsv1.3\nhttp1.1\nheader = \"Expect:\"\n";
         fs::write(&file, format!("{common}{text}")).with_context(|| format!("cannot write {}", file.display()))?;

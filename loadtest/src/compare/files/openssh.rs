@@ -52,7 +52,7 @@ impl OpenSsh {
         )?;
         // sshd gives its sessions a root of their own there, and Debian makes it only when it starts the service.
         fs::create_dir_all("/run/sshd").context("cannot make /run/sshd")?;
-        // It wants to be called by its full path, as it starts itself anew for each connection.
+        // sshd requires an absolute path, because it re-executes itself for each connection.
         let mut command = StdCommand::new("/usr/sbin/sshd");
         command.args(["-D", "-e", "-f"]).arg(dir.join("sshd_config"));
         let daemon = Daemon::start(command, port, &dir.join("sshd.log")).await?;

@@ -70,7 +70,7 @@ pub(super) struct Daemon {
 }
 
 impl Daemon {
-    /// It is up when it listens on `port`; what it says goes to `log`.
+    /// Starts the server and waits until it listens on `port`. Its output goes to `log`.
     pub(super) async fn start(mut command: Command, port: u16, log: &Path) -> Result<Self> {
         let output = std::fs::File::create(log).with_context(|| format!("cannot make {}", log.display()))?;
         command.stdin(Stdio::null()).stdout(output.try_clone()?).stderr(output);

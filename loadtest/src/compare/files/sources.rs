@@ -1,4 +1,4 @@
-//! What is sent: bytes that do not compress, made once.
+//! Source files for the transfers: incompressible bytes, generated once.
 
 use std::fs::{self, File};
 use std::io::{BufWriter, Write};
@@ -98,7 +98,7 @@ impl Sources {
         self.dir.join(format!("{}-{number}", kind.name()))
     }
 
-    /// Whoever comes first would read them from the disk.
+    /// Warms the page cache; otherwise the first contender would have to read the files from disk.
     pub(super) fn read_into_cache(&self) -> Result<()> {
         for entry in fs::read_dir(&self.dir)? {
             std::io::copy(&mut File::open(entry?.path())?, &mut std::io::sink())?;

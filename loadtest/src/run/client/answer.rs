@@ -1,4 +1,4 @@
-//! What an answer means for the operation that asked.
+//! Classifies a response as success, refusal or a reason to retry the operation.
 
 use bytes::Bytes;
 use reqwest::{Response, StatusCode};
@@ -27,7 +27,7 @@ pub(super) async fn compare(mut answer: Response, contents: Contents) -> reqwest
     Ok(comparison.end())
 }
 
-/// What a status says.
+/// Classifies a response by its HTTP status.
 pub(super) async fn judge(answer: Response, bytes: u64, receipt: Receipt) -> Try {
     let status = answer.status();
     let text: Bytes = match answer.bytes().await {

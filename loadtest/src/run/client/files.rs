@@ -73,7 +73,7 @@ impl LoadClient {
         self.change(request, number, attempt).await
     }
 
-    /// Of a file that was acknowledged. One that does not exist any longer was changed by an earlier try, whose answer was lost.
+    /// Renames or deletes an acknowledged file. If a retry finds the file gone, an earlier try succeeded and its response was lost.
     async fn change(&self, request: reqwest::RequestBuilder, number: u64, attempt: u64) -> Try {
         match request.send().await {
             Ok(answer) if answer.status() != StatusCode::NOT_FOUND => judge(answer, 0, Receipt::File).await,

@@ -1,4 +1,4 @@
-//! What a load has been told, for the verification.
+//! Record of the acknowledgements that a load has received, kept for verification.
 
 use std::collections::BTreeMap;
 use std::time::Instant;
@@ -21,14 +21,14 @@ pub(crate) struct Ledger {
     pub(crate) restored: Option<Instant>,
 }
 
-/// What the ledger held at some moment.
+/// The ledger's number of files and events at one point in time.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct LedgerMark {
     files: usize,
     events: usize,
 }
 
-/// What an acknowledgement names.
+/// The object that an acknowledgement refers to.
 pub(crate) enum Receipt {
     None,
     File,

@@ -55,9 +55,9 @@ pub(crate) struct LoadClient {
     pub(crate) load: Load,
     pub(crate) place: Place,
     pub(crate) target: Arc<Target>,
-    /// What was acknowledged, for the verification.
+    /// Acknowledged operations, kept for verification.
     pub(crate) ledger: Mutex<Ledger>,
-    /// Of webhooks that are remembered.
+    /// The webhook receiver, if the load records its webhooks for verification.
     pub(crate) receiver: OnceLock<WebhookReceiver>,
 }
 
@@ -119,7 +119,7 @@ impl LoadClient {
                 match self.try_from(1, number, Part::Only).await.0 {
                     End::Acknowledged { .. } => continue,
                     End::Refused(_) | End::NotBegun => {}
-                    // It is in doubt again already.
+                    // The retry has already recorded the operation's outcome as unknown again.
                     End::Unknown(_) => {
                         is_in_vain = true;
                         continue;

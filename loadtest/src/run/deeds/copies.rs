@@ -14,13 +14,13 @@ use crate::run::own_cluster::stays_ended;
 use crate::run::webhooks::WebhookReceiver;
 use crate::scenario::Which;
 
-/// What is the harness' own in a node's folder.
+/// The only file in a node's folder that belongs to the harness.
 const LOG: &str = "node.log";
 
 /// Copies of all nodes.
 pub(super) struct Copies {
     nodes: Vec<u16>,
-    /// What the loads had been told when the first one was begun.
+    /// Position of each load's ledger when the first copy began.
     ledgers: Vec<LedgerMark>,
 }
 

@@ -118,7 +118,7 @@ impl Doer {
     }
 }
 
-/// What makes libfaketime shift a process's clock; the one that only counts on stays as it is.
+/// Environment variables that make libfaketime shift a process's wall clock. The monotonic clock is not affected.
 fn false_clock(by_s: i64) -> Result<Vec<(String, String)>> {
     let library = std::fs::read_dir("/usr/lib")?
         .filter_map(|entry| Some(entry.ok()?.path().join("faketime/libfaketimeMT.so.1")))

@@ -1,4 +1,4 @@
-//! What was done when.
+//! Timestamped record of the actions taken during a run.
 
 use std::time::Instant;
 

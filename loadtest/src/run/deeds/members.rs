@@ -62,7 +62,7 @@ impl Doer {
                 anyhow::Ok(cluster.command(sponsor, &["servers", "remove", &text, "--wait", "--timeout", "60"]))
             })?;
             let removed = removed.await;
-            // It may be gone although the answer says nothing of it.
+            // The node may have been removed even though the command failed.
             if removed.is_err() && self.is_member(id).await? { removed.map(|_| None) } else { Ok(Some(())) }
         })
         .await?;

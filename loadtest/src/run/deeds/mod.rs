@@ -44,14 +44,14 @@ pub(crate) use processes::ENDED_BY_ITSELF;
 /// For an order that is repeated, through any node, while it is refused for a reason that passes.
 const ORDER_DEADLINE: Duration = Duration::from_secs(60);
 
-/// Who does it.
+/// Executes the actions of a scenario's timeline.
 pub(crate) struct Doer {
     target: Arc<Target>,
     /// None when the cluster is not the harness' own.
     cluster: Option<OwnCluster>,
-    /// What an upgraded node runs.
+    /// The program that a node runs after an upgrade.
     binary: Option<PathBuf>,
-    /// What it ran before.
+    /// The program that a node ran before the upgrade.
     previous: Option<PathBuf>,
     /// Their accounts' lanes are those that are paused.
     loads: Vec<Arc<LoadClient>>,
@@ -210,7 +210,7 @@ impl Doer {
         loop {
             let (number, name) = self.find(which).await?;
             let turn = self.turn(number).await;
-            // It may have left meanwhile, and another one has its place.
+            // The node may have left in the meantime; then look up the node that has taken its place.
             if self.target.entrance(number).is_ok() {
                 return Ok(Held { number, name, _turn: turn });
             }

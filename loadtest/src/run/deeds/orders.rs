@@ -1,4 +1,4 @@
-//! What an administrator changes while all goes on.
+//! Administrative changes made while the load is running.
 
 use std::sync::atomic::Ordering;
 
@@ -83,7 +83,7 @@ impl Doer {
         let held = self.hold(which).await?;
         let node = self.id_of(held.number).await?;
         let mark = self.marks.note(format!("{} gets a new certificate", held.name));
-        // Of a new CA, perhaps.
+        // Reload the trusted CAs: the new certificate may be issued by a new CA.
         self.own()?.open(held.number, &self.target)?;
         wait_until("the certificate is renewed", ORDER_DEADLINE, async || {
             self.target.ask(|client| client.renew_certificate(node, ALIAS)).await.map(Some)

@@ -41,7 +41,7 @@ impl Doer {
         numbers.rotate_left(place + 1);
         for number in numbers {
             let _turn = self.turn(number).await;
-            // One that has left meanwhile needs no restart.
+            // A node that has left in the meantime needs no restart.
             if self.target.entrance(number).is_err() {
                 continue;
             }
@@ -50,7 +50,7 @@ impl Doer {
             }
             let role = if number == primary { " (the primary)" } else { "" };
             let gives_notice = self.gives_notice(number).await?;
-            // What the book asks of the operator then.
+            // If the node gives no notice of its stop, the manual tells the operator to take it out of the load balancer.
             self.target.take_out(number, !gives_notice);
             self.restart_node(number, &format!("node {number}{role}")).await?;
             self.target.take_out(number, false);

@@ -5,11 +5,11 @@ use std::time::Instant;
 
 use anyhow::{Context, Result};
 
-/// What a request says of itself.
+/// The identifying fields of a webhook request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Request {
     pub(super) event: u64,
-    /// Of the route, from 1.
+    /// Number of the step in the route, starting at 1.
     pub(super) step: u32,
     /// The ordering key of the event, if it has one.
     pub(super) key: Option<u64>,

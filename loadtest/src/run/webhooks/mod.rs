@@ -24,7 +24,7 @@ use rules::Interruption;
 
 const ANSWER: &[u8] = b"HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n";
 const READ_BYTES: usize = 16 * 1024;
-/// What was on its way when a node was frozen or cut off arrives up to so much later: TCP repeats it ever more seldom.
+/// Maximum extra delay of a request that was in flight when its node was frozen or cut off: TCP backs off between retransmissions.
 const LATE_MAX: Duration = Duration::from_secs(6);
 
 /// Listens until it is dropped.
@@ -122,7 +122,7 @@ async fn accept(listener: TcpListener, plan: Webhooks, memory: Arc<Mutex<Memory>
     }
 }
 
-/// One that was forgotten meanwhile has no end.
+/// Records the end time of a delivery, unless the delivery has been forgotten in the meantime.
 fn end(memory: &mut Memory, place: usize) {
     let place = place.checked_sub(memory.forgotten);
     if let Some(delivery) = place.and_then(|place| memory.deliveries.get_mut(place)) {

@@ -1,4 +1,4 @@
-//! What the cluster promises about webhooks, held against the requests that came.
+//! Checks the received requests against the cluster's webhook guarantees.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
