@@ -49,7 +49,7 @@ pub struct OtherMembers {
 }
 
 impl OtherMembers {
-    /// Of a node's folder; `None` if it has known no others.
+    /// Reads the other members' addresses from a node's folder; `None` if the node has never known another member.
     pub fn of_folder(dir: &Path) -> Option<Self> {
         let dir = DataDir::new(dir);
         let own = dir.read_json::<Identity>(&dir.identity_file()).ok()??.node;

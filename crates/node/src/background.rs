@@ -16,7 +16,7 @@ use crate::fitness::Health;
 use crate::history::History;
 use crate::replication::Replication;
 
-/// What the loops work on.
+/// The components that the background loops share.
 pub(crate) struct Background {
     pub(crate) replication: Replication,
     pub(crate) health: Arc<Health>,

@@ -129,7 +129,7 @@ mod tests {
         let own = store.create_authority(&authority("ca")).unwrap();
         issued(&store, &own, "mesh", 3600);
         let ports = PortCredentials::new(&store, own_credentials(&store).unwrap());
-        // One that sorts before it.
+        // Add a certificate whose alias sorts before "mesh".
         issued(&store, &own, "company", 3600);
         replace_untimely(&store, &ports).unwrap();
         assert_eq!(ports.cluster.current().alias().as_str(), "mesh");

@@ -22,7 +22,7 @@ use flotilla_pki::{give_to_owner, write_private};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-/// What went wrong with which file.
+/// An error in the node's data folder, with the path concerned.
 #[derive(Debug, thiserror::Error)]
 pub enum DataDirError {
     #[error("{path:?} cannot be read: {source}")]

@@ -46,7 +46,7 @@ fn last_run<'a>(state: &'a State, event: &'a EventRecord) -> Option<&'a StepRepo
 
 /// Which dead letters are new.
 struct News {
-    /// Of the log's time, which never goes back.
+    /// Dead letters before this time are not new. Measured by the log's clock, which never goes back.
     since_ms: u64,
     /// Those of that very millisecond that were told already.
     told: BTreeSet<EventId>,

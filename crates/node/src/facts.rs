@@ -1,4 +1,4 @@
-//! What the node tells of itself: collected from what its parts publish, for administration and metrics.
+//! The node's status, collected from the values that its components publish, for administration and metrics.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -193,7 +193,7 @@ impl Facts {
         }
     }
 
-    /// Of actors and of other loops that run as long as the node.
+    /// The status of each actor and of each other loop that runs as long as the node.
     fn actor_statuses(&self) -> Vec<ActorStatus> {
         let convert = |status: flotilla_actors::supervision::ActorStatus| ActorStatus {
             name: status.name,

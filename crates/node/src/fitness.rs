@@ -26,7 +26,7 @@ struct Stall(AtomicU64);
 impl Stall {
     /// A probe that was refused stays as begun: a disk that refuses writes is as bad as one that does not answer.
     fn begin(&self, now_ms: u64) {
-        // One that stands already goes on.
+        // A stall that is already in progress keeps its start time.
         let _ = self.0.compare_exchange(0, now_ms.max(1), Ordering::Relaxed, Ordering::Relaxed);
     }
 
@@ -69,7 +69,7 @@ impl Health {
     /// From now on the pool's signs of life are watched.
     pub(crate) fn watch(&self, pool: Observer<PoolStatus>) {
         *self.pool_seen.lock() = (0, Instant::now());
-        // It is built once.
+        // The pool is built only once, so the cell is still empty.
         let _ = self.pool.set(pool);
     }
 

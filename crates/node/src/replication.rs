@@ -48,7 +48,7 @@ const COPIES_A_ROUND: usize = 256;
 const STRUCK_AT_ONCE: usize = 512;
 const STRUCK_A_ROUND: usize = 16_384;
 
-/// What has been done, for the status.
+/// Replication counters for the node's status.
 #[derive(Default)]
 pub(crate) struct ReplicationCounters {
     /// Contents of which the copy on this node is missing or damaged, though the state still counts it.
@@ -82,7 +82,7 @@ fn present(state: &State, now_ms: u64) -> BTreeSet<NodeId> {
     state.members.values().filter(|member| counts(member)).map(|member| member.id).collect()
 }
 
-/// Those whose copies count: who is about to be removed gives its contents away, and gets none.
+/// The nodes whose copies count. A node that is about to be removed hands over its contents and receives no new ones.
 fn keepers(state: &State, present: &BTreeSet<NodeId>) -> BTreeSet<NodeId> {
     present.iter().copied().filter(|node| state.keeps_contents(*node)).collect()
 }
@@ -239,7 +239,7 @@ impl Replication {
                     return has_told;
                 }
             };
-            // What was deleted a moment ago is refused: nothing is missing.
+            // The command is refused for a content that was just deleted; that copy does not count as missing.
             let copies = applied.iter().filter(|one| one.outcome.is_ok()).count();
             if copies > 0 {
                 tracing::warn!(copies, "copies that should be here are missing or damaged; others are made");

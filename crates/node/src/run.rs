@@ -18,11 +18,11 @@ use crate::signals::Signals;
 /// How a node's life ended.
 #[derive(Debug)]
 pub enum RunEnd {
-    /// It was told to stop, and did.
+    /// The node stopped on request.
     Stopped,
     /// A part that it cannot do without has failed; the cluster takes over.
     Fatal(String),
-    /// It was taken out of the cluster: to start it again is of no use.
+    /// The node was removed from the cluster; restarting it does not help.
     Removed(String),
     /// Its data are damaged: to start it again is of no use.
     Damaged(anyhow::Error),

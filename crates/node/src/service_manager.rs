@@ -1,5 +1,5 @@
-//! What the service manager that started this process is told, as `sd_notify(3)` has it: that the node serves, that it is alive, that it
-//! stops, and when it needs more time for that. Without a service manager nothing is said.
+//! Notifications to the service manager that started this process, as in `sd_notify(3)`: the node is ready, is alive, is stopping, or
+//! needs more time. Without a service manager nothing is sent.
 
 use std::convert::Infallible;
 use std::ffi::OsStr;
@@ -24,7 +24,7 @@ const SEND_TIMEOUT: Duration = Duration::from_millis(500);
 #[derive(Clone)]
 pub(crate) struct ServiceManager {
     socket: Option<Arc<UnixDatagram>>,
-    /// It ends a process that says nothing for so long.
+    /// The watchdog timeout: the service manager ends a process that sends no keep-alive for this long.
     watchdog: Option<Duration>,
 }
 

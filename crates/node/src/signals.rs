@@ -1,4 +1,5 @@
-//! What a running node does on each signal that terminals, service managers and log rotation send. The table is in `docs/how-to/install.md`.
+//! A running node's reaction to each signal that terminals, service managers and log rotation send. The table is in
+//! `docs/how-to/install.md`.
 
 use std::fs::File;
 use std::future::poll_fn;
@@ -125,7 +126,7 @@ mod tests {
 
     #[test]
     fn ignored_signals_are_known() {
-        // Of a process under nohup: SIGHUP and, as Rust has it, SIGPIPE.
+        // The status of a process under nohup: it ignores SIGHUP and, as Rust programs do by default, SIGPIPE.
         let status =
             "Name:\tflotilla\nSigBlk:\t0000000000000000\nSigIgn:\t0000000000001001\nSigCgt:\t0000000000004002\n";
         assert_eq!(ignores(status, SignalKind::hangup()), Some(true));

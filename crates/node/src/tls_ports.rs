@@ -1,4 +1,4 @@
-//! What each port shows: the certificate of its own alias, or that of the cluster.
+//! The certificate that each TLS port presents: that of the port's own alias, or the cluster certificate.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -8,7 +8,7 @@ use flotilla_pki::{Alias, Credentials, CredentialsHandle, CredentialsParts, Stor
 /// The credentials of the ports. [`PortCredentials::change`] replaces them.
 #[derive(Clone)]
 pub(crate) struct PortCredentials {
-    /// Those that the other nodes judge. Whom this node trusts is read here alone.
+    /// The credentials that the other nodes verify. This node's trusted CAs are read only from this handle.
     pub(crate) cluster: CredentialsHandle,
     pub(crate) administration: CredentialsHandle,
     pub(crate) partners: CredentialsHandle,

@@ -42,7 +42,8 @@ pub(crate) async fn follow(consensus: Consensus, mesh: Mesh) {
     }
 }
 
-/// What the primary proposes now. `started_ms`: since when this node runs. After a time in which no node ran, the log's time is late.
+/// The upgrade command that the primary should propose now, if any. `started_ms` is this node's start time; it is needed because the
+/// log's clock lags after a period in which no node ran.
 fn next(state: &State, started_ms: u64, now_ms: u64) -> Option<Command> {
     let newest = Release::newest();
     if state.formats() < newest {
@@ -56,7 +57,7 @@ fn next(state: &State, started_ms: u64, now_ms: u64) -> Option<Command> {
 
 /// Has the cluster remember from which event on webhooks send their idempotency key in quotes.
 fn begin_quoting(state: &State, now_ms: u64) -> Command {
-    // What has ended is not tried again: only events that are there have been sent with a bare key.
+    // Finished events are never retried, so only events that are still in the state can have been sent with an unquoted key.
     let first = state.events.last().map_or(0, |last| last.id.0 + 1);
     Command::SetParameter {
         name: parameter_names::QUOTED_KEYS_FROM.to_owned(),

@@ -5,7 +5,7 @@ use std::io::{self, Write};
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt, fchown, lchown};
 use std::path::Path;
 
-/// Who may read a file.
+/// The read permissions of a file.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Visibility {
     /// 0600: private keys and the cluster secret.
@@ -46,7 +46,7 @@ fn write_synced(folder: &Path, path: &Path, bytes: &[u8], visibility: Visibility
     file.sync_all()
 }
 
-/// What root has made in the folder of a service user is that user's: the node runs as them, and has to read it.
+/// Gives a file that root created in a service user's folder to that user: the node runs as that user and must be able to read it.
 pub fn give_to_owner(made: &File, folder: &Path) -> io::Result<()> {
     match heir(&made.metadata()?, folder)? {
         Some((user, group)) => fchown(made, Some(user), Some(group)),
@@ -54,7 +54,7 @@ pub fn give_to_owner(made: &File, folder: &Path) -> io::Result<()> {
     }
 }
 
-/// Who gets what was made in a folder, if it is somebody else than who made it.
+/// The user and group that should own a new entry of `folder`, if they differ from its creator: only when root created it.
 fn heir(made: &fs::Metadata, folder: &Path) -> io::Result<Option<(u32, u32)>> {
     let owner = fs::metadata(folder)?;
     Ok((made.uid() == 0 && owner.uid() != 0).then(|| (owner.uid(), owner.gid())))

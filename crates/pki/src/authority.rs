@@ -31,7 +31,7 @@ pub(crate) fn asked_lifetime(info: &CertificateInfo) -> Duration {
     Duration::from_secs(asked_s.max(1))
 }
 
-/// What a new CA is made of.
+/// The parameters for generating a CA.
 #[derive(Clone, Debug)]
 pub struct AuthorityParameters {
     /// Common name; should tell the CAs of the nodes apart.
@@ -108,7 +108,7 @@ impl Authority {
         if matches { Ok(authority) } else { Err(AuthorityError::KeyMismatch) }
     }
 
-    /// What a renewal of this CA is made of: the same name and lifetime, the same kind of key.
+    /// The parameters for renewing this CA: the same name, lifetime and kind of key.
     pub fn renewal_parameters(&self) -> Result<AuthorityParameters, CertificateError> {
         let info = CertificateInfo::read(&self.certificate)?;
         Ok(AuthorityParameters {

@@ -19,7 +19,7 @@ use crate::usable::UnusableCertificate;
 /// No file with one key and its chain is larger.
 pub const BUNDLE_MAX_BYTES: usize = pkcs12::FILE_MAX_BYTES;
 
-/// What a file held, before it is put in order.
+/// The keys and certificates read from a file, before they are ordered into a chain.
 pub(crate) struct Found {
     pub(crate) keys: Vec<(Option<String>, PrivateKey)>,
     pub(crate) certificates: Vec<CertificateDer<'static>>,
@@ -81,7 +81,7 @@ pub enum BundleError {
     /// A key only.
     #[error("the file holds a private key and no certificate; export both")]
     MissingCertificate,
-    /// It is not usable as a local certificate.
+    /// The certificate is not usable as a local certificate.
     #[error(transparent)]
     Unusable(#[from] UnusableCertificate),
 }
@@ -177,7 +177,7 @@ impl Found {
             let completed = key.completed_from(certificate);
             key_matches(vec![certificate.clone()], &completed).then(|| (certificate.clone(), completed))
         });
-        // Of several certificates none fits: the first one is named, and `check` says why it does not.
+        // If no certificate matches the key, use the first one; `check` then reports why it does not match.
         let (own, key) = own.unwrap_or_else(|| (first.clone(), key.completed_from(first)));
         Ok(Bundle { name, chain: chain_of(own, &self.certificates)?, key })
     }

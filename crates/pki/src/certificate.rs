@@ -1,4 +1,4 @@
-//! What we read out of a certificate: who it is for, by whom, how long, and the node id in its URI name.
+//! The fields that we parse from a certificate: subject, issuer, validity period, and the node id in its URI name.
 
 use rustls_pki_types::CertificateDer;
 use rustls_pki_types::pem::PemObject;
@@ -39,7 +39,7 @@ pub struct CertificateInfo {
     pub is_authority: bool,
     /// The kind of its key, as far as it is one that we make; else its algorithm.
     pub key: String,
-    /// What it may be used for: `server`, `client`, `ca`.
+    /// The permitted usages: `server`, `client`, `ca`.
     pub usages: Vec<String>,
 }
 
@@ -70,13 +70,13 @@ pub enum CertificateError {
     /// A CA certificate was needed.
     #[error("{subject} is not a CA certificate (basic constraints)")]
     NotAuthority {
-        /// Whose certificate it is.
+        /// The certificate's subject.
         subject: String,
     },
     /// Names two node ids, or something that is no node id.
     #[error("the node id in the certificate of {subject} is not usable")]
     NodeId {
-        /// Whose certificate it is.
+        /// The certificate's subject.
         subject: String,
     },
 }

@@ -20,14 +20,14 @@ use crate::tls::crypto_provider;
 use crate::trust::TrustStore;
 use crate::usable::{HttpsChain, UnusableCertificate};
 
-/// What credentials are made of.
+/// The parts from which credentials are built.
 #[derive(Clone, Debug)]
 pub struct CredentialsParts {
-    /// What we present.
+    /// The certificate and key that this node presents.
     pub local: LocalCertificate,
-    /// Whom we trust.
+    /// The trusted CAs.
     pub trust: TrustStore,
-    /// Whom we refuse all the same.
+    /// The serial numbers of certificates that are refused even if a trusted CA issued them.
     pub revoked: RevokedSerials,
 }
 
@@ -48,7 +48,7 @@ pub enum CredentialsError {
     Certificate {
         /// The local certificate.
         alias: Alias,
-        /// What is wrong.
+        /// The reason why the certificate cannot be read.
         source: CertificateError,
     },
     /// The key is unusable or belongs to another certificate.
@@ -68,7 +68,7 @@ pub enum CredentialsError {
     Untrusted {
         /// The local certificate.
         alias: Alias,
-        /// What peers would say.
+        /// The error with which peers would refuse the certificate.
         source: PeerCertificateError,
     },
     /// Clients of HTTPS cannot use it.
@@ -76,7 +76,7 @@ pub enum CredentialsError {
     Unusable {
         /// The local certificate.
         alias: Alias,
-        /// What is wrong.
+        /// The reason why the certificate is unusable.
         source: UnusableCertificate,
     },
     /// Clients of HTTPS could not follow it to a CA.
@@ -127,7 +127,7 @@ impl Credentials {
         let alias = parts.local.alias.clone();
         let info =
             parts.local.info().map_err(|source| CredentialsError::Certificate { alias: alias.clone(), source })?;
-        // Whoever joins knows nobody yet, and recognises the cluster by the CA that is sent.
+        // Add the CA to the chain: a joining node trusts no CA yet, and recognises the cluster by the CA that is sent.
         let within_life_ms = (UnixTime::now().as_secs() * 1000).clamp(info.not_before_ms, info.not_after_ms);
         parts.trust.complete(&mut parts.local.chain, within_life_ms);
         let mismatch = || CredentialsError::KeyMismatch { alias: alias.clone() };

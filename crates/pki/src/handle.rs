@@ -74,7 +74,7 @@ impl ResolvesClientCert for LiveCertificate {
     }
 }
 
-/// What of a server's names is compared with the dialled one.
+/// The name in a server's certificate that must match the dialled peer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum NameCheck {
     /// HTTPS: the host name must be in the certificate.

@@ -126,11 +126,11 @@ impl fmt::Debug for PrivateKey {
     }
 }
 
-/// What a key's label says when it is encrypted.
+/// The PEM label of an encrypted private key.
 pub(crate) const ENCRYPTED_LABEL: &str = "ENCRYPTED PRIVATE KEY";
-/// Of files that we write.
+/// The PBKDF2 iteration count for files that we write.
 const ITERATIONS: u32 = 100_000;
-/// Of files that we read: a second or two.
+/// The highest PBKDF2 iteration count accepted in files that we read; it takes a second or two.
 const ITERATIONS_MAX: u32 = 2_000_000;
 /// scrypt asks for memory, 128 bytes times cost times block size.
 const SCRYPT_MAX_BYTES: u64 = 64 * 1024 * 1024;
@@ -144,7 +144,7 @@ pub enum EncryptedKeyError {
     /// No password was given.
     #[error("the private key is encrypted: a password is needed")]
     PasswordNeeded,
-    /// It does not open.
+    /// The password does not decrypt the key.
     #[error("the password of the private key is wrong")]
     WrongPassword,
     /// Its key derivation asks for too much work or memory.

@@ -12,10 +12,10 @@ use crate::credentials::Credentials;
 /// Why a peer's certificate is refused.
 #[derive(Debug, Clone, PartialEq, thiserror::Error)]
 pub enum PeerCertificateError {
-    /// It presented none.
+    /// The peer presented no certificate.
     #[error("no certificate was presented")]
     Missing,
-    /// It cannot be parsed, or carries an ambiguous node id.
+    /// The certificate cannot be parsed, or carries an ambiguous node id.
     #[error("the certificate is not readable")]
     Unreadable,
     /// Its serial is on the list.

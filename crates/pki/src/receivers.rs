@@ -1,4 +1,4 @@
-//! Whom this node trusts outside the cluster: the receivers of webhooks and of traces.
+//! TLS trust in servers outside the cluster: the receivers of webhooks and of traces.
 //!
 //! A receiver's certificate may be signed by a CA of the operating system, by one of the cluster's list, or by one that a single
 //! step names. The first two are read at each handshake, so that a CA that is added or removed counts without a restart.
@@ -154,7 +154,7 @@ fn is_listed(credentials: &Credentials, end_entity: &CertificateDer<'_>) -> Resu
     Ok(is_listed)
 }
 
-/// Of a certificate that is trusted by itself, only its time is left to check.
+/// Checks the validity period, the only check left for a certificate that is trusted directly.
 fn check_life(certificate: &CertificateDer<'_>, now: UnixTime) -> Result<(), Error> {
     let info = CertificateInfo::read(certificate).map_err(|_| Refusal::BadEncoding)?;
     let now_ms = now.as_secs().saturating_mul(1000);

@@ -1,4 +1,4 @@
-//! What a certificate is asked for: by the CA's own node directly, or by another node with a signing request.
+//! Certificate requests, made directly by the CA's own node or with a signing request by another node.
 
 use std::net::IpAddr;
 use std::time::Duration;
@@ -14,7 +14,7 @@ use crate::certificate::{CertificateError, CertificateInfo, NODE_URI_PREFIX, com
 use crate::key_file::PrivateKey;
 use crate::local::LocalCertificate;
 
-/// What the issuer writes into a certificate. The names come from here, never from the asking side.
+/// The fields that the issuer writes into a certificate. The names come from here, never from the requester.
 #[derive(Clone, Debug)]
 pub struct IssueParameters {
     /// Common name of the subject.

@@ -30,10 +30,10 @@ pub enum SecretFileError {
     Read {
         /// The file.
         path: PathBuf,
-        /// What the system said.
+        /// The operating system's error.
         source: io::Error,
     },
-    /// Others than the owner may read it.
+    /// The file is readable by users other than its owner.
     #[error("cluster secret {path:?} may be read by others (mode {mode:o}); run `chmod 600` on it")]
     Permissions {
         /// The file.
@@ -62,15 +62,15 @@ pub enum SecretFileError {
     Secret {
         /// The file.
         path: PathBuf,
-        /// What is wrong with it.
+        /// The reason why the secret is invalid.
         source: SecretError,
     },
-    /// It could not be written; the old file, if any, is as it was.
+    /// The file could not be written; the old file, if any, is unchanged.
     #[error("cluster secret {path:?} cannot be written: {source}")]
     Write {
         /// The file.
         path: PathBuf,
-        /// What the system said.
+        /// The operating system's error.
         source: io::Error,
     },
 }

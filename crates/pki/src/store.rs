@@ -54,7 +54,7 @@ pub struct Store {
     turn: Arc<ReentrantMutex<()>>,
 }
 
-/// What went wrong with which file.
+/// An error of the PKI store, with the file or entry concerned.
 #[derive(Debug, thiserror::Error)]
 pub enum StoreError {
     /// The file or folder cannot be read.
@@ -62,7 +62,7 @@ pub enum StoreError {
     Read {
         /// The file.
         path: PathBuf,
-        /// What the system said.
+        /// The operating system's error.
         source: io::Error,
     },
     /// The file or folder cannot be written; what was there before is unharmed.
@@ -70,7 +70,7 @@ pub enum StoreError {
     Write {
         /// The file.
         path: PathBuf,
-        /// What the system said.
+        /// The operating system's error.
         source: io::Error,
     },
     /// The secret file.
@@ -81,7 +81,7 @@ pub enum StoreError {
     Certificate {
         /// The file.
         path: PathBuf,
-        /// What is wrong with it.
+        /// The problem with the certificate.
         source: CertificateError,
     },
     /// A key file.
@@ -89,7 +89,7 @@ pub enum StoreError {
     Key {
         /// The file.
         path: PathBuf,
-        /// What is wrong with it.
+        /// The problem with the key.
         source: KeyFileError,
     },
     /// The CA's certificate and key.
@@ -97,7 +97,7 @@ pub enum StoreError {
     Authority {
         /// The CA's certificate.
         path: PathBuf,
-        /// What is wrong with it.
+        /// The problem with the CA.
         source: AuthorityError,
     },
     /// There is an internal CA already.
@@ -117,7 +117,7 @@ pub enum StoreError {
         /// Name or fingerprint.
         name: String,
     },
-    /// What was to be imported is no certificate, or no CA.
+    /// The data to import is not a certificate, or not a CA certificate.
     #[error("what was to be imported is not usable: {0}")]
     Import(#[source] CertificateError),
     /// The alias has a certificate.

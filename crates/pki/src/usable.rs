@@ -18,7 +18,7 @@ use crate::trust::TrustStore;
 /// Why a certificate cannot be a local certificate.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum UnusableCertificate {
-    /// It cannot be parsed, or has extensions that make it useless.
+    /// The certificate cannot be parsed, or has extensions that make it unusable.
     #[error(transparent)]
     Unreadable(#[from] CertificateError),
     /// A CA must not be presented as a node's own certificate.
@@ -27,13 +27,13 @@ pub enum UnusableCertificate {
          self-signed certificate for a server with `openssl req -x509 -addext basicConstraints=critical,CA:FALSE ...`"
     )]
     IsAuthority {
-        /// Whose certificate it is.
+        /// The certificate's subject.
         subject: String,
     },
     /// Its time is over.
     #[error("the certificate of {subject} expired at {not_after}; get a new one", not_after = instant(*not_after_ms))]
     Expired {
-        /// Whose certificate it is.
+        /// The certificate's subject.
         subject: String,
         /// When, in milliseconds since the Unix epoch.
         not_after_ms: u64,
@@ -41,7 +41,7 @@ pub enum UnusableCertificate {
     /// Its time has not come.
     #[error("the certificate of {subject} is not valid before {not_before}; compare the clocks", not_before = instant(*not_before_ms))]
     NotYetValid {
-        /// Whose certificate it is.
+        /// The certificate's subject.
         subject: String,
         /// When, in milliseconds since the Unix epoch.
         not_before_ms: u64,
@@ -52,7 +52,7 @@ pub enum UnusableCertificate {
         "the certificate of {subject} is not for {missing}; a port needs one with the extended key usage serverAuth, or with none"
     )]
     WrongUsage {
-        /// Whose certificate it is.
+        /// The certificate's subject.
         subject: String,
         /// Which usage it lacks.
         missing: &'static str,
@@ -60,7 +60,7 @@ pub enum UnusableCertificate {
     /// The key belongs to another certificate.
     #[error("the private key does not belong to the certificate of {subject}; import both as they were made together")]
     KeyMismatch {
-        /// Whose certificate it is.
+        /// The certificate's subject.
         subject: String,
     },
     /// A kind of key that TLS is not done with here.

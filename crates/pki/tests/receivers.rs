@@ -1,4 +1,4 @@
-//! Whom a node trusts outside the cluster, by handshakes in memory.
+//! Tests of a node's trust in servers outside the cluster, with in-memory handshakes.
 
 #![allow(clippy::unwrap_used, reason = "test code")]
 

@@ -119,7 +119,7 @@ fn a_renewed_authority_leaves_the_old_one_trusted_and_without_key() {
         .unwrap()
         .filter(|entry| entry.as_ref().unwrap().file_name().to_str().is_some_and(|name| name.contains("key")));
     assert_eq!(keys.count(), 1, "the old key is gone");
-    // What the old one issued is accepted, and told apart from what the new one issues, although both have one name.
+    // Certificates from the old CA are still accepted, and are told apart from those of the new CA although both CAs have the same name.
     let trust = store.load_trust().unwrap();
     assert_eq!(trust.issuer_of(&issued.chain, now_ms()).unwrap().fingerprint, old.fingerprint());
     assert_eq!(trust.issuer_of(&local(&renewed, 1).chain, now_ms()).unwrap().fingerprint, renewed.fingerprint());

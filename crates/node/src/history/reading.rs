@@ -1,4 +1,4 @@
-//! What is read at one time, and what two readings say of the time between them. Pure.
+//! A reading of the node's counters and gauges at one instant, and the sample computed for the interval between two readings. Pure.
 
 use flotilla_client::api::{
     FilesStatus, GatewayStatus, MachineSample, NodeStatus, ProcessSample, ProcessStatus, QueueStatus, Sample, from_ms,

@@ -1,4 +1,4 @@
-//! What became of the spans of this node.
+//! Metrics that count this node's trace spans by outcome.
 
 use std::sync::Arc;
 

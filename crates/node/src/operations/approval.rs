@@ -9,7 +9,7 @@ use reqwest::Url;
 
 use crate::tls_ports::PortCredentials;
 
-/// What the node shows now.
+/// The credentials that the node's ports currently present, with the node's id and admin URL.
 pub(super) struct Shown {
     pub(super) node: NodeId,
     pub(super) ports: PortCredentials,

@@ -1,4 +1,4 @@
-//! What this node does when it or another one asks for it: one file for each subject.
+//! Operations that this node runs at its own request or another node's: one file for each subject.
 
 mod approval;
 mod doctor;

@@ -19,7 +19,7 @@ use crate::tls_ports::PortCredentials;
 /// The log is told within milliseconds. Whoever asked should find in it what was done; without a quorum that comes later.
 const TOLD_WITHIN: Duration = Duration::from_secs(3);
 
-/// What these operations are done with.
+/// The key store and the node details that PKI operations need.
 pub(crate) struct Keys {
     pub(crate) store: Store,
     pub(crate) name: String,

@@ -1,4 +1,5 @@
-//! Whose turn it is when more copies are to be made than one round makes. Those that cannot be made now must not hold up the rest.
+//! Round-robin selection of contents when more copies are needed than one round makes. Copies that cannot be made now must not block
+//! the rest.
 
 use std::mem;
 

@@ -13,7 +13,7 @@ use super::preflight::{self, Obstacles};
 use super::trust::{CLUSTER_ALIAS, TrustError, load_or_make_authority, store_trust};
 use crate::data_dir::{DataDir, DataDirError, Identity};
 
-/// What `init` is told.
+/// The settings with which `init` creates a cluster and its first node.
 #[derive(Clone, Debug)]
 pub struct InitOptions {
     pub place: Place,
@@ -21,7 +21,7 @@ pub struct InitOptions {
     pub administrator: String,
 }
 
-/// What `init` has made. The password is shown once and kept nowhere.
+/// The result of `init`. The password is shown once and never stored.
 #[derive(Clone, Debug)]
 pub struct InitReport {
     pub node: NodeId,

@@ -11,7 +11,7 @@ use super::preflight::{self, Obstacles};
 use super::trust::{TrustError, load_or_make_authority, store_trust};
 use crate::data_dir::{DataDir, DataDirError, Identity, Seed};
 
-/// What `join` is told.
+/// The settings with which `join` adds a node to an existing cluster.
 #[derive(Clone, Debug)]
 pub struct JoinOptions {
     pub place: Place,
@@ -30,7 +30,7 @@ pub enum Permission {
     ByHand,
 }
 
-/// What `join` has made.
+/// The result of `join`: the new node's identity, configuration file and URLs.
 #[derive(Clone, Debug)]
 pub struct JoinReport {
     pub node: NodeId,
@@ -127,7 +127,7 @@ pub async fn join(options: &JoinOptions) -> Result<JoinReport, JoinError> {
     })
 }
 
-/// What a host joins with that was given the secret and the CAs by hand.
+/// The permit, TLS configuration and secret fingerprint for joining from a host that was given the secret and the CAs by hand.
 fn by_hand(place: &Place) -> Result<(TokenSecret, rustls::ClientConfig, Option<String>), JoinError> {
     let store = Store::open(DataDir::new(&place.dir).pki())?;
     let secrets = store.load_secrets().map_err(|error| JoinError::Unprepared(error.to_string()))?;

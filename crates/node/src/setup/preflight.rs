@@ -1,4 +1,4 @@
-//! What is looked at before a node is made: all that would make it fail later, told at once and before anything is changed.
+//! Preflight checks before a node is created. All problems that would make it fail later are reported together, before anything changes.
 
 use std::fmt;
 use std::io::ErrorKind;
@@ -163,7 +163,7 @@ fn skew(theirs: SystemTime, ours: SystemTime) -> Option<Obstacle> {
     })
 }
 
-/// Of the nearest folder that is there already.
+/// Checks the free space of `dir`, or of its nearest ancestor that exists.
 fn space(dir: &Path) -> Option<Obstacle> {
     let existing = std::path::absolute(dir).ok()?;
     let existing = existing.ancestors().find(|folder| folder.exists())?;

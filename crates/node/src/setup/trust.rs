@@ -17,7 +17,7 @@ pub(super) const CERTIFICATE_LIFETIME: Duration = Duration::from_secs(397 * DAY.
 /// The alias of the first node's cluster certificate: the default of `Cluster.Crypto.Alias`.
 pub(crate) const CLUSTER_ALIAS: &str = "flotilla-cluster";
 
-/// What the CA of a host is called.
+/// The common name of a host's internal CA.
 pub(super) fn authority_name(host: &str) -> String {
     format!("Flotilla internal CA of {host}")
 }
@@ -31,7 +31,7 @@ fn make_authority(place: &Place) -> Result<Authority, AuthorityError> {
     })
 }
 
-/// What a certificate of a node says.
+/// The parameters for issuing a node's certificate.
 fn certificate_parameters(name: &str, names: Vec<String>, node: u64) -> IssueParameters {
     IssueParameters {
         common_name: name.to_owned(),
@@ -82,8 +82,8 @@ pub(super) fn store_trust(
     // The secret first: the private keys are sealed under it.
     store.save_secrets(secret, None)?;
     store.save_authority(authority)?;
-    // One that was brought by hand stays. One of another node is left from a join that was cut off, whose number was
-    // given up since: all would refuse it.
+    // A certificate that was installed by hand is kept. A certificate that names another node is left over from an interrupted join
+    // whose node id has since been released; it is replaced, because every peer would refuse it.
     let is_of_this_node =
         |local: LocalCertificate| !local.info().is_ok_and(|info| info.node_id.is_some_and(|named| named != node));
     if !store.load_local(&alias)?.is_some_and(is_of_this_node) {

@@ -63,7 +63,7 @@ impl HttpClients {
         Ok(client)
     }
 
-    /// What all have in common.
+    /// A builder with the settings that all HTTP clients share.
     pub(crate) fn builder(&self, authorities_pem: Option<&str>) -> Result<ClientBuilder, ClientError> {
         let authorities = authorities_pem.map(|pem| ReceiverAuthorities::parse(pem.as_bytes())).transpose()?;
         let tls = self.trust.client_config(&authorities.unwrap_or_default())?;
@@ -77,7 +77,7 @@ impl HttpClients {
         format!("{text}{}{}", causes.collect::<String>(), self.missing_trust(error))
     }
 
-    /// What the text of an error lacks if nobody who is trusted has signed the receiver's certificate; else empty.
+    /// A hint to append to the error message if no trusted CA has signed the receiver's certificate; otherwise empty.
     pub(crate) fn missing_trust(&self, error: &reqwest::Error) -> String {
         if refused_certificate(error) != Some(&CertificateError::UnknownIssuer) {
             return String::new();

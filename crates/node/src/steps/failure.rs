@@ -7,13 +7,13 @@ use flotilla_model::{Rejection, WorkEnd, WorkItem};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum StepFailure {
-    /// It had no effect, or may be done again.
+    /// The step had no effect, or is safe to repeat.
     Failed { message: String, retryable: bool },
-    /// It had no effect, or may be done again, and its receiver named a time to wait.
+    /// The step had no effect, or is safe to repeat, and its receiver specified how long to wait.
     Postponed { message: String, delay: Duration },
     /// Nothing outside was asked for anything yet: a fault of this side. Tried again after a delay of its own.
     Internal { message: String },
-    /// It may have had an effect and must not be done again by itself.
+    /// The step may have had an effect and must not be repeated automatically.
     OutcomeUnknown { message: String },
     /// The step cannot run yet. No failure is counted.
     Waiting { message: String, delay_ms: u64 },

@@ -60,7 +60,7 @@ pub(crate) struct Steps {
     pub(crate) cpu: CpuPool,
     /// Where the programs of `command` steps are, if this node runs any.
     pub(crate) commands_dir: Option<PathBuf>,
-    /// Of these programs.
+    /// Kills the programs of `command` steps if this node is killed or freezes.
     pub(crate) guard: Guard,
     /// For the files that these programs return. Emptied when the node starts.
     pub(crate) scratch_dir: PathBuf,

@@ -9,7 +9,7 @@ pub(super) const REASON: &str =
     "the cluster was restored from a backup: the step may have been carried out after the backup was taken";
 
 impl Steps {
-    /// What is reported instead of a step that must not be repeated, until a person has decided about it.
+    /// The report that replaces running a step that must not be repeated after a restore, until a person has decided about it.
     pub(super) fn held_back(&self, work: &WorkItem, index: u32, step: &Step, worker: WorkerId) -> Option<StepReport> {
         // The records of deliveries are as old as the backup.
         let is_send = matches!(step, Step::Action { kind: ActionKind::Send, .. });

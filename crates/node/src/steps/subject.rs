@@ -1,4 +1,4 @@
-//! What an event is about, as steps need it.
+//! Access to an event's subject, such as its file, in the forms that steps need.
 
 use bytes::Bytes;
 use flotilla_files::{BlobDigest, ByteRange, ReadRequest};

@@ -9,7 +9,7 @@ use flotilla_telemetry::{EventRun, EventSpan, LogOutput, RunEnd, StepEnd, StepSp
 use super::StepFailure;
 use crate::metrics::WorkMetrics;
 
-/// What runs are seen with.
+/// The tracer, metrics and log settings with which runs are observed.
 #[derive(Clone, Default)]
 pub(crate) struct Watch {
     pub(crate) cluster_id: u128,

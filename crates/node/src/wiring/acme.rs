@@ -23,12 +23,12 @@ use zeroize::Zeroizing;
 
 /// A node that is heard applies the log within a heartbeat; another one that is slower answers the CA a moment later, which asks again.
 const ANSWERS_WITHIN: Duration = Duration::from_secs(10);
-/// Who was not heard for so long does not answer the CA either.
+/// A node that has sent no heartbeat for this long is assumed not to answer the CA either.
 const SILENCE_MAX_MS: u64 = 5_000;
 /// Between tries to tell the log of a certificate that is there: it counts towards the CA's limits, and must not be lost.
 const TELL_AGAIN_AFTER: Duration = Duration::from_secs(2);
 
-/// What orders are made with.
+/// The components needed to order certificates from an ACME CA.
 #[derive(Clone)]
 pub(crate) struct AcmeProtocol {
     pub(crate) node: NodeId,
@@ -79,7 +79,7 @@ impl AcmeProtocol {
 
     async fn carry_out(&self, alias: &str, wanted: &AcmeCertificate) -> Result<(), OrderRefusal> {
         let (settings, refused) = (&wanted.settings, |reason: String| OrderRefusal { reason, retry_after_ms: None });
-        // One that cannot be opened is replaced: the CA gives another.
+        // An account that cannot be decrypted is replaced: the CA creates a new one.
         let account = wanted.account.as_ref().and_then(|sealed| self.open(alias, sealed).ok());
         let account = account.as_ref().and_then(|bytes| std::str::from_utf8(bytes).ok());
         let external = settings.external_account.as_ref();
@@ -188,7 +188,7 @@ fn answer(state: &State, is_it: impl Fn(&AcmeAnswer) -> bool) -> Option<String> 
     answers.find(|answer| is_it(answer)).map(|answer| answer.key_authorization.clone())
 }
 
-/// What this node answers to TLS-ALPN-01: the SHA-256 of the key authorization for a name.
+/// This node's response to a TLS-ALPN-01 challenge: the SHA-256 of the key authorization for a name.
 pub(crate) fn tls_answers(consensus: Consensus) -> impl Fn(&str) -> Option<[u8; 32]> + Send + Sync {
     move |name| {
         let found = answer(&consensus.view().state, |answer| answer.name.eq_ignore_ascii_case(name))?;
@@ -196,7 +196,7 @@ pub(crate) fn tls_answers(consensus: Consensus) -> impl Fn(&str) -> Option<[u8; 
     }
 }
 
-/// What this node answers to HTTP-01: the key authorization of a token.
+/// This node's response to an HTTP-01 challenge: the key authorization for a token.
 pub(crate) fn http_answers(consensus: Consensus) -> impl Fn(&str) -> Option<String> + Send + Sync {
     move |token| answer(&consensus.view().state, |answer| answer.token == token)
 }

@@ -133,8 +133,8 @@ impl NodeCredentials {
         if refusals.is_empty() { Ok(report) } else { Err(refusals.join("; ")) }
     }
 
-    /// What the other nodes see while the certificate of the alias cannot be used: what they see already, unless that has expired. Then
-    /// another one that they accept, so that this node stays in the cluster and can be given a new one.
+    /// The fallback credentials while the certificate of the wanted alias is unusable: the current certificate, unless it has expired. In
+    /// that case, another certificate that the other nodes accept, so that this node stays in the cluster and can be given a new one.
     fn instead(
         &self,
         current: &Credentials,
@@ -143,7 +143,7 @@ impl NodeCredentials {
         revoked: &RevokedSerials,
     ) -> Result<Credentials, String> {
         let assembled = |alias: &Alias| assemble(&self.store, alias, trust.clone(), revoked.clone());
-        // It may have been renewed in the store.
+        // The current certificate may have been renewed in the store.
         if current.alias() != wanted
             && let Ok(renewed) = assembled(current.alias())
         {
@@ -198,7 +198,7 @@ impl NodeCredentials {
         for alias in self.store.list_local().map_err(text)? {
             match self.read_certificate(&alias, trust, &trusted) {
                 Ok(certificate) => certificates.push(certificate),
-                // Others must not think that this node could show it.
+                // Leave the certificate out, so that other nodes do not assume that this node can present it.
                 Err(error) => tracing::warn!(%alias, error, "a local certificate is not usable"),
             }
         }
@@ -221,7 +221,7 @@ impl NodeCredentials {
             return Err("its key does not belong to it".to_owned());
         }
         let info = local.info().map_err(text)?;
-        // One that has ended has an issuer as well.
+        // Look up the issuer at a time within the validity period, so that it is found for an expired certificate too.
         let within_life_ms = machine_ms().clamp(info.not_before_ms, info.not_after_ms);
         let issuer = trusted.issuer_of(&local.chain, within_life_ms);
         let row = issuer

@@ -1,4 +1,4 @@
-//! What other nodes may ask of this one: the mesh's handler.
+//! The mesh's handler, which serves the requests that other nodes send to this one.
 //!
 //! The mesh listens before the parts behind it are built. Until a part is set, its callers are told that the node is starting.
 
@@ -56,7 +56,7 @@ pub(super) struct GetHeader {
     pub(super) range: ByteRange,
 }
 
-/// Whoever wants to know of heartbeats; never waits.
+/// A callback for each received heartbeat; it never blocks.
 pub(crate) type HeartbeatSink = Box<dyn Fn(NodeId, Heartbeat) + Send + Sync>;
 
 /// The parts that answer, each set when it is built.

@@ -14,7 +14,7 @@ use super::mesh_handler::{GetHeader, PutHeader, REMOVE_BLOB, decode, encode};
 use super::transport::tagged;
 
 const REMOVE_DEADLINE: Duration = Duration::from_secs(5);
-/// What comes within this goes out together.
+/// Chunks that arrive within this time of each other are sent together; a longer pause flushes the stream.
 const TOGETHER: Duration = Duration::from_millis(20);
 const CODE_ABANDONED: u16 = 499;
 const CODE_NOT_FOUND: u16 = 404;

@@ -18,7 +18,7 @@ pub(super) const STATE: u8 = 16;
 const PIPE_BYTES: usize = 4 << 20;
 const PIECE_BYTES: usize = 256 << 10;
 
-/// What precedes the state.
+/// The header that precedes the state in the stream.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct StateHeader {
     /// The index of the log at which it was taken.

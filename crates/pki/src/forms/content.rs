@@ -1,4 +1,4 @@
-//! What a file is: PEM in whichever text encoding, or binary.
+//! Detects a file's format: PEM in any text encoding, or binary.
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;

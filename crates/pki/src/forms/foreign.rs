@@ -1,6 +1,6 @@
 //! Forms that are recognised, so that the refusal can name the command that converts them.
 
-/// What a file is instead of one that is read here.
+/// A file format that is recognised but not accepted here, with advice on what to do instead.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("this is {what}; {remedy}")]
 pub struct ForeignForm {

@@ -1,4 +1,4 @@
-//! What reading a PKCS#12 file would cost, found out before it is paid.
+//! Estimates the cost of reading a PKCS#12 file before that work is done.
 //!
 //! A file names its own iteration counts, for its MAC and for each thing that is encrypted in it, and things can be encrypted
 //! inside of what is encrypted. Whoever gives the file to us can also give its password, so a valid MAC proves nothing about
@@ -51,7 +51,7 @@ pub(super) fn check(file: &[u8], password: &str) -> Result<(), Pkcs12Error> {
         if opened > DEPTH_MAX {
             return Err(Pkcs12Error::Damaged);
         }
-        // What does not open under this password is not read by the parser either.
+        // A container that this password does not decrypt can be skipped: the parser does not read it either.
         if let Some(plain) = container::open(&container, password) {
             // Counted as it is read: in DER.
             let plain = to_der(&plain).map_or(plain, Zeroizing::new);

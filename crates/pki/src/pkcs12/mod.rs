@@ -26,7 +26,7 @@ pub(crate) use plain::is_pfx;
 
 /// A key with a chain of several certificates is a tenth of it.
 pub(crate) const FILE_MAX_BYTES: usize = 64 * 1024;
-/// What OpenSSL and Java read is at least this long; shorter passwords protect nothing.
+/// The minimum password length for exports, so that both OpenSSL and Java read them; shorter passwords protect nothing.
 const PASSWORD_MIN: usize = 6;
 const PASSWORD_MAX: usize = 256;
 /// For files that we write: about what OWASP asks of PBKDF2 with HMAC-SHA-256 would make Java take seconds; passwords of
@@ -61,7 +61,7 @@ pub enum Pkcs12Error {
     /// Its iteration counts would keep us busy for long.
     #[error("opening the file would take {iterations} iterations, more than {max}; export it again with fewer", max = cost::ITERATIONS_MAX)]
     TooCostly {
-        /// What the file asks for.
+        /// The number of iterations that the file requires.
         iterations: u64,
     },
     /// A cipher or digest that is not implemented.
@@ -78,7 +78,7 @@ pub enum Pkcs12Error {
     /// Making the file failed.
     #[error("the PKCS#12 file cannot be written: {what}")]
     Write {
-        /// What the library said.
+        /// The library's error message.
         what: String,
     },
 }

@@ -27,7 +27,7 @@ pub struct StoredAuthority {
     pub certificate: CertificateDer<'static>,
     /// The facts of it.
     pub info: CertificateInfo,
-    /// It is this node's own, whose key is here.
+    /// Whether this is the node's own CA, whose key is in this store.
     pub is_own: bool,
 }
 

@@ -1,4 +1,4 @@
-//! What the admin port shows: `admin-port.pem`, read by the command line on the node's host, which trusts the node by it.
+//! `admin-port.pem` holds the certificate that the admin port presents. The command line on the node's host reads it to trust the node.
 //!
 //! The certificate in force need not be in `local/`: one that was replaced there by an unusable one stays in force.
 

@@ -60,7 +60,7 @@ pub(crate) fn handle(local: LocalCertificate, authorities: &[&Authority]) -> Cre
 
 /// The two ends of a handshake that succeeded.
 pub(crate) type Ends = (ClientConnection, ServerConnection);
-/// What client and server said about one that did not.
+/// The client's and the server's error from a handshake that failed.
 pub(crate) type Refusals = Box<(Option<rustls::Error>, Option<rustls::Error>)>;
 
 /// Runs a handshake to its end in memory; returns both ends, or what each end said.

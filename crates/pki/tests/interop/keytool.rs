@@ -15,7 +15,7 @@ fn keytool_reads_what_we_export() {
             for expected in ["Alias name: mesh-2026", "Entry type: PrivateKeyEntry", "Certificate chain length: 2"] {
                 assert!(listed.contains(expected), "{algorithm} {profile:?}: {listed}");
             }
-            // It can use the key: it signs a request with it.
+            // Signing a certificate request proves that keytool can use the key.
             let request = bench.keytool("-certreq -alias mesh-2026 -keystore out.p12 -storepass changeit-7");
             assert!(request.contains("BEGIN NEW CERTIFICATE REQUEST"), "{request}");
         }

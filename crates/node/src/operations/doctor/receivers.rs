@@ -14,7 +14,7 @@ use crate::steps::{ClientError, HttpClients, causes, refused_certificate};
 /// For the name, the connection, a proxy's answer and the TLS handshake.
 const DEADLINE: Duration = Duration::from_secs(5);
 
-/// What a connection to a receiver depends on.
+/// The settings that determine a connection to a webhook receiver.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Receiver {
     /// Without path.

@@ -1,4 +1,4 @@
-//! Whom the cluster talks to: its members, and the receivers of its webhooks.
+//! The endpoints that the cluster connects to: its members, and the receivers of its webhooks.
 
 use std::collections::BTreeSet;
 
@@ -18,7 +18,7 @@ pub(super) struct Target {
     pub(super) node: Option<NodeId>,
     pub(super) host: String,
     pub(super) port: u16,
-    /// Of an integration, how webhooks reach it.
+    /// For an integration, the settings with which webhooks connect to it.
     pub(super) receiver: Option<Receiver>,
 }
 

@@ -75,7 +75,7 @@ pub(super) fn keep(
     told(local)
 }
 
-/// One that names a node is of use to that node only: others would be refused with it.
+/// Rejects a certificate that is bound to another node: peers refuse it from any node but the one it names.
 fn check_bound(local: &LocalCertificate, around: &Surroundings<'_>) -> Result<(), NodeProblem> {
     let info = local.info().map_err(|error| of_store(StoreError::Import(error)))?;
     let Some(bound) = info.node_id.filter(|bound| around.node != Some(*bound)) else { return Ok(()) };

@@ -148,7 +148,7 @@ impl FolderPki {
             bound_to: info.node_id.map(NodeId),
             key: info.key,
             usages: info.usages,
-            // What the parameters say is in the log, which no node reads here.
+            // The parameters that select the certificates in use are in the replicated log, which is not read without a running node.
             is_in_use: false,
             ports: Vec::new(),
             good_for: TlsPort::ALL.iter().filter(|port| is_good_for(port)).map(|port| port.name().to_owned()).collect(),

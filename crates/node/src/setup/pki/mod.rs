@@ -12,7 +12,7 @@ use flotilla_pki::{Fingerprint, LocalCertificate, Store};
 
 pub use folder::{FolderPki, FolderPkiError};
 
-/// What the store alone does not know.
+/// The context that a PKI request needs in addition to the store.
 pub(crate) struct Surroundings<'a> {
     /// The number of the node, once it is a member.
     pub(crate) node: Option<u64>,

@@ -1,4 +1,4 @@
-//! What went wrong in the store, with the code by which it is known outside.
+//! Maps the PKI store's errors to problems with the error codes that clients see.
 
 use flotilla_admin::nodes::NodeProblem;
 use flotilla_pki::{

@@ -76,7 +76,7 @@ impl Unfinished {
     }
 }
 
-/// Whoever restores may be root: the node has to read what is in its folder.
+/// Changes the owner of everything in `folder`: the restore may run as root, and the node must be able to read its files.
 fn give(folder: &Path, user: u32, group: u32) -> io::Result<()> {
     for item in fs::read_dir(folder)? {
         let item = item?;

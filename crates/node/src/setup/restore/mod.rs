@@ -37,7 +37,7 @@ use crate::data_dir::{DataDir, DataDirError, Identity};
 pub(crate) use folder::check_finished;
 pub use verify::{Verified, verify};
 
-/// What `restore` is told.
+/// The settings with which `restore` creates a node from a backup.
 #[derive(Clone, Debug)]
 pub struct RestoreOptions {
     pub place: Place,
@@ -47,7 +47,7 @@ pub struct RestoreOptions {
     pub is_stopped: bool,
 }
 
-/// What `restore` has made.
+/// The result of `restore`: the restored node's identity, configuration file and URLs, and a summary of the archive.
 #[derive(Clone, Debug)]
 pub struct RestoreReport {
     pub node: NodeId,

@@ -11,11 +11,11 @@ use flotilla_pki::ClusterSecret;
 use super::RestoreError;
 use super::sealed::unopened;
 
-/// What an archive holds.
+/// A summary of a verified backup archive.
 #[derive(Clone, Debug, serde::Serialize)]
 pub struct Verified {
     pub cluster_name: String,
-    /// Of the cluster that the backup was taken of.
+    /// The id of the cluster from which the backup was taken.
     pub cluster_id: String,
     pub software_version: String,
     pub started_at: String,

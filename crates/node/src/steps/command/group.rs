@@ -19,7 +19,7 @@ impl ProcessGroup {
     pub(super) fn led_by(leader: Option<u32>, niceness: i32) -> Self {
         let leader = leader.and_then(|id| Pid::from_raw(id.cast_signed()));
         if let Some(id) = leader {
-            // It may have ended already.
+            // The leader may have exited already, so an error is ignored.
             let _ = setpriority_process(Some(id), niceness);
         }
         Self { leader }

@@ -26,7 +26,7 @@ use process::{End, Invocation, Run};
 
 /// EX_TEMPFAIL of sysexits.h: "temporary failure; the user is invited to retry".
 const EXIT_TRY_AGAIN: i32 = 75;
-/// What a program finds its own helpers with, if the node has none.
+/// The search path that programs get for finding their helpers if the node's environment has no `PATH`.
 const PATH: &str = "/usr/local/bin:/usr/bin:/bin";
 
 /// The step's own settings.

@@ -23,7 +23,7 @@ const OUTPUT_TIMEOUT: Duration = Duration::from_millis(500);
 /// How long a killed process may take to be gone; longer only if it hangs in the kernel. It is waited for elsewhere then.
 const KILL_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// What to run.
+/// A program to run, with its arguments, environment and time limits.
 pub(super) struct Invocation<'a> {
     pub(super) program: &'a Path,
     pub(super) arguments: &'a [String],
@@ -41,13 +41,13 @@ pub(super) enum End {
     Exited(i32),
     /// By a signal that it did not get from here.
     Signalled(i32),
-    /// It was killed: its time was up.
+    /// The program was killed because it exceeded its timeout.
     TimedOut,
-    /// It was killed: it could not be given its whole input.
+    /// The program was killed because its input could not be delivered completely.
     InputFailed(String),
 }
 
-/// What came of it.
+/// The result of running a program.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Run {
     pub(super) end: End,
@@ -85,7 +85,7 @@ pub(super) async fn run<E: ToString>(
         Ok(Err(reason)) => (kill(child, group, End::InputFailed(reason)).await, 0),
         Err(_elapsed) => (kill(child, group, End::TimedOut).await, 0),
     };
-    // What is left of the readers ends with the set.
+    // Readers that are still running after the timeout are aborted when the set is dropped.
     let _ = timeout(OUTPUT_TIMEOUT, async { while readers.join_next().await.is_some() {} }).await;
     Ok(Run { end, output: tail.text(), leaked })
 }
@@ -158,9 +158,9 @@ async fn kill(mut child: Child, group: ProcessGroup, end: End) -> End {
     // All of them were killed.
     let _ = group.leader_has_ended();
     match (end_of(status), &end) {
-        // Whatever it has done, it was not with the whole input.
+        // Exit code 0 is not a success here: the program did not get its whole input.
         (End::Exited(0), End::InputFailed(_)) => end,
-        // It had ended by itself just before.
+        // The program exited by itself just before the kill.
         (exited @ End::Exited(_), _) => exited,
         (End::Signalled(_) | End::TimedOut | End::InputFailed(_), _) => end,
     }
@@ -225,8 +225,8 @@ mod tests {
         assert_gone(run.output.parse().unwrap()).await;
     }
 
-    /// It takes its time to go, as a source on another node may. A program whose pipe were closed before it is killed would
-    /// have this time to act.
+    /// Makes an input slow to drop, as a source on another node may be. If the program's pipe were closed before the kill, the program
+    /// would have this time to act on partial input.
     struct Slow(mpsc::Receiver<()>);
 
     impl Drop for Slow {

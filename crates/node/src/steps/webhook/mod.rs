@@ -88,7 +88,7 @@ impl Steps {
     }
 }
 
-/// What becomes of the step after an answer.
+/// Turns the receiver's response into the result of the step.
 async fn conclude(answer: Response, idempotent: bool) -> Result<String, StepFailure> {
     let status = answer.status();
     let delay = refusal::retry_after(answer.headers(), flotilla_clock::now());

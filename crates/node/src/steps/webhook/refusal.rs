@@ -1,4 +1,4 @@
-//! What a receiver adds to a refusal: why, and when to come again.
+//! The details of a receiver's refusal: the reason in the response body, and the time to retry.
 
 use std::time::{Duration, SystemTime};
 
@@ -48,7 +48,7 @@ pub(super) async fn text(mut answer: Response) -> String {
             kept.extend_from_slice(&chunk[..chunk.len().min(TEXT_BYTES_MAX - kept.len())]);
         }
     };
-    // What has come by then is kept.
+    // On a timeout, the bytes received so far are kept.
     let _ = tokio::time::timeout(TEXT_DEADLINE, reading).await;
     beginning(&kept, TEXT_BYTES_MAX)
 }

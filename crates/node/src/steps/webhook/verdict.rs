@@ -1,4 +1,4 @@
-//! What the status of an answer says about the receiver: whether it has acted, and whether another try makes sense.
+//! Classifies the HTTP status of a response: whether the receiver has acted, and whether a retry makes sense.
 //!
 //! Proxies answer in the receiver's place, also after they have forwarded the request. Envoy says 503 when the connection broke while
 //! it waited, and 408 when the receiver was silent for too long; Heroku says 503 after 30 seconds while the application goes on;
@@ -9,11 +9,11 @@ use reqwest::StatusCode;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Verdict {
     Accepted,
-    /// It has not acted, and will not act on the next try either.
+    /// The receiver has not acted, and will not act on a retry either.
     Refused,
-    /// It has not acted, but may on a later try.
+    /// The receiver has not acted, but may on a later retry.
     RefusedForNow,
-    /// It may have acted.
+    /// The receiver may have acted.
     Unknown,
 }
 

@@ -56,7 +56,7 @@ impl Guard {
         if let Err(error) = tell(&mut running, order) {
             tracing::warn!(%error, "nobody would end the programs of this node if it were killed or frozen");
             if let Some(mut former) = running.take() {
-                // It has ended, or takes nothing more. The next order starts another one.
+                // The guard process has exited or accepts no more input. The next order starts a new one.
                 let _ = former.process.kill();
                 let _ = former.process.wait();
             }

@@ -28,7 +28,7 @@ impl Guarded {
         };
     }
 
-    /// Those whose time is over. Each is named once.
+    /// Removes and returns the process groups whose deadline has passed, so each is returned only once.
     fn overdue(&mut self, now_ms: u64) -> Vec<i32> {
         self.0.extract_if(.., |_, until_ms| *until_ms <= now_ms).map(|(group, _)| group).collect()
     }
@@ -56,14 +56,14 @@ pub fn guard_commands() -> ExitCode {
 }
 
 async fn guard() -> io::Result<()> {
-    // Whoever stops the node may stop all that belongs to it: then this process is needed until the node has ended.
+    // A stop signal may go to all of the node's processes. The guard ignores it, because it is needed until the node has exited.
     let _deaf = Signals::new()?;
     let input = Receiver::from_owned_fd(io::stdin().as_fd().try_clone_to_owned()?)?;
     let mut lines = BufReader::new(input).lines();
     let mut guarded = Guarded::default();
     loop {
         tokio::select! {
-            // What has come puts off an end that has been reached.
+            // Read pending orders first: they may extend a deadline that has just passed.
             biased;
             line = lines.next_line() => match line {
                 Ok(Some(line)) => {
