@@ -11,6 +11,24 @@ fn node_line(screen: &str, node: usize) -> Option<&str> {
     screen.lines().find(|line| line.trim_start_matches(['│', '┃']).starts_with(&format!("{node} ")))
 }
 
+async fn try_keys_and_sizes(terminal: &mut Terminal) -> Result<()> {
+    terminal.press("h")?;
+    terminal.shows("the help", |text| text.contains("shift-tab")).await?;
+    terminal.press("h")?;
+    terminal.shows("no help any more", |text| !text.contains("shift-tab")).await?;
+    terminal.press("s")?;
+    terminal.shows("the nodes by health", |text| text.contains("nodes, by health")).await?;
+    terminal.press("\ts")?;
+    terminal.shows("the lanes by age", |text| text.contains("by age")).await?;
+    terminal.resize(50, 10)?;
+    terminal.shows("that it is too small", |text| text.contains("too few")).await?;
+    terminal.resize(100, 24)?;
+    terminal.shows("everything again", |text| text.contains("alice (paused)") && text.contains("q end")).await?;
+    terminal.press("p")?;
+    terminal.shows("that it is paused", |text| text.contains("PAUSED")).await?;
+    terminal.press("p")
+}
+
 #[tokio::test]
 async fn a_cluster_is_watched_while_the_node_that_answers_dies() -> Result<()> {
     let mut scene = Scene::start(3).await?;
@@ -57,21 +75,7 @@ async fn a_cluster_is_watched_while_the_node_that_answers_dies() -> Result<()> {
         .shows("it is known to be down", |text| node_line(text, 1).is_some_and(|line| line.contains("down")))
         .await?;
 
-    terminal.press("h")?;
-    terminal.shows("the help", |text| text.contains("shift-tab")).await?;
-    terminal.press("h")?;
-    terminal.shows("no help any more", |text| !text.contains("shift-tab")).await?;
-    terminal.press("s")?;
-    terminal.shows("the nodes by health", |text| text.contains("nodes, by health")).await?;
-    terminal.press("\ts")?;
-    terminal.shows("the lanes by age", |text| text.contains("by age")).await?;
-    terminal.resize(50, 10)?;
-    terminal.shows("that it is too small", |text| text.contains("too few")).await?;
-    terminal.resize(100, 24)?;
-    terminal.shows("everything again", |text| text.contains("alice (paused)") && text.contains("q end")).await?;
-    terminal.press("p")?;
-    terminal.shows("that it is paused", |text| text.contains("PAUSED")).await?;
-    terminal.press("p")?;
+    try_keys_and_sizes(&mut terminal).await?;
 
     for index in [1, 2] {
         scene.cluster.nodes[index].kill()?;

@@ -32,7 +32,7 @@ pub enum StartError {
     /// A value of the configuration is out of range.
     #[error("the configuration of consensus is invalid: {reason}")]
     Config {
-        /// What is wrong.
+        /// The value and its range.
         reason: String,
     },
     /// The log is damaged, incomplete or unreadable.
@@ -58,7 +58,7 @@ pub enum StartError {
     /// Raft refused what it found.
     #[error("raft cannot start: {reason}")]
     Raft {
-        /// What it says.
+        /// Raft's own message.
         reason: String,
     },
 }
@@ -144,54 +144,12 @@ impl Consensus {
             terms: terms.clone(),
         };
         let raft = Raft::new(config.node.0, raft_config, clients, storage.log.clone(), state_machine).await;
-        let log = storage.log.clone();
-        let refused = move |error: Fatal<TypeConfig>| match log.failure() {
-            Some(failure) => StartError::Io(std::io::Error::other(failure)),
-            None => StartError::Raft { reason: error.to_string() },
-        };
-        let raft = raft.map_err(&refused)?;
-        raft.runtime_config().elect(storage.is_in_place);
-        // Answered by Raft's task once it runs: from here on the status shows what was recovered.
-        raft.with_raft_state(|_| ()).await.map_err(&refused)?;
+        let raft = until_running(raft, &storage.log, storage.is_in_place).await?;
 
         let (stop, tasks) = (CancellationToken::new(), TaskTracker::new());
         let contact = Arc::new(Contact::new(config.rank));
-        let timeouts = Timeouts::new(&config);
-        let (loops, period) = (&config.loops, config.heartbeat_interval());
-        let (own, own_contact, own_right, own_log) =
-            (raft.clone(), Arc::clone(&contact), Arc::clone(&right), reader.clone());
-        let elections = loops.keep("elections", move || {
-            stand_in_order(own.clone(), Arc::clone(&own_contact), timeouts, Arc::clone(&own_right), own_log.clone())
-        });
-        spawn_until(&stop, &tasks, elections);
         let divergence = Arc::new(Divergence::default());
-        let (own_divergence, own_right, own_transport) =
-            (Arc::clone(&divergence), Arc::clone(&right), Arc::clone(&transport));
-        let confirming = loops.keep("divergence", move || {
-            confirm_divergence(Arc::clone(&own_divergence), Arc::clone(&own_right), Arc::clone(&own_transport))
-        });
-        spawn_until(&stop, &tasks, confirming);
-        if !storage.is_in_place {
-            let rejoin = Rejoin {
-                node: config.node,
-                raft: raft.clone(),
-                log: reader.clone(),
-                published: Arc::clone(&published),
-                transport: Arc::clone(&transport),
-                disk: Arc::clone(&disk),
-                contact: Arc::clone(&contact),
-                right: Arc::clone(&right),
-                had_log,
-            };
-            spawn_until(&stop, &tasks, rejoin.run());
-        }
         let history = History { log: reader, published: Arc::clone(&published), divergence: Arc::clone(&divergence) };
-        let own = raft.clone();
-        spawn_until(&stop, &tasks, loops.keep("heartbeats", move || beat(own.clone(), period)));
-        let (own, own_published, own_config) = (raft.clone(), Arc::clone(&published), config.clone());
-        let snapshots = loops
-            .keep("snapshots", move || snapshot_when_due(own.clone(), Arc::clone(&own_published), own_config.clone()));
-        spawn_until(&stop, &tasks, snapshots);
         let dispatcher = Dispatcher {
             node: config.node,
             raft: raft.clone(),
@@ -199,16 +157,10 @@ impl Consensus {
             published: Arc::clone(&published),
         };
         let proposer = Proposer::start(dispatcher, config.propose_timeout(), stop.clone(), &tasks, &config.loops);
+        let (heard, votes) = (Arc::clone(&contact), Arc::clone(&right));
+        let raft_server = RaftServer::new(raft.clone(), disk.clone(), payloads.clone(), heard, terms, votes, history);
         let inner = Inner {
-            raft_server: RaftServer::new(
-                raft.clone(),
-                disk,
-                payloads.clone(),
-                Arc::clone(&contact),
-                terms,
-                Arc::clone(&right),
-                history,
-            ),
+            raft_server,
             forward_server: ForwardServer::new(raft.clone(), config.propose_timeout(), Arc::clone(&awaited)),
             awaited,
             log: storage.log,
@@ -224,12 +176,67 @@ impl Consensus {
             stop,
             tasks,
         };
+        start_loops(&inner);
+        if !storage.is_in_place {
+            start_rejoin(&inner, disk, had_log);
+        }
         Ok(Self { inner: Arc::new(inner) })
     }
 }
 
-fn spawn_until(stop: &CancellationToken, tasks: &TaskTracker, task: impl Future<Output = ()> + Send + 'static) {
-    let stop = stop.clone();
+/// Waits until Raft's task runs: from then on the status shows what was recovered.
+async fn until_running(
+    raft: Result<Raft, Fatal<TypeConfig>>,
+    log: &LogStore,
+    may_stand: bool,
+) -> Result<Raft, StartError> {
+    let refused = |error: Fatal<TypeConfig>| match log.failure() {
+        Some(failure) => StartError::Io(std::io::Error::other(failure)),
+        None => StartError::Raft { reason: error.to_string() },
+    };
+    let raft = raft.map_err(refused)?;
+    raft.runtime_config().elect(may_stand);
+    raft.with_raft_state(|_| ()).await.map_err(refused)?;
+    Ok(raft)
+}
+
+fn start_loops(inner: &Inner) {
+    let (loops, timeouts) = (&inner.config.loops, Timeouts::new(&inner.config));
+    let (raft, contact, right, log) =
+        (inner.raft.clone(), Arc::clone(&inner.contact), Arc::clone(&inner.right), inner.log.reader());
+    let stand = move || stand_in_order(raft.clone(), Arc::clone(&contact), timeouts, Arc::clone(&right), log.clone());
+    spawn_until_stop(inner, loops.keep("elections", stand));
+
+    let (divergence, right, transport) =
+        (Arc::clone(&inner.divergence), Arc::clone(&inner.right), Arc::clone(&inner.transport));
+    let confirm = move || confirm_divergence(Arc::clone(&divergence), Arc::clone(&right), Arc::clone(&transport));
+    spawn_until_stop(inner, loops.keep("divergence", confirm));
+
+    let (raft, period) = (inner.raft.clone(), inner.config.heartbeat_interval());
+    spawn_until_stop(inner, loops.keep("heartbeats", move || beat(raft.clone(), period)));
+
+    let (raft, published, config) = (inner.raft.clone(), Arc::clone(&inner.published), inner.config.clone());
+    let snapshot = move || snapshot_when_due(raft.clone(), Arc::clone(&published), config.clone());
+    spawn_until_stop(inner, loops.keep("snapshots", snapshot));
+}
+
+fn start_rejoin(inner: &Inner, disk: Arc<dyn Disk>, had_log: bool) {
+    let rejoin = Rejoin {
+        node: inner.config.node,
+        raft: inner.raft.clone(),
+        log: inner.log.reader(),
+        published: Arc::clone(&inner.published),
+        transport: Arc::clone(&inner.transport),
+        disk,
+        contact: Arc::clone(&inner.contact),
+        right: Arc::clone(&inner.right),
+        had_log,
+    };
+    spawn_until_stop(inner, rejoin.run());
+}
+
+fn spawn_until_stop(inner: &Inner, task: impl Future<Output = ()> + Send + 'static) {
+    let stop = inner.stop.clone();
     // Boxed: tokio's code for a task is compiled for each type of future.
     let task: BoxFuture<'static, ()> = Box::pin(async move {
         tokio::select! {
@@ -238,5 +245,5 @@ fn spawn_until(stop: &CancellationToken, tasks: &TaskTracker, task: impl Future<
             () = task => {}
         }
     });
-    tasks.spawn(task);
+    inner.tasks.spawn(task);
 }

@@ -10,7 +10,7 @@ use flotilla_config::parameters::Parameters;
 use flotilla_consensus::Role;
 use flotilla_model::{Command, NodeId};
 
-use crate::assembly::Node;
+use crate::assembly::{Actors, Node};
 
 /// Handing the lead over takes an election; the log may have no quorum any more.
 const LEADERSHIP_BUDGET: Duration = Duration::from_millis(1500);
@@ -48,51 +48,20 @@ pub(crate) async fn stop(node: Node, is_fatal: bool, is_removed: bool) {
     let parameters = Parameters(|name: &str| state.parameter(name, Some(id)).map(|row| row.value.clone()));
     let (http, manager) = (parameters.http_shutdown_timeout(), parameters.transaction_manager_shutdown_timeout());
     node.health.drain();
-    if let Some(gateway) = node.gateway.as_ref().filter(|_| !is_fatal) {
+    if let Some(gateway) = node.partners.gateway.as_ref().filter(|_| !is_fatal) {
         // Load balancers see that `/readyz` says 503, and send new connections elsewhere; those that come meanwhile are served.
         let delay = parameters.http_shutdown_delay();
         gateway.announce_stop();
         phase("announcement", delay + PART_BUDGET, tokio::time::sleep(delay)).await;
     }
     node.facts.gateway_open.store(false, Ordering::Relaxed);
-    let Node {
-        log,
-        mesh,
-        consensus,
-        supervisor,
-        actors,
-        store,
-        admin,
-        gateway,
-        sftp,
-        ftps,
-        http_answers,
-        telemetry,
-        background,
-        session,
-        ..
-    } = node;
+    let Node { log, mesh, consensus, actors, session, .. } = node;
 
     if !is_fatal {
         // Partners' transfers and workers' events end side by side.
         let transfers = phase("transfers", http + PART_BUDGET, async {
-            let https = async {
-                if let Some(gateway) = gateway {
-                    gateway.stop(http).await;
-                }
-            };
-            let sftp = async {
-                if let Some(sftp) = sftp {
-                    sftp.stop(http).await;
-                }
-            };
-            let ftps = async {
-                if let Some(ftps) = ftps {
-                    ftps.stop(http).await;
-                }
-            };
-            tokio::join!(https, sftp, ftps);
-            if let Some(answers) = http_answers {
+            node.partners.stop(http).await;
+            if let Some(answers) = node.http_answers {
                 answers.stop().await;
             }
         });
@@ -103,30 +72,10 @@ pub(crate) async fn stop(node: Node, is_fatal: bool, is_removed: bool) {
         });
         tokio::join!(transfers, workers);
     }
-    for task in background {
+    for task in node.background {
         task.abort();
     }
-    phase("actors", ACTOR_BUDGET * 5, async {
-        if is_fatal {
-            actors.gmp.abandon().await;
-        }
-        let budget = ACTOR_BUDGET;
-        // The failure detector goes first: a node that leaves must not judge others.
-        let stopped = tokio::join!(
-            actors.failover.stop(budget),
-            actors.membership.stop(budget),
-            actors.ticker.stop(budget),
-            actors.certificates.stop(budget),
-            actors.config_sync.stop(budget),
-            actors.secret_rotation.stop(budget),
-            actors.acme.stop(budget),
-        );
-        let problems = [stopped.0, stopped.1, stopped.2, stopped.3, stopped.4, stopped.5, stopped.6];
-        for error in problems.into_iter().filter_map(Result::err) {
-            tracing::warn!(%error, "an actor was cut off");
-        }
-    })
-    .await;
+    phase("actors", ACTOR_BUDGET * 5, stop_actors(&actors, is_fatal)).await;
     if is_removed {
         mesh.set_peers(BTreeMap::new());
     }
@@ -140,9 +89,9 @@ pub(crate) async fn stop(node: Node, is_fatal: bool, is_removed: bool) {
         })
         .await;
     }
-    phase("traces", TRACES_BUDGET, telemetry.stop()).await;
-    phase("administration", PART_BUDGET, admin.stop()).await;
-    phase("contents", PART_BUDGET, store.close()).await;
+    phase("traces", TRACES_BUDGET, node.telemetry.stop()).await;
+    phase("administration", PART_BUDGET, node.admin.stop()).await;
+    phase("contents", PART_BUDGET, node.store.close()).await;
     phase("log", PART_BUDGET, consensus.shutdown()).await;
     phase("mesh", PART_BUDGET, async {
         if let Err(error) = actors.mesh_listener.stop(ACTOR_BUDGET).await {
@@ -152,11 +101,31 @@ pub(crate) async fn stop(node: Node, is_fatal: bool, is_removed: bool) {
     })
     .await;
     phase("supervision", PART_BUDGET, async {
-        if let Err(leaked) = supervisor.shutdown().await {
+        if let Err(leaked) = node.supervisor.shutdown().await {
             tracing::warn!(%leaked, "actors were left");
         }
     })
     .await;
+}
+
+/// Stops all actors but the mesh listener. The pool has stopped before, unless the failure is fatal.
+async fn stop_actors(actors: &Actors, is_fatal: bool) {
+    if is_fatal {
+        actors.gmp.abandon().await;
+    }
+    // The failure detector goes first: a node that leaves must not judge others.
+    let stopped = tokio::join!(
+        actors.failover.stop(ACTOR_BUDGET),
+        actors.membership.stop(ACTOR_BUDGET),
+        actors.ticker.stop(ACTOR_BUDGET),
+        actors.certificates.stop(ACTOR_BUDGET),
+        actors.config_sync.stop(ACTOR_BUDGET),
+        actors.secret_rotation.stop(ACTOR_BUDGET),
+        actors.acme.stop(ACTOR_BUDGET),
+    );
+    for error in <[_; 7]>::from(stopped).into_iter().filter_map(Result::err) {
+        tracing::warn!(%error, "an actor was cut off");
+    }
 }
 
 /// Hands the lead to the first node in order of promotion that is caught up, and waits until it leads.

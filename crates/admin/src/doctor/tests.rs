@@ -1,5 +1,6 @@
 //! Cases: facts go in, findings come out.
 
+use flotilla_client::api::FindingLevel::{Failed, Warning};
 use flotilla_client::api::{Finding, FindingLevel};
 use flotilla_model::NodeId;
 
@@ -79,7 +80,7 @@ fn examined(node: u64, found: Result<Examination, String>) -> Examined {
     Examined { node: NodeId(node), found, asked_ms: NOW_MS, round_trip_ms: 10 }
 }
 
-/// What is found when node 1 is changed so, and nodes 2 and 3 are well.
+/// The findings when node 1 is changed so, and nodes 2 and 3 are well.
 fn with(change: impl FnOnce(&mut Examination)) -> Vec<Finding> {
     let mut first = well();
     change(&mut first);
@@ -95,100 +96,87 @@ fn a_cluster_that_is_well_is_told_so() {
     assert_eq!(checks, ["clock", "disk", "certificates", "names", "ports", "names", "agreement"]);
 }
 
+type Change = fn(&mut Examination);
+
+/// Each fault with its check, its level and a part of its text.
+const FAULTS: &[(Change, &str, FindingLevel, &str)] = &[
+    (|found| found.now_ms += 3_000, "clock", Warning, "2995 ms off"),
+    (|found| found.now_ms -= 90_000, "clock", Failed, "89995 ms off"),
+    (|found| found.disk.sync_us = Some(80_000), "disk", Warning, "80.0 ms"),
+    (|found| found.disk.free_bytes = 1 << 30, "disk", Warning, "1024 MiB free"),
+    (|found| found.disk.free_bytes = 1 << 20, "disk", Failed, "1 MiB free"),
+    (|found| found.disk = DiskFacts::default(), "disk", Failed, "takes no writes"),
+    (|found| found.certificate.not_after_ms = NOW_MS + 3 * DAY_MS, "certificates", Warning, "ends in 3 days"),
+    (|found| found.certificate.not_after_ms = NOW_MS - 1, "certificates", Failed, "has ended"),
+    (|found| found.authorities[0].not_after_ms = NOW_MS + DAY_MS, "certificates", Warning, "the CA CN=ft1 ends in 1"),
+    (|found| found.certificate.alias = "old".to_owned(), "certificates", Failed, "Cluster.Crypto.Alias is \"mesh\""),
+    (
+        |found| found.ports[0].certificate.alias = "old".to_owned(),
+        "certificates",
+        Failed,
+        "the port for partners shows the certificate \"old\", and \"site\" is asked for",
+    ),
+    (
+        |found| found.ports[0].certificate.not_after_ms = NOW_MS + 3 * DAY_MS,
+        "certificates",
+        Warning,
+        "the certificate for partners CN=ft1 ends in 3 days",
+    ),
+    (|found| found.ports[0].is_for_browsers = false, "certificates", Warning, "browsers do not support"),
+    (|found| found.targets[0].addresses = Err("NXDOMAIN".to_owned()), "names", Failed, "does not resolve: NXDOMAIN"),
+    (|found| found.targets[0].reverse = Ok("other.example.org".to_owned()), "names", Warning, "back to other"),
+    (|found| found.targets[0].reverse = Err("no name".to_owned()), "names", Warning, "does not resolve back"),
+    (
+        |found| found.targets[0].connected = Err("refused".to_owned()),
+        "ports",
+        Failed,
+        "cluster port ft2.example.org:44431",
+    ),
+    (
+        |found| found.targets[1].connected = Err("refused".to_owned()),
+        "ports",
+        Failed,
+        "the integration hook.example.org:44431 does not answer: refused",
+    ),
+    (
+        |found| found.targets[1].addresses = Err("NXDOMAIN".to_owned()),
+        "names",
+        Failed,
+        "the name of the integration hook.example.org:44431 does not resolve: NXDOMAIN",
+    ),
+    (
+        |found| found.targets[1] = behind_proxy(Err("502")),
+        "ports",
+        Failed,
+        "the integration hook.example.org:44431 does not answer through the proxy proxy.example.org:3128: 502",
+    ),
+    (
+        |found| found.targets[1] = TargetFacts { refused_certificate: true, ..behind_proxy(Err("UnknownIssuer")) },
+        "ports",
+        Failed,
+        "answers, but its certificate is refused: UnknownIssuer",
+    ),
+    (
+        |found| found.targets[0] = own_target(Err("refused"), Ok(())),
+        "names",
+        Warning,
+        "ft1.example.org of node 1 does not resolve",
+    ),
+    (|found| found.targets[0] = own_target(Ok(()), Err("refused")), "ports", Warning, "ft1.example.org:44431"),
+    (
+        |found| found.members[1] = accepted(2, Some("UnknownIssuer")),
+        "certificates",
+        Failed,
+        "does not accept the certificate mesh of node 2: UnknownIssuer",
+    ),
+    (|found| found.secret_fingerprint = "bb".to_owned(), "agreement", Failed, "secret bb, most have aa"),
+    (|found| found.servers.reverse(), "agreement", Warning, "servers list 2, 1, most have 1, 2"),
+    (|found| found.version = "2.0.0".to_owned(), "versions", Warning, "runs version 2.0.0"),
+];
+
 #[test]
 fn each_fault_is_found_with_its_mend() {
-    use FindingLevel::{Failed, Warning};
-    type Change = fn(&mut Examination);
-    let cases: &[(Change, &str, FindingLevel, &str)] = &[
-        (|found| found.now_ms += 3_000, "clock", Warning, "2995 ms off"),
-        (|found| found.now_ms -= 90_000, "clock", Failed, "89995 ms off"),
-        (|found| found.disk.sync_us = Some(80_000), "disk", Warning, "80.0 ms"),
-        (|found| found.disk.free_bytes = 1 << 30, "disk", Warning, "1024 MiB free"),
-        (|found| found.disk.free_bytes = 1 << 20, "disk", Failed, "1 MiB free"),
-        (|found| found.disk = DiskFacts::default(), "disk", Failed, "takes no writes"),
-        (|found| found.certificate.not_after_ms = NOW_MS + 3 * DAY_MS, "certificates", Warning, "ends in 3 days"),
-        (|found| found.certificate.not_after_ms = NOW_MS - 1, "certificates", Failed, "has ended"),
-        (
-            |found| found.authorities[0].not_after_ms = NOW_MS + DAY_MS,
-            "certificates",
-            Warning,
-            "the CA CN=ft1 ends in 1",
-        ),
-        (
-            |found| found.certificate.alias = "old".to_owned(),
-            "certificates",
-            Failed,
-            "Cluster.Crypto.Alias is \"mesh\"",
-        ),
-        (
-            |found| found.ports[0].certificate.alias = "old".to_owned(),
-            "certificates",
-            Failed,
-            "the port for partners shows the certificate \"old\", and \"site\" is asked for",
-        ),
-        (
-            |found| found.ports[0].certificate.not_after_ms = NOW_MS + 3 * DAY_MS,
-            "certificates",
-            Warning,
-            "the certificate for partners CN=ft1 ends in 3 days",
-        ),
-        (|found| found.ports[0].is_for_browsers = false, "certificates", Warning, "browsers do not support"),
-        (
-            |found| found.targets[0].addresses = Err("NXDOMAIN".to_owned()),
-            "names",
-            Failed,
-            "does not resolve: NXDOMAIN",
-        ),
-        (|found| found.targets[0].reverse = Ok("other.example.org".to_owned()), "names", Warning, "back to other"),
-        (|found| found.targets[0].reverse = Err("no name".to_owned()), "names", Warning, "does not resolve back"),
-        (
-            |found| found.targets[0].connected = Err("refused".to_owned()),
-            "ports",
-            Failed,
-            "cluster port ft2.example.org:44431",
-        ),
-        (
-            |found| found.targets[1].connected = Err("refused".to_owned()),
-            "ports",
-            Failed,
-            "the integration hook.example.org:44431 does not answer: refused",
-        ),
-        (
-            |found| found.targets[1].addresses = Err("NXDOMAIN".to_owned()),
-            "names",
-            Failed,
-            "the name of the integration hook.example.org:44431 does not resolve: NXDOMAIN",
-        ),
-        (
-            |found| found.targets[1] = behind_proxy(Err("502")),
-            "ports",
-            Failed,
-            "the integration hook.example.org:44431 does not answer through the proxy proxy.example.org:3128: 502",
-        ),
-        (
-            |found| found.targets[1] = TargetFacts { refused_certificate: true, ..behind_proxy(Err("UnknownIssuer")) },
-            "ports",
-            Failed,
-            "answers, but its certificate is refused: UnknownIssuer",
-        ),
-        (
-            |found| found.targets[0] = own_target(Err("refused"), Ok(())),
-            "names",
-            Warning,
-            "ft1.example.org of node 1 does not resolve",
-        ),
-        (|found| found.targets[0] = own_target(Ok(()), Err("refused")), "ports", Warning, "ft1.example.org:44431"),
-        (
-            |found| found.members[1] = accepted(2, Some("UnknownIssuer")),
-            "certificates",
-            Failed,
-            "does not accept the certificate mesh of node 2: UnknownIssuer",
-        ),
-        (|found| found.secret_fingerprint = "bb".to_owned(), "agreement", Failed, "secret bb, most have aa"),
-        (|found| found.servers.reverse(), "agreement", Warning, "servers list 2, 1, most have 1, 2"),
-        (|found| found.version = "2.0.0".to_owned(), "versions", Warning, "runs version 2.0.0"),
-    ];
-    for (change, check, level, part) in cases {
+    for (change, check, level, part) in FAULTS {
         let found = with(change);
         let [finding] = found.as_slice() else { panic!("{part}: {found:?}") };
         assert_eq!((finding.node, finding.check.as_str(), finding.level), (NodeId(1), *check, *level), "{finding:?}");

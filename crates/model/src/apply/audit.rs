@@ -16,7 +16,7 @@ use super::ssh;
 /// Most rows of the audit log that one command removes: a lowered bound is reached over several commands.
 const REMOVED_MAX: usize = 1000;
 
-/// What a command is about, in words.
+/// The operation and the subject of a command, in words.
 pub(super) struct Deed {
     operation: String,
     subject: String,
@@ -142,55 +142,8 @@ impl State {
                 Some(changes.iter().filter_map(value).collect::<Vec<_>>().join(", "))
             }
             C::AdmitMember { .. } | C::RemoveMember { .. } | C::MoveMember { .. } => Some(self.servers_in_words()),
-            C::PutAccount { name, .. } | C::RemoveAccount { name } => self.accounts.get(name).map(|row| {
-                let quota = |limit: Option<u64>| limit.map_or_else(|| "-".to_owned(), |limit| limit.to_string());
-                let state = if row.enabled { "enabled" } else { "disabled" };
-                let (bytes, files) = (quota(row.quota_bytes), quota(row.quota_files));
-                let options = self.options_of(name).in_words();
-                format!("{state}, quota {bytes} bytes, {files} files, version {}{options}", row.version)
-            }),
-            C::PutAccountWith { account, .. } => self.shown(&account.decode()?),
-            C::PutPartnerGroup { name, .. } | C::RemovePartnerGroup { name, .. } => self.group_in_words(name),
             C::PutIntegration { name, .. } | C::RemoveIntegration { name, .. } => {
                 self.integrations.get(name).map(|row| format!("{} {}: {}", row.kind, row.urls.join(" "), row.settings))
-            }
-            C::PutAdministrator { name, .. }
-            | C::PutDelegate { name, .. }
-            | C::RemoveAdministrator { name }
-            | C::SetAdministratorEnabled { name, .. } => {
-                let row = self.administrators.get(name)?;
-                let tokens = self.api_tokens.values().filter(|token| token.owner == *name).count();
-                let tokens = if tokens > 0 { format!(", {tokens} API tokens") } else { String::new() };
-                let accounts = self.delegations.get(name).map(|row| {
-                    let names: Vec<&str> = row.accounts.iter().map(AccountName::as_str).collect();
-                    format!(" of {}", names.join(", "))
-                });
-                let accounts = accounts.unwrap_or_default();
-                let state = if row.is_enabled() { "" } else { ", disabled" };
-                Some(format!("{:?}{accounts}, version {}{state}{tokens}", row.role, row.version))
-            }
-            C::AddAdministratorCertificate { fingerprint, .. }
-            | C::RemoveAdministratorCertificate { fingerprint, .. } => {
-                self.administrator_certificates.get(fingerprint).map(|row| format!("{fingerprint} ({})", row.subject))
-            }
-            C::PutRoute { account, .. } => self.routes.get(account).map(|route| kinds(&route.steps)),
-            C::PutKindRoute { account, kind, .. } => {
-                let own = self.kind_routes.get(&(account.clone(), kind.clone()));
-                let is_of_files = kind.as_str() == crate::event::EventKind::FILE_RECEIVED;
-                let route = if is_of_files { self.routes.get(account) } else { own };
-                route.map(|route| kinds(&route.steps))
-            }
-            C::RemoveFile { account, path, .. } => {
-                self.file(account, path).map(|row| format!("{} bytes, SHA-256 {}", row.length, row.sha256))
-            }
-            C::ResubmitTransfer { transfer, .. } => {
-                let row = self.transfers.get(transfer)?;
-                let event = row.event.map_or_else(String::new, |event| format!(", event {event}"));
-                Some(format!("{}{event}", row.state.name()))
-            }
-            C::EndQuarantine { blob, .. } => {
-                let row = self.quarantine.get(blob)?;
-                Some(format!("{} of {}: {}", row.original.file.path, row.original.account, row.reason))
             }
             C::SetLane { lane, .. } => self
                 .lane(lane)
@@ -216,6 +169,46 @@ impl State {
                 let is_leaving = self.leaving.contains(node);
                 self.members.contains(node).then(|| if is_leaving { "leaves" } else { "stays" }.to_owned())
             }
+            C::ChangeAcmeCertificate { alias, .. } => self.acme_certificates.get(alias).map(|row| {
+                let AcmeSettings { directory_url, names, contacts, .. } = &row.settings;
+                format!("{} from {directory_url}, contact {}", names.join(", "), contacts.join(", "))
+            }),
+            C::ChangeSshHostKeys { .. } => {
+                let keys = self.ssh_host_keys.values().map(|key| format!("{} {}", key.algorithm, key.fingerprint));
+                Some(keys.collect::<Vec<_>>().join(", "))
+            }
+            C::RotateSecret { fingerprint, .. } | C::FinishRotation { fingerprint, .. } => {
+                self.secret_rotations.get(fingerprint).map(|row| match row.finished_ms {
+                    Some(_) => "finished".to_owned(),
+                    None => format!("{} of {} members", row.adopted.len(), self.members.len()),
+                })
+            }
+            _ => self.administrator_shown(command).or_else(|| self.partner_shown(command)),
+        }
+    }
+
+    fn administrator_shown(&self, command: &Command) -> Option<String> {
+        use Command as C;
+        match command {
+            C::PutAdministrator { name, .. }
+            | C::PutDelegate { name, .. }
+            | C::RemoveAdministrator { name }
+            | C::SetAdministratorEnabled { name, .. } => {
+                let row = self.administrators.get(name)?;
+                let tokens = self.api_tokens.values().filter(|token| token.owner == *name).count();
+                let tokens = if tokens > 0 { format!(", {tokens} API tokens") } else { String::new() };
+                let accounts = self.delegations.get(name).map(|row| {
+                    let names: Vec<&str> = row.accounts.iter().map(AccountName::as_str).collect();
+                    format!(" of {}", names.join(", "))
+                });
+                let accounts = accounts.unwrap_or_default();
+                let state = if row.is_enabled() { "" } else { ", disabled" };
+                Some(format!("{:?}{accounts}, version {}{state}{tokens}", row.role, row.version))
+            }
+            C::AddAdministratorCertificate { fingerprint, .. }
+            | C::RemoveAdministratorCertificate { fingerprint, .. } => {
+                self.administrator_certificates.get(fingerprint).map(|row| format!("{fingerprint} ({})", row.subject))
+            }
             C::CreateApiToken { name, .. } | C::RevokeApiToken { name } => {
                 self.api_token(name).map(|token| format!("{:?} of {}", token.role, token.owner))
             }
@@ -233,24 +226,45 @@ impl State {
             C::EndLoginSession { id } => {
                 self.login_sessions.get(id).map(|session| format!("of {}", session.administrator))
             }
-            C::EndPartnerSession { id } => self.partner_sessions.get(id).map(|row| format!("of {}", row.account)),
-            C::ChangeAcmeCertificate { alias, .. } => self.acme_certificates.get(alias).map(|row| {
-                let AcmeSettings { directory_url, names, contacts, .. } = &row.settings;
-                format!("{} from {directory_url}, contact {}", names.join(", "), contacts.join(", "))
+            _ => None,
+        }
+    }
+
+    fn partner_shown(&self, command: &Command) -> Option<String> {
+        use Command as C;
+        match command {
+            C::PutAccount { name, .. } | C::RemoveAccount { name } => self.accounts.get(name).map(|row| {
+                let quota = |limit: Option<u64>| limit.map_or_else(|| "-".to_owned(), |limit| limit.to_string());
+                let state = if row.enabled { "enabled" } else { "disabled" };
+                let (bytes, files) = (quota(row.quota_bytes), quota(row.quota_files));
+                let options = self.options_of(name).in_words();
+                format!("{state}, quota {bytes} bytes, {files} files, version {}{options}", row.version)
             }),
-            C::ChangeSshAccess { account, change, .. } => self.ssh_access_in_words(account, change),
-            C::ChangeSshHostKeys { .. } => {
-                let keys = self.ssh_host_keys.values().map(|key| format!("{} {}", key.algorithm, key.fingerprint));
-                Some(keys.collect::<Vec<_>>().join(", "))
+            C::PutAccountWith { account, .. } => self.shown(&account.decode()?),
+            C::PutPartnerGroup { name, .. } | C::RemovePartnerGroup { name, .. } => self.group_in_words(name),
+            C::PutRoute { account, .. } => self.routes.get(account).map(|route| kinds(&route.steps)),
+            C::PutKindRoute { account, kind, .. } => {
+                let own = self.kind_routes.get(&(account.clone(), kind.clone()));
+                let is_of_files = kind.as_str() == crate::event::EventKind::FILE_RECEIVED;
+                let route = if is_of_files { self.routes.get(account) } else { own };
+                route.map(|route| kinds(&route.steps))
             }
+            C::RemoveFile { account, path, .. } => {
+                self.file(account, path).map(|row| format!("{} bytes, SHA-256 {}", row.length, row.sha256))
+            }
+            C::ResubmitTransfer { transfer, .. } => {
+                let row = self.transfers.get(transfer)?;
+                let event = row.event.map_or_else(String::new, |event| format!(", event {event}"));
+                Some(format!("{}{event}", row.state.name()))
+            }
+            C::EndQuarantine { blob, .. } => {
+                let row = self.quarantine.get(blob)?;
+                Some(format!("{} of {}: {}", row.original.file.path, row.original.account, row.reason))
+            }
+            C::EndPartnerSession { id } => self.partner_sessions.get(id).map(|row| format!("of {}", row.account)),
+            C::ChangeSshAccess { account, change, .. } => self.ssh_access_in_words(account, change),
             C::CancelUpload { account, id } => {
                 self.upload(account, *id).map(|row| format!("{}: {} of {} bytes", row.path, row.offset(), row.length))
-            }
-            C::RotateSecret { fingerprint, .. } | C::FinishRotation { fingerprint, .. } => {
-                self.secret_rotations.get(fingerprint).map(|row| match row.finished_ms {
-                    Some(_) => "finished".to_owned(),
-                    None => format!("{} of {} members", row.adopted.len(), self.members.len()),
-                })
             }
             _ => None,
         }
@@ -288,7 +302,7 @@ fn in_ranges(events: &[EventId]) -> String {
     runs.iter().map(text).collect::<Vec<_>>().join(", ")
 }
 
-/// What a person's command does to what. `None`: it is none of a person's.
+/// Describes a person's command. `None` for commands that only nodes propose.
 fn described(command: &Command) -> Option<Deed> {
     use Command as C;
     match command {

@@ -1,4 +1,4 @@
-//! What each command does. A refused command changes nothing: every check comes before the first change.
+//! The effect of each command. A refused command changes nothing: every check comes before the first change.
 //!
 //! | file | subject |
 //! |---|---|
@@ -74,6 +74,7 @@ impl State {
         answer
     }
 
+    /// One match, however long: so the compiler finds a command that has no effect.
     fn dispatch(&mut self, command: &Command) -> Result<Outcome, Rejection> {
         use Command as C;
         let created = self.header.cluster.id != 0;

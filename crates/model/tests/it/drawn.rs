@@ -367,6 +367,17 @@ pub(crate) fn any_command() -> impl Strategy<Value = Command> {
     ]
 }
 
+const QUEUE_LIMITS: [&str; 8] = [
+    "EventQueue.maxEvents",
+    "EventQueue.maxBytes",
+    "EventQueue.maxHistory",
+    "EventQueue.maxDeduplicationKeys",
+    "EventQueue.deduplicationWindow",
+    "EventQueue.poisonLimit",
+    "TransferLog.maxRecords",
+    "EventQueue.maxRetryCount",
+];
+
 fn any_command_of_work() -> impl Strategy<Value = Command> {
     let node = || (1u64..5).prop_map(NodeId);
     let session = || (1u64..5).prop_map(SessionId);
@@ -429,10 +440,7 @@ fn any_command_of_work() -> impl Strategy<Value = Command> {
         1 => any_account().prop_map(|a| Command::RemoveAccount { name: name(a) }),
         1 => (1u128..40, node()).prop_map(|(blob, node)| Command::ReplicaAdded { blob: BlobId(blob), node }),
         1 => (1u128..40, node()).prop_map(|(blob, node)| Command::ReplicaLost { blob: BlobId(blob), node }),
-        1 => (prop::sample::select(vec![
-            "EventQueue.maxEvents", "EventQueue.maxBytes", "EventQueue.maxHistory", "EventQueue.maxDeduplicationKeys",
-            "EventQueue.deduplicationWindow", "EventQueue.poisonLimit", "TransferLog.maxRecords", "EventQueue.maxRetryCount",
-        ]), 0u64..5).prop_map(
+        1 => (prop::sample::select(QUEUE_LIMITS.to_vec()), 0u64..5).prop_map(
             |(parameter, value)| Command::SetParameter {
                 name: parameter.to_owned(), node: None, value: Some(value.to_string()), expected_version: None,
                 changed_by: "test".to_owned(), now_ms: CREATED_MS,

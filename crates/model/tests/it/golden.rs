@@ -20,8 +20,8 @@ fn variant(command: &Command) -> String {
     format!("{command:?}").split([' ', '{']).next().unwrap_or_default().to_owned()
 }
 
-fn samples() -> BTreeMap<String, Command> {
-    let mut samples = vec![
+fn samples_of_administration() -> Vec<Command> {
+    vec![
         admit(1, None),
         account("a"),
         Command::CreateCluster {
@@ -58,6 +58,12 @@ fn samples() -> BTreeMap<String, Command> {
         add_certificate(1, "admin"),
         Command::RemoveAdministratorCertificate { administrator: name("admin"), fingerprint: Sha256([1; 32]) },
         delegate("dora", &["a", "b"]),
+    ]
+}
+
+fn samples() -> BTreeMap<String, Command> {
+    let mut samples = samples_of_administration();
+    samples.extend([
         Command::PutRoute {
             account: name("a"),
             steps: vec![
@@ -104,7 +110,7 @@ fn samples() -> BTreeMap<String, Command> {
                 added_ms: CREATED_MS,
             },
         },
-    ];
+    ]);
     samples.extend(crate::automation::samples());
     let mut runner = TestRunner::deterministic();
     samples.extend((0..2000).map(|_| any_command().new_tree(&mut runner).unwrap().current()));
@@ -119,7 +125,7 @@ fn unhex(text: &str) -> Vec<u8> {
     (0..text.len()).step_by(2).map(|at| u8::from_str_radix(&text[at..at + 2], 16).unwrap()).collect()
 }
 
-/// What was added to values inside commands, whose samples have other variants of them.
+/// Variants of values inside commands that the commands' samples do not contain.
 #[test]
 fn steps_and_ends_of_work_keep_their_form() {
     fn keeps<T: serde::Serialize + serde::de::DeserializeOwned + PartialEq + std::fmt::Debug>(value: T, bytes: &str) {

@@ -44,6 +44,15 @@ fn filled() -> State {
     ended(&mut state, claimed[0], WorkEnd::Failed { reason: "no".to_owned(), retryable: false });
     published(&mut state, "a", 2, vec![event("i", b"7"), event("j", b"8")]);
     apply(&mut state, &[administrator("root", Administrator), administrator("ada", Administrator)]);
+    let commands = further_rows(&state);
+    apply(&mut state, &commands);
+    state.check_invariants().unwrap();
+    state
+}
+
+/// Commands that fill the remaining tables.
+fn further_rows(state: &State) -> Vec<Command> {
+    use AdministratorRole::Administrator;
     let ada = state.administrators.get(&name("ada")).unwrap().version;
     let account_b = state.accounts.get(&name("b")).unwrap().version;
     let once = Command::Once {
@@ -52,7 +61,7 @@ fn filled() -> State {
         answer: Sealed(vec![3]),
         command: EncodedCommand::new(&account("c")),
     };
-    let commands = [
+    vec![
         attributed("password", &set("EventQueue.maxRetryCount", 2)),
         attributed("password", &once),
         Command::ReportCertificates {
@@ -96,10 +105,7 @@ fn filled() -> State {
             created_by: "root".to_owned(),
             now_ms: CREATED_MS,
         },
-    ];
-    apply(&mut state, &commands);
-    state.check_invariants().unwrap();
-    state
+    ]
 }
 
 /// The same after the upgrade to the newest formats, with what they bring.
@@ -290,7 +296,7 @@ fn data_of_events_can_stay_in_the_snapshot() {
     let mut state = three_nodes();
     let event = |number| NewEvent { data: Payload::new(&[number; 50]), ..new_event("order.a") };
     let ids = published(&mut state, "a", 1, (0..9).map(event).collect());
-    // It has no route: only the journal holds it.
+    // This event has no route: only the journal holds it.
     state.apply(&publish("a", 1, vec![NewEvent { kind: KindName::parse("other").unwrap(), ..event(9) }])).unwrap();
     let mut bytes = Vec::new();
     state.encode_snapshot(&mut bytes).unwrap();

@@ -54,84 +54,47 @@ pub(super) fn start_actors(
     watch: &Watch,
 ) -> Result<Actors> {
     let (node, session) = (ground.identity.node, ground.session);
-    let log = Arc::clone(&core.log);
+    let log = || Arc::clone(&core.log);
     let raft = Arc::new(RaftLevers { node, consensus: core.consensus.clone(), runtime: supervisor.runtime().clone() });
+    let raft = || raft.clone();
     let clock: Arc<dyn Clock> = Arc::new(SystemClock::default());
-
-    let beats = Beats::new(Arc::clone(&clock));
-    let sink = beats.clone();
+    let clock = || Arc::clone(&clock);
+    let beats = Beats::new(clock());
+    let beats = || beats.clone();
+    let sink = beats();
     let _ = core.handler.heartbeats.set(Box::new(move |from, heartbeat| sink.put(from, heartbeat)));
-    let failover = FailoverPorts {
-        log: Arc::clone(&log),
-        raft: raft.clone(),
-        links: links.clone(),
-        beats: beats.clone(),
-        fitness: health.clone(),
-        clock: Arc::clone(&clock),
-    };
-    let membership =
-        MembershipPorts { log: Arc::clone(&log), raft: raft.clone(), links: links.clone(), clock: Arc::clone(&clock) };
-    let announcement = Announcement {
-        version: env!("CARGO_PKG_VERSION").to_owned(),
-        mesh_address: ground.config.cluster.advertise.to_string(),
-        admin_url: ground.config.admin.url.clone(),
-        transfer_url: ground.config.gateway.url.clone(),
-    };
-    let steps = Steps {
-        node,
-        cluster_id: ground.cluster_id,
-        log: Arc::clone(&log),
-        files: files.clone(),
-        http: Arc::clone(&core.http),
-        secrets: ground.secrets.clone(),
-        watch: watch.clone(),
-        cpu: CpuPool::for_this_machine().context("the threads that compute cannot be started")?,
-        commands_dir: ground.config.node.commands_dir.clone(),
-        guard: Guard::default(),
-        scratch_dir: ground.dir.fresh_scratch(),
-        services: Arc::clone(&core.services),
-    };
-    let pool = GmpPorts {
-        log: Arc::clone(&log),
-        raft: raft.clone(),
-        runner: Arc::new(steps),
-        clock: Arc::clone(&clock),
-        cpu: Arc::new(ProcStat::default()),
-    };
+
+    let fitness = health.clone();
+    let failover =
+        FailoverPorts { log: log(), raft: raft(), links: links.clone(), beats: beats(), fitness, clock: clock() };
+    let membership = MembershipPorts { log: log(), raft: raft(), links: links.clone(), clock: clock() };
+    let announcement = announcement(ground);
+    let runner = Arc::new(steps(ground, core, files, watch)?);
+    let pool = GmpPorts { log: log(), raft: raft(), runner, clock: clock(), cpu: Arc::new(ProcStat::default()) };
     let store =
         NodeCredentials { node, store: ground.pki.clone(), ports: ground.ports.clone(), mesh: core.mesh.clone() };
     let store_changed = watch::Sender::new(());
     let certificates = CertificatesPorts {
-        log: Arc::clone(&log),
+        log: log(),
         store: Arc::new(store),
         store_changed: store_changed.subscribe(),
-        clock: Arc::clone(&clock),
-        beats: beats.clone(),
+        clock: clock(),
+        beats: beats(),
     };
     let orders = AcmeProtocol {
         node,
-        log: Arc::clone(&log),
+        log: log(),
         secrets: ground.secrets.clone(),
         store: ground.pki.clone(),
         store_changed: store_changed.clone(),
-        beats: beats.clone(),
-        clock: Arc::clone(&clock),
+        beats: beats(),
+        clock: clock(),
     };
-    let acme = AcmePorts {
-        log: Arc::clone(&log),
-        raft: raft.clone(),
-        orders: Arc::new(orders),
-        clock: Arc::clone(&clock),
-        beats: beats.clone(),
-    };
-    let rotation = RotationPorts {
-        log: Arc::clone(&log),
-        raft: raft.clone(),
-        secrets: Arc::new(Secrets { store: ground.pki.clone(), handle: ground.secrets.clone() }),
-        clock: Arc::clone(&clock),
-    };
-    let ticker =
-        TickerPorts { log: Arc::clone(&log), raft: raft.clone(), clock: Arc::clone(&clock), beats: beats.clone() };
+    let acme = AcmePorts { log: log(), raft: raft(), orders: Arc::new(orders), clock: clock(), beats: beats() };
+    let secrets = Arc::new(Secrets { store: ground.pki.clone(), handle: ground.secrets.clone() });
+    let rotation = RotationPorts { log: log(), raft: raft(), secrets, clock: clock() };
+    let ticker = TickerPorts { log: log(), raft: raft(), clock: clock(), beats: beats() };
+    let config_sync = ConfigSyncPorts { log: log(), raft: raft(), beats: beats(), clock: clock() };
     Ok(Actors {
         mesh_listener: mesh_listener::start(supervisor, Arc::new(Listening(core.mesh.clone())))?,
         failover: failover::start(supervisor, failover, FailoverConfig { node, session })?,
@@ -141,7 +104,33 @@ pub(super) fn start_actors(
         certificates: certificates::start(supervisor, certificates, CertificatesConfig { node, session })?,
         acme: acme::start(supervisor, acme, AcmeConfig { node, session })?,
         secret_rotation: secret_rotation::start(supervisor, rotation, node)?,
-        config_sync: config_sync::start(supervisor, ConfigSyncPorts { log, raft, beats, clock })?,
+        config_sync: config_sync::start(supervisor, config_sync)?,
         store_changed,
+    })
+}
+
+fn announcement(ground: &Ground) -> Announcement {
+    Announcement {
+        version: env!("CARGO_PKG_VERSION").to_owned(),
+        mesh_address: ground.config.cluster.advertise.to_string(),
+        admin_url: ground.config.admin.url.clone(),
+        transfer_url: ground.config.gateway.url.clone(),
+    }
+}
+
+fn steps(ground: &Ground, core: &Core, files: &Files, watch: &Watch) -> Result<Steps> {
+    Ok(Steps {
+        node: ground.identity.node,
+        cluster_id: ground.cluster_id,
+        log: Arc::clone(&core.log),
+        files: files.clone(),
+        http: Arc::clone(&core.http),
+        secrets: ground.secrets.clone(),
+        watch: watch.clone(),
+        cpu: CpuPool::for_this_machine().context("the threads that compute cannot be started")?,
+        commands_dir: ground.config.node.commands_dir.clone(),
+        guard: Guard::default(),
+        scratch_dir: ground.dir.fresh_scratch(),
+        services: Arc::clone(&core.services),
     })
 }

@@ -23,7 +23,7 @@ use crate::steps::HttpClients;
 use crate::tls_ports::PortCredentials;
 use crate::wiring::{MeshHandler, MeshTransport};
 
-/// What the disk says before anything runs.
+/// The node's settings, identity and keys, as read from disk before anything runs.
 pub(super) struct Ground {
     pub(super) config: NodeConfig,
     pub(super) dir: DataDir,

@@ -2,28 +2,60 @@
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::time::Duration;
 
 use anyhow::Result;
 use flotilla_ftp::{Ftp, FtpConfig};
 use flotilla_gateway::{Dependencies, Gateway, GatewayConfig};
+use flotilla_model::Member;
 use flotilla_partners::Partners;
 use flotilla_partners::port::PortConfig;
 use flotilla_pki::{answer_acme_challenges, https_server_config};
 use flotilla_sftp::Sftp;
 use flotilla_sign_on::SignOns;
+use futures::future::OptionFuture;
 
 use super::ground::Ground;
+use super::parts::Parts;
 use crate::facts::Facts;
 use crate::wiring::tls_answers;
 
-pub(super) struct PartnerPorts<'a> {
-    pub(super) ground: &'a Ground,
-    pub(super) facts: &'a Facts,
-    pub(super) partners: Arc<Partners>,
+/// The servers that run. A witness has none.
+#[derive(Default)]
+pub(crate) struct PartnerServers {
+    pub(crate) gateway: Option<Gateway>,
+    sftp: Option<Sftp>,
+    ftps: Option<Ftp>,
+}
+
+impl PartnerServers {
+    pub(super) async fn start(parts: &Parts, partners: Arc<Partners>) -> Result<Self> {
+        if !parts.core.consensus.view().state.members.get(&parts.facts.node).is_none_or(Member::is_full) {
+            return Ok(Self::default());
+        }
+        let ports = PartnerPorts { ground: &parts.ground, facts: &parts.facts, partners };
+        let gateway = ports.https(Arc::clone(&parts.logins.sign_ons)).await?;
+        Ok(Self { gateway: Some(gateway), sftp: ports.sftp()?, ftps: ports.ftps()? })
+    }
+
+    /// Lets the transfers of all protocols end side by side, for at most `patience`.
+    pub(crate) async fn stop(self, patience: Duration) {
+        tokio::join!(
+            OptionFuture::from(self.gateway.map(|server| server.stop(patience))),
+            OptionFuture::from(self.sftp.map(|server| server.stop(patience))),
+            OptionFuture::from(self.ftps.map(|server| server.stop(patience))),
+        );
+    }
+}
+
+struct PartnerPorts<'a> {
+    ground: &'a Ground,
+    facts: &'a Facts,
+    partners: Arc<Partners>,
 }
 
 impl PartnerPorts<'_> {
-    pub(super) async fn https(&self, sign_ons: Arc<SignOns>) -> Result<Gateway> {
+    async fn https(&self, sign_ons: Arc<SignOns>) -> Result<Gateway> {
         let Ground { config, cluster_id, ports, .. } = self.ground;
         let mut gateway = GatewayConfig::new(config.gateway.listen);
         gateway.connections_max = config.limits.gateway_connections_max;
@@ -40,7 +72,7 @@ impl PartnerPorts<'_> {
     }
 
     /// A node that was not told which port to use runs without SFTP if another program has the usual one.
-    pub(super) fn sftp(&self) -> Result<Option<Sftp>> {
+    fn sftp(&self) -> Result<Option<Sftp>> {
         let settings = &self.ground.config.sftp;
         let Some(listen) = settings.listen else { return Ok(None) };
         let (partners, metrics) = (Arc::clone(&self.partners), Arc::clone(&self.facts.sftp));
@@ -62,7 +94,7 @@ impl PartnerPorts<'_> {
     }
 
     /// Partners see the same certificate as over HTTPS.
-    pub(super) fn ftps(&self) -> Result<Option<Ftp>> {
+    fn ftps(&self) -> Result<Option<Ftp>> {
         let settings = &self.ground.config.ftps;
         let Some(listen) = settings.listen else { return Ok(None) };
         let config = FtpConfig {

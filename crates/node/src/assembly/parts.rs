@@ -1,0 +1,302 @@
+//! The parts between the log and the ports: files, actors, integrations and the status; and the loops and services that use them.
+
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+use std::time::Instant;
+
+use anyhow::{Result, anyhow};
+use flotilla_actors::supervision::Supervisor;
+use flotilla_adapters::Links;
+use flotilla_admin::{Admin, AdminParts};
+use flotilla_client::LocalToken;
+use flotilla_config::parameters::Parameters;
+use flotilla_consensus::Consensus;
+use flotilla_credentials::{Limits, Passwords};
+use flotilla_directory::Directories;
+use flotilla_edge::{Edges, OwnPorts};
+use flotilla_files::{BlobStore, BlobStoreConfig, DiskProbe, FileService, Files, FilesConfig};
+use flotilla_loops::Loops;
+use flotilla_model::{Member, NodeId};
+use flotilla_partners::{Partners, PartnersConfig, Services};
+use flotilla_sign_on::SignOns;
+use flotilla_tcp::Dialler;
+use flotilla_telemetry::{ProcessLog, RecentLines, Telemetry};
+use tokio::runtime::Handle;
+use tokio::task::JoinHandle;
+
+use super::actors::{Actors, start_actors};
+use super::ground::{Core, Ground};
+use crate::automation::{Automation, ObjectReader};
+use crate::background::Background;
+use crate::facts::Facts;
+use crate::fitness::Health;
+use crate::history::History;
+use crate::metrics::{IntegrationMetrics, Measured};
+use crate::operations::{Keys, Operations};
+use crate::removal::Removal;
+use crate::replication::Replication;
+use crate::replication::carried::carried;
+use crate::rescue::Rescues;
+use crate::standby::standby;
+use crate::steps::Watch;
+use crate::wiring::{AnyNode, Contents, Replicas};
+use crate::{directories, upgrade};
+
+/// A node that has opened no port yet but that of the mesh.
+pub(super) struct Parts {
+    pub(super) actors: Actors,
+    pub(super) facts: Arc<Facts>,
+    pub(super) removal: Arc<Removal>,
+    pub(super) rescues: Rescues,
+    pub(super) logins: Logins,
+    files: Files,
+    edges: Arc<Edges>,
+    history: History,
+    recent_lines: RecentLines,
+    dialler: Dialler,
+    pub(super) core: Core,
+    /// Last, so that the folder stays locked until all other parts are dropped.
+    pub(super) ground: Ground,
+}
+
+/// The ways in which partners and administrators prove who they are.
+pub(super) struct Logins {
+    passwords: Passwords,
+    directories: Arc<Directories>,
+    pub(super) sign_ons: Arc<SignOns>,
+}
+
+impl Logins {
+    fn new(ground: &Ground, core: &Core, dialler: &Dialler) -> Result<Self> {
+        let (log, secrets, trust) = (&core.log, &ground.secrets, &ground.receivers);
+        let directories = Directories::new(Arc::clone(log), secrets.clone(), trust.clone(), dialler.clone());
+        Ok(Self {
+            passwords: Passwords::new(Limits::default())?,
+            directories: Arc::new(directories.map_err(|_| anyhow!("the system gives no random bytes"))?),
+            sign_ons: Arc::new(SignOns::new(Arc::clone(log), secrets.clone(), trust.clone())),
+        })
+    }
+}
+
+impl Parts {
+    /// Opens the store of contents and starts the actors.
+    pub(super) fn new(
+        ground: Ground,
+        core: Core,
+        dialler: Dialler,
+        telemetry: &Telemetry,
+        process_log: ProcessLog,
+        (started, started_ms): (Instant, u64),
+        loops: &Loops,
+    ) -> Result<Self> {
+        let node = ground.identity.node;
+        let (store, files, rescues) = open_files(&ground, &core, loops)?;
+        let supervisor = Supervisor::new(Handle::current());
+        let health = Health::new(core.consensus.clone());
+        let (cluster_id, tracer) = (ground.cluster_id, telemetry.tracer());
+        let watch = Watch { cluster_id, tracer, metrics: Default::default(), log_output: process_log.output };
+        let links = Arc::new(Links { mesh: core.mesh.clone(), runtime: Handle::current() });
+        let actors = start_actors(&ground, &core, &supervisor, &files, &health, &links, &watch)?;
+        health.watch(actors.gmp.status().clone());
+        let logins = Logins::new(&ground, &core, &dialler)?;
+        let edges = Arc::new(edges(&ground, &core, &dialler));
+
+        let integrations = IntegrationMetrics {
+            log: Arc::clone(&core.log),
+            directories: Arc::clone(&logins.directories),
+            sign_ons: Arc::clone(&logins.sign_ons),
+            edges: Arc::clone(&edges),
+            services: Arc::clone(&core.services),
+        };
+        let (gateway, sftp, ftps) = Default::default();
+        let facts = Arc::new(Facts {
+            node,
+            session: ground.session,
+            name: ground.config.node.name.clone(),
+            started,
+            started_ms,
+            consensus: core.consensus.clone(),
+            links,
+            supervisor,
+            loops: loops.clone(),
+            pool: actors.gmp.status().clone(),
+            failover: actors.failover.status().clone(),
+            store,
+            replication: Arc::default(),
+            measured: Measured::new(
+                watch.metrics,
+                (&gateway, &sftp, &ftps),
+                core.mesh.clone(),
+                telemetry,
+                integrations,
+            ),
+            gateway,
+            sftp,
+            ftps,
+            gateway_open: AtomicBool::new(false),
+            ports: ground.ports.clone(),
+            certificates: actors.certificates.status().clone(),
+            health,
+            config_sync: actors.config_sync.status().clone(),
+            ticker: actors.ticker.status().clone(),
+        });
+        let removal = Arc::new(Removal::new(node, core.consensus.clone(), core.mesh.clone()));
+        let (history, recent_lines) = (History::open(ground.dir.clone()), process_log.recent_lines);
+        Ok(Self { actors, facts, removal, rescues, logins, files, edges, history, recent_lines, dialler, core, ground })
+    }
+
+    /// Starts the supervised loops that need not wait until the node is a member.
+    pub(super) fn start_loops(&self) -> Vec<JoinHandle<()>> {
+        let Self { core, facts, files, .. } = self;
+        let (node, loops) = (facts.node, &facts.loops);
+        let counters = Arc::clone(&facts.replication);
+        let background = Background {
+            replication: Replication { node, files: files.clone(), consensus: core.consensus.clone(), counters },
+            health: Arc::clone(&facts.health),
+            disk: DiskProbe::new(&facts.store),
+            history: self.history.clone(),
+            facts: Arc::clone(facts),
+            dir: self.ground.dir.clone(),
+            dialler: self.dialler.clone(),
+        };
+        let mut tasks = background.start(loops);
+        let (consensus, log, services) = (core.consensus.clone(), Arc::clone(&core.log), Arc::clone(&core.services));
+        tasks.extend(Automation { node, consensus, log, files: files.clone(), services }.start(loops));
+        let (asked, providers) = (Arc::clone(&self.logins.directories), Arc::clone(&self.logins.sign_ons));
+        let consensus = core.consensus.clone();
+        tasks.push(tokio::spawn(loops.keep("directories", move || {
+            directories::keep(Arc::clone(&asked), Arc::clone(&providers), consensus.clone(), node)
+        })));
+        let edges = Arc::clone(&self.edges);
+        tasks.push(tokio::spawn(loops.keep("edges", move || Arc::clone(&edges).keep())));
+        let (consensus, mesh) = (core.consensus.clone(), core.mesh.clone());
+        tasks.push(tokio::spawn(loops.keep("upgrade", move || upgrade::follow(consensus.clone(), mesh.clone()))));
+        tasks
+    }
+
+    /// Builds the administration. From here on this node also answers the administration of other nodes, over the mesh.
+    pub(super) fn administration(&self) -> Result<Admin> {
+        let Self { ground, core, logins, facts, .. } = self;
+        let (sftp, ftps) = (&ground.config.sftp, &ground.config.ftps);
+        let partner_ports = [sftp.listen, ftps.listen, ftps.implicit_listen.filter(|_| ftps.listen.is_some())];
+        let operations = Arc::new(Operations {
+            node: facts.node,
+            consensus: core.consensus.clone(),
+            pool: facts.pool.clone(),
+            sync: facts.config_sync.clone(),
+            removal: Arc::clone(&self.removal),
+            mesh: core.mesh.clone(),
+            probe: DiskProbe::new(&facts.store),
+            secrets: ground.secrets.clone(),
+            keys: Keys {
+                store: ground.pki.clone(),
+                name: ground.config.node.name.clone(),
+                admin_url: ground.config.admin.url.clone(),
+                ports: ground.ports.clone(),
+                store_changed: self.actors.store_changed.clone(),
+            },
+            http: Arc::clone(&core.http),
+            recent_lines: self.recent_lines.clone(),
+            history: self.history.clone(),
+            facts: Arc::clone(facts),
+            directories: Arc::clone(&logins.directories),
+            sign_ons: Arc::clone(&logins.sign_ons),
+            edges: Arc::clone(&self.edges),
+            services: Arc::clone(&core.services),
+            partner_ports: partner_ports.into_iter().flatten().map(|address| address.port()).collect(),
+        });
+        let _ = core.handler.operations.set(Arc::clone(&operations));
+        Ok(Admin::new(AdminParts {
+            log: core.log.clone(),
+            facts: facts.clone(),
+            nodes: Arc::new(AnyNode { own: operations, mesh: core.mesh.clone() }),
+            contents: Arc::new(Contents(self.files.clone())),
+            passwords: logins.passwords.clone(),
+            directories: Some(Arc::clone(&logins.directories)),
+            sign_ons: Some(Arc::clone(&logins.sign_ons)),
+            edges: Some(Arc::clone(&self.edges)),
+            credentials: ground.ports.administration.clone(),
+            secrets: ground.secrets.clone(),
+            local_token: LocalToken::load_or_create(ground.dir.root())?,
+            admin_url: ground.config.admin.url.clone(),
+            sftp_port: sftp.listen.map(|address| address.port()),
+            ftps_port: ftps.listen.map(|address| address.port()),
+        }))
+    }
+
+    /// Builds the layer that all protocols for partners share.
+    pub(super) fn partners(&self, telemetry: &Telemetry) -> Arc<Partners> {
+        let services = Services {
+            node: self.facts.node,
+            log: Arc::clone(&self.core.log),
+            standby: standby(&self.core.consensus),
+            files: self.files.clone(),
+            passwords: self.logins.passwords.clone(),
+            directories: Some(Arc::clone(&self.logins.directories)),
+            secrets: self.ground.secrets.clone(),
+            tracer: telemetry.tracer(),
+        };
+        Partners::new(PartnersConfig::default(), services, Arc::clone(&self.facts.gateway.shared))
+    }
+}
+
+/// Opens the contents on disk, and lets other nodes store and fetch copies.
+fn open_files(ground: &Ground, core: &Core, loops: &Loops) -> Result<(BlobStore, Files, Rescues)> {
+    let node = ground.identity.node;
+    let store_config = BlobStoreConfig { loops: loops.clone(), ..BlobStoreConfig::new(ground.dir.blobs()) };
+    let store = BlobStore::open(store_config, Handle::current())?;
+    let config = FilesConfig {
+        background_bytes_per_second: repair_rate(core.consensus.clone(), node),
+        carried: carried(core.consensus.clone()),
+        objects: Some(Arc::new(ObjectReader { log: Arc::clone(&core.log), services: Arc::clone(&core.services) })),
+        ..FilesConfig::default()
+    };
+    let files = Files::new(node, store.clone(), Arc::new(Replicas(core.mesh.clone())), config, Handle::current());
+    let (remains, rescues) = Rescues::new();
+    let _ = core.handler.files.set(FileService::new(store.clone()).with_remains(remains));
+    Ok((store, files, rescues))
+}
+
+fn edges(ground: &Ground, core: &Core, dialler: &Dialler) -> Edges {
+    let own_ports = OwnPorts { https: Some(ground.config.gateway.listen), sftp: ground.config.sftp.listen };
+    let (node, name) = (ground.identity.node, ground.config.node.name.clone());
+    let (stands_by, consensus) = (standby(&core.consensus), core.consensus.clone());
+    let is_serving = move || {
+        let state = &consensus.view().state;
+        stands_by().is_none() && state.members.get(&node).is_none_or(Member::is_full)
+    };
+    Edges::new(core.log.clone(), ground.secrets.clone(), dialler.clone(), name, own_ports, Arc::new(is_serving))
+}
+
+/// `Files.repairRate` as it is at each use.
+fn repair_rate(consensus: Consensus, node: NodeId) -> Arc<dyn Fn() -> u64 + Send + Sync> {
+    Arc::new(move || {
+        let state = &consensus.view().state;
+        Parameters(|name: &str| state.parameter(name, Some(node)).map(|row| row.value.clone())).files_repair_rate()
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use flotilla_model::Command;
+
+    use super::*;
+    use crate::testing::{Cluster, wait_until};
+
+    #[tokio::test]
+    async fn a_new_repair_rate_holds_immediately() {
+        let cluster = Cluster::of(1).await;
+        let rate = repair_rate(cluster.nodes[0].clone(), NodeId(1));
+        assert_eq!(rate(), 50 << 20);
+        let set = Command::SetParameter {
+            name: "Files.repairRate".to_owned(),
+            node: None,
+            value: Some("65536".to_owned()),
+            expected_version: None,
+            changed_by: "test".to_owned(),
+            now_ms: 2,
+        };
+        cluster.nodes[0].propose(set).await.unwrap().outcome.unwrap();
+        wait_until("the new rate holds", || rate() == 65_536).await;
+    }
+}
