@@ -208,8 +208,8 @@ pub enum HandshakeError {
         /// The node that the peer meant to reach.
         meant: NodeId,
     },
-    /// The peer answered for another lane, or claims our own node id.
-    #[error("node {claimed:?} answered for another lane or role than asked")]
+    /// The peer's hello does not fit this connection.
+    #[error("node {claimed:?} answered for another lane than asked, or has the id of this node")]
     OutOfPlace {
         /// The node id that the peer claims.
         claimed: NodeId,
