@@ -14,7 +14,7 @@ use parking_lot::Mutex;
 
 use crate::world::{NODES, World};
 
-/// What is known of disks besides their contents.
+/// Earlier copies of the disks, and the record of which disks are damaged.
 #[derive(Default)]
 pub(crate) struct Copies {
     kept: Mutex<BTreeMap<NodeId, DiskCopy>>,
@@ -29,7 +29,7 @@ impl Copies {
         *self.damaged.lock() == Some(node)
     }
 
-    /// What was cut off its log was never acknowledged: its name was gone after the crash.
+    /// An entry that was cut off the node's log was never acknowledged: its name was gone after the crash.
     pub(crate) fn has_started(&self, node: NodeId) {
         let mut damaged = self.damaged.lock();
         *damaged = damaged.filter(|damaged| *damaged != node);

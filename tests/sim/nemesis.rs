@@ -1,4 +1,4 @@
-//! What goes wrong: one mishap after the other, drawn at random.
+//! Faults, one after the other, drawn at random.
 
 use std::sync::Arc;
 use std::time::Duration;

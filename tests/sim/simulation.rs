@@ -29,7 +29,7 @@ const CONVERGENCE: Duration = Duration::from_secs(30);
 /// Simulated time until all work must be done.
 const WORK: Duration = Duration::from_secs(60);
 
-/// What the nodes talk through.
+/// The network between the nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum JoinedBy {
     Wires,

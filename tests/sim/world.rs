@@ -172,7 +172,7 @@ impl World {
         self.wires.unplug(node);
         self.disks[&node].crash();
         self.note(format!("node {node} is killed"));
-        // What is left of it has neither disk nor network, and ends by itself.
+        // The rest of the process has neither disk nor network, and ends by itself.
         tokio::spawn(async move { gone.consensus.shutdown().await });
     }
 

@@ -54,8 +54,8 @@ enum Chore {
     },
     /// Clippy on all targets, warnings denied
     Lint,
-    /// What clippy cannot check: long functions, public ones that only tests use, comments without a noun, folders without a table
-    Tidy(tidy::Options),
+    /// Rules that clippy cannot check: long functions, public ones that only tests use, comments without a noun, folders without a table
+    Tidy,
     /// Licences, bans and sources of the dependencies
     Deny,
     /// Writes the parts of the book that the program knows itself (--check only compares)
@@ -103,7 +103,7 @@ fn main() -> ExitCode {
         Chore::Test { quick } => suite::test(if quick { Tests::Quick } else { Tests::All }),
         Chore::Fmt { check } => suite::format(check),
         Chore::Lint => suite::lint(),
-        Chore::Tidy(options) => tidy::check(&options),
+        Chore::Tidy => tidy::check(),
         Chore::Deny => deny::check(),
         Chore::Docs { check } => docs::docs(check),
         Chore::ApiTest { long, seed } => api_test::check(long, seed),

@@ -74,7 +74,7 @@ const PROGRAMS: &[(&str, &str)] = &[
     ("groff", "groff-base"),
 ];
 
-/// What makes and tries the packages of the program itself.
+/// The tools that make and try Flotilla's own packages.
 const PACKAGERS: [(&str, &str); 4] = [
     // Made by it; `dpkg-deb` is part of Debian.
     ("rpmbuild", "rpm"),
@@ -107,7 +107,7 @@ pub(crate) fn install_python() -> Result<()> {
     if works(probe) { Ok(()) } else { install(&["python3-venv"]) }
 }
 
-/// What the client of etcd is built with.
+/// Installs the compiler that the client of etcd is built with.
 pub(crate) fn install_protoc() -> Result<()> {
     if is_present("protoc") { Ok(()) } else { install(&["protobuf-compiler", "libprotobuf-dev"]) }
 }

@@ -1,4 +1,4 @@
-//! What must pass, in the order of what fails soonest.
+//! The checks that must pass, in the order of what fails soonest.
 
 use anyhow::Result;
 
@@ -20,7 +20,7 @@ pub(crate) enum Tests {
 /// The tests come last, so that the run ends with the summary of their runner.
 pub(crate) fn test(tests: Tests) -> Result<()> {
     format(true)?;
-    tidy::check(&tidy::Options::default())?;
+    tidy::check()?;
     packages::install_missing()?;
     test_tools::install_servers()?;
     if tests == Tests::All {
@@ -123,7 +123,7 @@ fn can_make_networks() -> bool {
     };
     let (bridge, namespace) = ("flotilla-probe", "flotilla-probe");
     let made = ip(&["link", "add", bridge, "type", "bridge"]) && ip(&["netns", "add", namespace]);
-    // What was not made needs no removal.
+    // A namespace or bridge that was not made needs no removal.
     ip(&["netns", "delete", namespace]);
     ip(&["link", "delete", bridge]);
     made

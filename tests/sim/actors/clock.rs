@@ -6,7 +6,7 @@ use tokio::time::Instant;
 
 pub(crate) struct SimClock {
     start: Instant,
-    /// What the machine's clock said at `start`: each machine's is a little off.
+    /// The machine's time at `start`: each machine's clock is a little off.
     machine_start_ms: u64,
     /// The cluster's time when it was set last.
     cluster: Mutex<Option<Now>>,

@@ -37,7 +37,7 @@ const TICK: Duration = Duration::from_millis(250);
 /// `Cluster.connectionTimeout`, as it is by default.
 const CONNECTION_TIMEOUT_MS: u64 = 1_000;
 
-/// What an actor has asked for and waits for.
+/// The calls that an actor has begun and waits for.
 type Pending<T> = FuturesUnordered<BoxFuture<'static, T>>;
 
 /// A node's process, as its actors see it.

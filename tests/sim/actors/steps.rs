@@ -25,7 +25,7 @@ pub(super) struct Run {
     started: Instant,
     /// The lease is lost: nobody wants the result.
     revoked: CancellationToken,
-    /// What can be repeated is given back.
+    /// Work that can be repeated is given back.
     interrupted: CancellationToken,
     progress: Arc<Mutex<Progress>>,
 }

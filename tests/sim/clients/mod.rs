@@ -1,4 +1,4 @@
-//! Who uses the cluster during the run.
+//! The clients that use the cluster during the run.
 
 mod person;
 mod reader;

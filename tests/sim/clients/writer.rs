@@ -92,7 +92,7 @@ pub(crate) async fn write(world: Arc<World>, client: u64, stop: CancellationToke
                 tokio::spawn(async move {
                     let mut answer = consensus.propose(command.clone()).await;
                     if matches!((&key, &answer), (Key::Event(_), Err(ProposeError::Unknown))) {
-                        // It may have happened: its idempotency key makes it safe to say it again.
+                        // The change may have happened: its idempotency key makes it safe to say it again.
                         answer = consensus.propose(command).await.map_err(|_| ProposeError::Unknown);
                     }
                     let outcome = answer.as_ref().map(|applied| (applied.index, applied.outcome.is_ok()));

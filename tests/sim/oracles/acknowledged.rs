@@ -1,4 +1,4 @@
-//! What clients were told is true: acknowledged changes are there, changes said not to have happened are not.
+//! Answers to clients are true: acknowledged changes are there, changes said not to have happened are not.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +7,7 @@ use flotilla_model::State;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
-/// What a client knows of one of its changes. Each change has a key of its own, so nothing overwrites it.
+/// A client's knowledge of one of its changes. Each change has a key of its own, so nothing overwrites it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Known {
     Happened,

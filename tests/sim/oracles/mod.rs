@@ -1,4 +1,4 @@
-//! Who watches the run: one file for each thing that must hold.
+//! The checks of a run: one file for each thing that must hold.
 //!
 //! | file | subject |
 //! |---|---|

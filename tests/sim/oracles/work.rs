@@ -63,7 +63,7 @@ impl Work {
         Err(format!("step {step} of event {event} must not be repeated and was"))
     }
 
-    /// What a person finds out who asks the receiver: whether the step has taken effect. Nothing while it still runs.
+    /// Whether the step has taken effect, as a person finds out who asks the receiver. Nothing while it still runs.
     pub(crate) fn has_taken_effect(&self, event: EventId, step: u32) -> Option<bool> {
         let seen = self.seen.lock();
         let is_running = seen.running.values().any(|effect| effect.event == event);

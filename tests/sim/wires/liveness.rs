@@ -1,4 +1,4 @@
-//! What the mesh's liveness lane would tell the actors, over wires that have no connections.
+//! The news that the mesh's liveness lane would give the actors, over wires that have no connections.
 //!
 //! A process that dies leaves evidence a moment later: its connections are reset, and its host refuses new ones. Across a cut nothing
 //! tells whether the other node lives.

@@ -86,7 +86,7 @@ impl Wires for MeshWires {
         self.network.heal();
     }
 
-    /// What is lost on a stream is sent again, and holds up what follows.
+    /// A packet that is lost on a stream is sent again, and holds up what follows.
     fn set_faults(&self, faults: LinkFaults) {
         let LinkFaults { delay_min, delay_max, losses_per_mille } = faults;
         self.network.set_faults(MemoryFaults { delay_min, delay_max, stalls_per_mille: losses_per_mille });

@@ -1,4 +1,4 @@
-//! What joins the nodes: wires made for the simulation, or the real mesh over a network in memory.
+//! The network between the nodes: wires made for the simulation, or the real mesh over a network in memory.
 
 mod direct;
 mod joint;
@@ -21,7 +21,7 @@ pub(crate) use mesh::MeshWires;
 /// A node's end of the wires.
 pub(crate) struct Plug {
     pub(crate) transport: Arc<dyn Transport>,
-    /// What the node's actors see of the other nodes.
+    /// The links to the other nodes, as the node's actors see them.
     pub(crate) links: Arc<dyn MeshLinks>,
     /// Lets the others reach the node, once it is there.
     pub(crate) open: Box<dyn FnOnce(Consensus) + Send>,

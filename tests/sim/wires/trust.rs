@@ -41,7 +41,7 @@ fn make() -> Trust {
     Trust { secret: ClusterSecret::generate().unwrap(), parts }
 }
 
-/// What a process of this node reads when it starts.
+/// The credentials and secrets that a process of this node reads when it starts.
 pub(super) fn of(node: NodeId) -> (CredentialsHandle, SecretHandle) {
     static TRUST: OnceLock<Trust> = OnceLock::new();
     let trust = TRUST.get_or_init(make);

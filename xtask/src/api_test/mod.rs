@@ -24,6 +24,6 @@ pub(crate) fn check(long: bool, seed: u64) -> Result<()> {
     let examples = if long { EXAMPLES_LONG } else { EXAMPLES };
     run("REST against its description", schemathesis::command(&program, &node, examples, seed)?)
         .with_context(|| format!("the node's folder, with its log: {}", node.folder().display()))?;
-    // Whatever was asked of it, it must be there still.
+    // The node must have survived all requests.
     node.stop()
 }

@@ -14,7 +14,7 @@ use anyhow::{Context, Result, bail, ensure};
 use crate::build::built;
 use crate::step::{run, works};
 
-/// It leads within a second; a loaded machine gets more.
+/// A new node leads within a second; a loaded machine gets more.
 const DEADLINE: Duration = Duration::from_secs(60);
 const LOOK_EVERY: Duration = Duration::from_millis(200);
 
@@ -33,7 +33,7 @@ pub(super) fn start() -> Result<Node> {
     for (flag, port) in ["--cluster-port", "--admin-port", "--transfer-port"].into_iter().zip(ports) {
         init.arg(flag).arg(port.to_string());
     }
-    // It prints a password, which is of no use to anybody.
+    // `init` prints a password that the test does not need.
     init.stdout(Stdio::null());
     run("make a node", init)?;
     let log = File::create(folder.join("node.log")).context("cannot write the node's log")?;
@@ -109,7 +109,7 @@ impl Node {
 
 impl Drop for Node {
     fn drop(&mut self) {
-        // It may have ended.
+        // The process may have ended already.
         let _ = self.process.kill();
         let _ = self.process.wait();
     }

@@ -42,7 +42,7 @@ pub(super) fn command(program: &Path, node: &Node, examples: u32, seed: u64) -> 
     let configuration = node.folder().join("schemathesis.toml");
     // The token stands in a file of the node's folder, not on a command line that everybody sees.
     std::fs::write(&configuration, settings(&node.token()?)).context("cannot write the settings of schemathesis")?;
-    // It keeps notes in the folder in which it runs.
+    // Schemathesis keeps notes in the folder in which it runs.
     let mut command = Command::new(std::path::absolute(program)?);
     command.current_dir(node.folder()).arg("--config-file").arg(&configuration).arg("run");
     let file = node.folder().join("openapi.json");

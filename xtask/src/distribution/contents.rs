@@ -15,7 +15,7 @@ const UNIT: &str = "docs/examples/flotilla.service";
 /// Where a kind of package puts things, below the folder that it is unpacked to.
 pub(super) struct Place {
     prefix: &'static str,
-    /// What the unit starts.
+    /// The path of the program that the unit starts.
     program: &'static str,
     zsh_completions: &'static str,
     licence: &'static str,

@@ -41,7 +41,7 @@ pub(super) fn make(program: &Path) -> Result<()> {
     let places = ["--config.workingdir", "/var/lib/flotilla", "--config.volume", "/var/lib/flotilla"];
     let ports = ["8443/tcp", "8444/tcp", "44431/tcp"].map(|port| ["--config.exposedports", port]).concat();
     umoci(&[&["config", "--image", &image], &arguments[..], &places[..], &ports[..]].concat())?;
-    // What the steps have left behind.
+    // Removes the layers that the steps have left behind.
     umoci(&["gc", "--layout", &layout.display().to_string()])?;
     let mut tar = Command::new("tar");
     tar.args(["--owner=0", "--group=0", "--sort=name", "-cf"]).arg(format!("{FOLDER}/flotilla-{VERSION}-image.tar"));

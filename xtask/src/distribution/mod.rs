@@ -1,4 +1,4 @@
-//! What people install: packages for Debian and for systems with RPM, an archive for all others, and a container image.
+//! Packages for Debian and for systems with RPM, an archive for all others, and a container image.
 //!
 //! | file | subject |
 //! |---|---|

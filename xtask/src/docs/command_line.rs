@@ -8,7 +8,7 @@ use crate::build::built;
 
 /// Built beside this program, wherever that is.
 const PROGRAM: &str = "flotilla";
-/// Of a line of help, so that the page is the same whatever terminal it is made in.
+/// The width of a line of help, so that the page is the same whatever terminal it is made in.
 const COLUMNS: &str = "110";
 
 const HEAD: &str = "# The command line
@@ -136,7 +136,7 @@ fn without(help: &str, common: &[&str]) -> String {
     let mut keeps = true;
     for line in list.lines() {
         if line.is_empty() {
-            // What follows is no option.
+            // The following lines are no options.
             keeps = true;
         } else if line.trim_start().starts_with('-') {
             keeps = flag(line).is_none_or(|flag| !common.contains(&flag));

@@ -8,16 +8,16 @@ use anyhow::{Context, Result};
 struct Rule {
     /// A file, or a folder of files.
     sources: &'static str,
-    /// What surrounds a word there; white space is one space.
+    /// The text before and behind a word in the source; white space is one space.
     around: (&'static str, &'static str),
     page: &'static str,
-    /// What surrounds it on the page.
+    /// The text before and behind the word on the page.
     shown: (&'static str, &'static str),
 }
 
 const METRICS: (&str, &str) = ("crates/admin/src/resources", "docs/reference/metrics.md");
 
-/// What the node's parts measure over time; whether it is a counter, with `_total`, the name does not tell.
+/// The folder in which the node registers its metrics. A name there does not tell whether it is a counter, with `_total`.
 const MEASURED: &str = "crates/node/src/metrics";
 
 const RULES: &[Rule] = &[
@@ -69,7 +69,7 @@ fn one_line(text: &str) -> String {
     text.split_whitespace().collect::<Vec<_>>().join(" ").replace("( ", "(")
 }
 
-/// What stands between the two, if it is one word.
+/// The single words that stand between `before` and `after`.
 fn words<'a>(text: &'a str, (before, after): (&str, &str)) -> Vec<&'a str> {
     let rests = text.match_indices(before).map(|(start, _)| &text[start + before.len()..]);
     rests

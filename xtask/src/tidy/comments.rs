@@ -29,7 +29,11 @@ pub(super) fn without_noun(files: &[File<'_>]) -> Vec<Finding> {
             let is_first = token.line == code_line || above != Some((token.line - 1, marker));
             above = (token.line != code_line).then_some((token.line, marker));
             if is_first && begins_without_noun(text) {
-                found.push(Finding { path: file.path.clone(), line: token.line, text: token.text.to_owned() });
+                found.push(Finding {
+                    path: file.path.clone(),
+                    line: token.line,
+                    text: format!("no noun begins {}", token.text),
+                });
             }
         }
     }

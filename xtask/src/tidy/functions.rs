@@ -11,7 +11,9 @@ const LINES_MAX: usize = 70;
 const FOR_TESTS: [&str; 3] = ["crates/test-servers", "crates/local/", "crates/consensus/src/sim/"];
 
 /// The words in the comment of a function that other crates need for their tests.
-const MARK: &str = "For tests";
+const FOR_OTHERS_TESTS: &str = "For tests";
+/// The words in the comment of a function that consists of an exhaustive match.
+const ONE_MATCH: &str = "One match";
 
 pub(super) fn too_long(files: &[File<'_>]) -> Vec<Finding> {
     let mut found = Vec::new();
@@ -19,7 +21,7 @@ pub(super) fn too_long(files: &[File<'_>]) -> Vec<Finding> {
         for (at, name) in named(&file.tokens) {
             let end = after_item(&file.tokens, at);
             let lines = file.tokens[end - 1].line - name.line + 1;
-            if lines > LINES_MAX {
+            if lines > LINES_MAX && !is_marked(&file.tokens[..at], ONE_MATCH) {
                 let text = format!("`{}` has {lines} lines: {LINES_MAX} fit a screen", name.text);
                 found.push(Finding { path: file.path.clone(), line: name.line, text });
             }
@@ -29,13 +31,13 @@ pub(super) fn too_long(files: &[File<'_>]) -> Vec<Finding> {
 }
 
 /// Functions are compared by name: one that shares its name with a used function is not found, and none is reported wrongly.
-pub(super) fn only_tested(files: &[File<'_>]) -> Vec<Finding> {
+pub(super) fn only_tested(files: &[File<'_>], templates: &[&str]) -> Vec<Finding> {
     let programs = || files.iter().filter(|file| !file.is_test);
-    let used: HashSet<&str> = programs().flat_map(uses).collect();
+    let used: HashSet<&str> = programs().flat_map(uses).chain(templates.iter().flat_map(|text| calls(text))).collect();
     let mut found = Vec::new();
     for file in programs().filter(|file| !FOR_TESTS.iter().any(|folder| file.path.starts_with(folder))) {
         for (at, name) in named(&file.tokens).filter(|(at, name)| !used.contains(name.text) && !file.is_test(*at)) {
-            if is_public(&file.tokens[..at]) && !is_marked(&file.tokens[..at]) {
+            if is_public(&file.tokens[..at]) && !is_marked(&file.tokens[..at], FOR_OTHERS_TESTS) {
                 let text = format!("no program uses the public function `{}`", name.text);
                 found.push(Finding { path: file.path.clone(), line: name.line, text });
             }
@@ -56,10 +58,16 @@ fn is_public(before: &[Token<'_>]) -> bool {
     before.iter().rev().find(|token| !is_modifier(token)).is_some_and(|token| token.is("pub"))
 }
 
-/// Whether the comment above says so.
-fn is_marked(before: &[Token<'_>]) -> bool {
+/// Whether the comment above contains the mark.
+fn is_marked(before: &[Token<'_>], mark: &str) -> bool {
     let above = before.iter().rev().take_while(|token| !token.is("}") && !token.is(";") && !token.is("{"));
-    above.filter(|token| token.kind == Kind::Comment).any(|comment| comment.text.contains(MARK))
+    above.filter(|token| token.kind == Kind::Comment).any(|comment| comment.text.contains(mark))
+}
+
+/// The words of a template that stand before an opening parenthesis.
+fn calls(template: &str) -> impl Iterator<Item = &str> {
+    let is_no_letter = |character: char| !character.is_alphanumeric() && character != '_';
+    template.match_indices('(').filter_map(move |(at, _)| template[..at].rsplit(is_no_letter).next())
 }
 
 /// The words of a file's code, but for names of functions where they are defined, imported or exported.
@@ -105,6 +113,7 @@ mod unit_tests {
         let found = |lines| too_long(&[File::new("a.rs", long(lines).leak())]);
         assert!(found(LINES_MAX).is_empty());
         assert_eq!(found(LINES_MAX + 1)[0].line, 3);
+        assert!(too_long(&[file("a.rs", long(LINES_MAX + 1).replace("Text", ONE_MATCH).leak())]).is_empty());
     }
 
     #[test]
@@ -115,13 +124,14 @@ mod unit_tests {
              /// A scene. For tests.
              #[inline] pub fn marked() {}
              pub fn exported() {} #[serde(default = \"named\")] struct A; pub fn named() {} pub const fn renamed() {}
+             pub fn shown() {}
              #[cfg(test)] mod tests { fn test() { tested(); } pub fn helper() {} }",
         );
         let program = file("src/main.rs", "use a::{called, renamed as other}; fn main() { called(); } // tested()");
         let test =
             File { is_test: true, ..file("tests/a.rs", "fn test() { tested(); exported(); } pub fn scene() {}") };
         let local = file("crates/local/src/lib.rs", "pub fn cluster() {}");
-        let found = only_tested(&[library, program, test, local]);
+        let found = only_tested(&[library, program, test, local], &["<p>tested {{ row.shown() }}</p>"]);
         let names: Vec<_> = found.iter().map(|finding| finding.text.split('`').nth(1).unwrap()).collect();
         assert_eq!(names, ["tested", "exported"]);
     }

@@ -1,9 +1,8 @@
-//! Rules of this repository that clippy cannot check. Each crate may have as many findings as are recorded, and a new one none.
+//! Rules of this repository that clippy cannot check.
 
 mod comments;
 mod folders;
 mod functions;
-mod recorded;
 mod source;
 
 use std::ops::Range;
@@ -13,14 +12,6 @@ use std::time::Instant;
 use anyhow::{Context, Result, bail};
 
 use source::Token;
-
-/// In the order in which findings are counted.
-const RULES: [&str; 4] = [
-    "comments that begin without a noun",
-    "folders of many files without a table",
-    "functions that are too long",
-    "public functions that only tests use",
-];
 
 struct File<'a> {
     path: String,
@@ -51,45 +42,25 @@ struct Finding {
     text: String,
 }
 
-#[derive(Default, clap::Args)]
-pub(crate) struct Options {
-    /// List all findings below this path
-    path: Option<String>,
-    /// Record the present numbers, if their sums have not risen
-    #[arg(long)]
-    record: bool,
-}
-
-pub(crate) fn check(options: &Options) -> Result<()> {
-    println!("\n==> tidy: {}", RULES.join(", "));
+pub(crate) fn check() -> Result<()> {
+    println!("\n==> tidy");
     let started = Instant::now();
     let mut sources = Vec::new();
     collect(Path::new("."), &mut sources)?;
-    let mut files: Vec<File<'_>> = sources.iter().map(|(path, source)| File::new(path, source)).collect();
+    let (code, templates): (Vec<_>, Vec<_>) = sources.iter().partition(|(path, _)| path.ends_with(".rs"));
+    let templates: Vec<&str> = templates.iter().map(|(_, source)| source.as_str()).collect();
+    let mut files: Vec<File<'_>> = code.iter().map(|(path, source)| File::new(path, source)).collect();
     mark_test_modules(&mut files);
     let findings = [
         comments::without_noun(&files),
         folders::without_table(&files),
         functions::too_long(&files),
-        functions::only_tested(&files),
+        functions::only_tested(&files, &templates),
     ];
-    if let Some(path) = &options.path {
-        for Finding { path, line, text } in findings.iter().flatten().filter(|finding| finding.path.starts_with(path)) {
-            println!("{path}:{line}: {text}");
-        }
-    }
-
-    let found = recorded::count(&findings);
-    let text = std::fs::read_to_string(recorded::PATH).with_context(|| format!("cannot read {}", recorded::PATH))?;
-    let recorded = recorded::parse(&text)?;
-    let risen = recorded::risen(&recorded, &found);
-    if options.record && recorded::is_no_worse(&recorded, &found) {
-        std::fs::write(recorded::PATH, recorded::format(&found))
-            .with_context(|| format!("cannot write {}", recorded::PATH))?;
-    } else if !risen.is_empty() {
-        bail!("tidy: more findings than recorded\n{}", risen.join("\n"));
-    } else if found != recorded {
-        println!("fewer findings than recorded: lower {} with cargo xtask tidy --record", recorded::PATH);
+    let lines: Vec<_> =
+        findings.iter().flatten().map(|Finding { path, line, text }| format!("{path}:{line}: {text}")).collect();
+    if !lines.is_empty() {
+        bail!("tidy: see the rules in CONTRIBUTING.md\n{}", lines.join("\n"));
     }
     println!("==> tidy: passed in {:.1} s", started.elapsed().as_secs_f64());
     Ok(())
@@ -120,7 +91,7 @@ fn mark_test_modules(files: &mut [File<'_>]) {
     }
 }
 
-/// All Rust files below a folder, but for those of others and those that are built.
+/// All Rust files and templates below a folder, but for those of others and those that are built.
 fn collect(folder: &Path, found: &mut Vec<(String, String)>) -> Result<()> {
     for entry in std::fs::read_dir(folder).with_context(|| format!("cannot read {}", folder.display()))? {
         let path = entry?.path();
@@ -129,7 +100,7 @@ fn collect(folder: &Path, found: &mut Vec<(String, String)>) -> Result<()> {
             if !name.starts_with('.') && name != "target" && name != "vendor" {
                 collect(&path, found)?;
             }
-        } else if name.ends_with(".rs") {
+        } else if name.ends_with(".rs") || (name.ends_with(".html") && folder.iter().any(|part| part == "templates")) {
             let source = std::fs::read_to_string(&path).with_context(|| format!("cannot read {}", path.display()))?;
             found.push((path.strip_prefix(".").unwrap_or(&path).to_string_lossy().into_owned(), source));
         }

@@ -108,7 +108,8 @@ fn describe(operations: Vec<Operation>) -> OpenApi {
     let tags =
         Tag::ALL.iter().map(|tag| TagBuilder::new().name(tag.name()).description(Some(tag.description())).build());
     let info = InfoBuilder::new()
-        .title("Flotilla") // The API's version. Only logged-in clients are told the program's version.
+        .title("Flotilla")
+        // The API's version. Only logged-in clients are told the program's version.
         .version("2.0")
         .description(Some(DESCRIPTION))
         .build();

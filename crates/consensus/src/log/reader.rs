@@ -28,9 +28,9 @@ pub(crate) struct LogReader {
 pub(crate) enum Located {
     /// At `offset` of `file`, whose segment is not used again as long as somebody has it. `end` bytes of it are written.
     There { file: Arc<dyn DiskFile>, offset: u64, end: u64 },
-    /// It is being written.
+    /// The entry is being written.
     Coming,
-    /// It is not in the log any more.
+    /// The entry is not in the log any more.
     Gone,
 }
 

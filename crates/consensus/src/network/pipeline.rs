@@ -25,7 +25,7 @@ use crate::wire::{self, WireError};
 const SLOTS: usize = 2;
 /// Over a long link one more goes out this long after the one before, so that an entry does not wait for answers to others.
 const PACE: Duration = Duration::from_millis(5);
-/// What only says how far the log is committed waits so long for entries that say it as well, unless the follower waits for
+/// A request that only says how far the log is committed waits so long for entries that say it as well, unless the follower waits for
 /// it: one write after the other then costs each follower one message instead of two, and one answer. A write of a lone client
 /// takes less than this.
 const COMMIT_WAITS: Duration = Duration::from_millis(4);
@@ -36,7 +36,7 @@ const ON_THE_WAY_MAX: usize = 512;
 
 type Answer = Result<StreamAppendResult<TypeConfig>, RpcError>;
 
-/// It came before the one that it follows, as may be when the connection between them was replaced.
+/// A request came before the one that it follows, as may be when the connection between them was replaced.
 #[derive(Debug, thiserror::Error)]
 #[error("AppendEntries after {after} came before its predecessor")]
 struct Overtook {
@@ -216,7 +216,7 @@ mod tests {
         }
     }
 
-    /// What goes out, and when, if a commit is told alone and entries come `later`.
+    /// The number of entries that go out, and the time until then, if a commit is told alone and entries come `later`.
     async fn commit_alone(later: Duration, awaited: impl Future<Output = ()>) -> (usize, Duration) {
         let request = |entries: &[u64]| AppendEntriesRequest {
             vote: Vote { leader_id: crate::types::LeaderId { term: 3, voted_for: 1 }, committed: true },

@@ -50,12 +50,12 @@ impl Catalogue {
         (Self(series), problems)
     }
 
-    /// What a rule records is a series, too.
+    /// The result of a recording rule is a series, too.
     pub(super) fn add_recorded(&mut self, name: &str) {
         self.0.insert(name.to_owned(), BTreeSet::new());
     }
 
-    /// What an expression asks for and nobody tells of.
+    /// The series and labels of an expression that no node reports.
     pub(super) fn unknown_in(&self, expression: &str) -> Vec<String> {
         let asked = selectors(expression);
         if asked.is_empty() {

@@ -16,8 +16,7 @@ impl<'a> Commands<'a> {
         Self { common, sections: parts.filter_map(|part| part.split_once('\n')).collect() }
     }
 
-    /// Of the indented lines, and of what stands in back-quotes, that begin with `flotilla`: commands and options that are
-    /// not there.
+    /// Unknown commands and options in indented lines and back-quotes that begin with `flotilla`.
     pub(super) fn unknown_in(&self, text: &str) -> Vec<String> {
         let lines = text.lines().filter_map(|line| line.strip_prefix("    "));
         let quoted = text.split('`').skip(1).step_by(2);

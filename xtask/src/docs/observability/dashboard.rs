@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::catalogue::Catalogue;
 
-/// What the importing Grafana puts in the place of its own data source.
+/// The placeholder that Grafana replaces by its own data source at the import.
 const DATA_SOURCE: &str = "${datasource}";
 const VARIABLES: [&str; 3] = ["datasource", "job", "instance"];
 

@@ -8,7 +8,7 @@ pub(super) struct Selector<'a> {
     pub(super) labels: Vec<&'a str>,
 }
 
-/// They stand between series, or before a list of labels.
+/// Keywords stand between series, or before a list of labels.
 const KEYWORDS: [&str; 9] = ["and", "or", "unless", "offset", "bool", "inf", "Inf", "nan", "NaN"];
 const BEFORE_LABELS: [&str; 6] = ["by", "without", "on", "ignoring", "group_left", "group_right"];
 
@@ -71,7 +71,7 @@ fn is_name(letter: char) -> bool {
     letter.is_ascii_alphanumeric() || letter == '_' || letter == ':'
 }
 
-/// What follows the next `end`.
+/// The text behind the next `end`.
 fn behind(text: &str, end: char) -> &str {
     text.split_once(end).map_or("", |(_, rest)| rest)
 }

@@ -57,7 +57,7 @@ pub(super) fn alerts(rules: &[Rule]) -> Vec<Alert<'_>> {
     named.collect()
 }
 
-/// What the rules lack. What they record is known from then on.
+/// The faults of the rules. Adds the series that they record to the catalogue.
 pub(super) fn problems(rules: &[Rule], catalogue: &mut Catalogue) -> Vec<String> {
     rules.iter().filter_map(|rule| rule.record.as_deref()).for_each(|name| catalogue.add_recorded(name));
     let mut problems = Vec::new();
