@@ -55,6 +55,7 @@ async fn a_lone_voter_does_not_wait_for_a_successor_that_cannot_lead() {
     for node in [2, 3].map(NodeId) {
         assert_eq!(first.transfer_leadership(node).await, Err(MembershipError::NotAVoter(node)));
     }
+    first.transfer_leadership(NodeId(1)).await.unwrap();
     first.propose(set("it still leads", 1)).await.unwrap();
 }
 
