@@ -230,7 +230,8 @@ impl MembershipCore {
             Some(Standing {
                 node: *node,
                 votes: voters.contains(node),
-                caught_up: has_log(node) && member.is_up(),
+                // Raft also elects a node that has just lost its vote, and reports no progress of the primary itself.
+                caught_up: (*node == own || has_log(node)) && member.is_up(),
                 long_gone: !member.is_up() && gone_ms >= LONG_GONE_MS,
             })
         };

@@ -101,6 +101,15 @@ fn joined_members_follow_and_then_vote() {
 }
 
 #[test]
+fn a_primary_without_a_vote_takes_it_back() {
+    let cluster = Cluster::new(3);
+    let mut raft = leading(&[2, 3], &[1]);
+    raft.replicated_index.remove(&NodeId(1));
+    let effects = told(&cluster).decide(&cluster.view, &raft, at(1));
+    assert_eq!(effects, [Effect::ChangeVoters([1, 2, 3].map(NodeId).into())]);
+}
+
+#[test]
 fn a_learner_far_behind_or_not_running_does_not_vote() {
     let mut cluster = Cluster::new(2);
     let mut core = told(&cluster);
