@@ -23,9 +23,11 @@ pub(crate) fn change(world: &Arc<World>, node: NodeId) {
         Command::SetMemberLeaving { node, is_leaving, now_ms: world.now_ms() }
     };
     let world = Arc::clone(world);
+    world.member_commands.fetch_add(1, Ordering::Relaxed);
     tokio::spawn(async move {
         let answer = running.consensus.propose(command.clone()).await.map(|applied| applied.outcome);
         world.note(format!("{command:?}: {answer:?}"));
+        world.member_commands.fetch_sub(1, Ordering::Relaxed);
     });
 }
 
@@ -54,6 +56,9 @@ async fn stay(world: &World, consensus: &Consensus, node: NodeId) {
 }
 
 fn check(world: &World, up: &[NodeId]) -> Result<(), String> {
+    if world.member_commands.load(Ordering::Relaxed) > 0 {
+        return Err("a command of the administrator has no answer".to_owned());
+    }
     let running = world.running();
     for node in up {
         let Some(process) = running.get(node) else { return Err(format!("node {node} does not run")) };

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, AtomicUsize};
 use std::time::Duration;
 
 use flotilla_actors::failover::Beats;
@@ -45,6 +45,8 @@ pub(crate) struct World {
     pub(crate) oracles: Oracles,
     pub(crate) copies: Copies,
     pub(crate) blob_disks: BlobDisks,
+    /// The number of the administrator's commands about members that wait for their answer.
+    pub(crate) member_commands: AtomicUsize,
     running: Mutex<BTreeMap<NodeId, Running>>,
     trace: Mutex<Trace>,
     violation: Mutex<Option<String>>,
@@ -63,6 +65,7 @@ impl World {
             oracles: Oracles::default(),
             copies: Copies::default(),
             blob_disks: BlobDisks::default(),
+            member_commands: AtomicUsize::new(0),
             running: Mutex::default(),
             trace: Mutex::default(),
             violation: Mutex::default(),
