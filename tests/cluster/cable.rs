@@ -23,7 +23,7 @@ async fn a_silent_name_server_costs_no_majority() -> Result<()> {
     }
     hosts.ask(&[hosts.silent_server(), hosts.server()])?;
     for number in [2, 3] {
-        // Remove the node's cached addresses, so that it has to resolve them again.
+        // Remove the cached addresses to force a new lookup.
         hosts.forget_addresses(number)?;
     }
     hosts.restart_others().await?;

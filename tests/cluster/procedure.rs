@@ -28,7 +28,7 @@ async fn every_line_of_the_procedure_does_what_it_says() -> Result<()> {
     let mut script = String::from("set -euo pipefail\ntrap 'kill $(jobs -p) 2>/dev/null || true' EXIT\n");
     for command in commands {
         let command = command.replace(PAGE_PORTS, &block);
-        // The exit status of a node that is told to stop does not count as a failure of the procedure.
+        // A stopped node's exit status does not fail the procedure.
         let command = command.replace("kill $(jobs -p); wait", "kill $(jobs -p); wait || true");
         script += &format!("echo \"$ {}\"\n{command}\n", command.replace('"', "'").replace('$', ""));
     }

@@ -11,7 +11,7 @@ use rustls::{ServerConfig, ServerConnection, StreamOwned};
 
 use crate::common::DEADLINE;
 
-/// The receiver's reaction to a request that it has read.
+/// The receiver's reaction after reading a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Behaviour {
     /// Answers with a status line's code and reason.

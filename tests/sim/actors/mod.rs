@@ -53,7 +53,7 @@ pub(crate) struct Process {
     pub(crate) fence: Fence,
     /// Rings for each new view. One task waits for it: tokio wakes several that wait for one channel in random order.
     pub(crate) has_new_view: Arc<Notify>,
-    /// Whether membership waits for the end of a change that it has asked for.
+    /// Whether an announcement or a change of members is under way.
     pub(crate) is_changing: Arc<AtomicBool>,
 }
 

@@ -24,7 +24,7 @@ pub(super) fn judge(one: &Examined, found: &Examination, findings: &mut Vec<Find
         let detail = "it started from a copy of its data and has no vote before it has caught up with a primary";
         findings.push(warning(one.node, "vote", detail.to_owned(), Some("start the other nodes; see flotilla status")));
     }
-    // A certificate that the node's own TLS refuses is reported elsewhere; reporting here that it has not expired would mislead.
+    // Another check reports certificates that the node's own TLS refuses. Calling them unexpired here would mislead.
     let is_refused = found.members.iter().any(|member| member.node == one.node && member.refusal.is_some());
     findings.extend(Some(certificate(one, found)).filter(|found| found.level != FindingLevel::Ok || !is_refused));
     findings.extend(found.ports.iter().filter_map(|port| port_certificate(one, found, port)));

@@ -216,7 +216,7 @@ mod tests {
         }
     }
 
-    /// The number of entries that go out, and the time until then, if a commit is told alone and entries come `later`.
+    /// Offers an empty request, and one with an entry `later`. Returns the number of entries sent and the delay.
     async fn commit_alone(later: Duration, awaited: impl Future<Output = ()>) -> (usize, Duration) {
         let request = |entries: &[u64]| AppendEntriesRequest {
             vote: Vote { leader_id: crate::types::LeaderId { term: 3, voted_for: 1 }, committed: true },
