@@ -8,7 +8,7 @@ use tempfile::TempDir;
 use crate::process::{Daemon, python, reserve_port};
 
 const PROGRAM: &str = r#"
-import hashlib, io, sys
+import hashlib, io, sys, threading
 from urllib.parse import quote
 from botocore.auth import S3SigV4Auth
 from botocore.awsrequest import AWSRequest
@@ -18,7 +18,12 @@ from moto.s3.models import s3_backends
 from werkzeug import Request, Response
 from werkzeug.serving import run_simple
 s3_backends["123456789012"]["aws"].create_bucket(sys.argv[2], "us-east-1")
-moto = create_backend_app("s3")
+moto, turn = create_backend_app("s3"), threading.Lock()
+
+# moto is not safe for threads: requests that meet while it builds its routes fail with 500.
+def one_at_a_time(environ, start_response):
+    with turn:
+        return moto(environ, start_response)
 
 def is_signed_correctly(request, body):
     fields = dict(field.strip().split("=") for field in request.headers["authorization"].split(","))
@@ -36,7 +41,7 @@ def checked(request):
     request.environ["wsgi.input"] = io.BytesIO(body)
     if "authorization" in request.headers and not is_signed_correctly(request, body):
         return Response("<Error><Code>SignatureDoesNotMatch</Code></Error>", 403)
-    return moto
+    return one_at_a_time
 
 run_simple("127.0.0.1", int(sys.argv[1]), checked, threaded=True)
 "#;
