@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
-use anyhow::{Result, ensure};
+use anyhow::{Result, bail};
 use clap::{Args, Subcommand, ValueEnum};
 use flotilla_client::api::{IntegrationCheck, IntegrationRequest, IntegrationView, Password};
 use flotilla_config::{DirectoryKind, DirectorySettings, Mismatch, SignOnSettings};
@@ -222,9 +222,9 @@ pub(super) async fn run(command: IntegrationCommand, format: Format) -> Result<(
         IntegrationCommand::Test { connection, name } => {
             let rows = call(connect(&connection)?.test_integration(&name).await)?;
             answer(format, &rows, |rows| checks(rows))?;
-            let failed = rows.iter().filter(|row| !row.succeeded).count();
-            ensure!(failed == 0, "{failed} of {} logins failed", rows.len());
-            Ok(())
+            let failed: Vec<_> = rows.iter().filter(|row| !row.succeeded).collect();
+            let Some(IntegrationCheck { node, detail, .. }) = failed.first() else { return Ok(()) };
+            bail!("{} of {} logins failed at {name}, the first from node {node}: {detail}", failed.len(), rows.len())
         }
         IntegrationCommand::Remove { connection, name } => {
             let done = call(connect(&connection)?.delete_integration(&name).await)?;

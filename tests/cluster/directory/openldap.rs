@@ -57,7 +57,7 @@ async fn people_of_a_directory_log_in_until_it_shuts_them_out() -> Result<()> {
 
     // Every node gets in at the server that is there, and says so of the other one.
     let checks = command(&["integration", "test", "corp"]).await.unwrap_err().to_string();
-    assert!(checks.contains("3 of 6 logins failed"), "{checks}");
+    assert!(checks.contains("3 of 6 logins failed at corp, the first from node 1: "), "{checks}");
 
     // The account comes with the first login, through any node.
     assert_eq!(log_in(&scene, 1, "ann", "pw-ann").await?, StatusCode::OK);
