@@ -4,7 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use flotilla_model::{
-    AccountName, Authority, Command, KindPattern, LaneName, MemberRole, NodeId, Release, Sha256, Step, parameter_names,
+    AccountName, AdmitMember, Authority, Command, KindPattern, LaneName, MemberRole, NodeId, PutAccount, Release,
+    Sha256, Step, parameter_names,
 };
 use tokio::time::{Instant, sleep};
 
@@ -68,7 +69,7 @@ fn commands(world: &World) -> Vec<Command> {
         commands.push(admit(node, token, now_ms));
     }
     let partner = AccountName::parse(ACCOUNT).unwrap();
-    commands.push(Command::PutAccount {
+    commands.push(Command::PutAccount(PutAccount {
         name: partner.clone(),
         password_hash: Some("$argon2id$".to_owned()),
         enabled: None,
@@ -76,7 +77,7 @@ fn commands(world: &World) -> Vec<Command> {
         quota_files: None,
         expected_version: None,
         now_ms,
-    });
+    }));
     let once =
         Step::Command { program: "pay".to_owned(), arguments: Vec::new(), timeout_ms: 60_000, idempotent: false };
     let steps = vec![Step::Checksum, once];
@@ -95,7 +96,7 @@ fn commands(world: &World) -> Vec<Command> {
 }
 
 fn admit(node: NodeId, token: Option<Sha256>, now_ms: u64) -> Command {
-    Command::AdmitMember {
+    Command::AdmitMember(AdmitMember {
         token,
         name: format!("node-{node}"),
         role: MemberRole::Full,
@@ -109,5 +110,5 @@ fn admit(node: NodeId, token: Option<Sha256>, now_ms: u64) -> Command {
             added_ms: now_ms,
         },
         now_ms,
-    }
+    })
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use flotilla_consensus::random_below;
-use flotilla_model::{AccountName, BlobId, Command, EncodedCommand, FilePath, NodeId, Payload, State};
+use flotilla_model::{AccountName, BlobId, Command, EncodedCommand, FilePath, FileStored, NodeId, Payload, State};
 use parking_lot::Mutex;
 use tokio::time::sleep;
 
@@ -22,7 +22,7 @@ pub(crate) struct BlobDisks {
 
 /// The file contains its own path.
 pub(crate) fn with_contents(path: &str, mut file: Command) -> Command {
-    if let Command::FileStored { length, .. } = &mut file {
+    if let Command::FileStored(FileStored { length, .. }) = &mut file {
         *length = path.len() as u64;
     }
     Command::WithContents { contents: Payload::new(path.as_bytes()), command: EncodedCommand::new(&file) }

@@ -6,7 +6,9 @@ use std::time::Duration;
 
 use flotilla_consensus::sim::{DiskFaults, LinkFaults, SimDisk, SimNetwork};
 use flotilla_consensus::{Config, Consensus, PeerAddress, Role};
-use flotilla_model::{AccountName, Authority, Command, MemberRole, NodeId, SessionId, Sha256, Step};
+use flotilla_model::{
+    AccountName, AdmitMember, Authority, Command, MemberRole, NodeId, NodeStarted, PutAccount, SessionId, Sha256, Step,
+};
 use tokio::time::sleep;
 
 use crate::counted::{Counted, Traffic};
@@ -74,7 +76,7 @@ fn commands(members: u64) -> Vec<Command> {
             created_by: "sizing".to_owned(),
             now_ms,
         }));
-        commands.push(Command::AdmitMember {
+        commands.push(Command::AdmitMember(AdmitMember {
             token,
             name: format!("node-{number}"),
             role: MemberRole::Full,
@@ -88,8 +90,8 @@ fn commands(members: u64) -> Vec<Command> {
                 added_ms: NOW_MS,
             },
             now_ms,
-        });
-        commands.push(Command::NodeStarted {
+        }));
+        commands.push(Command::NodeStarted(NodeStarted {
             node: NodeId(number),
             session: SessionId(number),
             version: "0.1.0".to_owned(),
@@ -97,10 +99,10 @@ fn commands(members: u64) -> Vec<Command> {
             admin_url: format!("https://node-{number}:8444"),
             transfer_url: format!("https://node-{number}:8443"),
             now_ms,
-        });
+        }));
     }
     let account = AccountName::parse(ACCOUNT).unwrap();
-    commands.push(Command::PutAccount {
+    commands.push(Command::PutAccount(PutAccount {
         name: account.clone(),
         password_hash: Some("$argon2id$".to_owned()),
         enabled: None,
@@ -108,7 +110,7 @@ fn commands(members: u64) -> Vec<Command> {
         quota_files: None,
         expected_version: None,
         now_ms,
-    });
+    }));
     commands.push(Command::PutRoute { account, steps: vec![Step::Checksum], expected_version: None });
     commands
 }

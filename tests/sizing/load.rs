@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use flotilla_consensus::{Consensus, random_below};
 use flotilla_model::{
-    AccountName, BlobId, Command, FilePath, NodeId, Outcome, Protocol, PutCondition, SessionId, Sha256, StepReport,
-    StepResult, WorkEnd, WorkResult, WorkerId,
+    AccountName, BlobId, Command, FilePath, FileStored, NodeId, Outcome, Protocol, PutCondition, SessionId, Sha256,
+    StepReport, StepResult, WorkEnd, WorkResult, WorkerId,
 };
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
@@ -88,7 +88,7 @@ async fn transfer(consensus: Consensus, node: u64, number: u64, members: u64) ->
 }
 
 fn stored(node: u64, number: u64, members: u64) -> Command {
-    Command::FileStored {
+    Command::FileStored(FileStored {
         account: AccountName::parse(ACCOUNT).unwrap(),
         path: FilePath::parse(&format!("in/2026/report-{number}.csv")).unwrap(),
         blob: BlobId(u128::from(number) + 1),
@@ -101,7 +101,7 @@ fn stored(node: u64, number: u64, members: u64) -> Command {
         condition: PutCondition::Any,
         started_ms: NOW_MS,
         now_ms: NOW_MS,
-    }
+    })
 }
 
 fn result(event: flotilla_model::EventId, attempt: u32) -> WorkResult {

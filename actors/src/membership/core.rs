@@ -9,7 +9,7 @@
 
 use std::collections::BTreeSet;
 
-use flotilla_model::{Command, Member, NodeId, SessionId};
+use flotilla_model::{Command, Member, NodeId, NodeStarted, SessionId};
 
 use super::status::MembershipStatus;
 use super::voters::{Standing, desired_voters};
@@ -179,7 +179,7 @@ impl MembershipCore {
             return;
         }
         self.announcing = true;
-        effects.push(Effect::Announce(Box::new(Command::NodeStarted {
+        effects.push(Effect::Announce(Box::new(Command::NodeStarted(NodeStarted {
             node: *node,
             session: *session,
             version: announcement.version.clone(),
@@ -187,7 +187,7 @@ impl MembershipCore {
             admin_url: announcement.admin_url.clone(),
             transfer_url: announcement.transfer_url.clone(),
             now_ms: now.unix_ms,
-        })));
+        }))));
     }
 
     fn next_change(&self, view: &View, raft: &RaftStatus, now: Now) -> Option<Effect> {

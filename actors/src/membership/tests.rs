@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use flotilla_log::{MemoryLog, Trouble};
-use flotilla_model::{Command, NodeId, SessionId};
+use flotilla_model::{Command, NodeId, NodeStarted, SessionId};
 
 use crate::membership::{self, Announcement, Effect, MembershipConfig, MembershipCore, MembershipPorts};
 use crate::ports::{Now, RaftStatus, SystemClock};
@@ -76,7 +76,7 @@ fn a_process_that_the_log_does_not_know_is_announced() {
     cluster.lose(1);
     let effects = core.decide(&cluster.view, &RaftStatus::default(), at(10));
     let [Effect::Announce(command)] = &effects[..] else { panic!("{effects:?}") };
-    assert!(matches!(**command, Command::NodeStarted { node: NodeId(1), session: SessionId(1000), .. }));
+    assert!(matches!(**command, Command::NodeStarted(NodeStarted { node: NodeId(1), session: SessionId(1000), .. })));
     assert_eq!(core.decide(&cluster.view, &RaftStatus::default(), at(11)), [], "on its way");
     core.on_announced(Err("no quorum".to_owned()), at(20));
     assert_eq!(core.decide(&cluster.view, &RaftStatus::default(), at(1_019)), [], "a pause");

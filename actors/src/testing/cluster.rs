@@ -1,8 +1,8 @@
 //! A state built by commands: members, an account with a route, uploads.
 
 use flotilla_model::{
-    AccountName, Authority, BlobId, Command, EventId, FilePath, MemberRole, NodeId, Outcome, Protocol, PutCondition,
-    Rejection, SessionId, Sha256, State, Step,
+    AccountName, AdmitMember, Authority, BlobId, Command, EventId, FilePath, FileStored, MemberRole, NodeId,
+    NodeStarted, Outcome, Protocol, PutAccount, PutCondition, Rejection, SessionId, Sha256, State, Step,
 };
 
 use flotilla_log::MemoryLog;
@@ -78,7 +78,7 @@ impl Cluster {
             node: None,
             added_ms: now_ms,
         };
-        let admit = Command::AdmitMember {
+        let admit = Command::AdmitMember(AdmitMember {
             token: (node > 1).then_some(token),
             name: format!("n{node}"),
             role: MemberRole::Full,
@@ -87,12 +87,12 @@ impl Cluster {
             transfer_url: format!("https://n{node}:8443"),
             authority,
             now_ms,
-        };
+        });
         assert_eq!(self.apply(admit), Ok(Outcome::MemberAdmitted { node: NodeId(node), again: false }));
     }
 
     pub(crate) fn start(&mut self, node: u64, session: SessionId) {
-        let start = Command::NodeStarted {
+        let start = Command::NodeStarted(NodeStarted {
             node: NodeId(node),
             session,
             version: "1".to_owned(),
@@ -100,7 +100,7 @@ impl Cluster {
             admin_url: format!("https://n{node}:8444"),
             transfer_url: format!("https://n{node}:8443"),
             now_ms: self.view.state.clock_ms(),
-        };
+        });
         self.apply(start).unwrap();
     }
 
@@ -129,7 +129,7 @@ impl Cluster {
     pub(crate) fn route(&mut self, steps: Vec<Step>) {
         let account = AccountName::parse("acme").unwrap();
         if !self.view.state.accounts.contains(&account) {
-            let put = Command::PutAccount {
+            let put = Command::PutAccount(PutAccount {
                 name: account.clone(),
                 password_hash: Some("hash".to_owned()),
                 enabled: Some(true),
@@ -137,7 +137,7 @@ impl Cluster {
                 quota_files: None,
                 expected_version: None,
                 now_ms: 1,
-            };
+            });
             self.apply(put).unwrap();
         }
         self.apply(Command::PutRoute { account, steps, expected_version: None }).unwrap();
@@ -146,7 +146,7 @@ impl Cluster {
     /// A file comes in through `node`; its event is ready.
     pub(crate) fn upload(&mut self, node: u64, now_ms: u64) -> EventId {
         let number = u128::from(self.view.index);
-        let stored = Command::FileStored {
+        let stored = Command::FileStored(FileStored {
             account: AccountName::parse("acme").unwrap(),
             path: FilePath::parse(&format!("in/{number}")).unwrap(),
             blob: BlobId(number),
@@ -159,7 +159,7 @@ impl Cluster {
             condition: PutCondition::Any,
             started_ms: now_ms,
             now_ms,
-        };
+        });
         match self.apply(stored) {
             Ok(Outcome::FileStored { event: Some(event), .. }) => event,
             other => panic!("not stored: {other:?}"),

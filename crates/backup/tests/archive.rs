@@ -12,7 +12,8 @@ use flotilla_backup::{
     Source, StateFile, read,
 };
 use flotilla_model::{
-    AccountName, Authority, BlobId, Command, FilePath, MemberRole, NodeId, Protocol, PutCondition, Sha256, State,
+    AccountName, AdmitMember, Authority, BlobId, Command, FilePath, FileStored, MemberRole, NodeId, Protocol,
+    PutAccount, PutCondition, Sha256, State,
 };
 use ring::digest::{SHA256, digest};
 use zeroize::Zeroizing;
@@ -47,7 +48,7 @@ fn state() -> State {
         Authority { fingerprint: "ca".to_owned(), certificate_pem: "PEM".to_owned(), node: None, added_ms: 1 };
     let mut commands = vec![
         Command::CreateCluster { id: 7, name: "harbour".to_owned(), parameters: Vec::new(), now_ms: 1 },
-        Command::AdmitMember {
+        Command::AdmitMember(AdmitMember {
             token: None,
             name: "ft1".to_owned(),
             role: MemberRole::Full,
@@ -56,8 +57,8 @@ fn state() -> State {
             transfer_url: "https://ft1:8443".to_owned(),
             authority,
             now_ms: 1,
-        },
-        Command::PutAccount {
+        }),
+        Command::PutAccount(PutAccount {
             name: alice.clone(),
             password_hash: Some("$argon2id$".to_owned()),
             enabled: None,
@@ -65,21 +66,23 @@ fn state() -> State {
             quota_files: None,
             expected_version: None,
             now_ms: 1,
-        },
+        }),
     ];
-    commands.extend(files().into_iter().map(|(name, bytes)| Command::FileStored {
-        account: alice.clone(),
-        path: FilePath::parse(&format!("file-{}", name.id.0)).unwrap(),
-        blob: name.id,
-        length: bytes.len() as u64,
-        sha256: name.sha256,
-        holders: vec![NodeId(1)],
-        node: NodeId(1),
-        protocol: Protocol::Https,
-        remote: "192.0.2.7".to_owned(),
-        condition: PutCondition::Any,
-        started_ms: 1,
-        now_ms: 1,
+    commands.extend(files().into_iter().map(|(name, bytes)| {
+        Command::FileStored(FileStored {
+            account: alice.clone(),
+            path: FilePath::parse(&format!("file-{}", name.id.0)).unwrap(),
+            blob: name.id,
+            length: bytes.len() as u64,
+            sha256: name.sha256,
+            holders: vec![NodeId(1)],
+            node: NodeId(1),
+            protocol: Protocol::Https,
+            remote: "192.0.2.7".to_owned(),
+            condition: PutCondition::Any,
+            started_ms: 1,
+            now_ms: 1,
+        })
     }));
     commands.iter().for_each(|command| drop(state.apply(command).unwrap()));
     state

@@ -78,7 +78,7 @@ pub fn member_of(text: &str, state: &State, secrets: &SecretSet, now_ms: u64) ->
 mod tests {
     use std::time::Duration;
 
-    use flotilla_model::{Command, Member, MemberRole};
+    use flotilla_model::{AdmitMember, Command, Member, MemberRole};
     use flotilla_pki::{AuthorityParameters, ClusterSecret, KeyAlgorithm};
 
     use super::*;
@@ -97,7 +97,7 @@ mod tests {
             node: None,
             added_ms: 1,
         };
-        let command = Command::AdmitMember {
+        let command = Command::AdmitMember(AdmitMember {
             token: None,
             name: name.to_owned(),
             role: MemberRole::Full,
@@ -106,7 +106,7 @@ mod tests {
             transfer_url: format!("https://{name}:8443"),
             authority,
             now_ms: 1,
-        };
+        });
         state.apply(&command).unwrap();
     }
 

@@ -5,7 +5,7 @@ use flotilla_config::{PartnerMapping, RoleMapping};
 use flotilla_log::{ProposalError, ReplicatedLog};
 use flotilla_model::{
     Account, AccountName, AccountOption, Administrator, AdministratorRole, Command, DirectoryPerson, EncodedCommand,
-    Origin, Rejection, SshAccessChange, State, VersionedRow,
+    Origin, PutAccount, Rejection, SshAccessChange, State, VersionedRow,
 };
 use flotilla_ssh_keys::NewKeys;
 
@@ -252,7 +252,7 @@ fn is_gone(row: &Administrator) -> bool {
 }
 
 fn put_account(name: &AccountName, row: Option<&Account>, password_hash: String) -> Command {
-    Command::PutAccount {
+    Command::PutAccount(PutAccount {
         name: name.clone(),
         password_hash: Some(password_hash),
         enabled: None,
@@ -260,7 +260,7 @@ fn put_account(name: &AccountName, row: Option<&Account>, password_hash: String)
         quota_files: None,
         expected_version: Some(row.map_or(0, |row| row.version)),
         now_ms: now_ms(),
-    }
+    })
 }
 
 fn put_administrator(name: &AccountName, password_hash: String, role: Option<AdministratorRole>) -> Command {

@@ -21,7 +21,7 @@ use flotilla_files::{
 };
 use flotilla_gateway::{Dependencies, Gateway, GatewayConfig, Metrics};
 use flotilla_log::{Applied, Changes, ProposalError, ReplicatedLog, View};
-use flotilla_model::{AccountName, BlobId, Command, EventId, NodeId, Outcome, Publication, State};
+use flotilla_model::{AccountName, BlobId, Command, EventId, NodeId, Outcome, Publication, PutAccount, State};
 use flotilla_partners::{Partners, PartnersConfig, Services};
 use flotilla_pki::{ClusterSecret, SecretHandle, SecretSet};
 use rustls::pki_types::{PrivatePkcs8KeyDer, ServerName};
@@ -163,7 +163,7 @@ async fn client(address: std::net::SocketAddr, roots: rustls::RootCertStore, eve
 fn cluster(password_hash: String) -> Result<State> {
     let mut state = State::default();
     state.apply(&Command::CreateCluster { id: 1, name: "cost".to_owned(), parameters: Vec::new(), now_ms: 1 })?;
-    state.apply(&Command::PutAccount {
+    state.apply(&Command::PutAccount(PutAccount {
         name: AccountName::parse("ann")?,
         password_hash: Some(password_hash),
         enabled: Some(true),
@@ -171,7 +171,7 @@ fn cluster(password_hash: String) -> Result<State> {
         quota_files: None,
         expected_version: None,
         now_ms: 1,
-    })?;
+    }))?;
     Ok(state)
 }
 

@@ -9,8 +9,8 @@ use std::time::Instant;
 // The program's allocator.
 use flotilla_allocator as _;
 use flotilla_model::{
-    AccountName, Authority, BlobId, Command, EncodedCommand, FilePath, MemberRole, NodeId, Protocol, PutCondition,
-    Release, Replaces, Sha256, State,
+    AccountName, AdmitMember, Authority, BlobId, Command, CopyEntry, EncodedCommand, FilePath, FileStored, MemberRole,
+    MoveEntry, NodeId, Protocol, PutAccount, PutCondition, Release, Replaces, Sha256, State,
 };
 
 type Failure = Box<dyn std::error::Error>;
@@ -31,7 +31,7 @@ fn path(text: &str) -> Result<FilePath, Failure> {
 fn store(state: &mut State, file: &str, blob: u128) -> Result<(), Failure> {
     let mut sha256 = [0; 32];
     sha256[..16].copy_from_slice(&blob.to_le_bytes());
-    let stored = Command::FileStored {
+    let stored = Command::FileStored(FileStored {
         account: account()?,
         path: path(file)?,
         blob: BlobId(blob),
@@ -44,7 +44,7 @@ fn store(state: &mut State, file: &str, blob: u128) -> Result<(), Failure> {
         condition: PutCondition::Any,
         started_ms: 1,
         now_ms: 1,
-    };
+    });
     let file = EncodedCommand::new(&stored);
     apply(state, &Command::StoreFile { account_created_ms: None, client_modified_ms: None, file })
 }
@@ -61,7 +61,7 @@ fn admit() -> Command {
     let [mesh_address, admin_url, transfer_url] = ["n1:44431", "https://n1:8444", "https://n1:8443"].map(str::to_owned);
     let authority =
         Authority { fingerprint: "ca".to_owned(), certificate_pem: "PEM".to_owned(), node: None, added_ms: 1 };
-    Command::AdmitMember {
+    Command::AdmitMember(AdmitMember {
         token: None,
         name: "n1".to_owned(),
         role: MemberRole::Full,
@@ -70,7 +70,7 @@ fn admit() -> Command {
         transfer_url,
         authority,
         now_ms: 1,
-    }
+    })
 }
 
 fn main() -> Result<(), Failure> {
@@ -81,7 +81,7 @@ fn main() -> Result<(), Failure> {
     apply(&mut state, &admit())?;
     let password_hash = Some("$argon2id$".to_owned());
     let (name, now_ms) = (account()?, 1);
-    let account_row = Command::PutAccount {
+    let account_row = Command::PutAccount(PutAccount {
         name: name.clone(),
         password_hash,
         enabled: None,
@@ -89,7 +89,7 @@ fn main() -> Result<(), Failure> {
         quota_files: None,
         expected_version: None,
         now_ms,
-    };
+    });
     apply(&mut state, &account_row)?;
     let begin = state.use_formats(Release::newest(), "example", 1);
     apply(&mut state, &begin)?;
@@ -103,8 +103,8 @@ fn main() -> Result<(), Failure> {
     }
     let (from, to) = (path("large")?, path("moved")?);
     let (account, replaces) = (name.clone(), Replaces::Nothing);
-    let copy = Command::CopyEntry { account, from, to: path("copy")?, replaces, is_shallow: false, now_ms };
-    let relocate = Command::MoveEntry { account: name.clone(), from: path("large")?, to, replaces, now_ms };
+    let copy = Command::CopyEntry(CopyEntry { account, from, to: path("copy")?, replaces, is_shallow: false, now_ms });
+    let relocate = Command::MoveEntry(MoveEntry { account: name.clone(), from: path("large")?, to, replaces, now_ms });
     let remove = Command::RemoveFolder { account: name.clone(), path: path("moved")?, with_contents: true, now_ms };
     for (deed, command) in [("copy", copy), ("move", relocate), ("remove", remove)] {
         let begin = Instant::now();

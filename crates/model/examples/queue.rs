@@ -86,7 +86,7 @@ fn cluster() -> State {
             ],
             now_ms: 1,
         },
-        Command::AdmitMember {
+        Command::AdmitMember(AdmitMember {
             token: None,
             name: "one".to_owned(),
             role: MemberRole::Full,
@@ -100,8 +100,8 @@ fn cluster() -> State {
                 added_ms: 1,
             },
             now_ms: 1,
-        },
-        Command::NodeStarted {
+        }),
+        Command::NodeStarted(NodeStarted {
             node: NodeId(1),
             session: SessionId(1),
             version: String::new(),
@@ -109,8 +109,8 @@ fn cluster() -> State {
             admin_url: String::new(),
             transfer_url: String::new(),
             now_ms: 1,
-        },
-        Command::PutAccount {
+        }),
+        Command::PutAccount(PutAccount {
             name: account.clone(),
             password_hash: Some(String::new()),
             enabled: None,
@@ -118,7 +118,7 @@ fn cluster() -> State {
             quota_files: None,
             expected_version: None,
             now_ms: 1,
-        },
+        }),
         route(later, Some(LaneName::parse("later").unwrap())),
         route(kind, None),
         Command::SetLane { lane: LaneName::parse("later").unwrap(), weight: None, is_paused: Some(true), now_ms: 1 },

@@ -3,7 +3,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::command::Command;
+use crate::command::{ChangeRun, Command};
 use crate::ids::Sha256;
 
 /// Longest text of a row, in bytes; longer ones are cut.
@@ -42,7 +42,7 @@ impl Command {
             | Self::FinishUpload { file: command, .. }
             | Self::FileStoredFor { file: command, .. }
             | Self::StoreFile { file: command, .. }
-            | Self::ChangeRun { change: crate::RunChange::Fetched { file: command, .. }, .. }
+            | Self::ChangeRun(ChangeRun { change: crate::RunChange::Fetched { file: command, .. }, .. })
             | Self::WithContents { command, .. } => Some(command),
             _ => None,
         }

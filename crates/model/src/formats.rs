@@ -11,7 +11,7 @@ use std::fmt;
 
 use crate::account_option::AccountOption;
 use crate::activity::ActivityKind;
-use crate::command::{Command, EventAction, PutCondition};
+use crate::command::{Command, EventAction, OpenUpload, PutCondition, PutPartnerGroup};
 use crate::integration::Integration;
 use crate::member::Member;
 use crate::outcome::Rejection;
@@ -168,22 +168,22 @@ impl Command {
             Self::StoreFile { .. }
                 | Self::MakeFolder { .. }
                 | Self::RemoveFolder { .. }
-                | Self::MoveEntry { .. }
-                | Self::CopyEntry { .. }
-                | Self::ChangeProperties { .. }
+                | Self::MoveEntry(_)
+                | Self::CopyEntry(_)
+                | Self::ChangeProperties(_)
                 | Self::LockEntry { .. }
                 | Self::Unlock { .. }
                 | Self::RecordActivity { .. }
                 | Self::SetUploadLength { .. }
-                | Self::JoinUploads { .. }
-                | Self::OpenUpload { length: LENGTH_UNKNOWN, .. }
-                | Self::OpenUpload { condition: PutCondition::Never, .. }
+                | Self::JoinUploads(_)
+                | Self::OpenUpload(OpenUpload { length: LENGTH_UNKNOWN, .. })
+                | Self::OpenUpload(OpenUpload { condition: PutCondition::Never, .. })
         )
     }
 
     pub(crate) fn needs_automation(&self) -> bool {
         match self {
-            Self::ChangeRun { .. }
+            Self::ChangeRun(_)
             | Self::FireSchedule { .. }
             | Self::EndQuarantine { .. }
             | Self::FeedRead { .. }
@@ -195,7 +195,7 @@ impl Command {
                 steps.iter().any(Step::is_automation)
             }
             Self::PutIntegration { integration, .. } => Integration::SERVICES.contains(&integration.kind.as_str()),
-            Self::PutAccountWith { options, .. } | Self::PutPartnerGroup { options, .. } => {
+            Self::PutAccountWith { options, .. } | Self::PutPartnerGroup(PutPartnerGroup { options, .. }) => {
                 options.iter().any(|option| option.feature() == Feature::Automation)
             }
             _ => false,
@@ -216,7 +216,7 @@ impl Command {
             | Self::RemoveIntegration { .. }
             | Self::SealIntegration { .. }
             | Self::DirectoryAnswered { .. } => Some(Feature::Integrations),
-            Self::PutAccountWith { options, .. } | Self::PutPartnerGroup { options, .. } => {
+            Self::PutAccountWith { options, .. } | Self::PutPartnerGroup(PutPartnerGroup { options, .. }) => {
                 let newer =
                     options.iter().map(AccountOption::feature).find(|feature| *feature != Feature::AccountOptions);
                 newer.or(Some(Feature::AccountOptions))

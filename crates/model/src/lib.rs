@@ -86,7 +86,10 @@ pub use apply::{
 pub use audit::{AuditId, AuditRecord, EncodedCommand, Origin};
 pub use audit_chain::{ChainCheck, ChainError};
 pub use command::{
-    Command, EventAction, ParameterChange, PutCondition, Replaces, ResolveAnswer, VersionedRow, Withdrawn,
+    AddAdministratorCertificate, AdmitMember, AppendToUpload, ChangeProperties, ChangeRun, Command, CopyEntry,
+    CreateApiToken, EventAction, FileStored, JoinUploads, MoveEntry, NodeStarted, OpenLoginSession, OpenPartnerSession,
+    OpenUpload, ParameterChange, PublishFile, PutAccount, PutCondition, PutPartnerGroup, Replaces, ResolveAnswer,
+    VersionedRow, Withdrawn,
 };
 pub use contents::{CarriedContent, Contents};
 pub use deduplication::RememberedKey;

@@ -72,7 +72,7 @@ fn begin_quoting(state: &State, now_ms: u64) -> Command {
 
 #[cfg(test)]
 mod tests {
-    use flotilla_model::{Authority, EventId, MemberRole, NodeId, SessionId};
+    use flotilla_model::{AdmitMember, Authority, EventId, MemberRole, NodeId, NodeStarted, SessionId};
 
     use super::*;
 
@@ -87,7 +87,7 @@ mod tests {
             Authority { fingerprint: "ca".to_owned(), certificate_pem: "PEM".to_owned(), node: None, added_ms: 1 };
         let create = Command::CreateCluster { id: 1, name: "test".to_owned(), parameters: Vec::new(), now_ms: 1 };
         let (role, name) = (MemberRole::Full, "n1".to_owned());
-        let admit = Command::AdmitMember {
+        let admit = Command::AdmitMember(AdmitMember {
             token: None,
             name,
             role,
@@ -96,9 +96,9 @@ mod tests {
             transfer_url,
             authority,
             now_ms: 1,
-        };
+        });
         let (mesh_address, admin_url, transfer_url) = urls();
-        let started = Command::NodeStarted {
+        let started = Command::NodeStarted(NodeStarted {
             node: NodeId(1),
             session: SessionId(1),
             version: env!("CARGO_PKG_VERSION").to_owned(),
@@ -106,7 +106,7 @@ mod tests {
             admin_url,
             transfer_url,
             now_ms: 10,
-        };
+        });
         for command in [create, admit, started] {
             state.apply(&command).unwrap();
         }

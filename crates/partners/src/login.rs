@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use flotilla_credentials::{BasicCredentials, CredentialError, is_of_other_kind};
 use flotilla_directory::Answer;
-use flotilla_model::{AccountName, Command, DirectoryPerson, Protocol, State};
+use flotilla_model::{AccountName, Command, DirectoryPerson, Protocol, PutAccount, State};
 use http::header;
 use tokio::time::timeout;
 
@@ -167,7 +167,7 @@ async fn renew_hash(
     };
     // A password that is too short for a new account stays good, and so does its hash.
     let Ok(hash) = partners.passwords.hash(&credentials.password).await else { return state };
-    let command = Command::PutAccount {
+    let command = Command::PutAccount(PutAccount {
         name: name.clone(),
         password_hash: Some(hash),
         enabled: None,
@@ -175,7 +175,7 @@ async fn renew_hash(
         quota_files: None,
         expected_version: Some(account.version),
         now_ms: now_ms(),
-    };
+    });
     if let Err(error) = timeout(RENEWAL_TIMEOUT, partners.log.propose(command)).await {
         tracing::debug!(account = %name, %error, "the hash of another server stays for now");
     }

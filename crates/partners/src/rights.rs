@@ -6,7 +6,8 @@
 use std::net::IpAddr;
 
 use flotilla_model::{
-    Account, AccountName, AccountOptions, Command, DirectoryPerson, FilePath, Protocol, Right, State,
+    Account, AccountName, AccountOptions, ChangeProperties, Command, CopyEntry, DirectoryPerson, FilePath, FileStored,
+    JoinUploads, MoveEntry, OpenUpload, Protocol, Right, State,
 };
 use ipnet::IpNet;
 
@@ -82,18 +83,20 @@ pub(crate) fn check_change(state: &State, command: &Command) -> Result<(), Probl
         Command::StoreFile { file, .. } | Command::FileStoredFor { file, .. } | Command::FinishUpload { file, .. } => {
             wrapped(file)
         }
-        Command::FileStored { account, path, .. }
-        | Command::OpenUpload { account, path, .. }
-        | Command::JoinUploads { account, path, .. }
+        Command::FileStored(FileStored { account, path, .. })
+        | Command::OpenUpload(OpenUpload { account, path, .. })
+        | Command::JoinUploads(JoinUploads { account, path, .. })
         | Command::MakeFolder { account, path, .. } => check_right(state, account, Right::Write, path.as_str()),
-        Command::ChangeProperties { account, path, .. } => check_right(state, account, Right::Write, path),
+        Command::ChangeProperties(ChangeProperties { account, path, .. }) => {
+            check_right(state, account, Right::Write, path)
+        }
         Command::LockEntry { account, lock, .. } => check_right(state, account, Right::Write, &lock.path),
         Command::RemoveFile { account, path, .. } => check_right(state, account, Right::Delete, path.as_str()),
         Command::RemoveFolder { account, path, .. } => Entry { state, account, path }.may(Right::Delete),
-        Command::MoveFile { account, from, to, .. } | Command::MoveEntry { account, from, to, .. } => {
+        Command::MoveFile { account, from, to, .. } | Command::MoveEntry(MoveEntry { account, from, to, .. }) => {
             check_move(state, account, from, to)
         }
-        Command::CopyEntry { account, from, to, .. } => {
+        Command::CopyEntry(CopyEntry { account, from, to, .. }) => {
             check_right_within(state, account, Right::Read, from.as_str())?;
             check_right_within(state, account, Right::Write, to.as_str())
         }

@@ -6,8 +6,8 @@ use std::net::SocketAddr;
 use bytes::Bytes;
 use flotilla_files::{StoredBlob, UploadError, UploadRequest};
 use flotilla_model::{
-    AccountName, BlobId, Command, EncodedCommand, Feature, FilePath, Member, Payload, Protocol, PutCondition,
-    Rejection, Sha256, State,
+    AccountName, BlobId, Command, EncodedCommand, Feature, FilePath, FileStored, Member, Payload, Protocol,
+    PutCondition, Rejection, Sha256, State,
 };
 use flotilla_telemetry::{Upload, UploadSpan};
 use futures::Stream;
@@ -110,7 +110,7 @@ impl IncomingFile {
 
     /// The command that makes the file appear.
     pub fn file_stored(&self, partners: &Partners, stored: &StoredBlob) -> Command {
-        Command::FileStored {
+        Command::FileStored(FileStored {
             account: self.account.clone(),
             path: self.path.clone(),
             blob: self.blob,
@@ -123,7 +123,7 @@ impl IncomingFile {
             condition: self.condition,
             started_ms: self.started_ms,
             now_ms: now_ms(),
-        }
+        })
     }
 }
 

@@ -2,8 +2,8 @@
 
 use criterion::{BatchSize, Criterion, Throughput};
 use flotilla_model::{
-    AccountName, Authority, Command, KindName, KindPattern, MemberRole, NewEvent, NodeId, Outcome, Payload, SessionId,
-    State, Step, WorkEnd, WorkResult, WorkerId,
+    AccountName, AdmitMember, Authority, Command, KindName, KindPattern, MemberRole, NewEvent, NodeId, NodeStarted,
+    Outcome, Payload, PutAccount, SessionId, State, Step, WorkEnd, WorkResult, WorkerId,
 };
 
 use crate::{BATCH, RECORD_BYTES};
@@ -44,7 +44,7 @@ pub(crate) fn measure(criterion: &mut Criterion) {
 pub(crate) fn setup() -> Vec<Command> {
     vec![
         Command::CreateCluster { id: 1, name: "parts".to_owned(), parameters: Vec::new(), now_ms: NOW_MS },
-        Command::AdmitMember {
+        Command::AdmitMember(AdmitMember {
             token: None,
             name: "node-1".to_owned(),
             role: MemberRole::Full,
@@ -58,8 +58,8 @@ pub(crate) fn setup() -> Vec<Command> {
                 added_ms: NOW_MS,
             },
             now_ms: NOW_MS,
-        },
-        Command::NodeStarted {
+        }),
+        Command::NodeStarted(NodeStarted {
             node: NODE,
             session: SESSION,
             version: "0.1.0".to_owned(),
@@ -67,8 +67,8 @@ pub(crate) fn setup() -> Vec<Command> {
             admin_url: "https://node-1:8444".to_owned(),
             transfer_url: "https://node-1:8443".to_owned(),
             now_ms: NOW_MS,
-        },
-        Command::PutAccount {
+        }),
+        Command::PutAccount(PutAccount {
             name: account(),
             password_hash: Some("$argon2id$".to_owned()),
             enabled: None,
@@ -76,7 +76,7 @@ pub(crate) fn setup() -> Vec<Command> {
             quota_files: None,
             expected_version: None,
             now_ms: NOW_MS,
-        },
+        }),
         Command::PutKindRoute {
             account: account(),
             kind: KindPattern::parse("load.*").unwrap(),

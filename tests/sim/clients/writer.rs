@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use flotilla_consensus::{ProposeError, random_below};
 use flotilla_model::{
-    AccountName, BlobId, Command, EventKey, FilePath, KindName, NewEvent, NodeId, Payload, Priority, Protocol,
-    PutCondition, Sha256,
+    AccountName, BlobId, Command, EventKey, FilePath, FileStored, KindName, NewEvent, NodeId, Payload, Priority,
+    Protocol, PutCondition, Sha256,
 };
 use tokio_util::sync::CancellationToken;
 
@@ -37,7 +37,7 @@ fn change(world: &World, node: NodeId, client: u64, number: u64) -> (Key, Comman
         return (Key::Parameter(name), command);
     }
     let path = format!("client-{client}/file-{number}");
-    let command = Command::FileStored {
+    let command = Command::FileStored(FileStored {
         account: AccountName::parse(ACCOUNT).unwrap(),
         path: FilePath::parse(&path).unwrap(),
         blob: BlobId(u128::from(client) << 64 | u128::from(number)),
@@ -50,7 +50,7 @@ fn change(world: &World, node: NodeId, client: u64, number: u64) -> (Key, Comman
         condition: PutCondition::Any,
         started_ms: world.now_ms(),
         now_ms: world.now_ms(),
-    };
+    });
     if random_below(2) == 0 {
         let command = with_contents(&path, command);
         return (Key::SmallFile(path), command);

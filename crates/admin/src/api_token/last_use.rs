@@ -27,7 +27,7 @@ impl LastUse {
 
 #[cfg(test)]
 mod tests {
-    use flotilla_model::{AccountName, AdministratorRole, Command, State};
+    use flotilla_model::{AccountName, AdministratorRole, Command, CreateApiToken, State};
 
     use super::*;
 
@@ -45,7 +45,7 @@ mod tests {
                 must_change_password: false,
                 now_ms: 1,
             },
-            Command::CreateApiToken {
+            Command::CreateApiToken(CreateApiToken {
                 secret_hash: Sha256([1; 32]),
                 name: name("token"),
                 owner: name("ada"),
@@ -54,7 +54,7 @@ mod tests {
                 created_by: "ada".to_owned(),
                 expires_ms: None,
                 now_ms: 1,
-            },
+            }),
         ] {
             state.apply(&command).unwrap();
         }

@@ -3,7 +3,7 @@
 use actix_web::web;
 use flotilla_client::api::{AccountChange, AccountView, AccountsQuery, Done, Page, from_ms};
 use flotilla_credentials::check_hash;
-use flotilla_model::{Account, AccountName, AccountOption, Command, EncodedCommand, State, VersionedRow};
+use flotilla_model::{Account, AccountName, AccountOption, Command, EncodedCommand, PutAccount, State, VersionedRow};
 
 use super::new_password::hash_chosen;
 use super::partner_access::{AccessChange, in_force, show_rights};
@@ -177,7 +177,7 @@ fn command(
     options: Vec<AccountOption>,
     expected_version: Option<u64>,
 ) -> Command {
-    let account = Command::PutAccount {
+    let account = Command::PutAccount(PutAccount {
         name,
         password_hash,
         enabled: change.is_enabled,
@@ -185,7 +185,7 @@ fn command(
         quota_files: change.quota_files,
         expected_version,
         now_ms: now_ms(),
-    };
+    });
     // During an upgrade, the former release must be able to read it.
     if options.is_empty() {
         account

@@ -2,7 +2,7 @@
 
 use actix_web::web;
 use flotilla_client::api::{AdministratorCertificateRequest, AdministratorCertificateView, Done, Page, from_ms};
-use flotilla_model::{AccountName, AdministratorCertificate, Command, Sha256, State};
+use flotilla_model::{AccountName, AddAdministratorCertificate, AdministratorCertificate, Command, Sha256, State};
 use flotilla_pki::{CertificateInfo, read_certificates};
 
 use super::{done, name_in_path};
@@ -87,7 +87,7 @@ pub(crate) async fn create(
     };
     let view = describe(&fingerprint, &row);
     let AdministratorCertificate { subject, description, not_before_ms, not_after_ms, created_by, .. } = row;
-    let command = Command::AddAdministratorCertificate {
+    let command = Command::AddAdministratorCertificate(AddAdministratorCertificate {
         administrator: name,
         fingerprint,
         subject,
@@ -96,7 +96,7 @@ pub(crate) async fn create(
         not_after_ms,
         created_by,
         now_ms,
-    };
+    });
     admin.change(&caller, command).await?;
     Ok(web::Json(view))
 }

@@ -2,7 +2,7 @@
 
 use actix_web::web;
 use flotilla_client::api::{ApiTokenAnswer, ApiTokenRequest, ApiTokenView, Done, Page, from_ms};
-use flotilla_model::{AccountName, ApiToken, Command};
+use flotilla_model::{AccountName, ApiToken, Command, CreateApiToken};
 
 use super::{done, name_in_path};
 use crate::Admin;
@@ -79,8 +79,16 @@ pub(crate) async fn create(
     let view = described(&token);
     let ApiToken { name, owner, role, description, created_by, expires_ms, .. } = token;
     let secret_hash = secret.hash();
-    let command =
-        Command::CreateApiToken { secret_hash, name, owner, role, description, created_by, expires_ms, now_ms };
+    let command = Command::CreateApiToken(CreateApiToken {
+        secret_hash,
+        name,
+        owner,
+        role,
+        description,
+        created_by,
+        expires_ms,
+        now_ms,
+    });
     let making = Making { key: &key, operation: "api-tokens", request: &request, command };
     let answer = ApiTokenAnswer { token: secret.to_text(), view };
     Ok(web::Json(admin.make(&caller, making, answer).await?))

@@ -2,7 +2,7 @@
 
 use actix_web::web;
 use flotilla_client::api::{Done, GroupChange, GroupView, Page, from_ms};
-use flotilla_model::{AccountName, AccountOption, Command, PartnerGroup, State};
+use flotilla_model::{AccountName, AccountOption, Command, PartnerGroup, PutPartnerGroup, State};
 
 use super::partner_access::{AccessChange, read_shared_folders, show_rights, show_shared_folder};
 use super::{changed, done, name_in_path};
@@ -66,8 +66,14 @@ pub(crate) async fn change(
     let mut options = access.into_options()?;
     options.extend(notes.map(AccountOption::Notes));
     options.extend(shared_folders.map(read_shared_folders).transpose()?);
-    let command =
-        Command::PutPartnerGroup { name, options, quota_bytes, quota_files, expected_version, now_ms: now_ms() };
+    let command = Command::PutPartnerGroup(PutPartnerGroup {
+        name,
+        options,
+        quota_bytes,
+        quota_files,
+        expected_version,
+        now_ms: now_ms(),
+    });
     Ok(changed(&admin.change(&caller, command).await?))
 }
 

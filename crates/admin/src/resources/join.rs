@@ -10,7 +10,7 @@ use actix_web::{HttpRequest, web};
 use flotilla_client::api::{JoinAnswer, JoinMember, JoinRequest};
 use flotilla_config::parameters::Parameters;
 use flotilla_config::{HostPort, check_host, check_https_url};
-use flotilla_model::{Authority, Command, Member, NodeId, Outcome, Rejection, State};
+use flotilla_model::{AdmitMember, Authority, Command, Member, NodeId, Outcome, Rejection, State};
 use flotilla_pki::TrustStore;
 
 use crate::Admin;
@@ -114,7 +114,7 @@ fn admission(request: &JoinRequest, secret: &TokenSecret) -> Result<Command, Api
     check_host(&request.name).map_err(field("name"))?;
     let mesh_address: HostPort = request.mesh_address.parse().map_err(field("mesh_address"))?;
     let now_ms = now_ms();
-    Ok(Command::AdmitMember {
+    Ok(Command::AdmitMember(AdmitMember {
         token: Some(secret.hash()),
         name: request.name.clone(),
         role: request.role,
@@ -123,7 +123,7 @@ fn admission(request: &JoinRequest, secret: &TokenSecret) -> Result<Command, Api
         transfer_url: check_https_url(&request.transfer_url).map_err(field("transfer_url"))?,
         authority: read_authority(&request.authority_pem, now_ms)?,
         now_ms,
-    })
+    }))
 }
 
 fn read_authority(pem: &str, now_ms: u64) -> Result<Authority, ApiError> {

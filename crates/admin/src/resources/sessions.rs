@@ -9,7 +9,7 @@ use flotilla_client::api::{CurrentSession, Done, Page, SessionRequest, SessionVi
 use flotilla_config::parameters::Parameters;
 use flotilla_credentials::random_bytes;
 use flotilla_log::ProposalError;
-use flotilla_model::{Administrator, Command, FactorProof, LoginSession, LoginSessionId, Rejection};
+use flotilla_model::{Administrator, Command, FactorProof, LoginSession, LoginSessionId, OpenLoginSession, Rejection};
 
 use super::done;
 use crate::Admin;
@@ -85,7 +85,7 @@ async fn open_for(
     let id = draw_id(now_ms).map_err(|error| ApiError::internal(error.to_string()))?;
     let csrf = random_bytes().map_err(|error| ApiError::internal(error.to_string()))?;
     let user_agent = request.headers().get(USER_AGENT).and_then(|value| value.to_str().ok()).unwrap_or_default();
-    let command = Command::OpenLoginSession {
+    let command = Command::OpenLoginSession(OpenLoginSession {
         id,
         administrator: row.name.clone(),
         administrator_version: row.version,
@@ -94,7 +94,7 @@ async fn open_for(
         user_agent: user_agent.to_owned(),
         proof,
         now_ms,
-    };
+    });
     admin.propose(caller, command).await.map_err(|error| told(admin, row, proof, &remote, error))?;
     let cookie = SessionCookie { id, csrf, given_ms: now_ms };
     let header =

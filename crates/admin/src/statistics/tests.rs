@@ -1,6 +1,6 @@
 use flotilla_model::{
-    Authority, BlobId, Command, EventAction, FilePath, KindName, KindPattern, MemberRole, NewEvent, NodeId, Payload,
-    Protocol, PutCondition, Sha256, Step,
+    AdmitMember, Authority, BlobId, Command, EventAction, FilePath, FileStored, KindName, KindPattern, MemberRole,
+    NewEvent, NodeId, Payload, Protocol, PutAccount, PutCondition, Sha256, Step,
 };
 
 use super::*;
@@ -14,7 +14,7 @@ fn name(text: &str) -> AccountName {
 }
 
 fn stored(account: &str, blob: u128, at_ms: u64) -> Command {
-    Command::FileStored {
+    Command::FileStored(FileStored {
         account: name(account),
         path: FilePath::parse(&format!("{blob}.txt")).unwrap(),
         blob: BlobId(blob),
@@ -27,7 +27,7 @@ fn stored(account: &str, blob: u128, at_ms: u64) -> Command {
         condition: PutCondition::Any,
         started_ms: at_ms,
         now_ms: at_ms,
-    }
+    })
 }
 
 fn published(account: &str, count: usize, now_ms: u64) -> Command {
@@ -40,18 +40,20 @@ fn state() -> State {
     let mut state = State::default();
     let mut parameters = flotilla_config::parameters::defaults();
     parameters.retain(|(name, _)| name != "Files.replicas");
-    let account = |text: &str| Command::PutAccount {
-        name: name(text),
-        password_hash: Some(String::new()),
-        enabled: None,
-        quota_bytes: None,
-        quota_files: None,
-        expected_version: None,
-        now_ms: DAY_MS,
+    let account = |text: &str| {
+        Command::PutAccount(PutAccount {
+            name: name(text),
+            password_hash: Some(String::new()),
+            enabled: None,
+            quota_bytes: None,
+            quota_files: None,
+            expected_version: None,
+            now_ms: DAY_MS,
+        })
     };
     for command in [
         Command::CreateCluster { id: 1, name: "test".to_owned(), parameters, now_ms: DAY_MS },
-        Command::AdmitMember {
+        Command::AdmitMember(AdmitMember {
             token: None,
             name: "node-1".to_owned(),
             role: MemberRole::Full,
@@ -65,7 +67,7 @@ fn state() -> State {
                 added_ms: DAY_MS,
             },
             now_ms: DAY_MS,
-        },
+        }),
         account("alice"),
         account("bob"),
         Command::PutRoute { account: name("alice"), steps: vec![Step::Checksum], expected_version: None },

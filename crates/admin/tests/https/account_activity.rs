@@ -1,7 +1,10 @@
 //! The activity of account holders: their browser sessions and their partial uploads.
 
 use flotilla_client::api::AuditQuery;
-use flotilla_model::{AccountName, BlobId, Command, FilePath, LoginSessionId, NodeId, PutCondition, Sha256, UploadId};
+use flotilla_model::{
+    AccountName, AppendToUpload, BlobId, Command, FilePath, LoginSessionId, NodeId, OpenPartnerSession, OpenUpload,
+    PutCondition, Sha256, UploadId,
+};
 
 use crate::delegates::scene;
 use crate::harness::{Harness, NOW_MS, PASSWORD, code};
@@ -12,7 +15,7 @@ fn account(name: &str) -> AccountName {
 
 fn log_in(harness: &Harness, name: &str, id: u128) {
     let account_version = harness.log.state().accounts.get(&account(name)).unwrap().version;
-    harness.log.apply(Command::OpenPartnerSession {
+    harness.log.apply(Command::OpenPartnerSession(OpenPartnerSession {
         id: LoginSessionId(id),
         account: account(name),
         account_version,
@@ -20,11 +23,11 @@ fn log_in(harness: &Harness, name: &str, id: u128) {
         remote: "192.0.2.7".to_owned(),
         user_agent: "Browser 1".to_owned(),
         now_ms: NOW_MS,
-    });
+    }));
 }
 
 fn upload(harness: &Harness, name: &str, id: u128) {
-    harness.log.apply(Command::OpenUpload {
+    harness.log.apply(Command::OpenUpload(OpenUpload {
         account: account(name),
         id: UploadId(id),
         path: FilePath::parse("in/large.bin").unwrap(),
@@ -33,8 +36,8 @@ fn upload(harness: &Harness, name: &str, id: u128) {
         condition: PutCondition::Any,
         expires_ms: u64::MAX,
         now_ms: NOW_MS,
-    });
-    harness.log.apply(Command::AppendToUpload {
+    }));
+    harness.log.apply(Command::AppendToUpload(AppendToUpload {
         account: account(name),
         id: UploadId(id),
         offset: 0,
@@ -44,7 +47,7 @@ fn upload(harness: &Harness, name: &str, id: u128) {
         holders: vec![NodeId(1), NodeId(2)],
         expires_ms: u64::MAX,
         now_ms: NOW_MS,
-    });
+    }));
 }
 
 #[actix_web::test]

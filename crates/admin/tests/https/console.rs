@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use flotilla_client::api::{RouteChange, StepChange};
-use flotilla_model::{Account, AccountName, Command};
+use flotilla_model::{Account, AccountName, Command, PutAccount};
 use reqwest::{Response, StatusCode};
 
 use crate::delegates::scene;
@@ -133,7 +133,7 @@ async fn who_makes_an_account_changes_none() {
 async fn a_form_of_an_account_changes_what_was_changed_in_it() {
     let (harness, _) = scene().await;
     let page = "/console/accounts/ann";
-    harness.log.apply(Command::PutAccount {
+    harness.log.apply(Command::PutAccount(PutAccount {
         name: AccountName::parse("ann").unwrap(),
         password_hash: None,
         enabled: None,
@@ -141,7 +141,7 @@ async fn a_form_of_an_account_changes_what_was_changed_in_it() {
         quota_files: Some(Some(5)),
         expected_version: None,
         now_ms: NOW_MS,
-    });
+    }));
     let before = account(&harness, "ann");
     let root = Console::of(&harness, "root").await;
     let shown = root.read(page).await;

@@ -5,14 +5,15 @@ use flotilla_client::api::{
     AccountChange, AdministratorChange, ApiTokenRequest, EventQuery, StatisticsQuery, StepChange, TransferQuery,
 };
 use flotilla_model::{
-    AccountName, AdministratorRole, BlobId, Command, FilePath, NodeId, Protocol, PutCondition, Sha256, TransferId,
+    AccountName, AdministratorRole, BlobId, Command, FilePath, FileStored, NodeId, Protocol, PutCondition, Sha256,
+    TransferId,
 };
 
 use crate::harness::{Harness, NOW_MS, PASSWORD, code};
 use crate::queue::{add_publisher, bury, event, publish};
 
 pub(crate) fn stored(account: &str, blob: u128) -> Command {
-    Command::FileStored {
+    Command::FileStored(FileStored {
         account: AccountName::parse(account).unwrap(),
         path: FilePath::parse("a.txt").unwrap(),
         blob: BlobId(blob),
@@ -25,7 +26,7 @@ pub(crate) fn stored(account: &str, blob: u128) -> Command {
         condition: PutCondition::Any,
         started_ms: NOW_MS,
         now_ms: NOW_MS,
-    }
+    })
 }
 
 /// Accounts `ann` and `bob` with a file and a dead event each (1 of Ann, 2 of Bob); `dora` looks after `ann`.

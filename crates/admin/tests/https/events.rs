@@ -3,8 +3,8 @@
 use flotilla_client::api::{ActivityQuery, EventQuery, Resolution, ResolveRequest, TransferQuery};
 use flotilla_log::{MemoryLog, ReplicatedLog};
 use flotilla_model::{
-    AccountName, Activity, ActivityKind, BlobId, Command, EventId, FilePath, NodeId, Outcome, Protocol, PutCondition,
-    Release, Sha256, Step, WorkEnd, WorkResult, WorkerId,
+    AccountName, Activity, ActivityKind, BlobId, Command, EventId, FilePath, FileStored, NodeId, Outcome, Protocol,
+    PutAccount, PutCondition, Release, Sha256, Step, WorkEnd, WorkResult, WorkerId,
 };
 
 use crate::harness::{Harness, NOW_MS, SESSION, code};
@@ -14,7 +14,7 @@ fn account(name: &str) -> AccountName {
 }
 
 fn add_account(log: &MemoryLog, name: &str, steps: Vec<Step>) {
-    log.apply(Command::PutAccount {
+    log.apply(Command::PutAccount(PutAccount {
         name: account(name),
         password_hash: Some("$argon2id$".to_owned()),
         enabled: None,
@@ -22,12 +22,12 @@ fn add_account(log: &MemoryLog, name: &str, steps: Vec<Step>) {
         quota_files: None,
         expected_version: None,
         now_ms: NOW_MS,
-    });
+    }));
     log.apply(Command::PutRoute { account: account(name), steps, expected_version: None });
 }
 
 fn store(log: &MemoryLog, name: &str, number: u64) {
-    log.apply(Command::FileStored {
+    log.apply(Command::FileStored(FileStored {
         account: account(name),
         path: FilePath::parse(&format!("in/{number}.csv")).unwrap(),
         blob: BlobId(u128::from(number) + 1),
@@ -40,7 +40,7 @@ fn store(log: &MemoryLog, name: &str, number: u64) {
         condition: PutCondition::Any,
         started_ms: NOW_MS + number,
         now_ms: NOW_MS + number,
-    });
+    }));
 }
 
 /// Leases all ready events to node 2 and ends them alike.

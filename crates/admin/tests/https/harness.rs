@@ -15,7 +15,10 @@ use flotilla_client::api::{self, LinkStatus, NodeRole, NodeStatus, ReadyStatus};
 use flotilla_client::{Client, LocalToken, Login};
 use flotilla_credentials::{Limits, Passwords};
 use flotilla_log::{MemoryLog, ReplicatedLog};
-use flotilla_model::{AccountName, AdministratorRole, ApiToken, Authority, Command, MemberRole, NodeId, SessionId};
+use flotilla_model::{
+    AccountName, AdministratorRole, AdmitMember, ApiToken, Authority, Command, CreateApiToken, MemberRole, NodeId,
+    NodeStarted, SessionId,
+};
 use flotilla_pki::{
     Alias, AuthorityParameters, ClusterSecret, Credentials, CredentialsHandle, CredentialsParts, Fingerprint,
     IssueParameters, KeyAlgorithm, Purpose, RevokedSerials, SecretHandle, SecretSet, TrustStore,
@@ -34,7 +37,7 @@ pub(crate) fn expire_api_tokens(log: &MemoryLog) {
         let ApiToken { name, owner, role, description, created_by, created_ms: now_ms, .. } = token;
         log.apply(Command::RevokeApiToken { name: name.clone() });
         let expires_ms = Some(now_ms);
-        log.apply(Command::CreateApiToken {
+        log.apply(Command::CreateApiToken(CreateApiToken {
             secret_hash,
             name,
             owner,
@@ -43,7 +46,7 @@ pub(crate) fn expire_api_tokens(log: &MemoryLog) {
             created_by,
             expires_ms,
             now_ms,
-        });
+        }));
     }
 }
 
@@ -343,7 +346,7 @@ fn fill(log: &MemoryLog) {
 }
 
 pub(crate) fn started(node: u64, session: SessionId) -> Command {
-    Command::NodeStarted {
+    Command::NodeStarted(NodeStarted {
         node: NodeId(node),
         session,
         version: "0.1.0".to_owned(),
@@ -351,11 +354,11 @@ pub(crate) fn started(node: u64, session: SessionId) -> Command {
         admin_url: format!("https://node-{node}:8444"),
         transfer_url: format!("https://node-{node}:8443"),
         now_ms: NOW_MS,
-    }
+    })
 }
 
 pub(crate) fn admit(token: Option<flotilla_model::Sha256>, name: &str) -> Command {
-    Command::AdmitMember {
+    Command::AdmitMember(AdmitMember {
         token,
         name: name.to_owned(),
         role: MemberRole::Full,
@@ -369,7 +372,7 @@ pub(crate) fn admit(token: Option<flotilla_model::Sha256>, name: &str) -> Comman
             added_ms: NOW_MS,
         },
         now_ms: NOW_MS,
-    }
+    })
 }
 
 /// Looks until a condition holds; fails with its name after ten seconds.

@@ -3,7 +3,7 @@
 use flotilla_admin::join::{JoinToken, TokenSecret, open_secret};
 use flotilla_client::api::{JoinRequest, JoinTokenRequest};
 use flotilla_client::{Client, ClientError, Login};
-use flotilla_model::{Command, MemberRole, NodeId, Sealed, SessionId};
+use flotilla_model::{AdmitMember, Command, MemberRole, NodeId, Sealed, SessionId};
 
 use crate::harness::{Harness, NOW_MS, admit, authority, code, started};
 
@@ -92,7 +92,7 @@ async fn a_used_token_ends_with_its_time() {
     harness.log.apply(made(&old.secret, NOW_MS + 1_000, NOW_MS));
     let ca = authority("node-3");
     let mut admission = admit(Some(old.secret.hash()), "node-3");
-    let Command::AdmitMember { authority, .. } = &mut admission else { unreachable!() };
+    let Command::AdmitMember(AdmitMember { authority, .. }) = &mut admission else { unreachable!() };
     authority.fingerprint = ca.fingerprint().to_string();
     harness.log.apply(admission);
     let answer = newcomer(&harness, &good).join(&request(&old, "node-3", &ca)).await;

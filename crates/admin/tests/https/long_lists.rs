@@ -5,7 +5,8 @@ use std::time::Instant;
 use flotilla_client::api::{AccountView, Page, RouteView};
 use flotilla_log::MemoryLog;
 use flotilla_model::{
-    AccountName, BlobId, Command, FilePath, NodeId, Protocol, PutCondition, Sha256, Step, WorkEnd, WorkResult, WorkerId,
+    AccountName, BlobId, Command, FilePath, FileStored, NodeId, Protocol, PutCondition, Sha256, Step, WorkEnd,
+    WorkResult, WorkerId,
 };
 
 use crate::harness::{Harness, NOW_MS, PASSWORD, SESSION};
@@ -33,7 +34,7 @@ fn fill(log: &MemoryLog) {
         if number == 0 {
             add_account(log, "plain");
         }
-        log.apply(Command::FileStored {
+        log.apply(Command::FileStored(FileStored {
             account: AccountName::parse(&account).unwrap(),
             path: FilePath::parse(&format!("in/{number}.csv")).unwrap(),
             blob: BlobId(u128::from(number) + 1),
@@ -46,7 +47,7 @@ fn fill(log: &MemoryLog) {
             condition: PutCondition::Any,
             started_ms: NOW_MS,
             now_ms: NOW_MS,
-        });
+        }));
         if number % 100 == 0 {
             bury_one(log);
         }

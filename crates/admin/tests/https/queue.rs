@@ -3,7 +3,7 @@
 use flotilla_log::MemoryLog;
 use flotilla_model::{
     AccountName, Command, EventId, EventKey, KindName, KindPattern, LaneName, NewEvent, NodeId, Outcome, Payload,
-    Publication, Step, StepReport, StepResult, WorkEnd, WorkResult, WorkerId,
+    Publication, PutAccount, Step, StepReport, StepResult, WorkEnd, WorkResult, WorkerId,
 };
 
 use crate::harness::{NOW_MS, SESSION};
@@ -13,7 +13,7 @@ pub(crate) fn account(name: &str) -> AccountName {
 }
 
 pub(crate) fn add_account(log: &MemoryLog, name: &str) {
-    log.apply(Command::PutAccount {
+    log.apply(Command::PutAccount(PutAccount {
         name: account(name),
         password_hash: Some("$argon2id$".to_owned()),
         enabled: None,
@@ -21,7 +21,7 @@ pub(crate) fn add_account(log: &MemoryLog, name: &str) {
         quota_files: None,
         expected_version: None,
         now_ms: NOW_MS,
-    });
+    }));
 }
 
 pub(crate) fn webhook() -> Step {

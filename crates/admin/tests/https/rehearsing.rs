@@ -3,7 +3,8 @@
 use flotilla_client::api::{DryRunRequest, StepChange};
 use flotilla_log::MemoryLog;
 use flotilla_model::{
-    AccountName, BlobId, Command, FilePath, NodeId, Outcome, Protocol, PutCondition, Sha256, Step, TransferId,
+    AccountName, BlobId, Command, FilePath, FileStored, NodeId, Outcome, Protocol, PutCondition, Sha256, Step,
+    TransferId,
 };
 
 use crate::harness::{Harness, NOW_MS, PASSWORD, code};
@@ -11,7 +12,7 @@ use crate::queue::add_account;
 
 /// A file of `ann`.
 fn store(log: &MemoryLog, path: &str, blob: u128) -> TransferId {
-    let stored = log.apply(Command::FileStored {
+    let stored = log.apply(Command::FileStored(FileStored {
         account: AccountName::parse("ann").unwrap(),
         path: FilePath::parse(path).unwrap(),
         blob: BlobId(blob),
@@ -24,7 +25,7 @@ fn store(log: &MemoryLog, path: &str, blob: u128) -> TransferId {
         condition: PutCondition::Any,
         started_ms: NOW_MS,
         now_ms: NOW_MS,
-    });
+    }));
     let Outcome::FileStored { transfer, .. } = stored else { panic!("{stored:?}") };
     transfer
 }

@@ -1,7 +1,7 @@
 //! Sessions: what a cookie is good for, and what ends it.
 
 use flotilla_client::api::{AdministratorChange, AuditQuery, BASE_PATH, CurrentSession, Page, SessionView};
-use flotilla_model::{AdministratorRole, Command};
+use flotilla_model::{AdministratorRole, Command, OpenLoginSession};
 use flotilla_pki::{ClusterSecret, SecretSet};
 use reqwest::{Method, Response};
 use serde_json::{Value, json};
@@ -257,7 +257,7 @@ async fn the_end_of_its_life_ends_a_session_before_its_row_is_gone() {
     let browser = Browser::of(&harness, "root").await;
     let (id, session) = harness.log.state().login_sessions.iter().map(|(id, row)| (*id, row.clone())).next().unwrap();
     let version = harness.log.state().administrators.get(&session.administrator).unwrap().version;
-    harness.log.apply(Command::OpenLoginSession {
+    harness.log.apply(Command::OpenLoginSession(OpenLoginSession {
         id,
         administrator: session.administrator,
         administrator_version: version,
@@ -266,7 +266,7 @@ async fn the_end_of_its_life_ends_a_session_before_its_row_is_gone() {
         user_agent: session.user_agent,
         proof: None,
         now_ms: session.created_ms,
-    });
+    }));
     assert_eq!(refusal(browser.get("cluster").await).await, "session-over");
     harness.stop().await;
 }

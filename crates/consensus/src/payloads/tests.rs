@@ -3,7 +3,8 @@
 use std::sync::Arc;
 
 use flotilla_model::{
-    AccountName, Command, EventAction, EventId, KindName, KindPattern, NewEvent, NodeId, Payload, State, Step,
+    AccountName, Command, EventAction, EventId, KindName, KindPattern, NewEvent, NodeId, Payload, PutAccount, State,
+    Step,
 };
 use openraft::RaftLogReader;
 use openraft::storage::{RaftLogStorage, RaftLogStorageExt};
@@ -63,7 +64,7 @@ impl Bench {
             priority: None,
             expected_version: None,
         };
-        let account = Command::PutAccount {
+        let account = Command::PutAccount(PutAccount {
             name: account(),
             password_hash: Some("$argon2id$".to_owned()),
             enabled: None,
@@ -71,7 +72,7 @@ impl Bench {
             quota_files: None,
             expected_version: None,
             now_ms: 1,
-        };
+        });
         let cluster = Command::CreateCluster { id: 7, name: "test".to_owned(), parameters, now_ms: 1 };
         bench.apply(&[&[cluster, account, route]]).await;
         bench

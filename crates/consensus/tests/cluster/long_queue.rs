@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use flotilla_consensus::Consensus;
-use flotilla_model::{AccountName, Command, KindName, KindPattern, NewEvent, NodeId, Payload, Step};
+use flotilla_model::{AccountName, Command, KindName, KindPattern, NewEvent, NodeId, Payload, PutAccount, Step};
 
 use crate::harness::{Cluster, NODES, set, wait_until};
 
@@ -23,7 +23,7 @@ fn data(number: u64) -> Vec<u8> {
 }
 
 async fn prepare(cluster: &Cluster) {
-    let account = Command::PutAccount {
+    let account = Command::PutAccount(PutAccount {
         name: account(),
         password_hash: Some("$argon2id$".to_owned()),
         enabled: None,
@@ -31,7 +31,7 @@ async fn prepare(cluster: &Cluster) {
         quota_files: None,
         expected_version: None,
         now_ms: 1,
-    };
+    });
     let route = Command::PutKindRoute {
         account: self::account(),
         kind: KindPattern::parse("order.*").unwrap(),

@@ -4,7 +4,9 @@ use std::sync::Arc;
 
 use actix_web::HttpResponse;
 use actix_web::http::header;
-use flotilla_model::{AccountName, ActivityKind, Command, Entry, FilePath, Outcome, PutCondition, Replaces, State};
+use flotilla_model::{
+    AccountName, ActivityKind, Command, CopyEntry, Entry, FilePath, MoveEntry, Outcome, PutCondition, Replaces, State,
+};
 
 use crate::access::authenticate;
 use crate::context::{Context, now_ms};
@@ -150,8 +152,8 @@ pub(crate) async fn place(context: &Context, head: Head<'_>, placing: Placing) -
     let now_ms = now_ms();
     let (owner, former, new) = (account.clone(), from.to_string(), to.to_string());
     let command = match placing {
-        Placing::Copy => Command::CopyEntry { account, from, to, replaces, is_shallow, now_ms },
-        Placing::Move if state.has_folders() => Command::MoveEntry { account, from, to, replaces, now_ms },
+        Placing::Copy => Command::CopyEntry(CopyEntry { account, from, to, replaces, is_shallow, now_ms }),
+        Placing::Move if state.has_folders() => Command::MoveEntry(MoveEntry { account, from, to, replaces, now_ms }),
         Placing::Move => Command::MoveFile { account, from, to, overwrite: replaces != Replaces::Nothing, now_ms },
     };
     let outcome = commit(context, command, Repeat::Never).await?;

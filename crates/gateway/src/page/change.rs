@@ -3,7 +3,7 @@
 use actix_web::HttpResponse;
 use actix_web::http::StatusCode;
 use actix_web::web::Payload;
-use flotilla_model::{ActivityKind, Command, FilePath, Rejection, Replaces};
+use flotilla_model::{ActivityKind, Command, FilePath, MoveEntry, Rejection, Replaces};
 use serde::Deserialize;
 
 use crate::access::Session;
@@ -80,7 +80,7 @@ pub(super) async fn rename(
     // A slip must not replace a file that has the name already.
     let new = to.to_string();
     let command = if session.state.has_folders() {
-        Command::MoveEntry { account, from, to, replaces: Replaces::Nothing, now_ms: now_ms() }
+        Command::MoveEntry(MoveEntry { account, from, to, replaces: Replaces::Nothing, now_ms: now_ms() })
     } else {
         Command::MoveFile { account, from, to, overwrite: false, now_ms: now_ms() }
     };

@@ -6,7 +6,7 @@ use actix_web::http::header;
 use actix_web::web::{Payload, Query};
 use askama::Template;
 use flotilla_credentials::{BasicCredentials, random_bytes};
-use flotilla_model::{AccountName, Command, Protocol, Rejection, State};
+use flotilla_model::{AccountName, Command, OpenPartnerSession, Protocol, Rejection, State};
 use flotilla_sessions::{SITE_HEADER, SessionCookie, draw_id, is_from_other_site};
 use flotilla_sign_on::Side;
 use serde::Deserialize;
@@ -148,7 +148,7 @@ pub(super) async fn open_session(
     let cookie = SessionCookie { id, csrf: random_bytes().map_err(internal)?, given_ms: now_ms };
     let header = COOKIE.set(&cookie, &context.secrets.current()).map_err(internal)?;
     let user_agent = head.headers.get(header::USER_AGENT).and_then(|value| value.to_str().ok()).unwrap_or_default();
-    let command = Command::OpenPartnerSession {
+    let command = Command::OpenPartnerSession(OpenPartnerSession {
         id,
         account_version: state.accounts.get(&account).map_or(0, |row| row.version),
         account,
@@ -156,7 +156,7 @@ pub(super) async fn open_session(
         remote: head.peer.map(|peer| peer.to_string()).unwrap_or_default(),
         user_agent: user_agent.to_owned(),
         now_ms,
-    };
+    });
     match commit(context, command, Repeat::Harmless).await {
         Ok(_) => Ok(header),
         // Between the check of the password and the log somebody changed the account.

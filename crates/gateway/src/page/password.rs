@@ -5,7 +5,7 @@ use actix_web::http::StatusCode;
 use actix_web::web::Payload;
 use askama::Template;
 use flotilla_credentials::{BasicCredentials, PasswordRules};
-use flotilla_model::{Command, DirectoryPerson, EncodedCommand, Origin, Rejection};
+use flotilla_model::{Command, DirectoryPerson, EncodedCommand, Origin, PutAccount, Rejection};
 use serde::Deserialize;
 use zeroize::Zeroizing;
 
@@ -88,7 +88,7 @@ async fn set(context: &Context, head: Head<'_>, session: &Session, fields: Passw
     let hash = context.passwords.hash(&fields.password).await;
     let hash = hash.map_err(|error| Problem::new(&codes::PASSWORDS_BUSY, error).retry_after_s(RETRY_AFTER_S))?;
     let now_ms = now_ms();
-    let change = Command::PutAccount {
+    let change = Command::PutAccount(PutAccount {
         expected_version: state.accounts.get(&name).map(|row| row.version),
         name: name.clone(),
         password_hash: Some(hash),
@@ -96,7 +96,7 @@ async fn set(context: &Context, head: Head<'_>, session: &Session, fields: Passw
         quota_bytes: None,
         quota_files: None,
         now_ms,
-    };
+    });
     let remote = head.peer.map(|peer| peer.to_string()).unwrap_or_default();
     let command = Command::Attributed {
         // Administrators have names of their own: this is none of theirs.

@@ -13,7 +13,9 @@ use std::time::Duration;
 use actix_web::web::Payload;
 use bytes::Bytes;
 use flotilla_files::{UploadError, UploadRequest};
-use flotilla_model::{AccountName, BlobId, Command, LENGTH_UNKNOWN, PartialUpload, Rejection, State, UploadId};
+use flotilla_model::{
+    AccountName, AppendToUpload, BlobId, Command, LENGTH_UNKNOWN, PartialUpload, Rejection, State, UploadId,
+};
 use futures::future::LocalBoxFuture;
 use futures::{FutureExt, Stream};
 use tokio::time::sleep;
@@ -130,16 +132,18 @@ impl Part {
         let lifetime_ms = context.parameters(&self.state).files_upload_lifetime().as_millis() as u64;
         let appended_ms = now_ms();
         let expires_ms = appended_ms.saturating_add(lifetime_ms);
-        record(context, blob, &mut stored, |stored| Command::AppendToUpload {
-            account: self.account.clone(),
-            id: self.id,
-            offset,
-            blob,
-            length: stored.length,
-            sha256: stored.sha256,
-            holders: stored.nodes.clone(),
-            expires_ms,
-            now_ms: appended_ms,
+        record(context, blob, &mut stored, |stored| {
+            Command::AppendToUpload(AppendToUpload {
+                account: self.account.clone(),
+                id: self.id,
+                offset,
+                blob,
+                length: stored.length,
+                sha256: stored.sha256,
+                holders: stored.nodes.clone(),
+                expires_ms,
+                now_ms: appended_ms,
+            })
         })
         .await?;
         add(&context.metrics.upload_parts, 1);

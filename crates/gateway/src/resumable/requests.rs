@@ -5,7 +5,10 @@ use std::sync::Arc;
 use actix_web::HttpResponse;
 use actix_web::http::header;
 use actix_web::web::Payload;
-use flotilla_model::{AccountName, Command, LENGTH_UNKNOWN, PartialUpload, PutCondition, Rejection, State, UploadId};
+use flotilla_model::{
+    AccountName, Command, JoinUploads, LENGTH_UNKNOWN, OpenUpload, PartialUpload, PutCondition, Rejection, State,
+    UploadId,
+};
 
 use crate::access::authenticate;
 use crate::context::{Context, new_id, now_ms};
@@ -73,9 +76,9 @@ async fn plan(
     let condition = if purpose == Purpose::Piece { PutCondition::Never } else { condition };
     let command = match purpose {
         Purpose::Whole(pieces) => {
-            Command::JoinUploads { account, id, path, pieces, sha256, condition, expires_ms, now_ms }
+            Command::JoinUploads(JoinUploads { account, id, path, pieces, sha256, condition, expires_ms, now_ms })
         }
-        _ => Command::OpenUpload { account, id, path, length, sha256, condition, expires_ms, now_ms },
+        _ => Command::OpenUpload(OpenUpload { account, id, path, length, sha256, condition, expires_ms, now_ms }),
     };
     Ok((id, command))
 }

@@ -5,7 +5,7 @@ use std::time::SystemTime;
 use actix_web::HttpResponse;
 use actix_web::error::PayloadError;
 use bytes::Bytes;
-use flotilla_model::Command;
+use flotilla_model::{ChangeProperties, Command};
 use futures::Stream;
 
 use super::body::{DAV, Name, contents, name_of, parse, read};
@@ -57,7 +57,13 @@ where
         let properties = taken.iter().filter(|(name, _)| name.0 != DAV);
         let properties = properties.map(|((namespace, name), value)| (format!("{{{namespace}}}{name}"), value.clone()));
         let properties = properties.collect();
-        let command = Command::ChangeProperties { account, path, client_modified_ms, properties, now_ms: now_ms() };
+        let command = Command::ChangeProperties(ChangeProperties {
+            account,
+            path,
+            client_modified_ms,
+            properties,
+            now_ms: now_ms(),
+        });
         commit(context, command, Repeat::Harmless).await?;
         status(&mut text, &names(&taken), "200 OK");
     } else {

@@ -54,7 +54,7 @@ impl TestLog {
         enabled: bool,
         quota: (Option<u64>, Option<u64>),
     ) {
-        self.apply(&Command::PutAccount {
+        self.apply(Command::PutAccount(PutAccount {
             name: name(account),
             password_hash: hash.map(str::to_owned),
             enabled: Some(enabled),
@@ -62,7 +62,7 @@ impl TestLog {
             quota_files: Some(quota.1),
             expected_version: None,
             now_ms: 1,
-        });
+        }));
     }
 }
 
@@ -127,7 +127,7 @@ pub(crate) fn three_nodes() -> TestLog {
             node: None,
             added_ms: 1,
         };
-        log.apply(&Command::AdmitMember {
+        log.apply(Command::AdmitMember(AdmitMember {
             token,
             name: format!("node{number}"),
             role: MemberRole::Full,
@@ -136,8 +136,8 @@ pub(crate) fn three_nodes() -> TestLog {
             transfer_url: transfer_url.clone(),
             authority,
             now_ms: 1,
-        });
-        log.apply(&Command::NodeStarted {
+        }));
+        log.apply(Command::NodeStarted(NodeStarted {
             node: NodeId(number.into()),
             session: SessionId(number.into()),
             version: "1".to_owned(),
@@ -145,7 +145,7 @@ pub(crate) fn three_nodes() -> TestLog {
             admin_url,
             transfer_url,
             now_ms: 1,
-        });
+        }));
     }
     log.set("Cluster.formats", &Release::newest().to_string());
     // Times of the gateway are compared with the log's time, which follows a primary's ticks.

@@ -3,7 +3,7 @@
 use std::sync::atomic::Ordering;
 
 use flotilla_log::Trouble;
-use flotilla_model::{Command, FilePath, PutCondition, UploadId};
+use flotilla_model::{Command, FilePath, OpenUpload, PutCondition, UploadId};
 
 use crate::log::name;
 use crate::rig::{PASSWORD, header, problem, rig};
@@ -89,7 +89,7 @@ async fn a_node_that_is_cut_off_does_not_say_that_something_is_not_there() {
     let hash = rig.passwords.hash("a new one").await.unwrap();
     rig.log.put_account("bob", Some(&hash), true, (None, None));
     let id = UploadId(7);
-    rig.log.apply(&Command::OpenUpload {
+    rig.log.apply(Command::OpenUpload(OpenUpload {
         account: name("ann"),
         id,
         path: FilePath::parse("new").unwrap(),
@@ -98,7 +98,7 @@ async fn a_node_that_is_cut_off_does_not_say_that_something_is_not_there() {
         condition: PutCondition::Any,
         expires_ms: 1 << 42,
         now_ms: 1,
-    });
+    }));
     assert_eq!(rig.get("/files/old").await, "hello", "what it knows it gives");
     for (method, path) in [
         ("GET", "/files/new"),

@@ -8,7 +8,9 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use flotilla_log::Trouble;
-use flotilla_model::{Command, EncodedCommand, FilePath, NodeId, Protocol, PutCondition, UploadId};
+use flotilla_model::{
+    AppendToUpload, Command, EncodedCommand, FilePath, FileStored, NodeId, OpenUpload, Protocol, PutCondition, UploadId,
+};
 use futures::stream;
 use reqwest::{RequestBuilder, Response, StatusCode};
 
@@ -281,7 +283,7 @@ async fn a_node_that_died_over_the_last_byte_leaves_the_end_to_whoever_is_asked(
     };
     let source = stream::iter([Ok::<_, std::io::Error>(bytes.slice(500..))]);
     let stored = elsewhere.upload(request, source).await.unwrap();
-    rig.log.apply(&Command::AppendToUpload {
+    rig.log.apply(Command::AppendToUpload(AppendToUpload {
         account: name("ann"),
         id,
         offset: 500,
@@ -291,7 +293,7 @@ async fn a_node_that_died_over_the_last_byte_leaves_the_end_to_whoever_is_asked(
         holders: stored.nodes,
         expires_ms: 1 << 42,
         now_ms: 1,
-    });
+    }));
     assert_eq!(offset(&rig, &at).await, "1000");
     assert_eq!(rig.get("/files/x").await, bytes);
 }
@@ -335,7 +337,7 @@ async fn a_part_whose_answer_came_late_stays_the_file_that_others_made_of_it() {
     // The client has asked another node meanwhile.
     let blob = upload().parts[0].blob;
     let row = rig.log.state().blobs.get(&blob).cloned().unwrap();
-    let file = Command::FileStored {
+    let file = Command::FileStored(FileStored {
         account: name("ann"),
         path: upload().path,
         blob,
@@ -348,7 +350,7 @@ async fn a_part_whose_answer_came_late_stays_the_file_that_others_made_of_it() {
         condition: PutCondition::Any,
         started_ms: 1,
         now_ms: 1,
-    };
+    });
     rig.log.apply(&Command::FinishUpload { account: name("ann"), id, file: EncodedCommand::new(&file) });
     rig.log.trouble_always(None);
     problem(appended.await.unwrap().unwrap(), 409, "upload-offset").await;
@@ -429,7 +431,7 @@ async fn an_upload_does_not_expire_while_its_client_sends() {
     // The password is known from here on: its first check takes long on a busy machine.
     create(&rig, "other", 1).await;
     let (id, now_ms) = (UploadId(7), rig.log.state().clock_ms());
-    rig.log.apply(&Command::OpenUpload {
+    rig.log.apply(Command::OpenUpload(OpenUpload {
         account: name("ann"),
         id,
         path: FilePath::parse("x").unwrap(),
@@ -438,7 +440,7 @@ async fn an_upload_does_not_expire_while_its_client_sends() {
         condition: PutCondition::Any,
         expires_ms: now_ms + 5000,
         now_ms,
-    });
+    }));
     let at = format!("/uploads/{id}");
     let mut sending = unfinished(&rig, &at, 0, bytes_of(1000, 1), "").await;
     assert_eq!(sending.status().await, 503, "it is asked to go on before the upload expires");

@@ -1,6 +1,6 @@
 //! WebDAV, by hand and by the public suite `litmus`, which has to be in the path.
 
-use flotilla_model::{BlobId, Command, FilePath, NodeId, Protocol, PutCondition, Sha256};
+use flotilla_model::{BlobId, Command, FilePath, FileStored, NodeId, Protocol, PutCondition, Sha256};
 use reqwest::Response;
 use roxmltree::Document;
 
@@ -67,7 +67,7 @@ async fn propfind_lists() {
 async fn a_large_folder_is_streamed_whole() {
     let rig = rig().await;
     for number in 0..1501_u32 {
-        rig.log.apply(&Command::FileStored {
+        rig.log.apply(Command::FileStored(FileStored {
             account: name("ann"),
             path: FilePath::parse(&format!("many/{number:04}{}", if number % 2 == 0 { "/x" } else { "" })).unwrap(),
             blob: BlobId(number.into()),
@@ -80,7 +80,7 @@ async fn a_large_folder_is_streamed_whole() {
             condition: PutCondition::Any,
             started_ms: 1,
             now_ms: 1,
-        });
+        }));
     }
     let found = entries(find(&rig, "/files/many/", "1").await).await;
     assert_eq!(found.len(), 1502);

@@ -6,7 +6,7 @@ use crate::access::{
     API_TOKENS_MAX, AdministratorCertificate, ApiToken, CERTIFICATES_MAX, DELEGATED_ACCOUNTS_MAX, Delegation,
 };
 use crate::audit::shortened;
-use crate::command::Command;
+use crate::command::{AddAdministratorCertificate, CreateApiToken};
 use crate::ids::Sha256;
 use crate::names::AccountName;
 use crate::outcome::{Outcome, Rejection};
@@ -14,12 +14,8 @@ use crate::party::AdministratorRole;
 use crate::state::State;
 
 impl State {
-    pub(super) fn create_api_token(&mut self, command: &Command) -> Result<Outcome, Rejection> {
-        let Command::CreateApiToken { secret_hash, name, owner, role, description, created_by, expires_ms, now_ms } =
-            command
-        else {
-            unreachable!("dispatched by variant");
-        };
+    pub(super) fn create_api_token(&mut self, command: &CreateApiToken) -> Result<Outcome, Rejection> {
+        let CreateApiToken { secret_hash, name, owner, role, description, created_by, expires_ms, now_ms } = command;
         let row =
             self.administrators.get(owner).ok_or_else(|| Rejection::NoSuchAdministrator { name: owner.clone() })?;
         if !row.role.includes(*role) {
@@ -80,8 +76,11 @@ impl State {
 }
 
 impl State {
-    pub(super) fn add_administrator_certificate(&mut self, command: &Command) -> Result<Outcome, Rejection> {
-        let Command::AddAdministratorCertificate {
+    pub(super) fn add_administrator_certificate(
+        &mut self,
+        command: &AddAdministratorCertificate,
+    ) -> Result<Outcome, Rejection> {
+        let AddAdministratorCertificate {
             administrator,
             fingerprint,
             subject,
@@ -90,10 +89,7 @@ impl State {
             not_after_ms,
             created_by,
             now_ms,
-        } = command
-        else {
-            unreachable!("dispatched by variant");
-        };
+        } = command;
         if !self.administrators.contains(administrator) {
             return Err(Rejection::NoSuchAdministrator { name: administrator.clone() });
         }

@@ -2,7 +2,10 @@
 
 use crate::acme::{AcmeChange, AcmeSettings};
 use crate::audit::{AuditId, AuditRecord, EncodedCommand, Origin, shortened};
-use crate::command::{Command, EventAction, VersionedRow};
+use crate::command::{
+    AddAdministratorCertificate, AdmitMember, Command, CreateApiToken, EventAction, OpenLoginSession, PutAccount,
+    PutPartnerGroup, VersionedRow,
+};
 use crate::event::Run;
 use crate::ids::{EventId, NodeId};
 use crate::names::AccountName;
@@ -141,7 +144,7 @@ impl State {
                 };
                 Some(changes.iter().filter_map(value).collect::<Vec<_>>().join(", "))
             }
-            C::AdmitMember { .. } | C::RemoveMember { .. } | C::MoveMember { .. } => Some(self.servers_in_words()),
+            C::AdmitMember(_) | C::RemoveMember { .. } | C::MoveMember { .. } => Some(self.servers_in_words()),
             C::PutIntegration { name, .. } | C::RemoveIntegration { name, .. } => {
                 self.integrations.get(name).map(|row| format!("{} {}: {}", row.kind, row.urls.join(" "), row.settings))
             }
@@ -205,11 +208,11 @@ impl State {
                 let state = if row.is_enabled() { "" } else { ", disabled" };
                 Some(format!("{:?}{accounts}, version {}{state}{tokens}", row.role, row.version))
             }
-            C::AddAdministratorCertificate { fingerprint, .. }
+            C::AddAdministratorCertificate(AddAdministratorCertificate { fingerprint, .. })
             | C::RemoveAdministratorCertificate { fingerprint, .. } => {
                 self.administrator_certificates.get(fingerprint).map(|row| format!("{fingerprint} ({})", row.subject))
             }
-            C::CreateApiToken { name, .. } | C::RevokeApiToken { name } => {
+            C::CreateApiToken(CreateApiToken { name, .. }) | C::RevokeApiToken { name } => {
                 self.api_token(name).map(|token| format!("{:?} of {}", token.role, token.owner))
             }
             C::UnlockAdministrator { name } => self.login_failures.get(name).map(|row| match row.locked_until_ms {
@@ -222,7 +225,9 @@ impl State {
                 .second_factors
                 .get(name)
                 .map(|factor| if factor.confirmed_ms.is_some() { "needed" } else { "to be confirmed" }.to_owned()),
-            C::OpenLoginSession { id, .. } => self.login_sessions.get(id).map(|_| format!("session {id}")),
+            C::OpenLoginSession(OpenLoginSession { id, .. }) => {
+                self.login_sessions.get(id).map(|_| format!("session {id}"))
+            }
             C::EndLoginSession { id } => {
                 self.login_sessions.get(id).map(|session| format!("of {}", session.administrator))
             }
@@ -233,7 +238,7 @@ impl State {
     fn partner_shown(&self, command: &Command) -> Option<String> {
         use Command as C;
         match command {
-            C::PutAccount { name, .. } | C::RemoveAccount { name } => self.accounts.get(name).map(|row| {
+            C::PutAccount(PutAccount { name, .. }) | C::RemoveAccount { name } => self.accounts.get(name).map(|row| {
                 let quota = |limit: Option<u64>| limit.map_or_else(|| "-".to_owned(), |limit| limit.to_string());
                 let state = if row.enabled { "enabled" } else { "disabled" };
                 let (bytes, files) = (quota(row.quota_bytes), quota(row.quota_files));
@@ -241,7 +246,9 @@ impl State {
                 format!("{state}, quota {bytes} bytes, {files} files, version {}{options}", row.version)
             }),
             C::PutAccountWith { account, .. } => self.shown(&account.decode()?),
-            C::PutPartnerGroup { name, .. } | C::RemovePartnerGroup { name, .. } => self.group_in_words(name),
+            C::PutPartnerGroup(PutPartnerGroup { name, .. }) | C::RemovePartnerGroup { name, .. } => {
+                self.group_in_words(name)
+            }
             C::PutRoute { account, .. } => self.routes.get(account).map(|route| kinds(&route.steps)),
             C::PutKindRoute { account, kind, .. } => {
                 let own = self.kind_routes.get(&(account.clone(), kind.clone()));
@@ -307,21 +314,25 @@ fn described(command: &Command) -> Option<Deed> {
     use Command as C;
     match command {
         C::CreateJoinToken { .. } => deed("join-token.create", ""),
-        C::AdmitMember { name, .. } => deed("member.admit", name),
+        C::AdmitMember(AdmitMember { name, .. }) => deed("member.admit", name),
         C::RemoveMember { node, .. } => deed("member.remove", format!("node {node}")),
         C::MoveMember { node, .. } => deed("member.move", format!("node {node}")),
         C::SetParameter { name, node, .. } => deed("parameter.set", of_node(name, *node)),
         C::SetParameters { changes, .. } => deed("parameter.import", format!("{} parameters", changes.len())),
-        C::PutAccount { name, password_hash: Some(_), .. } => deed("account.put-with-password", name.as_str()),
-        C::PutAccount { name, .. } => deed("account.put", name.as_str()),
+        C::PutAccount(PutAccount { name, password_hash: Some(_), .. }) => {
+            deed("account.put-with-password", name.as_str())
+        }
+        C::PutAccount(PutAccount { name, .. }) => deed("account.put", name.as_str()),
         C::PutAccountWith { account, .. } => described(&account.decode()?),
-        C::PutPartnerGroup { name, .. } => deed("group.put", name),
+        C::PutPartnerGroup(PutPartnerGroup { name, .. }) => deed("group.put", name),
         C::RemovePartnerGroup { name, .. } => deed("group.remove", name),
         C::PutIntegration { name, .. } => deed("integration.put", name),
         C::RemoveIntegration { name, .. } => deed("integration.remove", name),
         C::RemoveAccount { name } => deed("account.remove", name.as_str()),
         C::PutAdministrator { name, .. } | C::PutDelegate { name, .. } => deed("administrator.put", name.as_str()),
-        C::AddAdministratorCertificate { administrator, .. } => deed("administrator-certificate.add", administrator),
+        C::AddAdministratorCertificate(AddAdministratorCertificate { administrator, .. }) => {
+            deed("administrator-certificate.add", administrator)
+        }
         C::RemoveAdministratorCertificate { administrator, .. } => {
             deed("administrator-certificate.remove", administrator)
         }
@@ -354,9 +365,9 @@ fn described(command: &Command) -> Option<Deed> {
         }
         C::RotateSecret { fingerprint, .. } => deed("secret.rotate", fingerprint),
         C::FinishRotation { fingerprint, .. } => deed("secret.finish-rotation", fingerprint),
-        C::CreateApiToken { name, .. } => deed("api-token.create", name),
+        C::CreateApiToken(CreateApiToken { name, .. }) => deed("api-token.create", name),
         C::RevokeApiToken { name } => deed("api-token.revoke", name),
-        C::OpenLoginSession { administrator, .. } => deed("session.open", administrator),
+        C::OpenLoginSession(OpenLoginSession { administrator, .. }) => deed("session.open", administrator),
         C::EndLoginSession { id } => deed("session.end", id),
         C::EndPartnerSession { id } => deed("partner-session.end", id),
         C::CancelUpload { account, id } => deed("upload.cancel", format!("{id} of {account}")),

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use crate::command::{Command, Replaces};
+use crate::command::{ChangeProperties, CopyEntry, MoveEntry, Replaces};
 use crate::event::FileSubject;
 use crate::feed::TransferChange;
 use crate::file::{FileRecord, Properties, Usage};
@@ -109,10 +109,8 @@ impl State {
         }
     }
 
-    pub(super) fn move_entry(&mut self, command: &Command) -> Result<Outcome, Rejection> {
-        let Command::MoveEntry { account, from, to, replaces, now_ms } = command else {
-            unreachable!("dispatched by variant");
-        };
+    pub(super) fn move_entry(&mut self, command: &MoveEntry) -> Result<Outcome, Rejection> {
+        let MoveEntry { account, from, to, replaces, now_ms } = command;
         let entry = self.entry(account, from.as_str()).cloned();
         let entry = entry.ok_or_else(|| Rejection::NoSuchFile { path: from.clone() })?;
         let (old, new) = (self.place(account, from.as_str()), self.place(account, to.as_str()));
@@ -138,10 +136,8 @@ impl State {
         Ok(Outcome::Placed { replaced })
     }
 
-    pub(super) fn copy_entry(&mut self, command: &Command) -> Result<Outcome, Rejection> {
-        let Command::CopyEntry { account, from, to, replaces, is_shallow, now_ms } = command else {
-            unreachable!("dispatched by variant");
-        };
+    pub(super) fn copy_entry(&mut self, command: &CopyEntry) -> Result<Outcome, Rejection> {
+        let CopyEntry { account, from, to, replaces, is_shallow, now_ms } = command;
         self.check_open(account)?;
         let entry = self.entry(account, from.as_str()).cloned();
         let entry = entry.ok_or_else(|| Rejection::NoSuchFile { path: from.clone() })?;
@@ -294,10 +290,8 @@ impl State {
         }
     }
 
-    pub(super) fn change_properties(&mut self, command: &Command) -> Result<Outcome, Rejection> {
-        let Command::ChangeProperties { account, path, client_modified_ms, properties, now_ms } = command else {
-            unreachable!("dispatched by variant");
-        };
+    pub(super) fn change_properties(&mut self, command: &ChangeProperties) -> Result<Outcome, Rejection> {
+        let ChangeProperties { account, path, client_modified_ms, properties, now_ms } = command;
         self.check_open(account)?;
         let former = match self.entry(account, path) {
             Some(Entry::File(file)) => &file.properties,

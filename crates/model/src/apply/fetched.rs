@@ -1,7 +1,7 @@
 //! Files from sites: each version is stored once.
 
 use crate::audit::EncodedCommand;
-use crate::command::Command;
+use crate::command::{Command, FileStored};
 use crate::event::{EventRecord, EventState};
 use crate::ids::{BlobId, Sha256};
 use crate::outcome::Rejection;
@@ -20,10 +20,8 @@ impl State {
         modified_ms: Option<u64>,
         file: &EncodedCommand,
     ) -> Result<(), Rejection> {
-        let mut command = file.decode().ok_or(Rejection::NestedCommand)?;
-        let Command::FileStored { account, path, blob, .. } = &mut command else {
-            return Err(Rejection::NestedCommand);
-        };
+        let Some(Command::FileStored(mut command)) = file.decode() else { return Err(Rejection::NestedCommand) };
+        let FileStored { account, path, blob, .. } = &mut command;
         // Only an attempt that began after the deletion has certainly seen a new file.
         let is_sent_again = |row: &FetchedFile| {
             row.fate == RemoteFate::Deleted

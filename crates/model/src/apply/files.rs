@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use crate::audit::EncodedCommand;
-use crate::command::{Command, PutCondition};
+use crate::command::{Command, FileStored, PutCondition};
 use crate::event::{EventHeader, EventKind, EventRecord, EventState, FileSubject, Subject};
 use crate::feed::TransferChange;
 use crate::file::{BlobRecord, FileRecord};
@@ -48,13 +48,10 @@ impl FileTarget {
 impl State {
     pub(super) fn file_stored(
         &mut self,
-        command: &Command,
+        command: &FileStored,
         client_modified_ms: Option<u64>,
     ) -> Result<Outcome, Rejection> {
-        let Command::FileStored { blob, .. } = command else {
-            unreachable!("dispatched by variant");
-        };
-        if let Some(transfer) = self.transfer_of_blob.get(blob) {
+        if let Some(transfer) = self.transfer_of_blob.get(&command.blob) {
             let event = self.transfers.get(transfer).and_then(|row| row.event);
             return Ok(Outcome::FileStored { transfer: *transfer, event, replaced: false });
         }
@@ -68,8 +65,8 @@ impl State {
         client_modified_ms: Option<u64>,
         file: &EncodedCommand,
     ) -> Result<Outcome, Rejection> {
-        let command = file.decode().ok_or(Rejection::NestedCommand)?;
-        let Command::FileStored { account, .. } = &command else { return Err(Rejection::NestedCommand) };
+        let Some(Command::FileStored(command)) = file.decode() else { return Err(Rejection::NestedCommand) };
+        let account = &command.account;
         let is_another = |created_ms| self.accounts.get(account).is_some_and(|row| row.created_ms != created_ms);
         if account_created_ms.is_some_and(is_another) {
             return Err(Rejection::NoSuchAccount { name: account.clone() });
@@ -81,27 +78,22 @@ impl State {
     /// of an upload, and so are recorded already.
     pub(super) fn check_file(
         &self,
-        command: &Command,
+        command: &FileStored,
         freed_bytes: u64,
         is_part: bool,
     ) -> Result<FileTarget, Rejection> {
-        let Command::FileStored { path, .. } = command else { unreachable!("dispatched by variant") };
-        self.check_file_named(command, path, freed_bytes, is_part)
+        self.check_file_named(command, &command.path, freed_bytes, is_part)
     }
 
     /// The same, of a file whose route is chosen by `name`.
     pub(super) fn check_file_named(
         &self,
-        command: &Command,
+        command: &FileStored,
         name: &FilePath,
         freed_bytes: u64,
         is_part: bool,
     ) -> Result<FileTarget, Rejection> {
-        let Command::FileStored { account, path, blob, length, holders, condition, protocol, remote, now_ms, .. } =
-            command
-        else {
-            unreachable!("dispatched by variant");
-        };
+        let FileStored { account, path, blob, length, holders, condition, protocol, remote, now_ms, .. } = command;
         if self.blobs.contains(blob) && !is_part {
             // Its transfer's row has left the log already: an id is never used for two contents.
             return Err(Rejection::BlobTaken { blob: *blob });
@@ -132,10 +124,8 @@ impl State {
     }
 
     /// Lets the file of a `FileStored` appear, after [`State::check_file`].
-    pub(super) fn record_file(&mut self, command: &Command, target: FileTarget) -> Outcome {
-        let Command::FileStored { account, path, blob, length, sha256, node, now_ms, .. } = command else {
-            unreachable!("dispatched by variant");
-        };
+    pub(super) fn record_file(&mut self, command: &FileStored, target: FileTarget) -> Outcome {
+        let FileStored { account, path, blob, length, sha256, node, now_ms, .. } = command;
         let FileTarget { copies, replaces, route, client_modified_ms, is_complete, scanner } = target;
         self.advance_clock(*now_ms);
         self.header.last_transfer += 1;
@@ -288,13 +278,9 @@ impl State {
         id
     }
 
-    fn add_transfer(&mut self, command: &Command, id: TransferId, event: Option<EventId>, replicas: Vec<NodeId>) {
-        let Command::FileStored {
-            account, path, blob, length, sha256, node, protocol, remote, started_ms, now_ms, ..
-        } = command
-        else {
-            unreachable!("dispatched by variant");
-        };
+    fn add_transfer(&mut self, command: &FileStored, id: TransferId, event: Option<EventId>, replicas: Vec<NodeId>) {
+        let FileStored { account, path, blob, length, sha256, node, protocol, remote, started_ms, now_ms, .. } =
+            command;
         let ended = event.is_none();
         let row = Transfer {
             id,

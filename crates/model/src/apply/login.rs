@@ -3,7 +3,7 @@
 use super::audit::deed;
 use super::parties::check_version;
 use crate::audit::{Origin, shortened, shortened_to};
-use crate::command::Command;
+use crate::command::OpenLoginSession;
 use crate::ids::Sha256;
 use crate::login::{
     FactorProof, FailedLogins, LoginFailures, LoginSession, LoginSessionId, RECOVERY_CODES_MAX, SESSIONS_MAX,
@@ -18,8 +18,8 @@ use crate::state::{State, parameter_names};
 const SYSTEM: &str = "system";
 
 impl State {
-    pub(super) fn open_login_session(&mut self, command: &Command) -> Result<Outcome, Rejection> {
-        let Command::OpenLoginSession {
+    pub(super) fn open_login_session(&mut self, command: &OpenLoginSession) -> Result<Outcome, Rejection> {
+        let OpenLoginSession {
             id,
             administrator,
             administrator_version,
@@ -28,10 +28,7 @@ impl State {
             user_agent,
             proof,
             now_ms,
-        } = command
-        else {
-            unreachable!("dispatched by variant");
-        };
+        } = command;
         let no_such = || Rejection::NoSuchAdministrator { name: administrator.clone() };
         let row = self.administrators.get(administrator).ok_or_else(no_such)?;
         // The password was compared with a row that is no more.

@@ -3,7 +3,7 @@
 //! A member that is about to be removed claims no events and counts for no copies, so its contents are copied and its work runs out while it still
 //! votes, serves partners and gives its contents away.
 
-use crate::command::Command;
+use crate::command::{AdmitMember, NodeStarted};
 use crate::ids::{NodeId, SessionId, Sha256};
 use crate::member::{Authority, Cluster, JoinToken, Leaving, Member};
 use crate::outcome::{Outcome, Rejection};
@@ -51,12 +51,8 @@ impl State {
         Ok(Outcome::Done)
     }
 
-    pub(super) fn admit_member(&mut self, command: &Command) -> Result<Outcome, Rejection> {
-        let Command::AdmitMember { token, name, role, mesh_address, admin_url, transfer_url, authority, now_ms } =
-            command
-        else {
-            unreachable!("dispatched by variant");
-        };
+    pub(super) fn admit_member(&mut self, command: &AdmitMember) -> Result<Outcome, Rejection> {
+        let AdmitMember { token, name, role, mesh_address, admin_url, transfer_url, authority, now_ms } = command;
         // Only the first member comes without a token: `init` proposes it as the cluster's second command.
         if token.is_none() && !self.members.is_empty() {
             return Err(Rejection::TokenUnknown);
@@ -166,11 +162,8 @@ impl State {
         Ok(Outcome::Done)
     }
 
-    pub(super) fn node_started(&mut self, command: &Command) -> Result<Outcome, Rejection> {
-        let Command::NodeStarted { node, session, version, mesh_address, admin_url, transfer_url, now_ms } = command
-        else {
-            unreachable!("dispatched by variant");
-        };
+    pub(super) fn node_started(&mut self, command: &NodeStarted) -> Result<Outcome, Rejection> {
+        let NodeStarted { node, session, version, mesh_address, admin_url, transfer_url, now_ms } = command;
         let member = self.members.get(node).ok_or(Rejection::NoSuchMember { node: *node })?;
         let same = member.session == Some(*session);
         self.advance_clock(*now_ms);

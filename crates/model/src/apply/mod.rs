@@ -89,7 +89,7 @@ impl State {
                 | C::WithContents { .. }
                 | C::ContentsWritten { .. }
                 | C::PutAccountWith { .. }
-                | C::PutPartnerGroup { .. }
+                | C::PutPartnerGroup(_)
                 | C::RemovePartnerGroup { .. }
                 | C::PutIntegration { .. }
                 | C::RemoveIntegration { .. }
@@ -105,10 +105,10 @@ impl State {
             C::CreateJoinToken { secret_hash, expires_ms, created_by, now_ms } => {
                 self.create_join_token(*secret_hash, *expires_ms, created_by, *now_ms)
             }
-            C::AdmitMember { .. } => self.admit_member(command),
+            C::AdmitMember(command) => self.admit_member(command),
             C::RemoveMember { node, now_ms } => self.remove_member(*node, *now_ms),
             C::MoveMember { node, position } => self.move_member(*node, *position),
-            C::NodeStarted { .. } => self.node_started(command),
+            C::NodeStarted(command) => self.node_started(command),
             C::NodeLost { node, session, now_ms, .. } => self.node_lost(*node, *session, *now_ms),
             C::TrustAuthority { authority } => self.trust_authority(authority),
             C::SetParameter { name, node, value, expected_version, changed_by, now_ms } => {
@@ -116,10 +116,10 @@ impl State {
                 let change = ParameterChange { name, node, value, expected_version: *expected_version };
                 self.set_parameters(&[change], changed_by, *now_ms)
             }
-            C::PutAccount { .. } => self.put_account(command),
+            C::PutAccount(command) => self.put_account(command),
             C::PutAccountWith { account, options } => self.put_account_with(account, options),
             C::RemoveAccount { name } => self.remove_account(name),
-            C::PutPartnerGroup { .. } => self.put_partner_group(command),
+            C::PutPartnerGroup(command) => self.put_partner_group(command),
             C::RemovePartnerGroup { name, expected_version } => self.remove_partner_group(name, *expected_version),
             C::PutIntegration { name, integration, expected_version, now_ms } => {
                 self.put_integration(name, integration, *expected_version, *now_ms)
@@ -134,7 +134,7 @@ impl State {
             C::PutRoute { account, steps, expected_version } => {
                 self.put_kind_route((account, &KindPattern::of_files()), steps, None, None, *expected_version)
             }
-            C::FileStored { .. } => self.file_stored(command, None),
+            C::FileStored(command) => self.file_stored(command, None),
             C::FileStoredFor { account_created_ms, file } => self.store_file(Some(*account_created_ms), None, file),
             C::RemoveFile { account, path, expected } => self.remove_file(account, path, *expected),
             C::MoveFile { account, from, to, overwrite, now_ms } => {
@@ -148,7 +148,7 @@ impl State {
             C::BeginStep { event, attempt, node, session, step, now_ms } => {
                 self.begin_step((*event, *attempt, *node, *session), *step, *now_ms)
             }
-            C::PublishFile { .. } => self.publish_file(command),
+            C::PublishFile(command) => self.publish_file(command),
             C::RenewLeases { node, session, leases, now_ms } => self.renew_leases(*node, *session, leases, *now_ms),
             C::Complete { node, session, results, now_ms } => self.complete(*node, *session, results, *now_ms),
             C::PublishEvents { account, node, events, now_ms } => self.publish_events(account, *node, events, *now_ms),
@@ -180,9 +180,9 @@ impl State {
             C::SecretAdopted { node, fingerprint } => self.secret_adopted(*node, fingerprint),
             C::SetMemberLeaving { node, is_leaving, now_ms } => self.set_member_leaving(*node, *is_leaving, *now_ms),
             C::FinishRotation { fingerprint, force, now_ms } => self.finish_rotation(fingerprint, *force, *now_ms),
-            C::CreateApiToken { .. } => self.create_api_token(command),
+            C::CreateApiToken(command) => self.create_api_token(command),
             C::RevokeApiToken { name } => self.revoke_api_token(name),
-            C::OpenLoginSession { .. } => self.open_login_session(command),
+            C::OpenLoginSession(command) => self.open_login_session(command),
             C::EndLoginSession { id } => self.end_login_session(*id),
             C::RecordFailedLogins { failed, now_ms } => self.record_failed_logins(failed, *now_ms),
             C::UnlockAdministrator { name } => self.unlock_administrator(name),
@@ -197,20 +197,20 @@ impl State {
                 self.set_administrator_enabled(name, *is_enabled, *now_ms)
             }
             C::ResubmitTransfer { transfer, node, now_ms } => self.resubmit_transfer(*transfer, *node, *now_ms),
-            C::AddAdministratorCertificate { .. } => self.add_administrator_certificate(command),
+            C::AddAdministratorCertificate(command) => self.add_administrator_certificate(command),
             C::RemoveAdministratorCertificate { administrator, fingerprint } => {
                 self.remove_administrator_certificate(administrator, fingerprint)
             }
             C::PutDelegate { name, password_hash, must_change_password, accounts, now_ms } => {
                 self.put_delegate(name, password_hash.as_deref(), *must_change_password, accounts, *now_ms)
             }
-            C::OpenUpload { .. } => self.open_upload(command),
-            C::AppendToUpload { .. } => self.append_to_upload(command),
+            C::OpenUpload(command) => self.open_upload(command),
+            C::AppendToUpload(command) => self.append_to_upload(command),
             C::FinishUpload { account, id, file } => self.finish_upload(account, *id, file),
             C::CancelUpload { account, id } => self.cancel_upload(account, *id),
             C::SetUploadLength { account, id, length } => self.set_upload_length(account, *id, *length),
-            C::JoinUploads { .. } => self.join_uploads(command),
-            C::OpenPartnerSession { .. } => self.open_partner_session(command),
+            C::JoinUploads(command) => self.join_uploads(command),
+            C::OpenPartnerSession(command) => self.open_partner_session(command),
             C::EndPartnerSession { id } => self.end_partner_session(*id),
             C::SealSecondFactor { name, former, secret } => self.seal_second_factor(name, former, secret),
             C::ChangeAcmeCertificate { alias, change, now_ms } => self.change_acme_certificate(alias, change, *now_ms),
@@ -221,9 +221,9 @@ impl State {
             C::RemoveFolder { account, path, with_contents, now_ms } => {
                 self.remove_folder(account, path, *with_contents, *now_ms)
             }
-            C::MoveEntry { .. } => self.move_entry(command),
-            C::CopyEntry { .. } => self.copy_entry(command),
-            C::ChangeProperties { .. } => self.change_properties(command),
+            C::MoveEntry(command) => self.move_entry(command),
+            C::CopyEntry(command) => self.copy_entry(command),
+            C::ChangeProperties(command) => self.change_properties(command),
             C::LockEntry { account, token, lock, now_ms } => self.lock_entry(account, *token, lock, *now_ms),
             C::Unlock { account, token, now_ms } => self.unlock(account, *token, *now_ms),
             C::RecordActivity { rows, now_ms } => self.record_activity(rows, *now_ms),
@@ -231,7 +231,7 @@ impl State {
             C::ChangeSshHostKeys { change, now_ms } => self.change_ssh_host_keys(change, *now_ms),
             C::WithContents { contents, command } => self.with_contents(contents, command),
             C::ContentsWritten { node, contents } => self.contents_written(*node, contents),
-            C::ChangeRun { .. } => self.change_run(command),
+            C::ChangeRun(command) => self.change_run(command),
             C::FireSchedule { account, kind, firing, node, now_ms } => {
                 self.fire_schedule((account.clone(), kind.clone()), *firing, *node, *now_ms)
             }

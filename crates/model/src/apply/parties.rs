@@ -2,7 +2,7 @@
 
 use crate::account_option::AccountOption;
 use crate::audit::EncodedCommand;
-use crate::command::Command;
+use crate::command::{Command, PutAccount};
 use crate::formats::Feature;
 use crate::integration::DirectoryPerson;
 use crate::names::AccountName;
@@ -19,12 +19,8 @@ pub(super) fn check_version(expected: Option<u64>, actual: u64) -> Result<(), Re
 }
 
 impl State {
-    pub(super) fn put_account(&mut self, command: &Command) -> Result<Outcome, Rejection> {
-        let Command::PutAccount { name, password_hash, enabled, quota_bytes, quota_files, expected_version, now_ms } =
-            command
-        else {
-            unreachable!("dispatched by variant");
-        };
+    pub(super) fn put_account(&mut self, command: &PutAccount) -> Result<Outcome, Rejection> {
+        let PutAccount { name, password_hash, enabled, quota_bytes, quota_files, expected_version, now_ms } = command;
         let old = self.accounts.get(name).cloned();
         check_version(*expected_version, old.as_ref().map_or(0, |account| account.version))?;
         if old.is_none() && password_hash.is_none() {
@@ -69,8 +65,8 @@ impl State {
         account: &EncodedCommand,
         options: &[AccountOption],
     ) -> Result<Outcome, Rejection> {
-        let command = account.decode().ok_or(Rejection::NestedCommand)?;
-        let Command::PutAccount { name, .. } = &command else { return Err(Rejection::NestedCommand) };
+        let Some(Command::PutAccount(command)) = account.decode() else { return Err(Rejection::NestedCommand) };
+        let name = &command.name;
         // Only groups share folders.
         if options.iter().any(|option| matches!(option, AccountOption::SharedFolders(_))) {
             return Err(Rejection::NestedCommand);

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use crate::account_option::{AccountOption, OPTIONS_MAX_BYTES, changed, text_bytes};
-use crate::command::Command;
+use crate::command::PutPartnerGroup;
 use crate::folder::{Entry, Folder};
 use crate::names::AccountName;
 use crate::outcome::{Outcome, Rejection};
@@ -40,11 +40,8 @@ impl State {
         Ok(options)
     }
 
-    pub(super) fn put_partner_group(&mut self, command: &Command) -> Result<Outcome, Rejection> {
-        let Command::PutPartnerGroup { name, options, quota_bytes, quota_files, expected_version, now_ms } = command
-        else {
-            unreachable!("dispatched by variant");
-        };
+    pub(super) fn put_partner_group(&mut self, command: &PutPartnerGroup) -> Result<Outcome, Rejection> {
+        let PutPartnerGroup { name, options, quota_bytes, quota_files, expected_version, now_ms } = command;
         let mut group = self.partner_groups.get(name).cloned().unwrap_or_default();
         check_version(*expected_version, group.version)?;
         // A group in a group would be one more place to look for.

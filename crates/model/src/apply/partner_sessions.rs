@@ -1,7 +1,7 @@
 //! Partners log in with a browser, and out.
 
 use crate::audit::{shortened, shortened_to};
-use crate::command::Command;
+use crate::command::OpenPartnerSession;
 use crate::login::{LoginSessionId, SESSIONS_MAX, USER_AGENT_MAX_BYTES};
 use crate::names::AccountName;
 use crate::outcome::{Outcome, Rejection};
@@ -11,12 +11,8 @@ use crate::state::State;
 use super::parties::check_version;
 
 impl State {
-    pub(super) fn open_partner_session(&mut self, command: &Command) -> Result<Outcome, Rejection> {
-        let Command::OpenPartnerSession { id, account, account_version, expires_ms, remote, user_agent, now_ms } =
-            command
-        else {
-            unreachable!("dispatched by variant");
-        };
+    pub(super) fn open_partner_session(&mut self, command: &OpenPartnerSession) -> Result<Outcome, Rejection> {
+        let OpenPartnerSession { id, account, account_version, expires_ms, remote, user_agent, now_ms } = command;
         let row = self.accounts.get(account).ok_or_else(|| Rejection::NoSuchAccount { name: account.clone() })?;
         if !row.enabled {
             return Err(Rejection::AccountDisabled { name: account.clone() });

@@ -5,7 +5,7 @@
 //! and steps that it may have carried out since are known as such: see [`FormerCluster`].
 
 use crate::audit::{EncodedCommand, Origin};
-use crate::command::Command;
+use crate::command::{AdmitMember, Command};
 use crate::event::EventState;
 use crate::former_cluster::FormerCluster;
 use crate::ids::{EventId, NodeId};
@@ -109,7 +109,7 @@ impl State {
 
     /// The first member of a cluster needs no token.
     fn move_in(&mut self, home: &NewHome) -> Result<NodeId, Rejection> {
-        let admitted = self.apply(&Command::AdmitMember {
+        let admitted = self.apply(&Command::AdmitMember(AdmitMember {
             token: None,
             name: home.name.clone(),
             role: MemberRole::Full,
@@ -118,7 +118,7 @@ impl State {
             transfer_url: home.transfer_url.clone(),
             authority: home.authority.clone(),
             now_ms: home.now_ms,
-        })?;
+        }))?;
         let Outcome::MemberAdmitted { node, .. } = admitted else { return Err(Rejection::NestedCommand) };
         let noted = Command::RecordOperation {
             operation: "cluster.restore".to_owned(),

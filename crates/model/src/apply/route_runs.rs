@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::command::Command;
+use crate::command::ChangeRun;
 use crate::event::{EventRecord, EventState, FileSubject};
 use crate::file::{BlobRecord, FileRecord};
 use crate::folder::Entry;
@@ -17,10 +17,8 @@ use crate::state::State;
 const NUMBERED_MAX: u64 = 1000;
 
 impl State {
-    pub(super) fn change_run(&mut self, command: &Command) -> Result<Outcome, Rejection> {
-        let Command::ChangeRun { event, attempt, node, session, step, change, now_ms } = command else {
-            unreachable!("dispatched by variant");
-        };
+    pub(super) fn change_run(&mut self, command: &ChangeRun) -> Result<Outcome, Rejection> {
+        let ChangeRun { event, attempt, node, session, step, change, now_ms } = command;
         let event = self.check_lease(*event, *attempt, *node, *session)?.0.clone();
         if event.next_step > *step {
             return Ok(Outcome::Done);

@@ -1,7 +1,7 @@
 //! Uploads in parts: begun, continued, joined, finished, given up, expired.
 
 use crate::audit::EncodedCommand;
-use crate::command::Command;
+use crate::command::{AppendToUpload, Command, FileStored, JoinUploads, OpenUpload};
 use crate::file::BlobRecord;
 use crate::names::AccountName;
 use crate::outcome::{Outcome, Rejection};
@@ -12,10 +12,8 @@ use crate::upload::{FINISHED_UPLOADS_MAX, LENGTH_UNKNOWN, PartialUpload, UPLOAD_
 const EXPIRED_MAX: usize = 256;
 
 impl State {
-    pub(super) fn open_upload(&mut self, command: &Command) -> Result<Outcome, Rejection> {
-        let Command::OpenUpload { account, id, path, length, sha256, condition, expires_ms, now_ms } = command else {
-            unreachable!("dispatched by variant");
-        };
+    pub(super) fn open_upload(&mut self, command: &OpenUpload) -> Result<Outcome, Rejection> {
+        let OpenUpload { account, id, path, length, sha256, condition, expires_ms, now_ms } = command;
         let key = (account.clone(), *id);
         if self.uploads.contains(&key) {
             return Ok(Outcome::Done);
@@ -53,12 +51,8 @@ impl State {
         open < limit / 2
     }
 
-    pub(super) fn append_to_upload(&mut self, command: &Command) -> Result<Outcome, Rejection> {
-        let Command::AppendToUpload { account, id, offset, blob, length, sha256, holders, expires_ms, now_ms } =
-            command
-        else {
-            unreachable!("dispatched by variant");
-        };
+    pub(super) fn append_to_upload(&mut self, command: &AppendToUpload) -> Result<Outcome, Rejection> {
+        let AppendToUpload { account, id, offset, blob, length, sha256, holders, expires_ms, now_ms } = command;
         let row = self.upload(account, *id).ok_or(Rejection::NoSuchUpload { id: *id })?;
         let here = row.offset();
         if here != *offset || row.transfer.is_some() {
@@ -103,10 +97,8 @@ impl State {
         id: UploadId,
         file: &EncodedCommand,
     ) -> Result<Outcome, Rejection> {
-        let command = file.decode().ok_or(Rejection::NestedCommand)?;
-        let Command::FileStored { account: owner, path, blob, length, .. } = &command else {
-            return Err(Rejection::NestedCommand);
-        };
+        let Some(Command::FileStored(mut command)) = file.decode() else { return Err(Rejection::NestedCommand) };
+        let FileStored { account: owner, path, blob, length, .. } = &command;
         let row = self.upload(account, id).ok_or(Rejection::NoSuchUpload { id })?;
         if let Some(transfer) = row.transfer {
             let event = self.transfers.get(&transfer).and_then(|row| row.event);
@@ -123,11 +115,14 @@ impl State {
         // A file that came in one part is that part: its bytes need not be written again.
         let is_part = matches!(parts.as_slice(), [part] if part.blob == *blob);
         let blob = *blob;
-        let command = self.with_contents_of_part(command, is_part, condition);
-        if let Command::FileStored { sha256, .. } = &command
-            && wanted.is_some_and(|wanted| wanted != *sha256)
-        {
-            return Err(Rejection::UploadChecksum { actual: *sha256 });
+        // The state's values override the proposer's.
+        command.condition = condition;
+        if is_part && let Some(row) = self.blobs.get(&blob) {
+            command.holders.clone_from(&row.holders);
+            command.sha256 = row.sha256;
+        }
+        if wanted.is_some_and(|wanted| wanted != command.sha256) {
+            return Err(Rejection::UploadChecksum { actual: command.sha256 });
         }
         let target = self.check_file(&command, freed_bytes, is_part)?;
         let carried = self.blobs.carried().get(&blob).cloned();
@@ -144,23 +139,6 @@ impl State {
         }
         self.forget_finished_uploads(account);
         Ok(outcome)
-    }
-
-    /// Overrides the proposer's values with the state's: the condition and, for a part, its holders and SHA-256.
-    fn with_contents_of_part(
-        &self,
-        mut command: Command,
-        is_part: bool,
-        wanted: crate::command::PutCondition,
-    ) -> Command {
-        if let Command::FileStored { blob, sha256, holders, condition, .. } = &mut command {
-            *condition = wanted;
-            if is_part && let Some(row) = self.blobs.get(blob) {
-                holders.clone_from(&row.holders);
-                *sha256 = row.sha256;
-            }
-        }
-        command
     }
 
     pub(super) fn cancel_upload(&mut self, account: &AccountName, id: UploadId) -> Result<Outcome, Rejection> {
@@ -237,10 +215,8 @@ impl State {
     }
 
     /// The parts change hands: no byte is copied, and the quota counts them as before.
-    pub(super) fn join_uploads(&mut self, command: &Command) -> Result<Outcome, Rejection> {
-        let Command::JoinUploads { account, id, path, pieces, sha256, condition, expires_ms, now_ms } = command else {
-            unreachable!("dispatched by variant");
-        };
+    pub(super) fn join_uploads(&mut self, command: &JoinUploads) -> Result<Outcome, Rejection> {
+        let JoinUploads { account, id, path, pieces, sha256, condition, expires_ms, now_ms } = command;
         let key = (account.clone(), *id);
         if self.uploads.contains(&key) {
             return Ok(Outcome::Done);

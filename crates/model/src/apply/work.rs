@@ -1,6 +1,6 @@
 //! Work on events: leases given, renewed, ended. Everything is fenced by node, session and attempt.
 
-use crate::command::Command;
+use crate::command::PublishFile;
 use crate::event::{EventRecord, EventState, FileSubject, Lease, Run};
 use crate::feed::TransferChange;
 use crate::file::FileRecord;
@@ -134,11 +134,8 @@ impl State {
         Ok(Outcome::Completed { stale })
     }
 
-    pub(super) fn publish_file(&mut self, command: &Command) -> Result<Outcome, Rejection> {
-        let Command::PublishFile { event, attempt, node, session, target_account, target_path, now_ms } = command
-        else {
-            unreachable!("dispatched by variant");
-        };
+    pub(super) fn publish_file(&mut self, command: &PublishFile) -> Result<Outcome, Rejection> {
+        let PublishFile { event, attempt, node, session, target_account, target_path, now_ms } = command;
         let (row, _) = self.check_lease(*event, *attempt, *node, *session)?;
         let file = row.file().ok_or(Rejection::NoFile { event: *event })?;
         let (blob, length, sha256, transfer) = (file.blob, file.length, file.sha256, file.transfer);

@@ -13,14 +13,14 @@ pub(crate) fn contact(text: &str) -> AccountOption {
 }
 
 pub(crate) fn group(of: &str, options: Vec<AccountOption>) -> Command {
-    Command::PutPartnerGroup {
+    Command::PutPartnerGroup(PutPartnerGroup {
         name: name(of),
         options,
         quota_bytes: Some(Some(1_000_000)),
         quota_files: None,
         expected_version: None,
         now_ms: CREATED_MS,
-    }
+    })
 }
 
 #[test]

@@ -25,7 +25,7 @@ fn record(state: &mut State, rows: Vec<Activity>, now_ms: u64) {
 }
 
 fn publish(state: &mut State, event: u64) -> Outcome {
-    let command = Command::PublishFile {
+    let command = Command::PublishFile(PublishFile {
         event: EventId(event),
         attempt: 1,
         node: NodeId(1),
@@ -33,7 +33,7 @@ fn publish(state: &mut State, event: u64) -> Outcome {
         target_account: name("b"),
         target_path: path("in/x.csv"),
         now_ms: CREATED_MS,
-    };
+    });
     let outcome = state.apply(&command).unwrap();
     state.check_invariants().unwrap();
     outcome

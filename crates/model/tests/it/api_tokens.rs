@@ -71,7 +71,7 @@ fn there_are_not_too_many() {
     let mut state = with_administrators();
     for number in 0..1000u32 {
         let mut command = api_token(1, "ada", Auditor, None);
-        if let Command::CreateApiToken { secret_hash, name: token, .. } = &mut command {
+        if let Command::CreateApiToken(CreateApiToken { secret_hash, name: token, .. }) = &mut command {
             secret_hash.0[..4].copy_from_slice(&number.to_be_bytes());
             *token = name(&format!("t{number}"));
         }

@@ -64,7 +64,7 @@ fn failed() -> WorkEnd {
 fn change_of(state: &State, event: EventId, change: RunChange) -> Command {
     let row = state.events.get(&event).unwrap();
     let EventState::Leased(Lease { node, session, attempt, .. }) = row.state else { panic!("{row:?}") };
-    Command::ChangeRun { event, attempt, node, session, step: row.next_step, change, now_ms: CREATED_MS }
+    Command::ChangeRun(ChangeRun { event, attempt, node, session, step: row.next_step, change, now_ms: CREATED_MS })
 }
 
 fn apply(state: &mut State, commands: impl IntoIterator<Item = Command>) {
@@ -325,7 +325,7 @@ fn a_set_waits_for_the_scans_of_all_its_files() {
     let [first, second] = [arrives(&mut state, "x", 1), arrives(&mut state, "y", 2)];
     let at_wait_for = |state: &State, event, change| {
         let mut command = change_of(state, event, change);
-        let Command::ChangeRun { step, .. } = &mut command else { unreachable!() };
+        let Command::ChangeRun(ChangeRun { step, .. }) = &mut command else { unreachable!() };
         *step = 1;
         command
     };

@@ -12,7 +12,7 @@ fn nodes(numbers: &[u64]) -> Vec<NodeId> {
 /// A file of account `b`, to be held by these nodes.
 pub(crate) fn small(file: &str, blob: u128, bytes: &[u8], on: &[u64]) -> Command {
     let mut inner = stored("b", file, blob, 1);
-    if let Command::FileStored { length, holders, .. } = &mut inner {
+    if let Command::FileStored(FileStored { length, holders, .. }) = &mut inner {
         (*length, *holders) = (bytes.len() as u64, nodes(on));
     }
     let file = EncodedCommand::new(&inner);
@@ -87,14 +87,14 @@ fn a_copy_that_was_made_elsewhere_counts() {
 fn they_go_with_their_last_name() {
     let mut scene = Scene::new();
     scene.apply(small("x", 1, b"abc", &[1, 2])).unwrap();
-    let copy = Command::CopyEntry {
+    let copy = Command::CopyEntry(CopyEntry {
         account: name("b"),
         from: path("x"),
         to: path("y"),
         replaces: Replaces::Nothing,
         is_shallow: false,
         now_ms: CREATED_MS,
-    };
+    });
     scene.apply(copy).unwrap();
     let remove = |file| Command::RemoveFile { account: name("b"), path: path(file), expected: None };
     scene.apply(remove("x")).unwrap();

@@ -13,7 +13,7 @@ pub(crate) fn path(text: &str) -> FilePath {
 }
 
 pub(crate) fn admit(number: u64, token: Option<Sha256>) -> Command {
-    Command::AdmitMember {
+    Command::AdmitMember(AdmitMember {
         token,
         name: format!("node{number}"),
         role: MemberRole::Full,
@@ -27,11 +27,11 @@ pub(crate) fn admit(number: u64, token: Option<Sha256>) -> Command {
             added_ms: CREATED_MS,
         },
         now_ms: CREATED_MS,
-    }
+    })
 }
 
 pub(crate) fn started(node: u64, session: u64) -> Command {
-    Command::NodeStarted {
+    Command::NodeStarted(NodeStarted {
         node: NodeId(node),
         session: SessionId(session),
         version: "1.2.3".to_owned(),
@@ -39,11 +39,11 @@ pub(crate) fn started(node: u64, session: u64) -> Command {
         admin_url: format!("https://node{node}:8444"),
         transfer_url: format!("https://node{node}:8443"),
         now_ms: CREATED_MS,
-    }
+    })
 }
 
 pub(crate) fn account(text: &str) -> Command {
-    Command::PutAccount {
+    Command::PutAccount(PutAccount {
         name: name(text),
         password_hash: Some("$argon2id$".to_owned()),
         enabled: None,
@@ -51,11 +51,11 @@ pub(crate) fn account(text: &str) -> Command {
         quota_files: None,
         expected_version: None,
         now_ms: CREATED_MS,
-    }
+    })
 }
 
 pub(crate) fn stored(account: &str, file: &str, blob: u128, node: u64) -> Command {
-    Command::FileStored {
+    Command::FileStored(FileStored {
         account: name(account),
         path: path(file),
         blob: BlobId(blob),
@@ -68,7 +68,7 @@ pub(crate) fn stored(account: &str, file: &str, blob: u128, node: u64) -> Comman
         condition: PutCondition::Any,
         started_ms: CREATED_MS,
         now_ms: CREATED_MS,
-    }
+    })
 }
 
 /// The same for an account that was made at that time.
@@ -234,7 +234,7 @@ pub(crate) fn administrator(text: &str, role: AdministratorRole) -> Command {
 
 /// An API token whose secret has the hash `[number; 32]`.
 pub(crate) fn api_token(number: u8, owner: &str, role: AdministratorRole, expires_ms: Option<u64>) -> Command {
-    Command::CreateApiToken {
+    Command::CreateApiToken(CreateApiToken {
         secret_hash: Sha256([number; 32]),
         name: name(&format!("token{number}")),
         owner: name(owner),
@@ -243,11 +243,11 @@ pub(crate) fn api_token(number: u8, owner: &str, role: AdministratorRole, expire
         created_by: owner.to_owned(),
         expires_ms,
         now_ms: CREATED_MS,
-    }
+    })
 }
 
 pub(crate) fn open_session(number: u8, who: &str, version: u64, step: Option<u64>) -> Command {
-    Command::OpenLoginSession {
+    Command::OpenLoginSession(OpenLoginSession {
         id: LoginSessionId(number.into()),
         administrator: name(who),
         administrator_version: version,
@@ -256,7 +256,7 @@ pub(crate) fn open_session(number: u8, who: &str, version: u64, step: Option<u64
         user_agent: "a browser".to_owned(),
         proof: step.map(|step| FactorProof::Code { step }),
         now_ms: CREATED_MS,
-    }
+    })
 }
 
 pub(crate) fn failed_logins(who: &str, count: u32) -> Command {
@@ -274,7 +274,7 @@ pub(crate) fn confirm(who: &str, step: u64) -> Command {
 }
 
 pub(crate) fn open_upload(account: &str, id: u8, file: &str, length: u64) -> Command {
-    Command::OpenUpload {
+    Command::OpenUpload(OpenUpload {
         account: name(account),
         id: UploadId(id.into()),
         path: path(file),
@@ -283,11 +283,11 @@ pub(crate) fn open_upload(account: &str, id: u8, file: &str, length: u64) -> Com
         condition: PutCondition::Any,
         expires_ms: CREATED_MS + 500_000,
         now_ms: CREATED_MS,
-    }
+    })
 }
 
 pub(crate) fn append(account: &str, id: u8, offset: u64, blob: u128, length: u64, node: u64) -> Command {
-    Command::AppendToUpload {
+    Command::AppendToUpload(AppendToUpload {
         account: name(account),
         id: UploadId(id.into()),
         offset,
@@ -297,19 +297,19 @@ pub(crate) fn append(account: &str, id: u8, offset: u64, blob: u128, length: u64
         holders: vec![NodeId(node), NodeId(node % 3 + 1)],
         expires_ms: CREATED_MS + 600_000,
         now_ms: CREATED_MS,
-    }
+    })
 }
 
 pub(crate) fn finish_upload(account: &str, id: u8, file: &str, whole: u64, contents: u128) -> Command {
     let mut inner = stored(account, file, contents, 1);
-    if let Command::FileStored { length, .. } = &mut inner {
+    if let Command::FileStored(FileStored { length, .. }) = &mut inner {
         *length = whole;
     }
     Command::FinishUpload { account: name(account), id: UploadId(id.into()), file: EncodedCommand::new(&inner) }
 }
 
 pub(crate) fn partner_session(account: &str, number: u8, version: u64) -> Command {
-    Command::OpenPartnerSession {
+    Command::OpenPartnerSession(OpenPartnerSession {
         id: LoginSessionId(number.into()),
         account: name(account),
         account_version: version,
@@ -317,5 +317,5 @@ pub(crate) fn partner_session(account: &str, number: u8, version: u64) -> Comman
         remote: "192.0.2.7".to_owned(),
         user_agent: "a browser".to_owned(),
         now_ms: CREATED_MS,
-    }
+    })
 }

@@ -32,13 +32,22 @@ fn join(state: &mut State, number: u64, role: MemberRole) {
     let created_by = "admin".to_owned();
     let expires_ms = CREATED_MS + 60_000;
     state.apply(&Command::CreateJoinToken { secret_hash, expires_ms, created_by, now_ms: CREATED_MS }).unwrap();
-    let Command::AdmitMember { name, mesh_address, admin_url, transfer_url, authority, now_ms, .. } =
+    let Command::AdmitMember(AdmitMember { name, mesh_address, admin_url, transfer_url, authority, now_ms, .. }) =
         admit(number, None)
     else {
         unreachable!()
     };
     let token = Some(secret_hash);
-    let admit = Command::AdmitMember { token, name, role, mesh_address, admin_url, transfer_url, authority, now_ms };
+    let admit = Command::AdmitMember(AdmitMember {
+        token,
+        name,
+        role,
+        mesh_address,
+        admin_url,
+        transfer_url,
+        authority,
+        now_ms,
+    });
     state.apply(&admit).unwrap();
     state.apply(&started(number, number)).unwrap();
 }
@@ -131,7 +140,7 @@ fn what_died_with_another_node_is_no_reason_to_keep_one() {
 fn parts_of_unfinished_uploads_count() {
     let mut state = cluster(4, 2, &[]);
     let (account, id) = (name("b"), UploadId(1));
-    let open = Command::OpenUpload {
+    let open = Command::OpenUpload(OpenUpload {
         account: account.clone(),
         id,
         path: path("whole"),
@@ -140,8 +149,8 @@ fn parts_of_unfinished_uploads_count() {
         condition: PutCondition::Any,
         expires_ms: CREATED_MS + 60_000,
         now_ms: CREATED_MS,
-    };
-    let append = Command::AppendToUpload {
+    });
+    let append = Command::AppendToUpload(AppendToUpload {
         account,
         id,
         offset: 0,
@@ -151,7 +160,7 @@ fn parts_of_unfinished_uploads_count() {
         holders: vec![NodeId(1), NodeId(4)],
         expires_ms: CREATED_MS + 60_000,
         now_ms: CREATED_MS,
-    };
+    });
     state.apply(&open).unwrap();
     state.apply(&append).unwrap();
     leaves(&mut state, 4);

@@ -215,12 +215,12 @@ fn any_command_of_folders() -> impl Strategy<Value = Command> {
             Command::RemoveFolder { account: name(a), path: path(p), with_contents, now_ms }
         }),
         4 => (any_account(), any_path(), any_path(), replaces(), time()).prop_map(|(a, from, to, replaces, now_ms)| {
-            Command::MoveEntry { account: name(a), from: path(from), to: path(to), replaces, now_ms }
+            Command::MoveEntry(MoveEntry { account: name(a), from: path(from), to: path(to), replaces, now_ms })
         }),
         4 => (any_account(), any_path(), any_path(), replaces(), any::<bool>(), time()).prop_map(
-            |(a, from, to, replaces, is_shallow, now_ms)| Command::CopyEntry {
+            |(a, from, to, replaces, is_shallow, now_ms)| Command::CopyEntry(CopyEntry {
                 account: name(a), from: path(from), to: path(to), replaces, is_shallow, now_ms,
-            }
+            })
         ),
         3 => (any_account(), prop::sample::select(vec!["x", "x.tmp", "in/x.part"]), 60u128..90).prop_map(|(a, p, blob)| {
             folders::sent(a, p, blob, blob as u64 % 2 * 10)
@@ -242,7 +242,7 @@ fn any_command_of_folders() -> impl Strategy<Value = Command> {
         }),
         1 => (any_account(), any_path(), prop::option::of(Just("1".to_owned())), time()).prop_map(|(a, p, value, now_ms)| {
             let properties = vec![("{x}y".to_owned(), value)];
-            Command::ChangeProperties { account: name(a), path: p.to_owned(), client_modified_ms: Some(5), properties, now_ms }
+            Command::ChangeProperties(ChangeProperties { account: name(a), path: p.to_owned(), client_modified_ms: Some(5), properties, now_ms })
         }),
         2 => (any_account(), any_path(), token(), any::<bool>(), time()).prop_map(|(a, p, token, is_deep, now_ms)| {
             let (path, owner) = (p.to_owned(), "me".to_owned());
@@ -298,16 +298,16 @@ fn any_command_of_partners() -> impl Strategy<Value = Command> {
         }),
         2 => (any_account(), id()).prop_map(|(a, id)| {
             let mut open = open_upload(a, id, "piece", 10);
-            if let Command::OpenUpload { condition, .. } = &mut open {
+            if let Command::OpenUpload(OpenUpload { condition, .. }) = &mut open {
                 *condition = PutCondition::Never;
             }
             open
         }),
-        2 => (any_account(), id(), id(), id(), any_path()).prop_map(|(a, whole, first, second, p)| Command::JoinUploads {
+        2 => (any_account(), id(), id(), id(), any_path()).prop_map(|(a, whole, first, second, p)| Command::JoinUploads(JoinUploads {
             account: name(a), id: UploadId(whole.into()), path: path(p),
             pieces: vec![UploadId(first.into()), UploadId(second.into())], sha256: None, condition: PutCondition::Any,
             expires_ms: CREATED_MS + 500_000, now_ms: CREATED_MS,
-        }),
+        })),
         1 => (any_account(), id(), any_path()).prop_map(|(a, id, p)| open_upload(a, id, p, LENGTH_UNKNOWN)),
         1 => (any_account(), id(), 0u64..4).prop_map(|(a, id, length)| Command::SetUploadLength {
             account: name(a), id: UploadId(id.into()), length: length * 10,
@@ -321,10 +321,10 @@ fn any_command_of_partners() -> impl Strategy<Value = Command> {
         1 => any_host_keys().prop_map(|change| Command::ChangeSshHostKeys { change, now_ms: CREATED_MS }),
         3 => (any_account(), 1u8..9, 1u64..6).prop_map(|(a, number, version)| partner_session(a, number, version)),
         1 => (1u8..9).prop_map(|number| Command::EndPartnerSession { id: LoginSessionId(number.into()) }),
-        1 => (any_account(), any::<bool>()).prop_map(|(a, enabled)| Command::PutAccount {
+        1 => (any_account(), any::<bool>()).prop_map(|(a, enabled)| Command::PutAccount(PutAccount {
             name: name(a), password_hash: Some("$argon2id$new".to_owned()), enabled: Some(enabled),
             quota_bytes: None, quota_files: None, expected_version: None, now_ms: CREATED_MS,
-        }),
+        })),
     ]
 }
 
@@ -403,9 +403,9 @@ fn any_command_of_work() -> impl Strategy<Value = Command> {
             Command::BeginStep { event, attempt, node, session, step, now_ms }
         }),
         3 => (event(), 1u32..4, node(), session(), any_path(), time()).prop_map(
-            |(event, attempt, node, session, target, now_ms)| Command::PublishFile {
+            |(event, attempt, node, session, target, now_ms)| Command::PublishFile(PublishFile {
                 event, attempt, node, session, target_account: name("b"), target_path: path(target), now_ms,
-            }
+            })
         ),
         1 => (node(), session(), event(), 1u32..4, time()).prop_map(|(node, session, event, attempt, now_ms)| {
             Command::RenewLeases { node, session, leases: vec![(event, attempt)], now_ms }

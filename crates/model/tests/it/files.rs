@@ -5,7 +5,7 @@ use flotilla_model::*;
 
 fn with_condition(command: Command, wanted: PutCondition) -> Command {
     match command {
-        Command::FileStored {
+        Command::FileStored(FileStored {
             account,
             path,
             blob,
@@ -18,7 +18,7 @@ fn with_condition(command: Command, wanted: PutCondition) -> Command {
             started_ms,
             now_ms,
             ..
-        } => Command::FileStored {
+        }) => Command::FileStored(FileStored {
             account,
             path,
             blob,
@@ -31,7 +31,7 @@ fn with_condition(command: Command, wanted: PutCondition) -> Command {
             started_ms,
             now_ms,
             condition: wanted,
-        },
+        }),
         other => other,
     }
 }
@@ -60,7 +60,7 @@ fn file_and_event_are_recorded_together() {
 fn too_few_copies_are_refused() {
     let mut state = three_nodes();
     let mut command = stored("a", "x", 1, 1);
-    if let Command::FileStored { holders, .. } = &mut command {
+    if let Command::FileStored(FileStored { holders, .. }) = &mut command {
         *holders = vec![NodeId(1), NodeId(1), NodeId(99)];
     }
     assert_eq!(state.apply(&command), Err(Rejection::TooFewReplicas { copies: 1, needed: 2 }));
@@ -87,7 +87,7 @@ fn conditions() {
 #[test]
 fn quotas() {
     let mut state = three_nodes();
-    let quota = Command::PutAccount {
+    let quota = Command::PutAccount(PutAccount {
         name: name("b"),
         password_hash: None,
         enabled: None,
@@ -95,7 +95,7 @@ fn quotas() {
         quota_files: Some(Some(2)),
         expected_version: None,
         now_ms: CREATED_MS,
-    };
+    });
     state.apply(&quota).unwrap();
     state.apply(&stored("b", "x", 1, 1)).unwrap();
     state.apply(&stored("b", "y", 2, 1)).unwrap();

@@ -15,7 +15,7 @@ pub(crate) fn begin() -> Command {
 /// An upload of so many bytes, changed at 7 by the client.
 pub(crate) fn sent(account: &str, file: &str, blob: u128, bytes: u64) -> Command {
     let mut inner = stored(account, file, blob, 1);
-    if let Command::FileStored { length, .. } = &mut inner {
+    if let Command::FileStored(FileStored { length, .. }) = &mut inner {
         *length = bytes;
     }
     Command::StoreFile { account_created_ms: None, client_modified_ms: Some(7), file: EncodedCommand::new(&inner) }
@@ -35,19 +35,19 @@ fn apply(state: &mut State, command: Command) -> Result<Outcome, Rejection> {
 
 fn copy(from: &str, to: &str) -> Command {
     let (from, to) = (path(from), path(to));
-    Command::CopyEntry {
+    Command::CopyEntry(CopyEntry {
         account: name("b"),
         from,
         to,
         replaces: Replaces::Nothing,
         is_shallow: false,
         now_ms: CREATED_MS,
-    }
+    })
 }
 
 fn relocate(account: &str, from: &str, to: &str) -> Command {
     let (from, to) = (path(from), path(to));
-    Command::MoveEntry { account: name(account), from, to, replaces: Replaces::File, now_ms: CREATED_MS }
+    Command::MoveEntry(MoveEntry { account: name(account), from, to, replaces: Replaces::File, now_ms: CREATED_MS })
 }
 
 fn remove(folder: &str, with_contents: bool) -> Command {
@@ -126,7 +126,7 @@ fn large_folders_are_copied_and_removed_at_once_and_counted_later() {
 fn quotas_hold_for_copies() {
     let mut state = upgraded();
     apply(&mut state, stored("b", "d/x", 1, 1)).unwrap();
-    let quota = Command::PutAccount {
+    let quota = Command::PutAccount(PutAccount {
         name: name("b"),
         password_hash: None,
         enabled: None,
@@ -134,7 +134,7 @@ fn quotas_hold_for_copies() {
         quota_files: Some(None),
         expected_version: None,
         now_ms: CREATED_MS,
-    };
+    });
     apply(&mut state, quota).unwrap();
     assert_eq!(apply(&mut state, copy("d", "e")), Err(Rejection::QuotaBytes { limit: 20 }));
 }
@@ -197,12 +197,14 @@ fn an_empty_file_and_its_contents_are_one_arrival() {
 fn times_and_notes_go_along() {
     let mut state = upgraded();
     apply(&mut state, sent("b", "d/x", 1, 10)).unwrap();
-    let note = |path: &str, value: Option<&str>| Command::ChangeProperties {
-        account: name("b"),
-        path: path.to_owned(),
-        client_modified_ms: None,
-        properties: vec![("{urn:x}colour".to_owned(), value.map(str::to_owned))],
-        now_ms: CREATED_MS,
+    let note = |path: &str, value: Option<&str>| {
+        Command::ChangeProperties(ChangeProperties {
+            account: name("b"),
+            path: path.to_owned(),
+            client_modified_ms: None,
+            properties: vec![("{urn:x}colour".to_owned(), value.map(str::to_owned))],
+            now_ms: CREATED_MS,
+        })
     };
     apply(&mut state, note("d/x", Some("red"))).unwrap();
     apply(&mut state, copy("d", "e")).unwrap();

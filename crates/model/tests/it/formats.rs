@@ -8,7 +8,7 @@ fn cluster(versions: [&str; 3]) -> State {
     let mut state = three_nodes();
     for (node, version) in (1..).zip(versions) {
         let mut command = started(node, 10 + node);
-        if let Command::NodeStarted { version: own, .. } = &mut command {
+        if let Command::NodeStarted(NodeStarted { version: own, .. }) = &mut command {
             *own = version.to_owned();
         }
         state.apply(&command).unwrap();

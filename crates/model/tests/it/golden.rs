@@ -17,7 +17,14 @@ use crate::people_of_accounts::{add_certificate, delegate};
 const WITHDRAWN: [&str; 4] = ["Audited", "DiscardEvent", "ResolveEvent", "RetryEvent"];
 
 fn variant(command: &Command) -> String {
-    format!("{command:?}").split([' ', '{']).next().unwrap_or_default().to_owned()
+    format!("{command:?}").split([' ', '{', '(']).next().unwrap_or_default().to_owned()
+}
+
+/// The name and the fields, the same whether the variant has them itself or in a struct of its name.
+fn text_of(command: &Command) -> String {
+    let text = format!("{command:?}");
+    let within = text.strip_prefix(&format!("{}(", variant(command))).and_then(|rest| rest.strip_suffix(')'));
+    within.unwrap_or(&text).to_owned()
 }
 
 fn samples_of_administration() -> Vec<Command> {
@@ -169,13 +176,13 @@ fn commands_of_version_1_are_read() {
             continue;
         }
         let command = decoded.unwrap_or_else(|e| panic!("{variant}: {e}"));
-        assert_eq!(&format!("{command:?}"), shown, "{variant} is read as something else");
+        assert_eq!(&text_of(&command), shown, "{variant} is read as something else");
         assert_eq!(&hex(&postcard::to_stdvec(&command).unwrap()), bytes, "{variant} is written otherwise");
     }
     let missing: Vec<_> = samples().into_iter().filter(|(variant, _)| !kept.contains_key(variant)).collect();
     if std::env::var_os("UPDATE_GOLDEN").is_some() {
         for (variant, command) in &missing {
-            kept.insert(variant.clone(), (hex(&postcard::to_stdvec(command).unwrap()), format!("{command:?}")));
+            kept.insert(variant.clone(), (hex(&postcard::to_stdvec(command).unwrap()), text_of(command)));
         }
         let lines: Vec<_> =
             kept.iter().map(|(variant, (bytes, shown))| format!("{variant} {bytes} {shown}\n")).collect();

@@ -157,7 +157,7 @@ fn events_of_a_witness_wait_for_no_flood() {
     let expires_ms = CREATED_MS + 60_000;
     state.apply(&Command::CreateJoinToken { secret_hash: token, expires_ms, created_by, now_ms: CREATED_MS }).unwrap();
     let mut witness = admit(4, Some(token));
-    if let Command::AdmitMember { role, .. } = &mut witness {
+    if let Command::AdmitMember(AdmitMember { role, .. }) = &mut witness {
         *role = MemberRole::Witness;
     }
     state.apply(&witness).unwrap();

@@ -80,7 +80,7 @@ fn the_oldest_session_makes_room_and_texts_are_cut() {
     let mut state = with_administrators();
     for number in 1..=25 {
         let mut command = open_session(number, "ada", version(&state), None);
-        if let Command::OpenLoginSession { user_agent, .. } = &mut command {
+        if let Command::OpenLoginSession(OpenLoginSession { user_agent, .. }) = &mut command {
             *user_agent = "x".repeat(5000);
         }
         state.apply(&command).unwrap();
@@ -165,7 +165,7 @@ fn each_recovery_code_is_good_once() {
     state.apply(&confirm("ada", 10)).unwrap();
     let with_code = |state: &mut State, number: u8| {
         let mut command = open_session(9, "ada", version(state), None);
-        if let Command::OpenLoginSession { proof, .. } = &mut command {
+        if let Command::OpenLoginSession(OpenLoginSession { proof, .. }) = &mut command {
             *proof = Some(FactorProof::RecoveryCode { hash: Sha256([number; 32]) });
         }
         state.apply(&command)

@@ -19,7 +19,7 @@ fn logged_in() -> State {
 }
 
 fn change(password_hash: Option<&str>, enabled: Option<bool>) -> Command {
-    Command::PutAccount {
+    Command::PutAccount(PutAccount {
         name: name("b"),
         password_hash: password_hash.map(str::to_owned),
         enabled,
@@ -27,7 +27,7 @@ fn change(password_hash: Option<&str>, enabled: Option<bool>) -> Command {
         quota_files: None,
         expected_version: None,
         now_ms: CREATED_MS,
-    }
+    })
 }
 
 #[test]

@@ -21,7 +21,7 @@ pub(crate) fn delegate(who: &str, accounts: &[&str]) -> Command {
 }
 
 pub(crate) fn add_certificate(number: u8, who: &str) -> Command {
-    Command::AddAdministratorCertificate {
+    Command::AddAdministratorCertificate(AddAdministratorCertificate {
         administrator: name(who),
         fingerprint: Sha256([number; 32]),
         subject: "CN=a program".to_owned(),
@@ -30,7 +30,7 @@ pub(crate) fn add_certificate(number: u8, who: &str) -> Command {
         not_after_ms: CREATED_MS + 1000,
         created_by: who.to_owned(),
         now_ms: CREATED_MS,
-    }
+    })
 }
 
 fn accounts(state: &State, who: &str) -> Vec<String> {

@@ -77,14 +77,20 @@ fn accounts_that_are_not_there_or_disabled_publish_nothing() {
     let mut state = three_nodes();
     let refused = state.apply(&publish("nobody", 1, vec![new_event("order.a")]));
     assert_eq!(refused, Err(Rejection::NoSuchAccount { name: name("nobody") }));
-    let Command::PutAccount {
-        name: account, password_hash, quota_bytes, quota_files, expected_version, now_ms, ..
-    } = account("a")
+    let Command::PutAccount(PutAccount {
+        name: account,
+        password_hash,
+        quota_bytes,
+        quota_files,
+        expected_version,
+        now_ms,
+        ..
+    }) = account("a")
     else {
         unreachable!()
     };
     let enabled = Some(false);
-    let disable = Command::PutAccount {
+    let disable = Command::PutAccount(PutAccount {
         name: account,
         password_hash,
         enabled,
@@ -92,7 +98,7 @@ fn accounts_that_are_not_there_or_disabled_publish_nothing() {
         quota_files,
         expected_version,
         now_ms,
-    };
+    });
     state.apply(&disable).unwrap();
     let refused = state.apply(&publish("a", 1, vec![new_event("order.a")]));
     assert_eq!(refused, Err(Rejection::AccountDisabled { name: name("a") }));
@@ -103,7 +109,7 @@ fn an_event_about_data_publishes_no_file() {
     let mut state = three_nodes();
     let id = published(&mut state, "a", 1, vec![new_event("order.a")])[0];
     claimed(&mut state, 1, 1);
-    let command = Command::PublishFile {
+    let command = Command::PublishFile(PublishFile {
         event: id,
         attempt: 1,
         node: NodeId(1),
@@ -111,6 +117,6 @@ fn an_event_about_data_publishes_no_file() {
         target_account: name("b"),
         target_path: path("x"),
         now_ms: CREATED_MS,
-    };
+    });
     assert_eq!(state.apply(&command), Err(Rejection::NoFile { event: id }));
 }

@@ -200,7 +200,7 @@ fn a_lease_that_is_renewed_for_a_shorter_time_ends_when_it_says() {
 }
 
 fn publish(event: u64, attempt: u32) -> Command {
-    Command::PublishFile {
+    Command::PublishFile(PublishFile {
         event: EventId(event),
         attempt,
         node: NodeId(1),
@@ -208,7 +208,7 @@ fn publish(event: u64, attempt: u32) -> Command {
         target_account: name("b"),
         target_path: path("in/x"),
         now_ms: CREATED_MS,
-    }
+    })
 }
 
 #[test]

@@ -213,22 +213,26 @@ fn what_a_member_has_goes_to_others_before_it_leaves() {
     assert_eq!(claimed(&mut state, 1, 5), [], "it gets no new work");
 
     // Its own copy of a new file does not count; one that stays does.
-    let Command::FileStored { account, path, sha256, protocol, remote, condition, .. } = stored("a", "y", 2, 1) else {
+    let Command::FileStored(FileStored { account, path, sha256, protocol, remote, condition, .. }) =
+        stored("a", "y", 2, 1)
+    else {
         unreachable!()
     };
-    let new = |holders: &[u64]| Command::FileStored {
-        account: account.clone(),
-        path: path.clone(),
-        blob: BlobId(2),
-        length: 1,
-        sha256,
-        holders: holders.iter().copied().map(NodeId).collect(),
-        node: NodeId(1),
-        protocol,
-        remote: remote.clone(),
-        condition,
-        started_ms: CREATED_MS,
-        now_ms: CREATED_MS,
+    let new = |holders: &[u64]| {
+        Command::FileStored(FileStored {
+            account: account.clone(),
+            path: path.clone(),
+            blob: BlobId(2),
+            length: 1,
+            sha256,
+            holders: holders.iter().copied().map(NodeId).collect(),
+            node: NodeId(1),
+            protocol,
+            remote: remote.clone(),
+            condition,
+            started_ms: CREATED_MS,
+            now_ms: CREATED_MS,
+        })
     };
     assert_eq!(state.apply(&new(&[1])), Err(Rejection::TooFewReplicas { copies: 0, needed: 1 }));
     state.apply(&new(&[1, 2])).unwrap();

@@ -30,7 +30,7 @@ fn names(state: &State, account: &str, folder: &str) -> Vec<String> {
 
 fn move_to(account: &str, from: &str, to: &str) -> Command {
     let (account, replaces) = (name(account), Replaces::FileOrFolder);
-    Command::MoveEntry { account, from: path(from), to: path(to), replaces, now_ms: CREATED_MS }
+    Command::MoveEntry(MoveEntry { account, from: path(from), to: path(to), replaces, now_ms: CREATED_MS })
 }
 
 #[test]

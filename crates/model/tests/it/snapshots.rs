@@ -114,13 +114,15 @@ fn filled_with_folders() -> State {
     let (path, owner) = ("d".to_owned(), "<me/>".to_owned());
     let lock = Lock { path, is_deep: true, is_shared: false, owner, expires_ms: CREATED_MS + 500_000 };
     let (from, to) = (crate::common::path("d"), crate::common::path("e"));
-    let copy = |to| Command::CopyEntry {
-        account: name("b"),
-        from: from.clone(),
-        to,
-        replaces: Replaces::Nothing,
-        is_shallow: false,
-        now_ms: CREATED_MS,
+    let copy = |to| {
+        Command::CopyEntry(CopyEntry {
+            account: name("b"),
+            from: from.clone(),
+            to,
+            replaces: Replaces::Nothing,
+            is_shallow: false,
+            now_ms: CREATED_MS,
+        })
     };
     let mut commands =
         vec![begin(), Command::MakeFolder { account: name("b"), path: from.clone(), now_ms: CREATED_MS }];
@@ -128,13 +130,13 @@ fn filled_with_folders() -> State {
     commands.push(copy(to));
     commands.push(copy(crate::common::path("f")));
     commands.push(Command::LockEntry { account: name("b"), token: LockToken(7), lock, now_ms: CREATED_MS });
-    commands.push(Command::ChangeProperties {
+    commands.push(Command::ChangeProperties(ChangeProperties {
         account: name("b"),
         path: "d".to_owned(),
         client_modified_ms: Some(9),
         properties: vec![("{urn:x}colour".to_owned(), Some("red".to_owned()))],
         now_ms: CREATED_MS,
-    });
+    }));
     let rows = vec![crate::activity::downloaded("b", "d/1000", 1000, CREATED_MS)];
     commands.push(Command::RecordActivity { rows, now_ms: CREATED_MS });
     commands.push(crate::ssh::put_key("b", "SHA256:x", "laptop"));

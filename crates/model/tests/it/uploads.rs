@@ -91,7 +91,7 @@ fn a_part_that_is_proposed_again_is_known_whatever_came_after_it() {
 #[test]
 fn parts_count_for_the_quota_until_they_are_the_file() {
     let mut state = three_nodes();
-    let quota = Command::PutAccount {
+    let quota = Command::PutAccount(PutAccount {
         name: name("b"),
         password_hash: None,
         enabled: None,
@@ -99,7 +99,7 @@ fn parts_count_for_the_quota_until_they_are_the_file() {
         quota_files: None,
         expected_version: None,
         now_ms: CREATED_MS,
-    };
+    });
     apply_all(&mut state, &[quota, open_upload("b", 1, "x", 20), append("b", 1, 0, 50, 20, 1)]);
     assert_eq!(state.apply(&stored("b", "y", 1, 1)), Err(Rejection::QuotaBytes { limit: 25 }));
     assert_eq!(state.apply(&open_upload("b", 2, "y", 10)), Err(Rejection::QuotaBytes { limit: 25 }));
@@ -111,7 +111,7 @@ fn parts_count_for_the_quota_until_they_are_the_file() {
 fn the_wanted_contents_and_the_condition_hold_at_the_end() {
     let mut state = three_nodes();
     let mut open = open_upload("b", 1, "x", 20);
-    if let Command::OpenUpload { sha256, condition, .. } = &mut open {
+    if let Command::OpenUpload(OpenUpload { sha256, condition, .. }) = &mut open {
         (*sha256, *condition) = (Some(Sha256([60; 32])), PutCondition::MustNotExist);
     }
     apply_all(&mut state, &[open, append("b", 1, 0, 50, 10, 1), append("b", 1, 10, 51, 10, 1)]);
@@ -197,14 +197,14 @@ fn an_upload_that_has_finished_just_now_is_known() {
 
 fn piece(id: u8, length: u64) -> Command {
     let mut open = open_upload("b", id, "piece", length);
-    if let Command::OpenUpload { condition, .. } = &mut open {
+    if let Command::OpenUpload(OpenUpload { condition, .. }) = &mut open {
         *condition = PutCondition::Never;
     }
     open
 }
 
 fn join(id: u8, pieces: &[u8]) -> Command {
-    Command::JoinUploads {
+    Command::JoinUploads(JoinUploads {
         account: name("b"),
         id: UploadId(id.into()),
         path: path("whole"),
@@ -213,7 +213,7 @@ fn join(id: u8, pieces: &[u8]) -> Command {
         condition: PutCondition::Any,
         expires_ms: CREATED_MS + 500_000,
         now_ms: CREATED_MS,
-    }
+    })
 }
 
 #[test]

@@ -12,8 +12,8 @@ use flotilla_files::{
     BlobStore, BlobStoreConfig, ByteRange, ChunkStream, FileService, FilesConfig, ReplicaError, Replicator, Seal,
 };
 use flotilla_model::{
-    AccountName, Authority, EncodedCommand, FilePath, MemberRole, Payload, Protocol, PutCondition, Release, SessionId,
-    Sha256,
+    AccountName, AdmitMember, Authority, EncodedCommand, FilePath, FileStored, MemberRole, NodeStarted, Payload,
+    Protocol, PutAccount, PutCondition, Release, SessionId, Sha256,
 };
 use tempfile::TempDir;
 use tokio::runtime::Handle;
@@ -88,7 +88,7 @@ fn admitted(node: NodeId, token: Option<Sha256>) -> Command {
         node: None,
         added_ms: LONG_AGO_MS,
     };
-    Command::AdmitMember {
+    Command::AdmitMember(AdmitMember {
         token,
         name: format!("node{node}"),
         role: MemberRole::Full,
@@ -97,11 +97,11 @@ fn admitted(node: NodeId, token: Option<Sha256>) -> Command {
         transfer_url: format!("https://node{node}:8443"),
         authority,
         now_ms: LONG_AGO_MS,
-    }
+    })
 }
 
 fn started(node: NodeId) -> Command {
-    Command::NodeStarted {
+    Command::NodeStarted(NodeStarted {
         node,
         session: SessionId(node.0),
         version: "1".to_owned(),
@@ -109,11 +109,11 @@ fn started(node: NodeId) -> Command {
         admin_url: format!("https://node{node}:8444"),
         transfer_url: format!("https://node{node}:8443"),
         now_ms: LONG_AGO_MS,
-    }
+    })
 }
 
 fn stored(blob: BlobId, digest: BlobDigest) -> Command {
-    Command::FileStored {
+    Command::FileStored(FileStored {
         account: AccountName::parse("ann").unwrap(),
         path: FilePath::parse(&blob.to_string()).unwrap(),
         blob,
@@ -126,7 +126,7 @@ fn stored(blob: BlobId, digest: BlobDigest) -> Command {
         condition: PutCondition::Any,
         started_ms: LONG_AGO_MS,
         now_ms: LONG_AGO_MS,
-    }
+    })
 }
 
 impl Scene {
@@ -150,7 +150,7 @@ impl Scene {
             created_by: "ada".to_owned(),
             now_ms: LONG_AGO_MS,
         };
-        let account = Command::PutAccount {
+        let account = Command::PutAccount(PutAccount {
             name: AccountName::parse("ann").unwrap(),
             password_hash: Some("$argon2id$".to_owned()),
             enabled: None,
@@ -158,7 +158,7 @@ impl Scene {
             quota_files: None,
             expected_version: None,
             now_ms: LONG_AGO_MS,
-        };
+        });
         let members = [admitted(HERE, None), join, admitted(OTHER, Some(token)), started(HERE), started(OTHER)];
         scene.propose(&[&[create][..], &members, &[account]].concat()).await;
         scene
@@ -295,7 +295,7 @@ fn carried(blob: BlobId, holders: Vec<NodeId>) -> Command {
     let sha256 = ring::digest::digest(&ring::digest::SHA256, bytes);
     let digest = BlobDigest { sha256: Sha256(sha256.as_ref().try_into().unwrap()), length: 3 };
     let mut file = stored(blob, digest);
-    if let Command::FileStored { holders: of_file, .. } = &mut file {
+    if let Command::FileStored(FileStored { holders: of_file, .. }) = &mut file {
         *of_file = holders;
     }
     let file = EncodedCommand::new(&file);

@@ -4,7 +4,8 @@ use flotilla_client::{LocalToken, LocalTokenError};
 use flotilla_clock::now_ms;
 use flotilla_credentials::{CredentialError, Limits, Passwords, random_bytes, random_password};
 use flotilla_model::{
-    AccountName, AdministratorRole, Authority, Command, MemberRole, NameError, NodeId, Release, parameter_names,
+    AccountName, AdministratorRole, AdmitMember, Authority, Command, MemberRole, NameError, NodeId, Release,
+    parameter_names,
 };
 use flotilla_pki::{ClusterSecret, SecretError, Store, StoreError};
 
@@ -127,7 +128,7 @@ fn first_commands(options: &InitOptions, cluster_id: u128, authority: &flotilla_
     parameters.push((parameter_names::FORMATS.to_owned(), Release::newest().to_string()));
     vec![
         Command::CreateCluster { id: cluster_id, name: options.cluster_name.clone(), parameters, now_ms },
-        Command::AdmitMember {
+        Command::AdmitMember(AdmitMember {
             token: None,
             name: options.place.name.clone(),
             role: MemberRole::Full,
@@ -141,6 +142,6 @@ fn first_commands(options: &InitOptions, cluster_id: u128, authority: &flotilla_
                 added_ms: now_ms,
             },
             now_ms,
-        },
+        }),
     ]
 }

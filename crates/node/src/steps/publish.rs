@@ -1,7 +1,7 @@
 //! The `publish` step: the file appears in another account. One command, no bytes.
 
 use flotilla_clock::now_ms;
-use flotilla_model::{AccountName, Command, Outcome, WorkItem};
+use flotilla_model::{AccountName, Command, Outcome, PublishFile, WorkItem};
 
 use super::{StepFailure, Steps};
 
@@ -13,7 +13,7 @@ impl Steps {
         folder: &str,
     ) -> Result<String, StepFailure> {
         let target_path = self.need_file(&work.event)?.path.inside(folder).map_err(StepFailure::permanent)?;
-        let command = Command::PublishFile {
+        let command = Command::PublishFile(PublishFile {
             event: work.event.id,
             attempt: work.lease.attempt,
             node: work.lease.node,
@@ -21,7 +21,7 @@ impl Steps {
             target_account: account.clone(),
             target_path: target_path.clone(),
             now_ms: now_ms(),
-        };
+        });
         let path = match self.propose(command).await? {
             Outcome::PublishedAs { path } => path,
             _ => target_path,

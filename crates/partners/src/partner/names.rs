@@ -1,6 +1,6 @@
 //! Paths of clients, and changes of names.
 
-use flotilla_model::{ActivityKind, Command, FilePath, Replaces, State};
+use flotilla_model::{ActivityKind, ChangeProperties, Command, CopyEntry, FilePath, MoveEntry, Replaces, State};
 
 use super::{Partner, Seen};
 use crate::admission::check_folder_above;
@@ -131,7 +131,8 @@ impl Partner {
         self.forget_parts(&state, to.as_str()).await?;
         self.partners.under_way.forget_failure(&self.account, to.as_str());
         let (account, now_ms) = (self.account.clone(), now_ms());
-        self.commit(Command::MoveEntry { account, from: from.clone(), to: to.clone(), replaces, now_ms }).await?;
+        self.commit(Command::MoveEntry(MoveEntry { account, from: from.clone(), to: to.clone(), replaces, now_ms }))
+            .await?;
         self.record(ActivityKind::Rename, from.as_str(), Some(to.as_str()));
         Ok(())
     }
@@ -141,20 +142,20 @@ impl Partner {
         let (account, now_ms) = (self.account.clone(), now_ms());
         let (old, new) = (from.to_string(), to.to_string());
         let replaces = Replaces::File;
-        self.commit(Command::CopyEntry { account, from, to, replaces, is_shallow: false, now_ms }).await?;
+        self.commit(Command::CopyEntry(CopyEntry { account, from, to, replaces, is_shallow: false, now_ms })).await?;
         self.record(ActivityKind::Copy, &old, Some(&new));
         Ok(())
     }
 
     /// Keeps the client's time of a file or folder.
     pub async fn set_time(&self, path: &str, modified_ms: u64) -> Result<(), Problem> {
-        let command = Command::ChangeProperties {
+        let command = Command::ChangeProperties(ChangeProperties {
             account: self.account.clone(),
             path: path.to_owned(),
             client_modified_ms: Some(modified_ms),
             properties: Vec::new(),
             now_ms: now_ms(),
-        };
+        });
         commit(&self.partners, command, Repeat::Harmless).await?;
         Ok(())
     }

@@ -1,7 +1,9 @@
 //! Uploads that broke off: the log knows them, so that the client can resume them on any node.
 
 use flotilla_files::StoredBlob;
-use flotilla_model::{BlobId, Command, FilePath, LENGTH_UNKNOWN, PutCondition, Rejection, State, UploadId};
+use flotilla_model::{
+    AppendToUpload, BlobId, Command, FilePath, LENGTH_UNKNOWN, OpenUpload, PutCondition, Rejection, State, UploadId,
+};
 
 use super::{Beginning, Partner, unfinished};
 use crate::codes;
@@ -23,7 +25,7 @@ pub(super) fn expires_ms(partners: &Partners) -> u64 {
 impl Partner {
     /// A row of the log that stands for an unfinished upload. Proposed again with the same id it changes nothing.
     pub async fn note(&self, id: UploadId, path: &FilePath) -> Result<(), Problem> {
-        let command = Command::OpenUpload {
+        let command = Command::OpenUpload(OpenUpload {
             account: self.account.clone(),
             id,
             path: path.clone(),
@@ -32,7 +34,7 @@ impl Partner {
             condition: PutCondition::Any,
             expires_ms: expires_ms(&self.partners),
             now_ms: now_ms(),
-        };
+        });
         commit(&self.partners, command, Repeat::Harmless).await?;
         Ok(())
     }
@@ -71,16 +73,18 @@ impl Partner {
         } else {
             self.make_room(path, stored.length).await;
             let (expires_ms, now_ms) = (expires_ms(&self.partners), now_ms());
-            record(partners, blob, &mut stored, |stored| Command::AppendToUpload {
-                account: self.account.clone(),
-                id,
-                offset: 0,
-                blob,
-                length: stored.length,
-                sha256: stored.sha256,
-                holders: stored.nodes.clone(),
-                expires_ms,
-                now_ms,
+            record(partners, blob, &mut stored, |stored| {
+                Command::AppendToUpload(AppendToUpload {
+                    account: self.account.clone(),
+                    id,
+                    offset: 0,
+                    blob,
+                    length: stored.length,
+                    sha256: stored.sha256,
+                    holders: stored.nodes.clone(),
+                    expires_ms,
+                    now_ms,
+                })
             })
             .await?;
         }

@@ -9,7 +9,9 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use flotilla_files::{Remains, StoredBlob, UploadRequest};
-use flotilla_model::{BlobId, Command, FilePath, LENGTH_UNKNOWN, Member, PartialUpload, State, UploadId};
+use flotilla_model::{
+    AppendToUpload, BlobId, Command, FilePath, LENGTH_UNKNOWN, Member, PartialUpload, State, UploadId,
+};
 use futures::{Stream, StreamExt};
 use tokio::time::sleep;
 
@@ -96,16 +98,18 @@ pub async fn rescue(partners: &Partners, remains: Remains) {
         };
         let mut stored = partners.files.upload(request, remains.chunks()).await?;
         let (expires_ms, now_ms) = (expires_ms(partners), now_ms());
-        let append = |stored: &StoredBlob| Command::AppendToUpload {
-            account: account.clone(),
-            id,
-            offset: 0,
-            blob,
-            length,
-            sha256: stored.sha256,
-            holders: stored.nodes.clone(),
-            expires_ms,
-            now_ms,
+        let append = |stored: &StoredBlob| {
+            Command::AppendToUpload(AppendToUpload {
+                account: account.clone(),
+                id,
+                offset: 0,
+                blob,
+                length,
+                sha256: stored.sha256,
+                holders: stored.nodes.clone(),
+                expires_ms,
+                now_ms,
+            })
         };
         record(partners, blob, &mut stored, append).await
     };

@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use flotilla_model::{
-    AccountName, Activity, ActivityKind, Authority, BlobId, Command, EncodedCommand, FeedEntry, FeedFact, FilePath,
-    MemberRole, NodeId, Origin, Protocol, PutCondition, Release, SessionId, Sha256, State, StepReport, StepResult,
-    Transfer, TransferChange, TransferState, WorkerId,
+    AccountName, Activity, ActivityKind, AdmitMember, Authority, BlobId, Command, EncodedCommand, FeedEntry, FeedFact,
+    FilePath, FileStored, MemberRole, NodeId, NodeStarted, Origin, Protocol, PutAccount, PutCondition, Release,
+    SessionId, Sha256, State, StepReport, StepResult, Transfer, TransferChange, TransferState, WorkerId,
 };
 use flotilla_tracking::Feed;
 
@@ -43,7 +43,7 @@ impl TestFeed {
         let (mut feed, now_ms) = (Self::default(), NOW_MS);
         let authority =
             Authority { fingerprint: "ca".into(), certificate_pem: "PEM".into(), node: None, added_ms: now_ms };
-        let account = Command::PutAccount {
+        let account = Command::PutAccount(PutAccount {
             name: account(),
             password_hash: Some("$argon2id$".into()),
             enabled: None,
@@ -51,11 +51,11 @@ impl TestFeed {
             quota_files: None,
             expected_version: None,
             now_ms,
-        };
+        });
         let origin = Origin { who: "admin".into(), remote: "192.0.2.1".into() };
         for command in [
             Command::CreateCluster { id: 7, name: "test".into(), parameters: vec![], now_ms },
-            Command::AdmitMember {
+            Command::AdmitMember(AdmitMember {
                 token: None,
                 name: "node1".into(),
                 role: MemberRole::Full,
@@ -64,8 +64,8 @@ impl TestFeed {
                 transfer_url: "https://node1:8443".into(),
                 authority,
                 now_ms,
-            },
-            Command::NodeStarted {
+            }),
+            Command::NodeStarted(NodeStarted {
                 node: NodeId(1),
                 session: SessionId(1),
                 version: format!("{}.0", Release::newest()),
@@ -73,7 +73,7 @@ impl TestFeed {
                 admin_url: "https://node1:8444".into(),
                 transfer_url: "https://node1:8443".into(),
                 now_ms,
-            },
+            }),
             feed.state.use_formats(Release::newest(), "test", now_ms),
             Command::Attributed {
                 origin,
@@ -94,7 +94,7 @@ impl TestFeed {
         for _ in 0..files {
             let (number, node, protocol) = (self.state.transfers.len() + 1, NodeId(1), Protocol::Sftp);
             let (path, blob) = (format!("{number}.csv"), BlobId(number as u128));
-            let stored = Command::FileStored {
+            let stored = Command::FileStored(FileStored {
                 account: account(),
                 path: FilePath::parse(&path).unwrap(),
                 blob,
@@ -107,7 +107,7 @@ impl TestFeed {
                 condition: PutCondition::Any,
                 started_ms: NOW_MS,
                 now_ms: NOW_MS,
-            };
+            });
             self.state.apply(&stored).unwrap();
             let ended = self.state.transfers.last().unwrap().1.clone();
             let open = Arc::new(Transfer { state: TransferState::InProgress, ended_ms: None, ..ended.clone() });

@@ -37,7 +37,10 @@ fn refusal(credentials: &Credentials, chain: &[CertificateDer<'_>], now: UnixTim
 mod tests {
     use std::time::Duration;
 
-    use flotilla_model::{Authority as TrustedAuthority, CertificateRecord, Command, MemberRole, SessionId, Sha256};
+    use flotilla_model::{
+        AdmitMember, Authority as TrustedAuthority, CertificateRecord, Command, MemberRole, NodeStarted, SessionId,
+        Sha256,
+    };
     use flotilla_pki::{
         Authority, AuthorityParameters, CredentialsParts, IssueParameters, KeyAlgorithm, LocalCertificate,
         RevokedSerials, TrustStore,
@@ -87,11 +90,19 @@ mod tests {
             let (name, role) = (format!("ft{node}"), MemberRole::Full);
             let (mesh_address, admin_url) = (format!("{name}:44431"), format!("https://{name}:8444"));
             let transfer_url = format!("https://{name}:8443");
-            let admit =
-                Command::AdmitMember { token, name, role, mesh_address, admin_url, transfer_url, authority, now_ms: 1 };
+            let admit = Command::AdmitMember(AdmitMember {
+                token,
+                name,
+                role,
+                mesh_address,
+                admin_url,
+                transfer_url,
+                authority,
+                now_ms: 1,
+            });
             state.apply(&admit).unwrap();
         }
-        let started = Command::NodeStarted {
+        let started = Command::NodeStarted(NodeStarted {
             node: NodeId(2),
             session: SessionId(7),
             version: "1".to_owned(),
@@ -99,7 +110,7 @@ mod tests {
             admin_url: "https://ft2:8444".to_owned(),
             transfer_url: "https://ft2:8443".to_owned(),
             now_ms: 1,
-        };
+        });
         state.apply(&started).unwrap();
         let info = local.info().unwrap();
         let record = CertificateRecord {

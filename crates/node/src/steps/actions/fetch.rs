@@ -5,7 +5,9 @@ use std::time::Duration;
 
 use flotilla_client::api::FetchStep;
 use flotilla_clock::now_ms;
-use flotilla_model::{Command, EncodedCommand, FetchedFile, Protocol, PutCondition, RemoteFate, RunChange, Sha256};
+use flotilla_model::{
+    Command, EncodedCommand, FetchedFile, FileStored, Protocol, PutCondition, RemoteFate, RunChange, Sha256,
+};
 use flotilla_remote::{RemoteFile, Session};
 use flotilla_routes::{Naming, matches_any};
 use ring::digest::{SHA256, digest};
@@ -163,7 +165,7 @@ impl Fetching<'_> {
         let path = run.spelled(&account, self.naming.path_of(name, &run.values(), 0).map_err(StepFailure::permanent)?);
         run.state().check_target(&account, &path, file.length).map_err(StepFailure::retryable)?;
         let (blob, stored) = run.store(Some(file.length), u64::MAX, session.read(file, 0..file.length)).await?;
-        let command = Command::FileStored {
+        let command = Command::FileStored(FileStored {
             account,
             path,
             blob,
@@ -176,7 +178,7 @@ impl Fetching<'_> {
             condition: PutCondition::Any,
             started_ms,
             now_ms: now_ms(),
-        };
+        });
         let (source, name, version, modified_ms) = (self.source, hash(&file.path), version_of(file), file.modified_ms);
         run.change(RunChange::Fetched { source, name, version, modified_ms, file: EncodedCommand::new(&command) }).await
     }

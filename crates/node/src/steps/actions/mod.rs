@@ -22,7 +22,9 @@ use std::time::{Duration, Instant};
 use flotilla_actors::ports::{Progress, ProposalError};
 use flotilla_client::api::{Action, PlaceStep};
 use flotilla_clock::now_ms;
-use flotilla_model::{Command, EventRecord, RunChange, State, Step, StepProgress, Subject, WorkFile, WorkItem};
+use flotilla_model::{
+    ChangeRun, Command, EventRecord, RunChange, State, Step, StepProgress, Subject, WorkFile, WorkItem,
+};
 use flotilla_routes::{Naming, Placeholders, action_of};
 
 use super::watch::StepWatch;
@@ -164,7 +166,7 @@ impl<'a> StepRun<'a> {
     /// Proposes until there is an answer, so that an election does not cost the work of the attempt.
     async fn change(&self, change: RunChange) -> Result<(), StepFailure> {
         let (event, lease, started) = (self.work.event.id, self.work.lease, Instant::now());
-        let command = Command::ChangeRun {
+        let command = Command::ChangeRun(ChangeRun {
             event,
             attempt: lease.attempt,
             node: lease.node,
@@ -172,7 +174,7 @@ impl<'a> StepRun<'a> {
             step: self.index,
             change,
             now_ms: now_ms(),
-        };
+        });
         self.progress.advanced();
         loop {
             match self.steps.log.propose(command.clone()).await {

@@ -3,6 +3,11 @@
 //! Commands are persisted and sent between versions: fields and variants are only added, at the end; a golden sample of
 //! each is kept in `tests/golden/`. Times are milliseconds since the Unix epoch, taken by the proposer.
 
+mod files;
+mod members;
+mod people;
+mod steps;
+
 use serde::{Deserialize, Serialize};
 
 use crate::account_option::AccountOption;
@@ -14,18 +19,23 @@ use crate::ids::{BlobId, EventId, NodeId, SessionId, Sha256, TransferId};
 use crate::integration::Integration;
 use crate::lane::Priority;
 use crate::lock::{Lock, LockToken};
-use crate::login::{FactorProof, FailedLogins, LoginSessionId};
-use crate::member::{Authority, MemberRole};
+use crate::login::{FailedLogins, LoginSessionId};
+use crate::member::Authority;
 use crate::names::{AccountName, FilePath, KindPattern, LaneName};
 use crate::new_event::NewEvent;
 use crate::party::{AdministratorRole, Sealed, Step};
 use crate::payload::Payload;
-use crate::route_run::RunChange;
 use crate::ssh::{SshAccessChange, SshHostKeyChange};
-use crate::transfer::Protocol;
 use crate::trust::CertificateRecord;
 use crate::upload::UploadId;
 use crate::work::WorkResult;
+
+pub use files::{AppendToUpload, ChangeProperties, CopyEntry, FileStored, JoinUploads, MoveEntry, OpenUpload};
+pub use members::{AdmitMember, NodeStarted};
+pub use people::{
+    AddAdministratorCertificate, CreateApiToken, OpenLoginSession, OpenPartnerSession, PutAccount, PutPartnerGroup,
+};
+pub use steps::{ChangeRun, PublishFile};
 
 /// The condition that an existing file must meet when a new file takes its name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -95,17 +105,7 @@ pub enum Command {
         created_by: String,
         now_ms: u64,
     },
-    /// Takes a member in, and its CA. `token` is the hash of the token's secret; the first member comes without.
-    AdmitMember {
-        token: Option<Sha256>,
-        name: String,
-        role: MemberRole,
-        mesh_address: String,
-        admin_url: String,
-        transfer_url: String,
-        authority: Authority,
-        now_ms: u64,
-    },
+    AdmitMember(AdmitMember),
     /// Takes a member out for good.
     RemoveMember {
         node: NodeId,
@@ -116,16 +116,7 @@ pub enum Command {
         node: NodeId,
         position: u32,
     },
-    /// A node's process has started: work of its earlier processes is given back.
-    NodeStarted {
-        node: NodeId,
-        session: SessionId,
-        version: String,
-        mesh_address: String,
-        admin_url: String,
-        transfer_url: String,
-        now_ms: u64,
-    },
+    NodeStarted(NodeStarted),
     /// A node's process is gone. `session` names the process that is meant; another one is not touched.
     NodeLost {
         node: NodeId,
@@ -142,16 +133,7 @@ pub enum Command {
         changed_by: String,
         now_ms: u64,
     },
-    /// Makes or changes an account. `None` keeps what was.
-    PutAccount {
-        name: AccountName,
-        password_hash: Option<String>,
-        enabled: Option<bool>,
-        quota_bytes: Option<Option<u64>>,
-        quota_files: Option<Option<u64>>,
-        expected_version: Option<u64>,
-        now_ms: u64,
-    },
+    PutAccount(PutAccount),
     /// Takes an account out; refused while it has files.
     RemoveAccount {
         name: AccountName,
@@ -172,22 +154,7 @@ pub enum Command {
         steps: Vec<Step>,
         expected_version: Option<u64>,
     },
-    /// A file's bytes are synced on `holders`: records the file and its follow-up event together.
-    /// Proposed again with the same blob it answers as before and changes nothing.
-    FileStored {
-        account: AccountName,
-        path: FilePath,
-        blob: BlobId,
-        length: u64,
-        sha256: Sha256,
-        holders: Vec<NodeId>,
-        node: NodeId,
-        protocol: Protocol,
-        remote: String,
-        condition: PutCondition,
-        started_ms: u64,
-        now_ms: u64,
-    },
+    FileStored(FileStored),
     /// Takes a file out; with `expected` only if its contents are those.
     RemoveFile {
         account: AccountName,
@@ -230,16 +197,7 @@ pub enum Command {
         step: u32,
         now_ms: u64,
     },
-    /// The `publish` step of a leased event: the file appears in `target_account` too.
-    PublishFile {
-        event: EventId,
-        attempt: u32,
-        node: NodeId,
-        session: SessionId,
-        target_account: AccountName,
-        target_path: FilePath,
-        now_ms: u64,
-    },
+    PublishFile(PublishFile),
     /// Work goes on: the leases last longer.
     RenewLeases {
         node: NodeId,
@@ -369,32 +327,11 @@ pub enum Command {
         command: EncodedCommand,
         now_ms: u64,
     },
-    /// Keeps the hash of an API token's secret.
-    CreateApiToken {
-        secret_hash: Sha256,
-        name: AccountName,
-        owner: AccountName,
-        role: AdministratorRole,
-        description: String,
-        created_by: String,
-        expires_ms: Option<u64>,
-        now_ms: u64,
-    },
+    CreateApiToken(CreateApiToken),
     RevokeApiToken {
         name: AccountName,
     },
-    /// Password and code were right: the administrator is logged in.
-    OpenLoginSession {
-        id: LoginSessionId,
-        administrator: AccountName,
-        /// The version of the administrator row against which the password was checked.
-        administrator_version: u64,
-        expires_ms: u64,
-        remote: String,
-        user_agent: String,
-        proof: Option<FactorProof>,
-        now_ms: u64,
-    },
+    OpenLoginSession(OpenLoginSession),
     EndLoginSession {
         id: LoginSessionId,
     },
@@ -456,17 +393,7 @@ pub enum Command {
         node: NodeId,
         now_ms: u64,
     },
-    /// Registers a client certificate that authenticates its holder as the administrator.
-    AddAdministratorCertificate {
-        administrator: AccountName,
-        fingerprint: Sha256,
-        subject: String,
-        description: String,
-        not_before_ms: u64,
-        not_after_ms: u64,
-        created_by: String,
-        now_ms: u64,
-    },
+    AddAdministratorCertificate(AddAdministratorCertificate),
     RemoveAdministratorCertificate {
         administrator: AccountName,
         fingerprint: Sha256,
@@ -479,31 +406,8 @@ pub enum Command {
         accounts: Vec<AccountName>,
         now_ms: u64,
     },
-    /// A file is to come in parts. Proposed again with the same id it changes nothing.
-    OpenUpload {
-        account: AccountName,
-        id: UploadId,
-        path: FilePath,
-        /// The length of the whole file.
-        length: u64,
-        sha256: Option<Sha256>,
-        condition: PutCondition,
-        expires_ms: u64,
-        now_ms: u64,
-    },
-    /// The bytes of a part, which begins at `offset` of the file, are synced on `holders`. Proposed again with the same blob
-    /// it changes nothing; of two for one offset, the second is refused.
-    AppendToUpload {
-        account: AccountName,
-        id: UploadId,
-        offset: u64,
-        blob: BlobId,
-        length: u64,
-        sha256: Sha256,
-        holders: Vec<NodeId>,
-        expires_ms: u64,
-        now_ms: u64,
-    },
+    OpenUpload(OpenUpload),
+    AppendToUpload(AppendToUpload),
     /// All parts are here: the file appears as `FileStored` within says, and the parts go. The condition is that of the upload.
     /// Its blob holds all bytes anew, or is the only part. Of two, the second answers as the first and changes nothing.
     FinishUpload {
@@ -516,17 +420,7 @@ pub enum Command {
         account: AccountName,
         id: UploadId,
     },
-    /// An account's password was right: its holder is logged in with a browser.
-    OpenPartnerSession {
-        id: LoginSessionId,
-        account: AccountName,
-        /// The version of the account row against which the password was checked.
-        account_version: u64,
-        expires_ms: u64,
-        remote: String,
-        user_agent: String,
-        now_ms: u64,
-    },
+    OpenPartnerSession(OpenPartnerSession),
     EndPartnerSession {
         id: LoginSessionId,
     },
@@ -561,33 +455,9 @@ pub enum Command {
         with_contents: bool,
         now_ms: u64,
     },
-    /// A file or folder gets another name, with all that is below it.
-    MoveEntry {
-        account: AccountName,
-        from: FilePath,
-        to: FilePath,
-        replaces: Replaces,
-        now_ms: u64,
-    },
-    CopyEntry {
-        account: AccountName,
-        from: FilePath,
-        to: FilePath,
-        replaces: Replaces,
-        /// For a folder: copy it without its contents.
-        is_shallow: bool,
-        now_ms: u64,
-    },
-    /// Sets a client's properties and modification time on a file or folder.
-    ChangeProperties {
-        account: AccountName,
-        /// Empty for the top folder.
-        path: String,
-        client_modified_ms: Option<u64>,
-        /// By name; `None` takes one away.
-        properties: Vec<(String, Option<String>)>,
-        now_ms: u64,
-    },
+    MoveEntry(MoveEntry),
+    CopyEntry(CopyEntry),
+    ChangeProperties(ChangeProperties),
     /// Locks a file or folder. Proposed again with the same token, it lasts until the new time.
     LockEntry {
         account: AccountName,
@@ -610,17 +480,7 @@ pub enum Command {
         id: UploadId,
         length: u64,
     },
-    /// Complete uploads become one, in this order, and go. Proposed again with the same id it changes nothing.
-    JoinUploads {
-        account: AccountName,
-        id: UploadId,
-        path: FilePath,
-        pieces: Vec<UploadId>,
-        sha256: Option<Sha256>,
-        condition: PutCondition,
-        expires_ms: u64,
-        now_ms: u64,
-    },
+    JoinUploads(JoinUploads),
     /// A partner's keys and second factor.
     ChangeSshAccess {
         account: AccountName,
@@ -647,15 +507,7 @@ pub enum Command {
         account: EncodedCommand,
         options: Vec<AccountOption>,
     },
-    /// Makes or changes a group of partners. `None` keeps what was; options are changed as those of an account.
-    PutPartnerGroup {
-        name: AccountName,
-        options: Vec<AccountOption>,
-        quota_bytes: Option<Option<u64>>,
-        quota_files: Option<Option<u64>>,
-        expected_version: Option<u64>,
-        now_ms: u64,
-    },
+    PutPartnerGroup(PutPartnerGroup),
     /// Refused while accounts are in it.
     RemovePartnerGroup {
         name: AccountName,
@@ -684,16 +536,7 @@ pub enum Command {
         was_right: bool,
         now_ms: u64,
     },
-    /// A step of a leased event changes files, or records how far it has come.
-    ChangeRun {
-        event: EventId,
-        attempt: u32,
-        node: NodeId,
-        session: SessionId,
-        step: u32,
-        change: RunChange,
-        now_ms: u64,
-    },
+    ChangeRun(ChangeRun),
     /// Starts a run of a schedule's route. `node` has the first go.
     FireSchedule {
         account: AccountName,
@@ -762,10 +605,11 @@ impl Command {
     /// Id and length of the new contents that the command names, if [`Command::WithContents`] may wrap it.
     pub(crate) fn named_contents(&self) -> Option<(BlobId, u64)> {
         match self {
-            Self::FileStored { blob, length, .. } | Self::AppendToUpload { blob, length, .. } => Some((*blob, *length)),
+            Self::FileStored(FileStored { blob, length, .. })
+            | Self::AppendToUpload(AppendToUpload { blob, length, .. }) => Some((*blob, *length)),
             Self::StoreFile { file, .. } | Self::FileStoredFor { file, .. } | Self::FinishUpload { file, .. } => {
                 match file.decode()? {
-                    Self::FileStored { blob, length, .. } => Some((blob, length)),
+                    Self::FileStored(FileStored { blob, length, .. }) => Some((blob, length)),
                     _ => None,
                 }
             }

@@ -1,0 +1,31 @@
+//! The fields of the larger commands about members.
+
+use serde::{Deserialize, Serialize};
+
+use crate::ids::{NodeId, SessionId, Sha256};
+use crate::member::{Authority, MemberRole};
+
+/// Takes a member in, and its CA. `token` is the hash of the token's secret; the first member comes without.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AdmitMember {
+    pub token: Option<Sha256>,
+    pub name: String,
+    pub role: MemberRole,
+    pub mesh_address: String,
+    pub admin_url: String,
+    pub transfer_url: String,
+    pub authority: Authority,
+    pub now_ms: u64,
+}
+
+/// A node's process has started: work of its earlier processes is given back.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NodeStarted {
+    pub node: NodeId,
+    pub session: SessionId,
+    pub version: String,
+    pub mesh_address: String,
+    pub admin_url: String,
+    pub transfer_url: String,
+    pub now_ms: u64,
+}

@@ -1,0 +1,85 @@
+//! The fields of the larger commands about partners and administrators.
+
+use serde::{Deserialize, Serialize};
+
+use crate::account_option::AccountOption;
+use crate::ids::Sha256;
+use crate::login::{FactorProof, LoginSessionId};
+use crate::names::AccountName;
+use crate::party::AdministratorRole;
+
+/// Makes or changes an account. `None` keeps what was.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PutAccount {
+    pub name: AccountName,
+    pub password_hash: Option<String>,
+    pub enabled: Option<bool>,
+    pub quota_bytes: Option<Option<u64>>,
+    pub quota_files: Option<Option<u64>>,
+    pub expected_version: Option<u64>,
+    pub now_ms: u64,
+}
+
+/// Makes or changes a group of partners. `None` keeps what was; options are changed as those of an account.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PutPartnerGroup {
+    pub name: AccountName,
+    pub options: Vec<AccountOption>,
+    pub quota_bytes: Option<Option<u64>>,
+    pub quota_files: Option<Option<u64>>,
+    pub expected_version: Option<u64>,
+    pub now_ms: u64,
+}
+
+/// An account's password was right: its holder is logged in with a browser.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct OpenPartnerSession {
+    pub id: LoginSessionId,
+    pub account: AccountName,
+    /// The version of the account row against which the password was checked.
+    pub account_version: u64,
+    pub expires_ms: u64,
+    pub remote: String,
+    pub user_agent: String,
+    pub now_ms: u64,
+}
+
+/// Password and code were right: the administrator is logged in.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct OpenLoginSession {
+    pub id: LoginSessionId,
+    pub administrator: AccountName,
+    /// The version of the administrator row against which the password was checked.
+    pub administrator_version: u64,
+    pub expires_ms: u64,
+    pub remote: String,
+    pub user_agent: String,
+    pub proof: Option<FactorProof>,
+    pub now_ms: u64,
+}
+
+/// Keeps the hash of an API token's secret.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CreateApiToken {
+    pub secret_hash: Sha256,
+    pub name: AccountName,
+    pub owner: AccountName,
+    pub role: AdministratorRole,
+    pub description: String,
+    pub created_by: String,
+    pub expires_ms: Option<u64>,
+    pub now_ms: u64,
+}
+
+/// Registers a client certificate that authenticates its holder as the administrator.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AddAdministratorCertificate {
+    pub administrator: AccountName,
+    pub fingerprint: Sha256,
+    pub subject: String,
+    pub description: String,
+    pub not_before_ms: u64,
+    pub not_after_ms: u64,
+    pub created_by: String,
+    pub now_ms: u64,
+}

@@ -1,0 +1,31 @@
+//! The fields of the larger commands that steps of a route propose.
+
+use serde::{Deserialize, Serialize};
+
+use crate::ids::{EventId, NodeId, SessionId};
+use crate::names::{AccountName, FilePath};
+use crate::route_run::RunChange;
+
+/// The `publish` step of a leased event: the file appears in `target_account` too.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PublishFile {
+    pub event: EventId,
+    pub attempt: u32,
+    pub node: NodeId,
+    pub session: SessionId,
+    pub target_account: AccountName,
+    pub target_path: FilePath,
+    pub now_ms: u64,
+}
+
+/// A step of a leased event changes files, or records how far it has come.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ChangeRun {
+    pub event: EventId,
+    pub attempt: u32,
+    pub node: NodeId,
+    pub session: SessionId,
+    pub step: u32,
+    pub change: RunChange,
+    pub now_ms: u64,
+}
