@@ -5,6 +5,7 @@
 //! the slot, if that is still to be done, and continues.
 
 use std::panic::AssertUnwindSafe;
+use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
@@ -84,10 +85,11 @@ async fn watch(mut working: AbortOnDropHandle<Left>, slot: Arc<Slot>, queue: Arc
 
 /// Event after event, until the worker is retired or has to be replaced.
 async fn work(slot: Arc<Slot>, incarnation: Incarnation, tools: Tools) -> Left {
+    let mut retirement = pin!(slot.retirement());
     loop {
         let (work, progress) = tokio::select! {
             biased;
-            () = slot.retirement() => return Left::Retired,
+            () = &mut retirement => return Left::Retired,
             next = tools.queue.next(&slot, incarnation, tools.clock.as_ref(), &tools.fence) => next,
         };
         let run = tools.runner.run(Arc::clone(&work), slot.worker, progress.clone());

@@ -75,7 +75,7 @@ impl Progress {
 
     /// Waits until this node may begin a step. A run that waits is not taken for hung: when others have the event, it is stopped.
     pub async fn may_begin(&self) {
-        while tokio::time::timeout(BETWEEN_STEPS / 4, self.fence.opened()).await.is_err() {
+        while self.fence.is_closed() && tokio::time::timeout(BETWEEN_STEPS / 4, self.fence.opened()).await.is_err() {
             self.advanced();
         }
     }

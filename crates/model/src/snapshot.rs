@@ -49,10 +49,10 @@ pub enum SnapshotError {
 
 fn write_row(writer: &mut dyn Write, buffer: &mut Vec<u8>, row: &impl Serialize) -> Result<(), SnapshotError> {
     buffer.clear();
-    let bytes = postcard::to_extend(row, std::mem::take(buffer)).map_err(SnapshotError::Row)?;
-    writer.write_all(&(bytes.len() as u32).to_le_bytes())?;
-    writer.write_all(&bytes)?;
-    *buffer = bytes;
+    // `to_extend` would copy the data of events byte by byte.
+    postcard::to_io(row, &mut *buffer).map_err(SnapshotError::Row)?;
+    writer.write_all(&(buffer.len() as u32).to_le_bytes())?;
+    writer.write_all(buffer)?;
     Ok(())
 }
 

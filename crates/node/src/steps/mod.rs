@@ -88,7 +88,7 @@ impl Steps {
         work: Arc<WorkItem>,
         worker: WorkerId,
         progress: Progress,
-        watch: &RunWatch,
+        watch: &RunWatch<'_>,
     ) -> WorkOutcome {
         let route = Arc::clone(&work.event.route);
         let is_held = |file: &flotilla_model::FileSubject| self.log.view().state.is_held(file.blob);
@@ -109,7 +109,7 @@ impl Steps {
             }
             let (started_ms, start) = (now_ms(), Instant::now());
             if !step.is_idempotent()
-                && let Err(end) = self.begin(&work, index).await
+                && let Err(end) = Box::pin(self.begin(&work, index)).await
             {
                 return WorkOutcome { steps: progress.ended(), end };
             }
@@ -185,21 +185,22 @@ impl Steps {
         index: u32,
         step: &Step,
         progress: &Progress,
-        seen: &StepWatch,
+        seen: &StepWatch<'_>,
     ) -> Result<String, StepFailure> {
+        // Steps that wait are boxed, or every run would allocate and copy room for the largest of them.
         if let Some(call) = step.webhook() {
-            return self.webhook(&work.event, index, &call, seen.traceparent()).await;
+            return Box::pin(self.webhook(&work.event, index, &call, seen.traceparent())).await;
         }
         match step {
             Step::Checksum => self.known_checksum(&work.event),
-            Step::ChecksumOfFile => self.checksum_of_file(&work.event, progress).await,
+            Step::ChecksumOfFile => Box::pin(self.checksum_of_file(&work.event, progress)).await,
             Step::Publish { account, folder } | Step::PublishWith { account, folder, .. } => {
-                self.publish(work, account, folder).await
+                Box::pin(self.publish(work, account, folder)).await
             }
             Step::Command { program, arguments, timeout_ms, idempotent } => {
                 let timeout = Duration::from_millis(*timeout_ms);
                 let order = command::Order { program, arguments, timeout, idempotent: *idempotent, output: None };
-                self.command(&work.event, index, &order, progress).await
+                Box::pin(self.command(&work.event, index, &order, progress)).await
             }
             Step::Log { message } => Ok(log_line::write(&work.event, message)),
             _ => unreachable!("webhooks are called above, and actions by `StepRun`"),

@@ -19,35 +19,34 @@ pub(crate) struct Watch {
 }
 
 /// A run that is looked at. One that is dropped was cut off.
-pub(super) struct RunWatch {
+pub(super) struct RunWatch<'a> {
     span: EventSpan,
-    metrics: WorkMetrics,
-    _time: WorkerTime,
+    time: WorkerTime<'a>,
 }
 
 /// The time of a worker on a run, which may be cut off.
-struct WorkerTime {
+struct WorkerTime<'a> {
     worker: WorkerId,
     started: Instant,
-    metrics: WorkMetrics,
+    metrics: &'a WorkMetrics,
 }
 
-impl Drop for WorkerTime {
+impl Drop for WorkerTime<'_> {
     fn drop(&mut self) {
         self.metrics.worked(self.worker, self.started.elapsed());
     }
 }
 
 /// A step that is looked at. One that is dropped was cut off.
-pub(super) struct StepWatch {
+pub(super) struct StepWatch<'a> {
     kind: &'static str,
     started: Instant,
-    metrics: WorkMetrics,
+    metrics: &'a WorkMetrics,
     span: Option<StepSpan>,
 }
 
 impl Watch {
-    pub(super) fn run(&self, work: &WorkItem, worker: WorkerId) -> RunWatch {
+    pub(super) fn run(&self, work: &WorkItem, worker: WorkerId) -> RunWatch<'_> {
         let event = &work.event;
         // A later run has waited for its turn and for the runs before it: that tells nothing of the queue.
         let wait = (work.lease.attempt == 1).then(|| Duration::from_millis(now_ms().saturating_sub(event.created_ms)));
@@ -64,8 +63,7 @@ impl Watch {
             attempt: work.lease.attempt,
             wait,
         });
-        let time = WorkerTime { worker, started: Instant::now(), metrics: self.metrics.clone() };
-        RunWatch { span, metrics: self.metrics.clone(), _time: time }
+        RunWatch { span, time: WorkerTime { worker, started: Instant::now(), metrics: &self.metrics } }
     }
 
     /// A file has one trace, from its upload on; so has an event from its publishing on.
@@ -78,10 +76,10 @@ impl Watch {
     }
 }
 
-impl RunWatch {
-    pub(super) fn step(&self, index: u32, kind: &'static str) -> StepWatch {
+impl RunWatch<'_> {
+    pub(super) fn step(&self, index: u32, kind: &'static str) -> StepWatch<'_> {
         let span = Some(self.span.step(index, kind));
-        StepWatch { kind, started: Instant::now(), metrics: self.metrics.clone(), span }
+        StepWatch { kind, started: Instant::now(), metrics: self.time.metrics, span }
     }
 
     pub(super) fn end(self, end: &WorkEnd) {
@@ -96,7 +94,7 @@ impl RunWatch {
     }
 }
 
-impl StepWatch {
+impl StepWatch<'_> {
     pub(super) fn traceparent(&self) -> Option<String> {
         self.span.as_ref().and_then(StepSpan::traceparent)
     }
@@ -120,7 +118,7 @@ impl StepWatch {
     }
 }
 
-impl Drop for StepWatch {
+impl Drop for StepWatch<'_> {
     fn drop(&mut self) {
         if self.span.is_some() {
             self.metrics.took(self.kind, "cut-off", self.started.elapsed());

@@ -63,7 +63,7 @@ impl<'a> StepRun<'a> {
         Self { steps, work, index, progress, files: steps.log.view().state.work_files(&work.event) }
     }
 
-    pub(super) async fn run(&self, step: &Step, seen: &StepWatch) -> Report {
+    pub(super) async fn run(&self, step: &Step, seen: &StepWatch<'_>) -> Report {
         let held = self.files.iter().find(|one| self.state().is_held(one.file.blob));
         if let Some(one) = held.filter(|_| !FOR_HELD_FILES.contains(&step.kind())) {
             let reason = format!("the virus scanner has not released {}", one.file.path);
@@ -124,7 +124,7 @@ impl<'a> StepRun<'a> {
     }
 
     /// Runs a basic step as if each file had come in by itself.
-    async fn for_each_file(&self, step: &Step, seen: &StepWatch) -> Report {
+    async fn for_each_file(&self, step: &Step, seen: &StepWatch<'_>) -> Report {
         let mut details = Vec::new();
         for (done, one) in (0..).zip(&self.files).skip(self.noted().done as usize) {
             if !step.is_idempotent() {
