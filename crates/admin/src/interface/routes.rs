@@ -1,5 +1,7 @@
 //! The table of routes. An operation gets in with its description or not at all.
 
+use std::collections::BTreeMap;
+
 use actix_web::http::Method;
 use actix_web::http::header::{ALLOW, HeaderValue};
 use actix_web::{FromRequest, Handler, HttpRequest, HttpResponse, Responder, ResponseError, Route, web};
@@ -123,23 +125,36 @@ impl Routes {
         self.operations
     }
 
-    /// Serves them.
+    /// Serves them. Each collection is a scope, so that a path is compared with the patterns of its own collection only.
     pub(crate) fn register(self, config: &mut web::ServiceConfig) {
         // A stream would begin for nobody.
         let streams: Vec<String> =
             self.operations.into_iter().filter(|one| one.is_stream).map(|one| one.path).collect();
+        let mut collections = BTreeMap::<String, Vec<actix_web::Resource>>::new();
         for Resource { path, mut routes } in self.resources {
             routes.retain(|(method, _)| *method != Method::HEAD || !streams.contains(&path));
             let methods: Vec<String> = routes.iter().map(|(method, _)| method.to_string()).collect();
             let allowed = methods.join(", ");
-            let resource = routes.into_iter().fold(web::resource(path), |resource, (_, route)| resource.route(route));
+            let (collection, rest) = split_off_collection(&path);
+            let resource = routes.into_iter().fold(web::resource(rest), |resource, (_, route)| resource.route(route));
             let other = move |request: HttpRequest| {
                 let answer = method_not_allowed(&request, &allowed);
                 async move { answer }
             };
-            config.service(resource.default_service(web::to(other)));
+            collections.entry(collection.to_owned()).or_default().push(resource.default_service(web::to(other)));
+        }
+        // A scope without a prefix would take every request.
+        config.service(collections.remove("").unwrap_or_default());
+        for (collection, resources) in collections {
+            config.service(web::scope(&collection).service(resources));
         }
     }
+}
+
+/// Splits a path behind its first segment below [`BASE_PATH`]. Other paths belong to no collection.
+fn split_off_collection(path: &str) -> (&str, &str) {
+    let name = path.strip_prefix(BASE_PATH).and_then(|rest| rest.strip_prefix('/')?.split('/').next());
+    path.split_at(name.filter(|name| !name.is_empty()).map_or(0, |name| BASE_PATH.len() + 1 + name.len()))
 }
 
 fn method_not_allowed(request: &HttpRequest, allowed: &str) -> HttpResponse {

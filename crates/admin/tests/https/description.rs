@@ -292,3 +292,14 @@ async fn people_read_pages_without_scripts_and_without_others() {
     assert_eq!(unknown.status(), 404);
     harness.stop().await;
 }
+
+#[actix_web::test]
+async fn a_path_beside_the_routes_of_a_collection_gets_the_usual_problem() {
+    let harness = Harness::start().await;
+    for path in ["/problems/", "/problemsx/wrong-state", "/problems/wrong-state/more", "/nothing"] {
+        let answer = harness.raw().get(format!("{}{BASE_PATH}{path}", harness.url())).send().await.unwrap();
+        assert_eq!(answer.status(), 404, "{path}");
+        assert_eq!(answer.headers()["content-type"], "application/problem+json", "{path}");
+    }
+    harness.stop().await;
+}
