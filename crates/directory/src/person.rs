@@ -60,7 +60,7 @@ impl<'a> Entry<'a> {
         match kind {
             DirectoryKind::ActiveDirectory => {
                 let guid = self.values("objectGUID").next()?;
-                Some(guid.iter().map(|byte| format!("{byte:02x}")).collect())
+                Some(hex::encode(guid))
             }
             DirectoryKind::Ldap => self.text("entryUUID").map(str::to_owned),
         }

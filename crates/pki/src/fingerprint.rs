@@ -33,16 +33,6 @@ impl Fingerprint {
     }
 }
 
-pub(crate) fn to_hex(bytes: &[u8]) -> String {
-    let mut text = String::with_capacity(bytes.len() * 2);
-    for byte in bytes {
-        for digit in [byte >> 4, byte & 15] {
-            text.push(char::from_digit(u32::from(digit), 16).unwrap_or('?'));
-        }
-    }
-    text
-}
-
 impl FromStr for Fingerprint {
     type Err = FingerprintError;
 
@@ -76,7 +66,7 @@ impl From<Fingerprint> for String {
 
 impl fmt::Display for Fingerprint {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str(&to_hex(&self.0))
+        formatter.write_str(&hex::encode(self.0))
     }
 }
 

@@ -170,7 +170,7 @@ mod tests {
 
     #[test]
     fn derivation_is_stable_across_versions() {
-        let hex = crate::fingerprint::to_hex(derive(&[1; 32], Purpose::MeshProof).bytes());
+        let hex = hex::encode(derive(&[1; 32], Purpose::MeshProof).bytes());
         assert_eq!(hex, GOLDEN_MESH_PROOF, "a changed derivation locks mixed versions out of each other");
     }
 

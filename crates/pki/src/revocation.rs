@@ -6,8 +6,6 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::fingerprint::to_hex;
-
 /// A serial number in lower-case hexadecimal without leading zeros. Ours are 127 random bits, so the serial alone
 /// tells certificates apart, also across authorities.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -16,7 +14,7 @@ pub struct SerialNumber(String);
 
 impl SerialNumber {
     pub(crate) fn from_bytes(bytes: &[u8]) -> Self {
-        Self::from(to_hex(bytes))
+        Self::from(hex::encode(bytes))
     }
 
     /// The hexadecimal digits.

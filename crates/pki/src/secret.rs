@@ -12,7 +12,6 @@ use arc_swap::ArcSwap;
 use ring::rand::{SecureRandom, SystemRandom};
 use zeroize::Zeroizing;
 
-use crate::fingerprint::to_hex;
 use crate::key::{Key, Purpose, derive};
 
 /// Shortest secret accepted: 256 bits.
@@ -66,7 +65,7 @@ impl ClusterSecret {
     pub fn fingerprint(&self) -> String {
         let key = self.derive(Purpose::Fingerprint);
         let digest = ring::digest::digest(&ring::digest::SHA256, key.bytes());
-        to_hex(&digest.as_ref()[..8])
+        hex::encode(&digest.as_ref()[..8])
     }
 
     pub(crate) fn bytes(&self) -> &[u8] {
@@ -194,7 +193,7 @@ mod tests {
         assert_ne!(first.fingerprint(), second.fingerprint());
         let debug = format!("{first:?}");
         assert_eq!(debug, format!("ClusterSecret({})", first.fingerprint()));
-        assert!(!debug.contains(&to_hex(&first.bytes()[..4])));
+        assert!(!debug.contains(&hex::encode(&first.bytes()[..4])));
     }
 
     #[test]

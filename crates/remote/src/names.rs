@@ -38,7 +38,7 @@ pub(crate) fn split(path: &str) -> (&str, &str) {
 /// Identifies a delivery in a form that fits into names and headers.
 pub(crate) fn tag(delivery: &Delivery) -> String {
     let parts = [delivery.id.as_bytes(), b"\0", delivery.path.as_bytes()].concat();
-    digest(&SHA256, &parts).as_ref()[..16].iter().map(|byte| format!("{byte:02x}")).collect()
+    hex::encode(&digest(&SHA256, &parts).as_ref()[..16])
 }
 
 /// Returns a path beside the final one. The final name is no part of it, so a partner's patterns do not match.

@@ -38,7 +38,7 @@ impl ServerCertVerifier for PinnedCertificates {
         _: &[u8],
         _: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        let seen: String = digest(&SHA256, certificate).as_ref().iter().map(|byte| format!("{byte:02x}")).collect();
+        let seen = hex::encode(digest(&SHA256, certificate));
         if self.fingerprints.contains(&seen) {
             return Ok(ServerCertVerified::assertion());
         }

@@ -29,8 +29,7 @@ pub(super) static ASSETS: LazyLock<Assets> = LazyLock::new(|| Assets {
 
 impl Asset {
     fn new(name: &str, media_type: &'static str, contents: &'static str) -> Self {
-        let hash = digest(&SHA256, contents.as_bytes());
-        let hash: String = hash.as_ref().iter().take(HASH_BYTES).map(|byte| format!("{byte:02x}")).collect();
+        let hash = hex::encode(&digest(&SHA256, contents.as_bytes()).as_ref()[..HASH_BYTES]);
         Self { path: format!("/console/assets/{hash}/{name}"), media_type, contents }
     }
 

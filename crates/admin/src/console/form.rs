@@ -99,7 +99,7 @@ impl Checks {
 /// A key for a form that must not do its thing twice.
 pub(super) fn draw_key() -> Result<String, ApiError> {
     let drawn = random_bytes::<16>().map_err(|error| ApiError::internal(error.to_string()))?;
-    Ok(drawn.iter().map(|byte| format!("{byte:02x}")).collect())
+    Ok(hex::encode(drawn))
 }
 
 /// The precondition of a form that creates a resource: version 0, so that an existing resource is not changed by mistake.

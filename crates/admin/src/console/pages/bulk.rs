@@ -226,5 +226,5 @@ async fn change(visitor: &Visitor, deed: Deed, part: &[u64]) -> Result<EventsCha
 pub(super) fn digest(ids: &[u64]) -> String {
     let mut context = Context::new(&SHA256);
     ids.iter().for_each(|id| context.update(&id.to_be_bytes()));
-    context.finish().as_ref().iter().map(|byte| format!("{byte:02x}")).collect()
+    hex::encode(context.finish())
 }

@@ -84,7 +84,7 @@ impl Steps {
         let mut context = hmac::Context::with_key(&hmac::Key::new(hmac::HMAC_SHA256, &plain));
         context.update(format!("{timestamp}.").as_bytes());
         context.update(body);
-        Ok(context.sign().as_ref().iter().map(|byte| format!("{byte:02x}")).collect())
+        Ok(hex::encode(context.sign()))
     }
 }
 
