@@ -14,7 +14,7 @@ use actix_web::web::Payload;
 use bytes::Bytes;
 use flotilla_files::{UploadError, UploadRequest};
 use flotilla_model::{
-    AccountName, AppendToUpload, BlobId, Command, LENGTH_UNKNOWN, PartialUpload, Rejection, State, UploadId,
+    AccountName, AppendToUpload, BlobId, Command, LENGTH_UNKNOWN, NodeId, PartialUpload, Rejection, State, UploadId,
 };
 use futures::future::LocalBoxFuture;
 use futures::{FutureExt, Stream};
@@ -123,10 +123,7 @@ impl Part {
             error => error.into(),
         })?;
         if stored.length == 0 {
-            // A body of no bytes, whose length was not announced.
-            if let Err(error) = context.files.remove(blob, &stored.nodes).await {
-                tracing::debug!(%blob, %error, "contents of no bytes are left to the sweep");
-            }
+            self.discard_empty(blob, &stored.nodes).await;
             return Ok(());
         }
         let lifetime_ms = context.parameters(&self.state).files_upload_lifetime().as_millis() as u64;
@@ -156,6 +153,13 @@ impl Part {
             }
         }
         Ok(())
+    }
+
+    /// Removes the contents of a body that had no bytes and no announced length.
+    async fn discard_empty(&self, blob: BlobId, nodes: &[NodeId]) {
+        if let Err(error) = self.context.files.remove(blob, nodes).await {
+            tracing::debug!(%blob, %error, "contents of no bytes are left to the sweep");
+        }
     }
 
     fn too_long(&self, rest: u64, size_max: u64) -> Problem {

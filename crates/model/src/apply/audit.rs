@@ -319,10 +319,8 @@ fn described(command: &Command) -> Option<Deed> {
         C::MoveMember { node, .. } => deed("member.move", format!("node {node}")),
         C::SetParameter { name, node, .. } => deed("parameter.set", of_node(name, *node)),
         C::SetParameters { changes, .. } => deed("parameter.import", format!("{} parameters", changes.len())),
-        C::PutAccount(PutAccount { name, password_hash: Some(_), .. }) => {
-            deed("account.put-with-password", name.as_str())
-        }
-        C::PutAccount(PutAccount { name, .. }) => deed("account.put", name.as_str()),
+        C::PutAccount(put) if put.password_hash.is_some() => deed("account.put-with-password", &put.name),
+        C::PutAccount(put) => deed("account.put", &put.name),
         C::PutAccountWith { account, .. } => described(&account.decode()?),
         C::PutPartnerGroup(PutPartnerGroup { name, .. }) => deed("group.put", name),
         C::RemovePartnerGroup { name, .. } => deed("group.remove", name),
@@ -330,9 +328,7 @@ fn described(command: &Command) -> Option<Deed> {
         C::RemoveIntegration { name, .. } => deed("integration.remove", name),
         C::RemoveAccount { name } => deed("account.remove", name.as_str()),
         C::PutAdministrator { name, .. } | C::PutDelegate { name, .. } => deed("administrator.put", name.as_str()),
-        C::AddAdministratorCertificate(AddAdministratorCertificate { administrator, .. }) => {
-            deed("administrator-certificate.add", administrator)
-        }
+        C::AddAdministratorCertificate(add) => deed("administrator-certificate.add", &add.administrator),
         C::RemoveAdministratorCertificate { administrator, .. } => {
             deed("administrator-certificate.remove", administrator)
         }
