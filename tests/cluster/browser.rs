@@ -58,6 +58,8 @@ fn wishes() -> Value {
     json!({
         // The certificates of a cluster are of its own CAs.
         "acceptInsecureCerts": true,
+        // On a busy machine, axe-core can need more than the default of 30 seconds for a page.
+        "timeouts": {"script": 120_000},
         "goog:chromeOptions": {"args": arguments},
         "goog:loggingPrefs": {"browser": "ALL"},
     })
