@@ -56,6 +56,9 @@ pub enum Feature {
     Ftps,
     /// Sites, schedules, further routes and steps, the quarantine, the tracking feed, object stores.
     Automation,
+    /// Limits on what an account may keep in the state, and work that is spread over several commands. No command is new, but nodes of
+    /// the former release would apply the same commands differently.
+    Limits,
 }
 
 /// A feature, the release that brought it, and its name for people.
@@ -73,6 +76,7 @@ const FEATURES: &[(Feature, Release, &str)] = &[
     (Feature::SharedFolders, Release::new(0, 7), "shared folders, and limits on sessions and bandwidth"),
     (Feature::Ftps, Release::new(0, 7), "FTPS"),
     (Feature::Automation, Release::new(0, 8), "sites, schedules, steps that change files, scanning and tracking"),
+    (Feature::Limits, Release::new(0, 9), "limits on the state of each account"),
 ];
 
 /// The form of snapshots from each release on.
