@@ -7,6 +7,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::ids::{BlobId, NodeId, Sha256, TransferId};
 
+/// The latest time that a file or folder may have: 9999-12-30 00:00 UTC. Dates of HTTP, FTP and JSON cannot express much later ones.
+pub const TIME_MAX_MS: u64 = 253_402_128_000_000;
+
 /// A file of an account.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct FileRecord {
@@ -27,7 +30,7 @@ pub struct FileRecord {
 impl FileRecord {
     /// The time that people read as the time of the file.
     pub fn modified_ms(&self) -> u64 {
-        self.client_modified_ms.unwrap_or(self.arrived_ms)
+        self.client_modified_ms.unwrap_or(self.arrived_ms).min(TIME_MAX_MS)
     }
 
     /// The file as steps work on it.

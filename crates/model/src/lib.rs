@@ -97,7 +97,7 @@ pub use event::{
     EventHeader, EventKind, EventOptions, EventRecord, EventState, EventTable, FileSubject, Lease, OfEvent, Subject,
 };
 pub use feed::{FeedEntry, FeedFact, TransferChange};
-pub use file::{BlobRecord, FileRecord, Properties, Usage};
+pub use file::{BlobRecord, FileRecord, Properties, TIME_MAX_MS, Usage};
 pub use file_tree::FileTree;
 pub use folder::{Entry, Folder, FolderRecord};
 pub use formats::{Feature, Release};

@@ -423,6 +423,11 @@ impl State {
         Ok(state)
     }
 
+    /// Reads a snapshot as a starting node would, and returns the digest of its state.
+    pub fn check_snapshot(reader: &mut dyn Read) -> Result<u64, SnapshotError> {
+        Self::decode_snapshot(reader).map(|state| state.digest())
+    }
+
     /// Each version has the tables of the one before, and further ones at the end.
     fn read_tables(
         version: u32,
