@@ -149,6 +149,7 @@ pub(crate) const EVENT_MEMORY: &str = "EventQueue.memoryBytes";
 pub(crate) const FILES_REPLICAS: &str = "Files.replicas";
 pub(crate) const FILES_REPAIR_RATE: &str = "Files.repairRate";
 pub(crate) const FILES_OPEN_UPLOADS: &str = "Files.maxOpenUploads";
+const FILES_PER_ACCOUNT: &str = "Files.maxPerAccount";
 pub(crate) const FILES_MAKE_FOLDERS: &str = "Files.makeFolders";
 pub(crate) const FILES_TEMPORARY_NAMES: &str = "Files.temporaryNames";
 pub(crate) const FILES_SIZE: &str = "Files.maxSize";
@@ -398,6 +399,13 @@ pub const CATALOGUE: &[Parameter] = &[
         "100",
         Unit::None,
         "Unfinished resumable uploads that one account may have.",
+    ),
+    integer(
+        FILES_PER_ACCOUNT,
+        (1, 100_000_000),
+        "1000000",
+        Unit::None,
+        "Files that an account without a quota of files may have. Every node keeps all names in memory.",
     ),
     integer(FILES_SIZE, (1, PIB), "1099511627776", Unit::Bytes, "The largest file that an upload may have."),
     integer(

@@ -141,7 +141,7 @@ fn code_of(rejection: &Rejection) -> Code {
         | R::NoSuchApiToken { .. }
         | R::NoSuchTransfer { .. }
         | R::NoSuchEvent { .. } => Code::NotFound,
-        R::AccountNotEmpty { .. } | R::AccountHasEvents { .. } => Code::AccountInUse,
+        R::AccountNotEmpty { .. } | R::AccountHasEvents { .. } | R::AccountHasQuarantine { .. } => Code::AccountInUse,
         R::WouldLoseQuorum { .. } => Code::QuorumAtStake,
         R::OnlyHolder { .. } => Code::OnlyHolder,
         R::NoSuchAuthority { .. } | R::NoRotation { .. } | R::NoSuchAcmeCertificate { .. } => Code::NotFound,
@@ -152,8 +152,12 @@ fn code_of(rejection: &Rejection) -> Code {
         R::RequestRepeated => Code::WrongState,
         R::RequestKeyReused => Code::IdempotencyKeyReused,
         R::LastMember | R::LastAdministrator => Code::LastOfItsKind,
-        R::WrongEventState { .. } | R::ContentsGone { .. } | R::NoRoute { .. } => Code::WrongState,
-        R::NoCluster | R::QueueFull { .. } | R::QueueBytesFull { .. } | R::TooFewReplicas { .. } => Code::Unavailable,
+        R::WrongEventState { .. } | R::ContentsGone { .. } | R::NoRoute { .. } | R::FormerAccount { .. } => {
+            Code::WrongState
+        }
+        R::NoCluster | R::QueueFull { .. } | R::QueueBytesFull { .. } | R::TooFewReplicas { .. } | R::BacklogFull => {
+            Code::Unavailable
+        }
         _ => Code::InvalidValue,
     }
 }

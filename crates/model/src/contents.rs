@@ -49,13 +49,13 @@ impl Contents {
 
     /// A further file, event or upload names the content.
     pub(crate) fn refer_to(&mut self, id: BlobId) {
-        self.rows.update(&id, |row| row.references += 1);
+        self.rows.update(&id, |row| row.references = row.references.saturating_add(1));
     }
 
     /// One of them is gone. The row goes with the last.
     pub(crate) fn release(&mut self, id: BlobId) {
         let left = self.rows.update(&id, |row| {
-            row.references -= 1;
+            row.references = row.references.saturating_sub(1);
             row.references
         });
         if left == Some(0)
@@ -246,6 +246,7 @@ impl State {
 
     /// Contents that no other member holds, whether it runs or not.
     pub(crate) fn contents_held_by_none_but(&self, node: NodeId) -> u64 {
-        self.blobs.count(|holders| holders == [node])
+        let is_other = |holder: &NodeId| *holder != node && self.members.contains(holder);
+        self.blobs.count(|holders| holders.contains(&node) && !holders.iter().any(is_other))
     }
 }

@@ -79,8 +79,9 @@ impl State {
 
     /// An account that is made anew under the name must not be told of events of the former one.
     pub(crate) fn forget_keys_of(&mut self, account: &AccountName) {
-        let own: Vec<_> = self.idempotency_keys.iter().filter(|((owner, _), _)| owner == account).collect();
-        let own: Vec<_> = own.into_iter().map(|(key, row)| (key.clone(), row.event)).collect();
+        let own = self.idempotency_keys.range((account.clone(), EventKey::lowest())..);
+        let own: Vec<_> =
+            own.take_while(|((owner, _), _)| owner == account).map(|(key, row)| (key.clone(), row.event)).collect();
         for (key, event) in own {
             self.idempotency_keys.remove(&key);
             self.keys_by_age.remove(&event);

@@ -43,12 +43,16 @@ impl FileRecord {
 /// equivalent, and only the former is stored.
 pub type Properties = Option<Arc<BTreeMap<String, String>>>;
 
+pub(crate) fn property_bytes(properties: &Properties) -> u64 {
+    properties.iter().flat_map(|all| all.iter()).map(|(name, value)| (name.len() + value.len()) as u64).sum()
+}
+
 /// Contents, and who holds a whole, synced copy of them.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct BlobRecord {
     pub length: u64,
     pub sha256: Sha256,
-    /// Nodes with a copy, in ascending order.
+    /// Nodes with a copy, in ascending order. A removed member stays among them until the backlog is worked off.
     pub holders: Vec<NodeId>,
     /// Files, unended events and uploads in parts that name it. At 0 the row goes and the nodes sweep the bytes.
     pub references: u32,

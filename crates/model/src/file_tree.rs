@@ -8,7 +8,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use crate::file::{FileRecord, Usage};
-use crate::folder::{Entry, Folder, FolderRecord, Keeping};
+use crate::folder::{Entry, Extent, Folder, FolderRecord, Keeping, Walk};
 use crate::ids::{BlobId, Sha256, TransferId};
 use crate::names::{AccountName, FilePath};
 use crate::ordered_map::OrderedMap;
@@ -92,7 +92,7 @@ impl FileTree {
     /// All files, by account and folder.
     pub fn iter(&self) -> impl Iterator<Item = (&AccountName, FilePath, &FileRecord)> {
         self.tops().flat_map(|(account, top)| {
-            top.files(None).map(move |(path, file)| (account, FilePath::unchecked(path), &**file))
+            Walk::of(top).files().map(move |(path, file)| (account, FilePath::unchecked(path), file))
         })
     }
 
@@ -129,20 +129,19 @@ impl FileTree {
         answer
     }
 
-    /// Puts a folder of which nothing is known yet but the folders above it. No times change.
-    pub(crate) fn put_folder(&mut self, account: &AccountName, path: &str, folder: Folder) {
-        self.change(account, |top| {
-            if path.is_empty() {
-                *top = folder;
-            } else {
-                top.put_below(path, folder);
-            }
-        });
+    /// Adds an account's tree to the digest without keeping it.
+    pub(crate) fn count_in(&mut self, account: &AccountName, top: &Folder) {
+        self.digest = self.digest.wrapping_add(top.digest_as(account.as_str()));
     }
 
-    /// Another account of this name begins without folders. There are no files any more.
-    pub(crate) fn forget(&mut self, account: &AccountName) {
-        self.change(account, |top| *top = Folder::default());
+    /// Gives an account a whole tree in place of the one that it has.
+    pub(crate) fn put_top(&mut self, account: &AccountName, folder: Folder) {
+        self.change(account, |top| *top = folder);
+    }
+
+    /// Whether no path has more names than this.
+    pub(crate) fn is_within_depth(&self, names: u32) -> bool {
+        self.tops().all(|(_, top)| top.fits(Extent { bytes: u32::MAX, names }))
     }
 
     pub(crate) fn is_summed_up(&self) -> bool {
@@ -214,11 +213,11 @@ impl State {
         let tops = self.files.tops().filter(move |(own, _)| account.is_none_or(|account| account == *own));
         let tops = tops.map(move |(own, top)| match owner.as_ref().map(|owner| own.cmp(owner)) {
             Some(std::cmp::Ordering::Less) => (own, None),
-            Some(std::cmp::Ordering::Equal) => (own, Some(top.files(path.as_ref().map(FilePath::as_str)))),
-            _ => (own, Some(top.files(None))),
+            Some(std::cmp::Ordering::Equal) => (own, Some(Walk::after(top, path.as_ref().map(FilePath::as_str)))),
+            _ => (own, Some(Walk::of(top))),
         });
         tops.flat_map(|(own, files)| {
-            files.into_iter().flatten().map(move |(path, file)| (own, FilePath::unchecked(path), &**file))
+            files.into_iter().flat_map(Walk::files).map(move |(path, file)| (own, FilePath::unchecked(path), file))
         })
     }
 

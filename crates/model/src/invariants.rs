@@ -1,9 +1,13 @@
 //! Invariants that hold between any two commands. Checked after every command in tests and in the simulation.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
+use crate::apply::Job;
 use crate::event::{EventRecord, EventState};
+use crate::file::TIME_MAX_MS;
+use crate::folder::{Entry, Walk};
 use crate::ids::BlobId;
+use crate::names::FilePath;
 use crate::party::AdministratorRole;
 use crate::queue::Queue;
 use crate::recount::Change;
@@ -30,7 +34,57 @@ impl State {
         self.check_access()?;
         self.check_uploads()?;
         self.check_runs()?;
+        self.check_owners()?;
         self.check_transfers()
+    }
+
+    /// Checks what holds only if the cluster has had the formats of release 0.9 from its beginning. For tests.
+    pub fn check_limits(&self) -> Result<(), Violation> {
+        for (account, top) in self.files.tops() {
+            let mut walk = Walk::of(top);
+            while let Some(entry) = walk.next() {
+                let path = walk.path();
+                ensure(FilePath::parse(path).is_ok(), || format!("{account} has the invalid path {path}"))?;
+                ensure(walk.depth() <= self.limits.path_names as usize, || format!("{path} is too deep"))?;
+                let time_ms = match entry {
+                    Entry::File(file) => file.client_modified_ms.unwrap_or_default(),
+                    Entry::Folder(folder) => folder.record().modified_ms,
+                };
+                ensure(time_ms <= TIME_MAX_MS, || format!("{path} has the time {time_ms}"))?;
+            }
+        }
+        for (blob, row) in self.quarantine.iter() {
+            let account = self.accounts.get(&row.original.account);
+            ensure(account.is_some_and(|account| account.created_ms <= row.since_ms), || {
+                format!("{blob} is in the quarantine of a removed account")
+            })?;
+        }
+        for (event, run) in self.runs.iter() {
+            let distinct: BTreeSet<_> = run.selected.iter().collect();
+            ensure(distinct.len() == run.selected.len(), || format!("run {event} has selected a file twice"))?;
+            let bytes: usize = run.selected.iter().map(|(path, _)| path.as_str().len()).sum();
+            ensure(bytes <= self.limits.run_path_bytes, || format!("the paths of run {event} have {bytes} bytes"))?;
+        }
+        let owners_fit = self.locks.values().all(|lock| lock.owner.len() <= self.limits.lock_owner_bytes);
+        ensure(owners_fit, || "the owner of a lock is too long".to_owned())
+    }
+
+    /// Rows of an account end with it.
+    fn check_owners(&self) -> Result<(), Violation> {
+        let owners = (self.locks.iter().map(|((owner, _), _)| ("lock", owner)))
+            .chain(self.routes.iter().map(|(owner, _)| ("route", owner)))
+            .chain(self.kind_routes.iter().map(|((owner, _), _)| ("route", owner)))
+            .chain(self.idempotency_keys.iter().map(|((owner, _), _)| ("key", owner)));
+        for (row, owner) in owners {
+            ensure(self.accounts.contains(owner), || format!("a {row} belongs to {owner}, which is no account"))?;
+        }
+        for group in self.partner_groups.values() {
+            for shared in self.options_of_group(group).own_shared_folders() {
+                let entry = self.files.top(&shared.owner).and_then(|top| top.entry(shared.folder.as_str()));
+                ensure(entry.and_then(Entry::folder).is_some(), || format!("shared {} is no folder", shared.folder))?;
+            }
+        }
+        ensure(self.locks.are_indexed(), || "locks are not indexed".to_owned())
     }
 
     fn check_digests(&self) -> Result<(), Violation> {
@@ -92,7 +146,8 @@ impl State {
             quarantine,
             feed,
             feed_readers,
-            objects
+            objects,
+            jobs
         );
         let passes = self.queue.lines.passes();
         ensure(passes.digest() == passes.recomputed_digest(), || {
@@ -187,13 +242,19 @@ impl State {
 
     fn check_contents(&self) -> Result<(), Violation> {
         let mut references: BTreeMap<BlobId, i64> = BTreeMap::new();
-        for (account, path, file) in self.files.iter() {
-            *references.entry(file.blob).or_default() += 1;
-            ensure(self.accounts.contains(account), || format!("{path} belongs to no account"))?;
+        for (account, top) in self.files.tops() {
+            ensure(self.accounts.contains(account), || format!("{account} has files and is no account"))?;
+            for file in Walk::of(top).filter_map(Entry::file) {
+                *references.entry(file.blob).or_default() += 1;
+                let row = self.blobs.get(&file.blob).map(|row| (row.length, row.sha256));
+                ensure(row == Some((file.length, file.sha256)), || format!("a file lacks its contents {}", file.blob))?;
+            }
         }
+        let uncounted: usize = self.recounts.values().map(|row| row.blobs().count()).sum();
+        ensure(uncounted as u64 == self.uncounted, || "the backlog of references is miscounted".to_owned())?;
         for row in self.recounts.values() {
-            for blob in &row.blobs {
-                let count = references.entry(*blob).or_default();
+            for blob in row.blobs() {
+                let count = references.entry(blob).or_default();
                 *count = if row.change == Change::Added { *count - 1 } else { *count + 1 };
             }
         }
@@ -218,10 +279,15 @@ impl State {
         ensure(!is_flat || self.files.flat_digest() == self.files.recomputed_flat_digest(), || {
             "the digest of the files' flat table is wrong".to_owned()
         })?;
+        let drops_holders = self.jobs.values().any(|job| matches!(job, Job::DropHolders { .. }));
         for (id, blob) in self.blobs.iter() {
+            let is_kept = self.objects.contains(id) || blob.holders.iter().any(|node| self.members.contains(node));
+            ensure(is_kept, || format!("no member and no object store has {id}"))?;
             ensure(blob.holders.is_sorted_by(|a, b| a < b), || format!("holders of {id} are not in order"))?;
             for node in &blob.holders {
-                ensure(self.members.contains(node), || format!("{id} is held by {node}, which is no member"))?;
+                ensure(self.members.contains(node) || drops_holders, || {
+                    format!("{id} is held by {node}, which is no member")
+                })?;
             }
         }
         Ok(())

@@ -6,7 +6,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `command`, `outcome`, `apply` | commands, their answers, and what they do |
-//! | `state`, `table`, `ordered_map`, `shared`, `snapshot`, `formats`, `invariants` | the state, its bytes and its rules |
+//! | `state`, `table`, `ordered_map`, `shared`, `snapshot`, `formats`, `limits`, `invariants` | the state, its bytes and its rules |
 //! | `member`, `trust`, `acme`, `former_cluster` | members and their certificates |
 //! | `party`, `account_option`, `ssh`, `partner_session`, `integration` | accounts, routes, parameters, and the company's systems |
 //! | `login`, `access`, `request` | logins and requests of administrators |
@@ -40,6 +40,7 @@ mod integration;
 mod invariants;
 mod journal;
 mod lane;
+mod limits;
 mod lock;
 mod login;
 mod member;
@@ -107,7 +108,8 @@ pub use integration::{DirectoryPerson, DirectoryRefusals, Integration};
 pub use invariants::Violation;
 pub use journal::{EventEnd, Journal, JournalEntry, JournalHeader};
 pub use lane::{Lane, LaneCounts, LaneTotals, Priority};
-pub use lock::{Lock, LockToken};
+pub use limits::Limits;
+pub use lock::{Lock, LockToken, Locks};
 pub use login::{FactorProof, FailedLogins, LoginFailures, LoginSession, LoginSessionId, SecondFactor};
 pub use member::{Authority, Cluster, JoinToken, Leaving, Member, MemberRole};
 pub use names::{AccountName, EventKey, FilePath, KindName, KindPattern, LaneName, NameError, PathError};

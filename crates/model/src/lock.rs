@@ -2,14 +2,14 @@
 
 use std::borrow::Cow;
 use std::fmt;
+use std::ops::Deref;
 
 use serde::{Deserialize, Serialize};
 
 use crate::names::AccountName;
+use crate::ordered_map::OrderedSet;
 use crate::state::State;
-
-/// Locks that an account may have at a time.
-pub(crate) const LOCKS_MAX: usize = 1000;
+use crate::table::Table;
 
 /// By what the holder names the lock. It is shown as a short address: clients put it into headers beside long tags.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -58,6 +58,58 @@ impl Lock {
     /// Whether the two cannot be at the same time.
     pub(crate) fn excludes(&self, other: &Self) -> bool {
         !(self.is_shared && other.is_shared) && (self.covers(&other.path) || other.covers(&self.path))
+    }
+}
+
+/// All locks. They are read as a table.
+#[derive(Clone, Default)]
+pub struct Locks {
+    rows: Table<(AccountName, LockToken), Lock>,
+    /// Every removed file ends its locks, and one step can remove thousands of files.
+    by_path: OrderedSet<(AccountName, String, LockToken)>,
+}
+
+impl Locks {
+    pub(crate) fn insert(&mut self, key: (AccountName, LockToken), lock: Lock) {
+        self.remove(&key);
+        self.by_path.insert((key.0.clone(), lock.path.clone(), key.1));
+        self.rows.insert(key, lock);
+    }
+
+    pub(crate) fn remove(&mut self, key: &(AccountName, LockToken)) -> Option<std::sync::Arc<Lock>> {
+        let lock = self.rows.remove(key)?;
+        self.by_path.remove(&(key.0.clone(), lock.path.clone(), key.1));
+        Some(lock)
+    }
+
+    /// The locks on a path and on all below it.
+    pub(crate) fn within(&self, account: &AccountName, path: &str) -> Vec<LockToken> {
+        if self.rows.is_empty() {
+            return Vec::new();
+        }
+        let rows = self.by_path.range((account.clone(), path.to_owned(), LockToken(0))..);
+        let similar = rows.take_while(|(owner, locked, _)| owner == account && locked.starts_with(path));
+        similar.filter(|(_, locked, _)| is_within(locked, path)).map(|(.., token)| *token).collect()
+    }
+
+    pub(crate) fn are_indexed(&self) -> bool {
+        self.by_path == Self::from(self.rows.clone()).by_path
+    }
+}
+
+impl From<Table<(AccountName, LockToken), Lock>> for Locks {
+    fn from(rows: Table<(AccountName, LockToken), Lock>) -> Self {
+        let by_path =
+            rows.iter().map(|((account, token), lock)| (account.clone(), lock.path.clone(), *token)).collect();
+        Self { rows, by_path }
+    }
+}
+
+impl Deref for Locks {
+    type Target = Table<(AccountName, LockToken), Lock>;
+
+    fn deref(&self) -> &Self::Target {
+        &self.rows
     }
 }
 

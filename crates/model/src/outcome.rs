@@ -303,6 +303,30 @@ pub enum Rejection {
     IntegrationInUse { name: AccountName, by: String },
     #[error("there is no scanner {name}: add it under integrations first")]
     NoSuchScanner { name: AccountName },
+    #[error("a path would be longer than {limit} bytes: use shorter names, or a folder nearer to the top")]
+    PathTooLong { limit: u64 },
+    #[error("a path would be more than {limit} names deep: use a folder nearer to the top")]
+    PathTooDeep { limit: u64 },
+    #[error(
+        "the account would have more than {limit} files: delete some, or have Files.maxPerAccount or its quota of files raised"
+    )]
+    TooManyAccountFiles { limit: u64 },
+    #[error("the properties of all files and folders of the account would be longer than {limit} bytes together")]
+    TooManyProperties { limit: u64 },
+    #[error("the owner of a lock has at most {limit} bytes")]
+    LockOwnerTooLong { limit: u64 },
+    #[error("the time lies after the year 9999: check its unit")]
+    TimeTooLate,
+    #[error("the cluster is still working off earlier changes of many files: try again later")]
+    BacklogFull,
+    #[error("account {name:?} has files in the quarantine: release or delete them first")]
+    AccountHasQuarantine { name: AccountName },
+    #[error("this belongs to a removed account {name:?}, not to the present account of that name")]
+    FormerAccount { name: AccountName },
+    #[error(
+        "the paths of a run have at most {names} names and {bytes} bytes together: use fewer files or shorter paths"
+    )]
+    RunPathsTooLong { names: u64, bytes: u64 },
 }
 
 fn how_to_finish(older: &[String]) -> String {
@@ -315,6 +339,9 @@ fn how_to_finish(older: &[String]) -> String {
 impl Rejection {
     /// Whether the same command may succeed later without anybody changing it.
     pub fn is_temporary(&self) -> bool {
-        matches!(self, Self::QueueFull { .. } | Self::QueueBytesFull { .. } | Self::TooFewReplicas { .. })
+        matches!(
+            self,
+            Self::QueueFull { .. } | Self::QueueBytesFull { .. } | Self::TooFewReplicas { .. } | Self::BacklogFull
+        )
     }
 }

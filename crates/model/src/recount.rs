@@ -1,21 +1,30 @@
 //! References to contents that are counted later.
 //!
 //! A folder is copied or removed by one command, whatever it contains. Counting the references of its files would take a second for some hundred
-//! thousand. So the files' contents are noted, and each further command counts some of them. Until all are counted, whatever lets go of a content
+//! thousand. So the folder joins a queue, and each further command counts some of its files. Until all are counted, whatever lets go of a content
 //! waits behind them: the last reference could seem to be gone while a copy is not counted yet.
+
+use std::hash::{Hash, Hasher};
+use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use crate::folder::{Dismantling, Entry, Folder, Walk};
 use crate::ids::BlobId;
+use crate::outcome::Rejection;
 use crate::state::State;
 
-/// Entries of one row: half a millisecond's work.
-const BLOBS_MAX: usize = 256;
+/// Contents in the list of one row.
+const LISTED_MAX: usize = 256;
 
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+/// A row has either a list or a bulk.
+#[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct Recount {
     pub(crate) change: Change,
-    pub(crate) blobs: Vec<BlobId>,
+    listed: Vec<BlobId>,
+    /// Snapshots have these in a table of their own, which release 0.8 lacks.
+    #[serde(skip)]
+    pub(crate) bulk: Option<Bulk>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -24,41 +33,167 @@ pub(crate) enum Change {
     Removed,
 }
 
+/// Many contents, cheap to clone. Both forms yield the same sequence: a snapshot turns a tree into a list.
+#[derive(Clone)]
+pub(crate) struct Bulk {
+    left: u64,
+    /// Folders of the tree. Freeing them is work too.
+    pub(crate) folders: u64,
+    source: Source,
+}
+
+#[derive(Clone)]
+enum Source {
+    Tree(Dismantling),
+    List(Arc<[BlobId]>),
+}
+
+impl Bulk {
+    pub(crate) fn listed(blobs: Vec<BlobId>, folders: u64) -> Self {
+        Self { left: blobs.len() as u64, folders, source: Source::List(blobs.into()) }
+    }
+
+    fn of(folder: &Folder) -> Self {
+        let usage = folder.usage();
+        Self { left: usage.files, folders: usage.folders, source: Source::Tree(Dismantling::of(folder)) }
+    }
+}
+
+impl Iterator for Bulk {
+    type Item = BlobId;
+
+    fn next(&mut self) -> Option<BlobId> {
+        self.left = self.left.checked_sub(1)?;
+        match &mut self.source {
+            Source::Tree(tree) => tree.next(),
+            Source::List(blobs) => Some(blobs[blobs.len() - 1 - self.left as usize]),
+        }
+    }
+}
+
+/// A row without a bulk has the hash that it has in release 0.8.
+impl Hash for Recount {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        (self.change, &self.listed).hash(state);
+        if let Some(bulk) = &self.bulk {
+            (bulk.left, bulk.folders).hash(state);
+        }
+    }
+}
+
+impl Recount {
+    pub(crate) fn len(&self) -> u64 {
+        self.listed.len() as u64 + self.bulk.as_ref().map_or(0, |bulk| bulk.left)
+    }
+
+    pub(crate) fn blobs(&self) -> impl Iterator<Item = BlobId> {
+        self.listed.iter().copied().chain(self.bulk.clone().into_iter().flatten())
+    }
+
+    fn take(&mut self, most: usize) -> Vec<BlobId> {
+        match &mut self.bulk {
+            Some(bulk) => bulk.take(most).collect(),
+            None => self.listed.drain(..most.min(self.listed.len())).collect(),
+        }
+    }
+}
+
 impl State {
     /// A file, event or upload does not need the content any more.
     pub(crate) fn release_content(&mut self, blob: BlobId) {
         if self.recounts.is_empty() {
             self.blobs.release(blob);
         } else {
-            self.count_later(Change::Removed, [blob]);
+            self.list_for_later(Change::Removed, [blob]);
         }
     }
 
-    pub(crate) fn count_later(&mut self, change: Change, blobs: impl IntoIterator<Item = BlobId>) {
-        let mut blobs = blobs.into_iter().peekable();
+    /// The same for any number of contents.
+    pub(crate) fn release_contents(&mut self, blobs: Vec<BlobId>) {
+        if blobs.len() > self.limits.counted_at_once && self.has_limits() {
+            self.queue_bulk(Change::Removed, Bulk::listed(blobs, 0));
+        } else {
+            blobs.into_iter().for_each(|blob| self.release_content(blob));
+        }
+    }
+
+    /// Counts the references of a folder that was copied or removed, now or later.
+    pub(crate) fn count_folder(&mut self, change: Change, folder: &Folder) {
+        let blobs =
+            || Walk::of(folder).filter_map(Entry::file).take(folder.usage().files as usize).map(|file| file.blob);
+        if !self.has_limits() {
+            self.list_for_later(change, blobs());
+        } else if self.is_large(folder) {
+            self.queue_bulk(change, Bulk::of(folder));
+        } else if change == Change::Added {
+            blobs().for_each(|blob| self.blobs.refer_to(blob));
+        } else {
+            blobs().for_each(|blob| self.release_content(blob));
+        }
+    }
+
+    /// A partner can copy and delete a large folder much faster than its references are counted.
+    pub(crate) fn check_backlog(&self, copied: &Folder) -> Result<(), Rejection> {
+        let must_wait = self.uncounted > self.limits.uncounted_references && self.is_large(copied) && self.has_limits();
+        if must_wait { Err(Rejection::BacklogFull) } else { Ok(()) }
+    }
+
+    fn is_large(&self, folder: &Folder) -> bool {
+        folder.usage().files > self.limits.counted_at_once as u64
+    }
+
+    fn queue_bulk(&mut self, change: Change, bulk: Bulk) {
+        self.uncounted += bulk.left;
+        let last = self.recounts.last().map_or(0, |(number, _)| *number);
+        self.recounts.insert(last + 1, Recount { change, listed: Vec::new(), bulk: Some(bulk) });
+    }
+
+    fn list_for_later(&mut self, change: Change, blobs: impl IntoIterator<Item = BlobId>) {
+        let mut count = 0;
+        let mut blobs = blobs.into_iter().inspect(|_| count += 1).peekable();
         let (mut last, row) = self.recounts.last().map_or((0, None), |(number, row)| (*number, Some(row)));
-        if let Some(room) = row.filter(|row| row.change == change).map(|row| BLOBS_MAX.saturating_sub(row.blobs.len()))
-        {
-            let further: Vec<_> = blobs.by_ref().take(room).collect();
-            self.recounts.update(&last, |row| row.blobs.extend(further));
+        if let Some(row) = row.filter(|row| row.change == change && row.bulk.is_none()) {
+            let further: Vec<_> = blobs.by_ref().take(LISTED_MAX.saturating_sub(row.listed.len())).collect();
+            self.recounts.update(&last, |row| row.listed.extend(further));
         }
         while blobs.peek().is_some() {
             last += 1;
-            self.recounts.insert(last, Recount { change, blobs: blobs.by_ref().take(BLOBS_MAX).collect() });
+            let listed = blobs.by_ref().take(LISTED_MAX).collect();
+            self.recounts.insert(last, Recount { change, listed, bulk: None });
+        }
+        self.uncounted += count;
+    }
+
+    /// Counts the oldest references, `most` at most.
+    pub(crate) fn recount(&mut self, mut most: usize) {
+        while let Some((_, row)) = self.recounts.first().filter(|_| most > 0) {
+            let folders = row.bulk.as_ref().map_or(0, |bulk| bulk.folders as usize);
+            most = (most - self.recount_first_row(most)).saturating_sub(folders);
         }
     }
 
-    /// Counts what the oldest rows note.
-    pub(crate) fn recount(&mut self, rows_max: usize) {
-        for _ in 0..rows_max {
-            let Some(number) = self.recounts.first().map(|(number, _)| *number) else { return };
-            let Some(row) = self.recounts.remove(&number) else { return };
-            for blob in &row.blobs {
-                match row.change {
-                    Change::Added => self.blobs.refer_to(*blob),
-                    Change::Removed => self.blobs.release(*blob),
-                }
+    /// Counts whole rows, as release 0.8 does.
+    pub(crate) fn recount_rows(&mut self, rows: usize) {
+        for _ in 0..rows.min(self.recounts.len()) {
+            self.recount_first_row(usize::MAX);
+        }
+    }
+
+    /// Returns how many references it has counted.
+    fn recount_first_row(&mut self, most: usize) -> usize {
+        let Some(number) = self.recounts.first().map(|(number, _)| *number) else { return 0 };
+        let taken = self.recounts.update(&number, |row| (row.change, row.take(most), row.len()));
+        let Some((change, blobs, left)) = taken else { return 0 };
+        if left == 0 {
+            self.recounts.remove(&number);
+        }
+        self.uncounted -= blobs.len() as u64;
+        for blob in &blobs {
+            match change {
+                Change::Added => self.blobs.refer_to(*blob),
+                Change::Removed => self.blobs.release(*blob),
             }
         }
+        blobs.len()
     }
 }

@@ -131,11 +131,16 @@ impl State {
 
     /// Files of the account that unfinished runs work on. No other run selects them: they may have been delivered.
     pub fn reserved_files(&self, account: &AccountName) -> std::collections::BTreeSet<(FilePath, BlobId)> {
-        let files = self.run_files.values().flatten().filter(|one| one.account == *account);
-        let runs =
-            self.runs.iter().filter(|(id, _)| self.events.get(id).is_some_and(|event| event.account == *account));
-        let selected = runs.flat_map(|(_, run)| run.selected.iter().cloned());
-        files.map(|one| (one.file.path.clone(), one.file.blob)).chain(selected).collect()
+        self.reservations(account).map(|(path, blob)| (path.clone(), blob)).collect()
+    }
+
+    /// The same without copies; a file can come twice.
+    pub(crate) fn reservations<'a>(&'a self, account: &'a AccountName) -> impl Iterator<Item = (&'a FilePath, BlobId)> {
+        let files = self.run_files.values().flatten().filter(move |one| one.account == *account);
+        let is_own = move |id| self.events.get(id).is_some_and(|event| event.account == *account);
+        let runs = self.runs.iter().filter(move |(id, run)| !run.selected.is_empty() && is_own(id));
+        let selected = runs.flat_map(|(_, run)| run.selected.iter().map(|(path, blob)| (path, *blob)));
+        files.map(|one| (&one.file.path, one.file.blob)).chain(selected)
     }
 
     /// Files that were fetched from a remote folder, by the hashes of their names.

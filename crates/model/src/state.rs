@@ -6,7 +6,7 @@ use crate::access::{AdministratorCertificate, ApiToken, Delegation};
 use crate::account_option::{AccountOption, PartnerGroup};
 use crate::acme::AcmeCertificate;
 use crate::activity::Activity;
-use crate::apply::{QuarantinedFile, Schedule, StoredObject};
+use crate::apply::{Job, QuarantinedFile, Schedule, StoredObject};
 use crate::audit::{AuditId, AuditRecord};
 use crate::contents::Contents;
 use crate::deduplication::RememberedKey;
@@ -17,7 +17,8 @@ use crate::ids::{BlobId, EventId, LaneId, NodeId, Sha256, TransferId};
 use crate::integration::{DirectoryRefusals, Integration};
 use crate::journal::Journal;
 use crate::lane::{Lane, LaneTotals};
-use crate::lock::{Lock, LockToken};
+use crate::limits::Limits;
+use crate::lock::Locks;
 use crate::login::{LoginFailures, LoginSession, LoginSessionId, SecondFactor};
 use crate::member::{Authority, Cluster, JoinToken, Leaving, Member};
 use crate::names::{AccountName, EventKey, KindPattern, LaneName};
@@ -59,6 +60,8 @@ pub mod parameter_names {
     /// Seconds.
     pub const LEASE_TIMEOUT: &str = "EventQueue.leaseTimeout";
     pub const MAX_OPEN_UPLOADS: &str = "Files.maxOpenUploads";
+    /// Files of an account that has no quota of files.
+    pub const MAX_FILES: &str = "Files.maxPerAccount";
     pub const REPLICAS: &str = "Files.replicas";
     /// Names under which files are sent before they get their own.
     pub const TEMPORARY_NAMES: &str = "Files.temporaryNames";
@@ -195,7 +198,7 @@ pub struct State {
     /// Certificates from CAs that speak ACME, by alias.
     pub acme_certificates: Table<String, AcmeCertificate>,
     pub activity: Table<u64, Activity>,
-    pub locks: Table<(AccountName, LockToken), Lock>,
+    pub locks: Locks,
     /// Keys of partners, by account and fingerprint.
     pub ssh_keys: Table<(AccountName, String), SshKey>,
     pub partner_factors: Table<AccountName, PartnerFactor>,
@@ -223,6 +226,8 @@ pub struct State {
     pub objects: Table<BlobId, StoredObject>,
     /// References to contents that are still to be counted.
     pub(crate) recounts: Table<u64, Recount>,
+    /// Other work that later commands finish.
+    pub(crate) jobs: Table<u64, Job>,
     /// Counted during a command, empty between two.
     pub(crate) tally: Vec<(LaneId, LaneTotals)>,
     // Derived: rebuilt from the tables, never persisted, not in the digest (but for the lanes' turns in the queue).
@@ -236,6 +241,11 @@ pub struct State {
     pub(crate) keys_by_age: OrderedMap<EventId, (AccountName, EventKey)>,
     /// No lease ends earlier: they are looked through when this time comes.
     pub(crate) lease_check_ms: u64,
+    /// References in all rows of `recounts`.
+    pub(crate) uncounted: u64,
+    pub(crate) limits: Limits,
+    /// See [`State::was_read_with_repairs`].
+    pub(crate) is_repaired: bool,
 }
 
 impl State {
@@ -299,6 +309,11 @@ impl State {
         (1..=self.header.last_node).map(NodeId).filter(|node| !self.members.contains(node))
     }
 
+    /// Whether `node` is a member.
+    pub fn is_member(&self, node: NodeId) -> bool {
+        self.members.contains(&node)
+    }
+
     /// Whether contents on the node count as copies that stay.
     pub fn keeps_contents(&self, node: NodeId) -> bool {
         self.members.contains(&node) && !self.leaving.contains(&node)
@@ -352,6 +367,7 @@ impl State {
             self.feed_readers.digest(),
             self.objects.digest(),
             self.blobs.held.digest(),
+            self.jobs.digest(),
         ];
         for table in newer.into_iter().filter(|digest| *digest != 0) {
             hasher.write_u64(table);

@@ -43,6 +43,11 @@ impl<K: Ord + Clone + Hash, V: Clone + Hash> Table<K, V> {
         }
     }
 
+    /// Adds a row to the digest without keeping it.
+    pub(crate) fn count_in(&mut self, key: &K, row: &V) {
+        self.digest = self.digest.wrapping_add(row_digest(key, row));
+    }
+
     /// Takes a row out.
     pub(crate) fn remove(&mut self, key: &K) -> Option<Arc<V>> {
         let old = self.rows.remove(key)?;

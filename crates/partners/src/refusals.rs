@@ -36,15 +36,23 @@ impl From<Rejection> for Problem {
             Rejection::NoSuchLock => &codes::NO_SUCH_LOCK,
             Rejection::TooManyFolders { .. } => &codes::TOO_MANY_FOLDERS,
             Rejection::TooManyLocks { .. } => &codes::TOO_MANY_LOCKS,
-            Rejection::PropertiesTooLong { .. } => &codes::NOTES_TOO_LONG,
+            Rejection::PropertiesTooLong { .. }
+            | Rejection::TooManyProperties { .. }
+            | Rejection::LockOwnerTooLong { .. } => &codes::NOTES_TOO_LONG,
+            Rejection::PathTooLong { .. } | Rejection::PathTooDeep { .. } => &codes::BAD_PATH,
+            Rejection::TimeTooLate => &codes::BAD_HEADER,
             Rejection::FeatureNotActive { .. } => &codes::UPGRADE_UNFINISHED,
             Rejection::NoSuchAccount { .. } | Rejection::AccountDisabled { .. } => &codes::ACCOUNT_DISABLED,
             Rejection::PathIsFolder { .. } => &codes::PATH_IS_FOLDER,
             Rejection::ParentIsFile { .. } => &codes::PARENT_IS_FILE,
             Rejection::ConditionFailed => &codes::PRECONDITION_FAILED,
-            Rejection::QuotaBytes { .. } | Rejection::QuotaFiles { .. } => &codes::QUOTA_EXCEEDED,
+            Rejection::QuotaBytes { .. } | Rejection::QuotaFiles { .. } | Rejection::TooManyAccountFiles { .. } => {
+                &codes::QUOTA_EXCEEDED
+            }
             Rejection::TooFewReplicas { .. } => &codes::TOO_FEW_NODES,
-            Rejection::QueueFull { .. } | Rejection::QueueBytesFull { .. } => &codes::QUEUE_FULL,
+            Rejection::QueueFull { .. } | Rejection::QueueBytesFull { .. } | Rejection::BacklogFull => {
+                &codes::QUEUE_FULL
+            }
             Rejection::EventExpired => &codes::EVENT_EXPIRED,
             Rejection::NoSuchUpload { .. } => &codes::NO_SUCH_UPLOAD,
             Rejection::UploadOffset { .. } => &codes::UPLOAD_OFFSET,

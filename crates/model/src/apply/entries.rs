@@ -5,9 +5,9 @@ use std::sync::Arc;
 use crate::command::{ChangeProperties, CopyEntry, MoveEntry, Replaces};
 use crate::event::FileSubject;
 use crate::feed::TransferChange;
-use crate::file::{FileRecord, Properties, Usage};
+use crate::file::{FileRecord, Properties, property_bytes};
 use crate::folder::{Entry, Folder, Keeping};
-use crate::ids::{BlobId, TransferId};
+use crate::ids::TransferId;
 use crate::names::{AccountName, FilePath, LaneName};
 use crate::outcome::{Outcome, Rejection};
 use crate::party::Route;
@@ -17,10 +17,7 @@ use crate::shared_folder::Place;
 use crate::state::State;
 use crate::transfer::TransferState;
 
-/// Empty folders take memory, and no quota bounds them.
-const FOLDERS_MAX: u64 = 200_000;
-/// Notes on one file or folder: a few hundred bytes with the clients that have them.
-const PROPERTIES_BYTES_MAX: usize = 16 << 10;
+use super::budget::Footprint;
 
 impl State {
     /// How folders are kept when something changes now.
@@ -38,20 +35,25 @@ impl State {
 
     /// Whether there may be something new of that name: no file is in its way, and the account has room for its folders.
     pub(super) fn check_place(&self, account: &AccountName, path: &FilePath) -> Result<(), Rejection> {
-        let mut missing = 0;
-        for folder in path.folders() {
-            match self.entry(account, folder) {
-                Some(Entry::File(_)) => return Err(Rejection::ParentIsFile { folder: folder.to_owned() }),
-                Some(Entry::Folder(_)) => {}
-                None => missing += 1,
-            }
-        }
-        self.check_folders(&self.owner_of(account, path.as_str()), missing)
+        let at = self.place(account, path.as_str());
+        let missing = self.missing_folders(&at).map_err(|names_behind| {
+            let folder = path.as_str().rsplitn(names_behind + 1, '/').last().unwrap_or_default();
+            Rejection::ParentIsFile { folder: folder.to_owned() }
+        })?;
+        self.check_folders(&at.owner, missing)
     }
 
     fn check_folders(&self, account: &AccountName, new: u64) -> Result<(), Rejection> {
-        let is_over = new > 0 && self.usage(account).folders + new > FOLDERS_MAX && self.has_folders();
-        if is_over { Err(Rejection::TooManyFolders { limit: FOLDERS_MAX }) } else { Ok(()) }
+        let limit = self.limits.folders;
+        let is_over = new > 0 && self.usage(account).folders + new > limit && self.has_folders();
+        if is_over { Err(Rejection::TooManyFolders { limit }) } else { Ok(()) }
+    }
+
+    /// Whether the account may have a new, empty folder of that name, which is free.
+    pub(super) fn check_new_folder(&self, account: &AccountName, path: &FilePath) -> Result<(), Rejection> {
+        self.check_place(account, path)?;
+        self.check_extent(account, path, None, None)?;
+        self.check_budget(&self.place(account, path.as_str()), Footprint { folders: 1, ..Footprint::default() })
     }
 
     pub(super) fn make_folder(
@@ -64,7 +66,7 @@ impl State {
         if self.entry(account, path.as_str()).is_some() {
             return Err(Rejection::NameTaken { path: path.clone() });
         }
-        self.check_place(account, path)?;
+        self.check_new_folder(account, path)?;
         let at = self.place(account, path.as_str());
         self.check_folders(&at.owner, 1)?;
         self.advance_clock(now_ms);
@@ -105,7 +107,7 @@ impl State {
     fn let_go_of(&mut self, entry: &Entry) {
         match entry {
             Entry::File(file) => self.release_content(file.blob),
-            Entry::Folder(folder) => self.count_later(Change::Removed, blobs_of(folder)),
+            Entry::Folder(folder) => self.count_folder(Change::Removed, folder),
         }
     }
 
@@ -119,8 +121,9 @@ impl State {
         }
         let replaced = self.check_new_place(account, to, (&old, &new), &entry, *replaces)?;
         self.check_unshared(&old)?;
+        self.check_extent(account, to, entry.folder(), Some(&old))?;
         if old.owner != new.owner {
-            self.check_room_of(&new, entry.usage())?;
+            self.check_room_of(&new, &entry)?;
         }
         self.check_final_name(account, from, to, &entry, *now_ms)?;
         self.advance_clock(*now_ms);
@@ -153,12 +156,14 @@ impl State {
         };
         let (old, new) = (self.place(account, from.as_str()), self.place(account, to.as_str()));
         let replaced = self.check_new_place(account, to, (&old, &new), &entry, *replaces)?;
-        self.check_room_of(&new, entry.usage())?;
+        self.check_extent(account, to, entry.folder(), None)?;
+        self.check_room_of(&new, &entry)?;
+        entry.folder().map_or(Ok(()), |folder| self.check_backlog(folder))?;
         self.advance_clock(*now_ms);
         // The contents must not lose their last reference in between.
         match &entry {
             Entry::File(file) => self.blobs.refer_to(file.blob),
-            Entry::Folder(folder) => self.count_later(Change::Added, blobs_of(folder)),
+            Entry::Folder(folder) => self.count_folder(Change::Added, folder),
         }
         if let Some(former) = self.replace(&new, Some(entry)) {
             self.let_go_of(&former);
@@ -190,8 +195,8 @@ impl State {
     }
 
     /// Whether the account whose files get more has room for it.
-    pub(super) fn check_room_of(&self, at: &Place<'_>, new: Usage) -> Result<(), Rejection> {
-        let account = &at.owner;
+    pub(super) fn check_room_of(&self, at: &Place<'_>, entry: &Entry) -> Result<(), Rejection> {
+        let (account, new) = (&at.owner, entry.usage());
         let former = self.entry_at(at).map(Entry::usage).unwrap_or_default();
         let usage = self.usage(account).plus(new).minus(former);
         if let Some(limit) = self.quota_bytes(account)
@@ -206,7 +211,8 @@ impl State {
         {
             return Err(Rejection::QuotaFiles { limit });
         }
-        self.check_folders(account, new.folders)
+        self.check_folders(account, new.folders)?;
+        self.check_budget(at, Footprint::of(entry))
     }
 
     /// A file that loses its temporary name comes in with that: its route needs room in the queue.
@@ -299,7 +305,10 @@ impl State {
             None if path.is_empty() => &self.files.top(account).and_then(|top| top.record().properties.clone()),
             None => return Err(Rejection::NoSuchFolder { folder: path.clone() }),
         };
-        let changed = changed(former, properties)?;
+        self.check_time(*client_modified_ms)?;
+        let changed = changed(former, properties);
+        let at = self.place(account, path);
+        self.check_properties(&at.owner, former, &changed)?;
         self.advance_clock(*now_ms);
         let change = |entry: &mut Entry| match entry {
             Entry::File(file) => {
@@ -309,7 +318,6 @@ impl State {
             }
             Entry::Folder(folder) => Arc::make_mut(folder).note(*client_modified_ms, changed.clone()),
         };
-        let at = self.place(account, path);
         self.files.change(&at.owner, |top| {
             if at.path.is_empty() {
                 top.note(*client_modified_ms, changed.clone());
@@ -319,9 +327,24 @@ impl State {
         });
         Ok(Outcome::Done)
     }
+
+    fn check_properties(
+        &self,
+        owner: &AccountName,
+        former: &Properties,
+        changed: &Properties,
+    ) -> Result<(), Rejection> {
+        let limit = self.limits.entry_property_bytes;
+        if property_bytes(changed) > limit {
+            return Err(Rejection::PropertiesTooLong { limit });
+        }
+        let old = self.footprint(owner);
+        let property_bytes = old.property_bytes - property_bytes(former) + property_bytes(changed);
+        self.check_growth(owner, old, Footprint { property_bytes, ..old })
+    }
 }
 
-fn changed(former: &Properties, changes: &[(String, Option<String>)]) -> Result<Properties, Rejection> {
+fn changed(former: &Properties, changes: &[(String, Option<String>)]) -> Properties {
     let mut properties = former.as_deref().cloned().unwrap_or_default();
     for (name, value) in changes {
         match value {
@@ -329,13 +352,5 @@ fn changed(former: &Properties, changes: &[(String, Option<String>)]) -> Result<
             None => drop(properties.remove(name)),
         }
     }
-    let bytes: usize = properties.iter().map(|(name, value)| name.len() + value.len()).sum();
-    if bytes > PROPERTIES_BYTES_MAX {
-        return Err(Rejection::PropertiesTooLong { limit: PROPERTIES_BYTES_MAX as u64 });
-    }
-    Ok((!properties.is_empty()).then(|| Arc::new(properties)))
-}
-
-fn blobs_of(folder: &Folder) -> impl Iterator<Item = BlobId> {
-    folder.files(None).map(|(_, file)| file.blob)
+    (!properties.is_empty()).then(|| Arc::new(properties))
 }

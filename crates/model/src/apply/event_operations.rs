@@ -39,9 +39,18 @@ impl State {
             _ => None,
         };
         let (mut changed, mut refused) = (0, Vec::new());
+        let mut ended_files = 0;
         for id in events {
+            let files = self.run_files.get(id).map_or(0, Vec::len);
+            if files > 0 && ended_files >= self.limits.ended_run_files && self.has_limits() {
+                refused.push((*id, Rejection::BacklogFull));
+                continue;
+            }
             match self.change_event(*id, action, route.as_ref()) {
-                Ok(()) => changed += 1,
+                Ok(()) => {
+                    changed += 1;
+                    ended_files += if self.run_files.contains(id) { 0 } else { files };
+                }
                 Err(rejection) => refused.push((*id, rejection)),
             }
         }
@@ -157,6 +166,7 @@ impl State {
         now_ms: u64,
     ) -> Result<Outcome, Rejection> {
         let row = self.transfers.get(&id).cloned().ok_or(Rejection::NoSuchTransfer { transfer: id })?;
+        self.check_same_account(&row.account, row.stored_ms)?;
         let no_route = || Rejection::NoRoute { account: row.account.clone() };
         let properties = self.file(&row.account, &row.path).map_or(&None, |file| &file.properties);
         let arrival = Arrival { properties, ..row.arrival() };

@@ -8,6 +8,8 @@ use crate::outcome::Rejection;
 use crate::route_run::{FetchedFile, RemoteFate};
 use crate::state::State;
 
+use super::numbering::Numbering;
+
 /// Rows that each fetched file examines, so that old rows go faster than new ones come.
 const EXAMINED_ROWS: usize = 8;
 
@@ -37,8 +39,9 @@ impl State {
         );
         // The route is chosen by the name that the file has at its source.
         let (account, wanted) = (account.clone(), path.clone());
-        *path = self.unused_name(&account, &wanted, *blob);
+        *path = self.unused_name(&mut Numbering::default(), (&account, &wanted), *blob)?;
         let target = self.check_file_named(&command, &wanted, 0, false)?;
+        let modified_ms = modified_ms.filter(|time_ms| self.check_time(Some(*time_ms)).is_ok());
         self.record_file(&command, target.completed().modified_at(modified_ms));
         Ok(())
     }

@@ -14,8 +14,11 @@ use crate::names::{AccountName, FilePath, LaneName};
 use crate::outcome::{Outcome, Rejection};
 use crate::selector::Arrival;
 use crate::shared::Shared;
+use crate::shared_folder::Place;
 use crate::state::{State, parameter_names};
 use crate::transfer::{Transfer, TransferState};
+
+use super::budget::Footprint;
 
 /// Some clients make an empty file before they send its contents. What follows on an upload waits this long for them.
 const EMPTY_FILE_DELAY_MS: u64 = 60_000;
@@ -55,6 +58,7 @@ impl State {
             let event = self.transfers.get(transfer).and_then(|row| row.event);
             return Ok(Outcome::FileStored { transfer: *transfer, event, replaced: false });
         }
+        self.check_time(client_modified_ms)?;
         let target = self.check_file(command, 0, false)?;
         Ok(self.record_file(command, target.modified_at(client_modified_ms)))
     }
@@ -100,6 +104,7 @@ impl State {
         }
         let copies = self.check_holders(holders)?;
         let old = self.check_target_besides(account, path, *length, freed_bytes)?;
+        self.check_further_file(account, path, old.as_ref())?;
         let met = match (condition, &old) {
             (PutCondition::Any, _) | (PutCondition::MustNotExist, None) | (PutCondition::MustExist, Some(_)) => true,
             (PutCondition::MustMatch(expected), Some(old)) => old.sha256 == *expected,
@@ -130,7 +135,9 @@ impl State {
         self.advance_clock(*now_ms);
         self.header.last_transfer += 1;
         let transfer = TransferId(self.header.last_transfer);
-        let row = BlobRecord { length: *length, sha256: *sha256, holders: copies.clone(), references: 0 };
+        // The one part of an upload keeps its reference while its release waits in the backlog.
+        let references = self.blobs.get(blob).map_or(0, |row| row.references);
+        let row = BlobRecord { length: *length, sha256: *sha256, holders: copies.clone(), references };
         self.blobs.insert(*blob, row);
         if let Some(scanner) = scanner {
             self.blobs.held.insert(*blob, scanner);
@@ -196,11 +203,28 @@ impl State {
         path: &FilePath,
         length: u64,
     ) -> Result<Option<FileRecord>, Rejection> {
-        self.check_target_besides(account, path, length, 0)
+        let old = self.check_target_besides(account, path, length, 0)?;
+        self.check_further_file(account, path, old.as_ref())?;
+        Ok(old)
     }
 
-    /// The same, of a file with which `freed_bytes` of parts go.
-    fn check_target_besides(
+    /// Whether the account's budget has room for the file, unless it replaces an `old` one.
+    fn check_further_file(
+        &self,
+        account: &AccountName,
+        path: &FilePath,
+        old: Option<&FileRecord>,
+    ) -> Result<(), Rejection> {
+        match old {
+            Some(_) => Ok(()),
+            None => {
+                self.check_budget(&self.place(account, path.as_str()), Footprint { files: 1, ..Footprint::default() })
+            }
+        }
+    }
+
+    /// The checks of [`State::check_target`] without the budget, for a file with which `freed_bytes` of parts go.
+    pub(super) fn check_target_besides(
         &self,
         account: &AccountName,
         path: &FilePath,
@@ -217,6 +241,7 @@ impl State {
                 return Err(Rejection::PathIsFolder { path: path.clone() });
             }
             self.check_place(account, path)?;
+            self.check_extent(account, path, None, None)?;
         }
         let owner = self.owner_of(account, path.as_str());
         // Parts belong to the account that sends them.
@@ -341,11 +366,14 @@ impl State {
 
     /// Takes a name out, and the contents when nothing else names them.
     pub(super) fn drop_file(&mut self, account: &AccountName, path: &FilePath) {
-        let at = self.place(account, path.as_str());
-        if let Some(file) = self.replace(&at, None).as_ref().and_then(Entry::file) {
+        self.drop_file_at(&self.place(account, path.as_str()));
+    }
+
+    pub(super) fn drop_file_at(&mut self, at: &Place<'_>) {
+        if let Some(file) = self.replace(at, None).as_ref().and_then(Entry::file) {
             self.release_content(file.blob);
         }
-        self.drop_locks_within(&at);
+        self.drop_locks_within(at);
     }
 
     pub(super) fn remove_file(
@@ -386,10 +414,11 @@ impl State {
                 return Err(Rejection::PathIsFolder { path: to.clone() });
             }
             self.check_place(account, to)?;
+            self.check_extent(account, to, None, Some(&old))?;
         }
         let entry = Entry::File(Arc::new(record.clone()));
         if old.owner != new.owner {
-            self.check_room_of(&new, entry.usage())?;
+            self.check_room_of(&new, &entry)?;
         }
         self.check_final_name(account, from, to, &entry, now_ms)?;
         self.advance_clock(now_ms);
@@ -415,6 +444,7 @@ impl State {
     }
 
     pub(super) fn replica_lost(&mut self, blob: BlobId, node: NodeId) -> Result<Outcome, Rejection> {
+        self.drop_former_holders(blob);
         // The last one stays named, damaged as its copy may be: a person may still save something of it.
         let remove = |holders: &mut Vec<NodeId>| {
             if *holders != [node] {

@@ -1,11 +1,15 @@
 //! Locks of files and folders.
 
 use crate::event::EventState;
-use crate::lock::{LOCKS_MAX, Lock, LockToken, is_within};
+use crate::limits::Limits;
+use crate::lock::{Lock, LockToken};
 use crate::names::AccountName;
 use crate::outcome::{Outcome, Rejection};
 use crate::shared_folder::Place;
 use crate::state::State;
+
+/// Most ended locks that one tick removes.
+const FORGOTTEN_MAX: usize = 4096;
 
 impl State {
     pub(super) fn lock_entry(
@@ -25,14 +29,26 @@ impl State {
         if let Some((_, other)) = self.own_locks_of(account).find(excluding) {
             return Err(Rejection::Locked { path: other.path.clone() });
         }
-        if self.own_locks_of(account).count() >= LOCKS_MAX {
-            return Err(Rejection::TooManyLocks { limit: LOCKS_MAX as u64 });
-        }
+        self.check_lock_limits(account, token, lock)?;
         self.advance_clock(now_ms);
         self.locks.insert((account.clone(), token), lock.clone());
         // An empty file that is locked is about to be filled.
         self.put_off_empty_file(account, &lock.path, lock.expires_ms);
         Ok(Outcome::Done)
+    }
+
+    /// The limits never refuse the renewal of a lock.
+    fn check_lock_limits(&self, account: &AccountName, token: LockToken, lock: &Lock) -> Result<(), Rejection> {
+        let former = self.own_locks_of(account).find(|(other, _)| *other == token).map(|(_, former)| former);
+        let Limits { locks, lock_owner_bytes, .. } = self.limits;
+        let has_limits = self.has_limits();
+        if self.own_locks_of(account).count() >= locks && !(has_limits && former.is_some()) {
+            return Err(Rejection::TooManyLocks { limit: locks as u64 });
+        }
+        if has_limits && lock.owner.len() > former.map_or(0, |former| former.owner.len()).max(lock_owner_bytes) {
+            return Err(Rejection::LockOwnerTooLong { limit: lock_owner_bytes as u64 });
+        }
+        Ok(())
     }
 
     pub(super) fn unlock(
@@ -62,19 +78,16 @@ impl State {
 
     /// Paths that are gone or new are not locked.
     pub(super) fn drop_locks_within(&mut self, at: &Place<'_>) {
-        let first = (at.owner.clone(), LockToken(0));
-        let own = self.locks.range(first..).take_while(|((owner, _), _)| *owner == at.owner);
-        let gone = own.filter(|(_, lock)| is_within(&lock.path, &at.path)).map(|(key, _)| key.clone());
-        let gone: Vec<_> = gone.collect();
-        for key in gone {
-            self.locks.remove(&key);
+        for token in self.locks.within(&at.owner, &at.path) {
+            self.locks.remove(&(at.owner.clone(), token));
         }
     }
 
     pub(super) fn forget_locks(&mut self) {
         let clock_ms = self.header.clock_ms;
-        let ended: Vec<_> =
-            self.locks.iter().filter(|(_, lock)| lock.expires_ms <= clock_ms).map(|(key, _)| key.clone()).collect();
+        let most = if self.has_limits() { FORGOTTEN_MAX } else { usize::MAX };
+        let ended = self.locks.iter().filter(|(_, lock)| lock.expires_ms <= clock_ms).take(most);
+        let ended: Vec<_> = ended.map(|(key, _)| key.clone()).collect();
         for key in ended {
             self.locks.remove(&key);
         }

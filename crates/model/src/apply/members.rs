@@ -10,6 +10,8 @@ use crate::outcome::{Outcome, Rejection};
 use crate::party::Parameter;
 use crate::state::State;
 
+use super::backlog::Job;
+
 /// Most members of a cluster. Voters are far fewer; the bound keeps lists short.
 const MAX_MEMBERS: usize = 100;
 
@@ -122,10 +124,12 @@ impl State {
         self.stopped_tms.remove(&node);
         self.leaving.remove(&node);
         self.forget_parameters_of(node);
-        let held: Vec<_> =
-            self.blobs.iter().filter(|(_, blob)| blob.holders.contains(&node)).map(|(id, _)| *id).collect();
-        for blob in held {
-            self.blobs.change_holders(blob, |holders| holders.retain(|holder| *holder != node));
+        if self.has_limits() {
+            self.queue_job(Job::DropHolders { after: None });
+        } else {
+            let held: Vec<_> =
+                self.blobs.iter().filter(|(_, blob)| blob.holders.contains(&node)).map(|(id, _)| *id).collect();
+            held.into_iter().for_each(|blob| self.drop_former_holders(blob));
         }
         Ok(Outcome::Done)
     }

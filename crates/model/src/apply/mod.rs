@@ -5,17 +5,20 @@
 //! | `members`, `trust`, `acme`, `secret`, `parameters`, `restored` | the cluster |
 //! | `parties`, `partner_groups`, `partner_sessions`, `ssh`, `integrations` | partners and the company's systems |
 //! | `login`, `access` | administrators |
-//! | `files`, `entries`, `locks`, `uploads`, `carried`, `object_store`, `quarantine` | files and their contents |
+//! | `files`, `entries`, `locks`, `uploads`, `carried`, `object_store`, `quarantine`, `numbering` | files and their contents |
 //! | `routes`, `schedules`, `publish` | what starts events |
 //! | `work`, `route_runs`, `fetched`, `event_ends`, `delay` | work on events, and its ends |
 //! | `event_operations` | what people do with events |
 //! | `audit`, `activity`, `tracking` | logs |
+//! | `budget`, `backlog` | limits of an account; work that is spread over several commands |
 //! | `clock` | what becomes due with time |
 
 mod access;
 mod acme;
 mod activity;
 mod audit;
+mod backlog;
+mod budget;
 mod carried;
 mod clock;
 mod delay;
@@ -28,6 +31,7 @@ mod integrations;
 mod locks;
 mod login;
 mod members;
+mod numbering;
 mod object_store;
 mod parameters;
 mod parties;
@@ -51,6 +55,7 @@ use crate::names::KindPattern;
 use crate::outcome::{Outcome, Rejection};
 use crate::state::State;
 
+pub(crate) use backlog::Job;
 pub use clock::REST_MS;
 pub use object_store::{ObjectChange, StoredObject};
 pub use quarantine::QuarantinedFile;
@@ -60,15 +65,12 @@ pub use schedules::{Firing, Schedule, ScheduleRun};
 /// Clocks of nodes may differ by this much.
 pub const CLOCK_TOLERANCE_MS: u64 = 60_000;
 
-/// An idle cluster has nothing else to do.
-const RECOUNTS_A_TICK: usize = 16;
-
 impl State {
     /// Applies one command. Deterministic: the answer and the new state depend on nothing but the old state and the command.
     pub fn apply(&mut self, command: &Command) -> Result<Outcome, Rejection> {
         let answer = self.dispatch(command);
         if answer.is_ok() {
-            self.recount(if matches!(command, Command::Tick { .. }) { RECOUNTS_A_TICK } else { 1 });
+            self.work_off_backlog(matches!(command, Command::Tick { .. }));
         }
         self.write_tally();
         answer

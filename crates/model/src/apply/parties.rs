@@ -3,6 +3,7 @@
 use crate::account_option::AccountOption;
 use crate::audit::EncodedCommand;
 use crate::command::{Command, PutAccount};
+use crate::folder::Folder;
 use crate::formats::Feature;
 use crate::integration::DirectoryPerson;
 use crate::names::AccountName;
@@ -94,10 +95,13 @@ impl State {
         if let Some(event) = self.queue.ordered_event_of(name) {
             return Err(Rejection::AccountHasEvents { name: name.clone(), event });
         }
+        if self.has_limits() && self.quarantine.values().any(|row| row.original.account == *name) {
+            return Err(Rejection::AccountHasQuarantine { name: name.clone() });
+        }
         self.accounts.remove(name);
         self.drop_uploads_of(name);
         self.drop_locks_within(&top);
-        self.files.forget(name);
+        self.files.put_top(name, Folder::default());
         self.end_partner_sessions(name);
         self.forget_ssh_access_of(name);
         self.account_options.remove(name);
@@ -109,6 +113,12 @@ impl State {
         // Another account of this name is younger than all that this one has published.
         self.header.clock_ms += 1;
         Ok(Outcome::Done)
+    }
+
+    /// Refuses to hand something that dates from `since_ms` to an account that was created later under the same name.
+    pub(super) fn check_same_account(&self, name: &AccountName, since_ms: u64) -> Result<(), Rejection> {
+        let is_younger = self.accounts.get(name).is_some_and(|row| row.created_ms > since_ms) && self.has_limits();
+        if is_younger { Err(Rejection::FormerAccount { name: name.clone() }) } else { Ok(()) }
     }
 
     pub(super) fn put_administrator(

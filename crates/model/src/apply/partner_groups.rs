@@ -76,7 +76,7 @@ impl State {
             }
             Some(Entry::File(_)) => Err(Rejection::ParentIsFile { folder: folder.to_string() }),
             Some(Entry::Folder(_)) => Ok(()),
-            None => self.check_place(owner, folder),
+            None => self.check_new_folder(owner, folder),
         }
     }
 

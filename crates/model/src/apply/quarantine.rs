@@ -2,6 +2,8 @@
 //!
 //! The hold is on the contents, not on a name. So a client can still look at, rename and date the file that it has just sent.
 
+use std::collections::{BTreeMap, HashMap};
+
 use serde::{Deserialize, Serialize};
 
 use crate::event::{EventRecord, EventState};
@@ -14,8 +16,13 @@ use crate::party::Step;
 use crate::route_run::WorkFile;
 use crate::state::{State, parameter_names};
 
+use super::route_runs::Naming;
+
 /// Most files that one tick deletes from the quarantine.
 const EXPIRED_MAX: usize = 100;
+
+/// Released files that got a numbered name, by the event whose run knows them under the former one.
+type Renamed = BTreeMap<EventId, HashMap<WorkFile, WorkFile>>;
 
 /// A file that only administrators see.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -32,15 +39,24 @@ impl State {
         self.blobs.held.contains(&blob)
     }
 
-    pub(super) fn scanned(&mut self, event: &EventRecord, refused: &[(BlobId, String)]) -> Result<(), Rejection> {
+    pub(super) fn scanned(
+        &mut self,
+        event: &EventRecord,
+        refused: &[(BlobId, String)],
+        naming: &mut Naming,
+    ) -> Result<(), Rejection> {
         let scanner = event.route.steps.iter().find_map(Step::scanner).ok_or(Rejection::ConditionFailed)?;
+        // The first reason for a content counts.
+        let refused: BTreeMap<_, _> = refused.iter().rev().map(|(blob, reason)| (blob, reason)).collect();
+        let (mut searched, mut renamed) = (Vec::new(), Renamed::new());
         for one in self.work_files(event) {
-            match refused.iter().find(|(blob, _)| *blob == one.file.blob) {
-                Some((_, reason)) => self.put_in_quarantine(event, one, scanner.clone(), reason),
-                None => self.release_held(one.file.blob)?,
+            match refused.get(&one.file.blob) {
+                Some(reason) => searched.extend(self.put_in_quarantine(event, one, scanner.clone(), reason)),
+                None => self.release_held(one.file.blob, naming, &mut renamed)?,
             }
         }
-        Ok(())
+        self.queue_names_of(searched);
+        self.rename_in_runs(&mut renamed)
     }
 
     /// The event ends. Files that it has not scanned would stay hidden for ever.
@@ -48,23 +64,43 @@ impl State {
         if self.blobs.held.is_empty() {
             return;
         }
+        let mut searched = Vec::new();
         for one in self.work_files(event) {
             if let Some(scanner) = self.blobs.held.get(&one.file.blob).cloned() {
-                self.put_in_quarantine(event, one, scanner, "not scanned: its event ended before the scan");
+                let reason = "not scanned: its event ended before the scan";
+                searched.extend(self.put_in_quarantine(event, one, scanner, reason));
             }
         }
+        self.queue_names_of(searched);
     }
 
-    fn put_in_quarantine(&mut self, event: &EventRecord, one: WorkFile, scanner: AccountName, reason: &str) {
-        let blob = one.file.blob;
+    /// Returns the content if it may have further names, which the backlog has to remove.
+    fn put_in_quarantine(
+        &mut self,
+        event: &EventRecord,
+        one: WorkFile,
+        scanner: AccountName,
+        reason: &str,
+    ) -> Option<BlobId> {
+        let (blob, has_limits) = (one.file.blob, self.has_limits());
         if self.quarantine.contains(&blob) {
-            return;
+            return None;
+        }
+        // A file of a removed account has no place to be released to.
+        let is_orphan = !self.accounts.contains(&one.account)
+            || (one.account == event.account && self.check_same_account(&one.account, event.created_ms).is_err());
+        if has_limits && !self.blobs.contains(&blob) {
+            return None;
+        }
+        self.blobs.held.insert(blob, scanner);
+        if has_limits && is_orphan {
+            return Some(blob);
         }
         self.blobs.refer_to(blob);
-        self.blobs.held.insert(blob, scanner);
         self.remove_name(&one);
         // Beyond the references of the quarantine and the run, the file was renamed or copied.
-        if self.blobs.get(&blob).is_some_and(|row| row.references > 2) || !self.recounts.is_empty() {
+        let has_names = self.blobs.get(&blob).is_some_and(|row| row.references > 2) || !self.recounts.is_empty();
+        if has_names && !has_limits {
             let names = self.files.iter().filter(|(.., row)| row.blob == blob);
             for (account, path) in names.map(|(account, path, _)| (account.clone(), path)).collect::<Vec<_>>() {
                 self.drop_file(&account, &path);
@@ -75,23 +111,35 @@ impl State {
             .insert(blob, QuarantinedFile { original: one, event: event.id, reason: reason.to_owned(), since_ms });
         self.transfers.update(&transfer, |row| row.failure = Some(reason.to_owned()));
         self.track(transfer, TransferChange::Quarantined);
+        (has_names && has_limits).then_some(blob)
     }
 
-    fn release_held(&mut self, blob: BlobId) -> Result<(), Rejection> {
+    fn release_held(&mut self, blob: BlobId, naming: &mut Naming, renamed: &mut Renamed) -> Result<(), Rejection> {
         if let Some(row) = self.quarantine.get(&blob).cloned() {
-            let placed = self.give_name(row.original.clone(), None, false)?;
+            self.check_same_account(&row.original.account, row.since_ms)?;
+            let placed = self.give_name(row.original.clone(), None, false, naming)?;
             // A newer file has taken its name meanwhile.
-            if let Some(event) = self.events.get(&row.event).filter(|_| placed != row.original) {
-                let files = self
-                    .work_files(event)
-                    .into_iter()
-                    .map(|one| if one == row.original { placed.clone() } else { one });
-                self.set_work_files(row.event, files.collect())?;
+            if placed != row.original {
+                renamed.entry(row.event).or_default().insert(row.original, placed);
+            }
+            // Release 0.8 changes the run for each file, in this order.
+            if !self.has_limits() {
+                self.rename_in_runs(renamed)?;
             }
             self.quarantine.remove(&blob);
             self.release_content(blob);
         }
         self.blobs.held.remove(&blob);
+        Ok(())
+    }
+
+    fn rename_in_runs(&mut self, renamed: &mut Renamed) -> Result<(), Rejection> {
+        for (id, placed) in std::mem::take(renamed) {
+            if let Some(event) = self.events.get(&id) {
+                let files = self.work_files(event).into_iter().map(|one| placed.get(&one).cloned().unwrap_or(one));
+                self.set_work_files(id, files.collect())?;
+            }
+        }
         Ok(())
     }
 
@@ -108,7 +156,9 @@ impl State {
             self.release_content(blob);
             return Ok(Outcome::Done);
         }
-        self.release_held(blob)?;
+        let mut renamed = Renamed::new();
+        self.release_held(blob, &mut Naming::default(), &mut renamed)?;
+        self.rename_in_runs(&mut renamed)?;
         let is_free = |event: &EventRecord| !self.work_files(event).iter().any(|one| self.is_held(one.file.blob));
         if let Some(event) = event.filter(is_free) {
             let is_at_scan = event.route.steps.get(event.next_step as usize).and_then(Step::scanner).is_some();
@@ -124,9 +174,16 @@ impl State {
         let retention_ms = self.number(parameter_names::QUARANTINE_RETENTION, 30 * 86_400).saturating_mul(1000);
         let old =
             self.quarantine.iter().filter(|(_, row)| row.since_ms.saturating_add(retention_ms) <= self.header.clock_ms);
-        for blob in old.take(EXPIRED_MAX).map(|(blob, _)| *blob).collect::<Vec<_>>() {
+        let mut ended_files = 0;
+        for (blob, event) in old.take(EXPIRED_MAX).map(|(blob, row)| (*blob, row.event)).collect::<Vec<_>>() {
+            if ended_files >= self.limits.ended_run_files && self.has_limits() {
+                return;
+            }
+            let files = self.run_files.get(&event).map_or(0, Vec::len);
             // A file whose event is being retried stays until a later tick.
-            let _ = self.end_quarantine(blob, false);
+            if self.end_quarantine(blob, false).is_ok() {
+                ended_files += files;
+            }
         }
     }
 }

@@ -1,20 +1,30 @@
 //! Steps change files: all of a step's changes happen in the command that ends it, or none does.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashSet};
+
+use rustc_hash::FxBuildHasher;
 
 use crate::command::ChangeRun;
 use crate::event::{EventRecord, EventState, FileSubject};
 use crate::file::{BlobRecord, FileRecord};
-use crate::folder::Entry;
+use crate::folder::Extent;
 use crate::ids::{BlobId, EventId, NodeId};
+use crate::limits::Limits;
 use crate::names::{AccountName, FilePath};
 use crate::outcome::{Outcome, Rejection};
 use crate::party::Step;
-use crate::route_run::{Inputs, RUN_FILES_MAX, RouteRun, RunChange, RunFailure, StepProgress, WorkFile};
+use crate::route_run::{Inputs, RouteRun, RunChange, RunFailure, StepProgress, WorkFile};
 use crate::state::State;
 
-/// Beyond so many files of one name, the search for a free number skips ahead.
-const NUMBERED_MAX: u64 = 1000;
+use super::numbering::Numbering;
+
+/// The files that one command names.
+#[derive(Default)]
+pub(super) struct Naming {
+    numbering: Numbering,
+    /// The accounts that get them. Their budgets are checked at the end, because a step that moves files adds none.
+    owners: BTreeSet<AccountName>,
+}
 
 impl State {
     pub(super) fn change_run(&mut self, command: &ChangeRun) -> Result<Outcome, Rejection> {
@@ -26,7 +36,10 @@ impl State {
         // Whether a file fits depends on the files before it, so the checks cannot all come first.
         let before = self.clone();
         self.advance_clock(*now_ms);
-        if let Err(rejection) = self.apply_run_change(&event, *step, change) {
+        let mut naming = Naming::default();
+        let changed = self.apply_run_change(&event, *step, change, &mut naming);
+        let fits = |owner| self.check_growth(owner, before.footprint(owner), self.footprint(owner));
+        if let Err(rejection) = changed.and_then(|()| naming.owners.iter().try_for_each(fits)) {
             *self = before;
             return Err(rejection);
         }
@@ -44,13 +57,27 @@ impl State {
         Ok(Outcome::Done)
     }
 
-    fn apply_run_change(&mut self, event: &EventRecord, step: u32, change: &RunChange) -> Result<(), Rejection> {
+    fn apply_run_change(
+        &mut self,
+        event: &EventRecord,
+        step: u32,
+        change: &RunChange,
+        naming: &mut Naming,
+    ) -> Result<(), Rejection> {
+        let uses_own_files = match change {
+            RunChange::Place { account, .. } => account.as_ref().is_none_or(|account| *account == event.account),
+            RunChange::ReleaseResults { .. } | RunChange::Select { .. } | RunChange::Fetched { .. } => true,
+            _ => false,
+        };
+        if uses_own_files {
+            self.check_same_account(&event.account, event.created_ms)?;
+        }
         let mut progress = self.step_progress(event.id, step);
         match change {
             RunChange::HoldResult { result, holders } => self.hold_result(event.id, result, holders)?,
-            RunChange::ReleaseResults { inputs } => self.release_results(event, step, *inputs)?,
+            RunChange::ReleaseResults { inputs } => self.release_results(event, step, *inputs, naming)?,
             RunChange::Place { account, paths, moves, replaces } => {
-                self.place_files(event, account.as_ref(), paths, *moves, *replaces)?;
+                self.place_files(event, account.as_ref(), paths, (*moves, *replaces), naming)?;
             }
             RunChange::Delete => self.work_files(event).iter().for_each(|one| self.remove_name(one)),
             RunChange::Select { files, adds } => self.select_files(event, files, *adds)?,
@@ -67,7 +94,7 @@ impl State {
                 progress.first_number = Some(last + 1);
             }
             RunChange::Progress { .. } | RunChange::TakeNumbers { .. } => {}
-            RunChange::Scanned { refused } => self.scanned(event, refused)?,
+            RunChange::Scanned { refused } => self.scanned(event, refused, naming)?,
             RunChange::Fetched { source, name, version, modified_ms, file } => {
                 self.store_fetched(event, (*source, *name), *version, *modified_ms, file)?;
                 progress.done = 1;
@@ -109,14 +136,20 @@ impl State {
             return if is_repeated { Ok(()) } else { Err(Rejection::BlobTaken { blob }) };
         }
         let index = last.map_or(0, |((_, index), _)| index + 1);
-        check_count(index as usize + 1)?;
+        self.check_run_files(index as usize + 1)?;
         let holders = self.check_holders(holders)?;
         self.blobs.insert(blob, BlobRecord { length, sha256, holders, references: 1 });
         self.run_results.insert((event, index), result.clone());
         Ok(())
     }
 
-    fn release_results(&mut self, event: &EventRecord, step: u32, inputs: Inputs) -> Result<(), Rejection> {
+    fn release_results(
+        &mut self,
+        event: &EventRecord,
+        step: u32,
+        inputs: Inputs,
+        naming: &mut Naming,
+    ) -> Result<(), Rejection> {
         let mut files = self.work_files(event);
         if inputs == Inputs::Removed {
             files.iter().for_each(|one| self.remove_name(one));
@@ -125,11 +158,13 @@ impl State {
             files.clear();
         }
         let results = self.run_results.range((event.id, 0)..=(event.id, u32::MAX));
-        for result in results.map(|(_, result)| result.clone()).collect::<Vec<_>>() {
+        let results: Vec<_> = results.map(|(_, result)| result.clone()).collect();
+        self.check_run_paths(files.iter().chain(&results).map(|one| &one.file.path))?;
+        for result in results {
             if let Some(Step::Scan { scanner }) = event.route.steps.get(step as usize + 1) {
                 self.blobs.held.insert(result.file.blob, scanner.clone());
             }
-            files.push(self.give_name(result, None, false)?);
+            files.push(self.give_name(result, None, false, naming)?);
         }
         self.set_work_files(event.id, files)?;
         self.drop_results(event.id);
@@ -141,13 +176,14 @@ impl State {
         event: &EventRecord,
         account: Option<&AccountName>,
         paths: &[FilePath],
-        moves: bool,
-        replaces: bool,
+        (moves, replaces): (bool, bool),
+        naming: &mut Naming,
     ) -> Result<(), Rejection> {
         let files = self.work_files(event);
         if files.len() != paths.len() {
             return Err(Rejection::ConditionFailed);
         }
+        self.check_run_paths(paths.iter())?;
         let originals: Vec<_> = files.iter().map(|one| self.record_of(one).cloned()).collect();
         if moves {
             files.iter().for_each(|one| self.remove_name(one));
@@ -158,9 +194,10 @@ impl State {
             one.file.path = path.clone();
             // Files of one step never replace each other, and a run that was overtaken does not replace a newer file.
             let is_overtaken =
-                self.file(&one.account, path).is_some_and(|there| self.came_after(event, &one.file, there));
-            let one = self.give_name(one, original, replaces && !is_overtaken && !taken.contains(path))?;
-            taken.insert(one.file.path.clone());
+                || self.file(&one.account, path).is_some_and(|there| self.came_after(event, &one.file, there));
+            let may_replace = replaces && !is_overtaken() && !taken.contains(path);
+            let one = self.give_name(one, original, may_replace, naming)?;
+            taken.extend(replaces.then(|| one.file.path.clone()));
             placed.push(one);
         }
         if moves { self.set_work_files(event.id, placed) } else { Ok(()) }
@@ -176,7 +213,12 @@ impl State {
             return Ok(());
         }
         let mut files = if adds { self.work_files(event) } else { Vec::new() };
-        let reserved = self.reserved_files(&event.account);
+        let blobs: HashSet<_, FxBuildHasher> = wanted.iter().map(|(_, blob)| *blob).collect();
+        let reserved: HashSet<_> = self
+            .reservations(&event.account)
+            .filter(|(_, blob)| blobs.contains(blob))
+            .map(|(path, blob)| (path.clone(), blob))
+            .collect();
         let mut own: BTreeSet<_> = files.iter().map(|one| (one.file.path.clone(), one.file.blob)).collect();
         for key @ (path, blob) in wanted.iter().filter(|one| own.insert((*one).clone())) {
             let row = self.file(&event.account, path).filter(|row| row.blob == *blob && !reserved.contains(key));
@@ -186,9 +228,36 @@ impl State {
             }
             files.extend(file.map(|file| WorkFile { account: event.account.clone(), file }));
         }
-        let selected = files.iter().map(|one| (one.file.path.clone(), one.file.blob));
-        self.update_run(event.id, |run| std::sync::Arc::make_mut(&mut run.selected).extend(selected));
+        self.reserve(event.id, &files)?;
         self.set_work_files(event.id, files)
+    }
+
+    /// Adds the files to those that the run has selected.
+    fn reserve(&mut self, event: EventId, files: &[WorkFile]) -> Result<(), Rejection> {
+        let mut selected = self.runs.get(&event).map(|run| Vec::clone(&run.selected)).unwrap_or_default();
+        selected.extend(files.iter().map(|one| (one.file.path.clone(), one.file.blob)));
+        if self.has_limits() {
+            let mut seen = HashSet::new();
+            selected.retain(|one| seen.insert(one.clone()));
+            self.check_run_paths(selected.iter().map(|(path, _)| path))?;
+        }
+        self.update_run(event, |run| run.selected = selected.into());
+        Ok(())
+    }
+
+    fn check_run_files(&self, files: usize) -> Result<(), Rejection> {
+        let limit = self.limits.run_files;
+        if files > limit { Err(Rejection::TooManyFiles { limit: limit as u64 }) } else { Ok(()) }
+    }
+
+    fn check_run_paths<'a>(&self, paths: impl Iterator<Item = &'a FilePath>) -> Result<(), Rejection> {
+        let extents = paths.map(|path| Extent::of(path.as_str()));
+        let (names, bytes) = extents.fold((0, 0), |sum, one| (sum.0 + one.names as usize, sum.1 + one.bytes as usize));
+        let Limits { run_path_names, run_path_bytes, .. } = self.limits;
+        if (names > run_path_names || bytes > run_path_bytes) && self.has_limits() {
+            return Err(Rejection::RunPathsTooLong { names: run_path_names as u64, bytes: run_path_bytes as u64 });
+        }
+        Ok(())
     }
 
     /// Each file of a set may have started the same waiting route. One run takes the set, and the others end without files.
@@ -219,25 +288,20 @@ impl State {
         }
     }
 
-    pub(super) fn unused_name(&self, account: &AccountName, wanted: &FilePath, blob: BlobId) -> FilePath {
-        let numbers = (2..NUMBERED_MAX).chain(self.header.last_event.max(NUMBERED_MAX)..);
-        let mut names = std::iter::once(wanted.clone()).chain(numbers.map(|number| wanted.numbered(number)));
-        let is_same = |entry: &Entry| entry.file().is_some_and(|there| there.blob == blob);
-        names.find(|path| self.entry(account, path.as_str()).is_none_or(is_same)).unwrap_or_else(|| wanted.clone())
-    }
-
     /// Lets a file appear. If its name is taken and may not be replaced, the file gets a number.
     pub(super) fn give_name(
         &mut self,
         mut one: WorkFile,
         original: Option<FileRecord>,
         replaces: bool,
+        naming: &mut Naming,
     ) -> Result<WorkFile, Rejection> {
         let FileSubject { blob, length, sha256, transfer, .. } = one.file;
         if !replaces {
-            one.file.path = self.unused_name(&one.account, &one.file.path, blob);
+            one.file.path = self.unused_name(&mut naming.numbering, (&one.account, &one.file.path), blob)?;
         }
-        self.check_target(&one.account, &one.file.path, length)?;
+        self.check_target_besides(&one.account, &one.file.path, length, 0)?;
+        naming.owners.insert(self.owner_of(&one.account, one.file.path.as_str()));
         let (client_modified_ms, properties) =
             original.map(|row| (row.client_modified_ms, row.properties)).unwrap_or_default();
         let arrived_ms = self.header.clock_ms;
@@ -248,27 +312,30 @@ impl State {
     }
 
     pub(super) fn set_work_files(&mut self, event: EventId, files: Vec<WorkFile>) -> Result<(), Rejection> {
-        check_count(files.len())?;
-        files.iter().for_each(|one| self.blobs.refer_to(one.file.blob));
-        self.drop_work_files(event);
+        self.check_run_files(files.len())?;
+        let blob = |one: &WorkFile| one.file.blob;
+        let is_same = |former: &Vec<WorkFile>| former.iter().map(blob).eq(files.iter().map(blob));
+        if !(self.run_files.get(&event).is_some_and(is_same) && self.has_limits()) {
+            files.iter().for_each(|one| self.blobs.refer_to(one.file.blob));
+            self.drop_work_files(event);
+        }
         self.update_run(event, |_| ());
         self.run_files.insert(event, files);
         Ok(())
     }
 
     fn drop_work_files(&mut self, event: EventId) {
-        for one in self.run_files.remove(&event).iter().flat_map(|files| files.iter()) {
-            self.release_content(one.file.blob);
+        if let Some(files) = self.run_files.remove(&event) {
+            self.release_contents(files.iter().map(|one| one.file.blob).collect());
         }
     }
 
     /// Results belong to the attempt that has made them.
     pub(super) fn drop_results(&mut self, event: EventId) {
         let results = self.run_results.range((event, 0)..=(event, u32::MAX));
-        for (key, blob) in results.map(|(key, one)| (*key, one.file.blob)).collect::<Vec<_>>() {
-            self.run_results.remove(&key);
-            self.release_content(blob);
-        }
+        let (keys, blobs): (Vec<_>, Vec<_>) = results.map(|(key, one)| (*key, one.file.blob)).unzip();
+        keys.iter().for_each(|key| drop(self.run_results.remove(key)));
+        self.release_contents(blobs);
     }
 
     pub(super) fn forget_run(&mut self, event: EventId) {
@@ -309,8 +376,4 @@ impl State {
 fn awaits_its_scan(event: &EventRecord) -> bool {
     let before_waiting = event.route.steps.iter().take_while(|step| step.kind() != "wait-for");
     before_waiting.skip(event.next_step as usize).any(|step| step.scanner().is_some())
-}
-
-fn check_count(files: usize) -> Result<(), Rejection> {
-    if files > RUN_FILES_MAX { Err(Rejection::TooManyFiles { limit: RUN_FILES_MAX as u64 }) } else { Ok(()) }
 }

@@ -13,8 +13,8 @@ use super::parties::check_version;
 
 /// Most steps of a route.
 const MAX_STEPS: usize = 32;
-/// Most routes of one account: they are looked through for each event.
-const MAX_KINDS: usize = 64;
+/// Most routes of one account in the formats of release 0.8.
+const FORMER_MAX_KINDS: usize = 64;
 
 impl State {
     /// No steps: no route.
@@ -34,8 +34,9 @@ impl State {
         let key = (account.clone(), kind.clone());
         let old = if is_of_files { self.routes.get(account) } else { self.kind_routes.get(&key) };
         check_version(expected_version, old.map_or(0, |route| route.version))?;
-        if old.is_none() && !is_of_files && self.kinds_of(account).count() >= MAX_KINDS {
-            return Err(Rejection::TooManyRoutes { limit: MAX_KINDS as u64 });
+        let limit = if self.has_limits() { self.limits.routes } else { FORMER_MAX_KINDS };
+        if old.is_none() && !is_of_files && self.kinds_of(account).count() >= limit {
+            return Err(Rejection::TooManyRoutes { limit: limit as u64 });
         }
         let is_suspended = self.schedules.get(&key).is_some_and(|row| row.is_suspended);
         if steps.is_empty() {

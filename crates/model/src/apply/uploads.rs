@@ -153,7 +153,12 @@ impl State {
         let clock_ms = self.header.clock_ms;
         let due = self.upload_expiries.iter().take_while(|(at_ms, ..)| *at_ms <= clock_ms).take(EXPIRED_MAX);
         let due: Vec<_> = due.map(|(_, account, id)| (account.clone(), *id)).collect();
+        let mut parts = 0;
         for (account, id) in due {
+            if parts >= self.limits.backlog_per_tick && self.has_limits() {
+                return;
+            }
+            parts += self.upload(&account, id).map_or(0, |row| row.parts.len());
             self.drop_upload(&account, id);
         }
     }
@@ -181,9 +186,7 @@ impl State {
     }
 
     fn drop_parts(&mut self, account: &AccountName, parts: &[UploadPart]) {
-        for part in parts {
-            self.release_content(part.blob);
-        }
+        self.release_contents(parts.iter().map(|part| part.blob).collect());
         let freed_bytes: u64 = parts.iter().map(|part| part.length).sum();
         let left = self.partial_bytes(account) - freed_bytes;
         if left == 0 {

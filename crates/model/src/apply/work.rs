@@ -5,7 +5,7 @@ use crate::event::{EventRecord, EventState, FileSubject, Lease, Run};
 use crate::feed::TransferChange;
 use crate::file::FileRecord;
 use crate::folder::Entry;
-use crate::ids::{EventId, NodeId, SessionId, TransferId};
+use crate::ids::{EventId, NodeId, SessionId, TransferId, WorkerId};
 use crate::journal::EventEnd;
 use crate::names::{AccountName, FilePath};
 use crate::outcome::{Outcome, Rejection};
@@ -14,7 +14,9 @@ use crate::state::{State, parameter_names};
 use crate::transfer::TransferState;
 use crate::work::{StepReport, StepResult, WorkEnd, WorkResult};
 
+use super::backlog::Job;
 use super::delay::Cause;
+use super::numbering::{NUMBERED_MAX, free_number};
 
 /// Most leases that one claim gives: bounds the work of one command and the size of its answer.
 const MAX_CLAIM: u32 = 1024;
@@ -22,8 +24,6 @@ const MAX_CLAIM: u32 = 1024;
 const MAX_REPORTS: usize = 64;
 /// The same for the row of an event that has no transfer: it is kept in memory while the event waits.
 const MAX_OWN_REPORTS: usize = 8;
-/// Files of one name that a receiver may leave lying before a search for a free number would take long.
-const NUMBERED_MAX: u64 = 1000;
 
 impl State {
     pub(super) fn claim(
@@ -154,12 +154,15 @@ impl State {
         let is_to_stay = |there: &FileRecord| there.blob == blob || self.came_after(row, file, there);
         let place = if keeps_both {
             // Without the step ahead, an earlier try has published the file, and its receiver may have taken it away.
-            step.and_then(|_| self.free_name(target_account, target_path, transfer))
+            step.map(|_| self.free_name(target_account, target_path, transfer)).transpose()?.flatten()
         } else {
             let is_there = self.file(target_account, target_path).is_some_and(is_to_stay);
             (!is_there && !self.was_published_after(row, file, is_this)).then(|| target_path.clone())
         };
         if let Some(place) = place {
+            if *target_account == row.account {
+                self.check_same_account(target_account, row.created_ms)?;
+            }
             self.check_target(target_account, &place, length)?;
             let sent = self.file(&row.account, &file.path).filter(|sent| sent.blob == blob);
             let client_modified_ms = sent.and_then(|sent| sent.client_modified_ms);
@@ -191,18 +194,28 @@ impl State {
     }
 
     /// The name under which a published file takes no other away that its receiver has not fetched; `None`: the file is there already.
-    fn free_name(&self, account: &AccountName, wanted: &FilePath, transfer: TransferId) -> Option<FilePath> {
+    fn free_name(
+        &self,
+        account: &AccountName,
+        wanted: &FilePath,
+        transfer: TransferId,
+    ) -> Result<Option<FilePath>, Rejection> {
         for number in 1..=NUMBERED_MAX {
             let path = if number == 1 { wanted.clone() } else { wanted.numbered(number) };
             match self.entry(account, path.as_str()) {
-                Some(Entry::File(there)) if there.transfer == transfer => return None,
+                Some(Entry::File(there)) if there.transfer == transfer => return Ok(None),
                 Some(Entry::File(there)) if there.fetched_ms.is_none() => {}
                 Some(Entry::Folder(_)) if number > 1 => {}
-                _ => return Some(path),
+                _ => return Ok(Some(path)),
             }
         }
         // The receiver has not fetched anything for a long time: the quota is what ends it.
-        Some(wanted.numbered(self.header.last_transfer))
+        if !self.has_limits() {
+            return Ok(Some(wanted.numbered(self.header.last_transfer)));
+        }
+        let number =
+            free_number(NUMBERED_MAX, |number| self.entry(account, wanted.numbered(number).as_str()).is_none());
+        number.map(|number| Some(wanted.numbered(number))).ok_or_else(|| Rejection::NameTaken { path: wanted.clone() })
     }
 
     /// Whether `other` came in after this file and after its event: who submits a file again wants it to take the place of later ones.
@@ -264,16 +277,35 @@ impl State {
     fn record_reports(&mut self, event: &EventRecord, node: NodeId, result: &WorkResult) {
         let own = event.file().map(|file| file.transfer);
         let selected = self.run_files.get(&event.id).into_iter().flatten().map(|one| one.file.transfer);
-        for transfer in own.into_iter().chain(selected).collect::<std::collections::BTreeSet<_>>() {
-            self.transfers.update(&transfer, |row| {
-                keep_reports(&mut row.steps, &result.steps, MAX_REPORTS);
-                row.worker = Some((node, result.worker));
-            });
-            for report in &result.steps {
-                self.track(transfer, TransferChange::StepEnded(Box::new(report.clone())));
-            }
+        let mut transfers: Vec<_> = own.into_iter().chain(selected).collect();
+        transfers.sort_unstable();
+        transfers.dedup();
+        let worker = (node, result.worker);
+        // Reports that wait already come first.
+        let is_waiting = || self.jobs.values().any(|job| matches!(job, Job::Report { .. }));
+        let is_large = transfers.len() * (1 + result.steps.len()) > self.limits.counted_at_once;
+        if transfers.iter().any(|transfer| Some(*transfer) != own) && (is_large || is_waiting()) && self.has_limits() {
+            let later = transfers.iter().rev().copied().filter(|transfer| Some(*transfer) != own).collect();
+            self.queue_job(Job::Report { transfers: later, worker, reports: result.steps.clone() });
+            transfers = own.into_iter().collect();
         }
+        transfers.into_iter().for_each(|transfer| self.report_to_transfer(transfer, worker, &result.steps));
         self.note_scheduled_run(event, |run| keep_reports(&mut run.steps, &result.steps, MAX_REPORTS));
+    }
+
+    pub(super) fn report_to_transfer(
+        &mut self,
+        transfer: TransferId,
+        worker: (NodeId, WorkerId),
+        reports: &[StepReport],
+    ) {
+        self.transfers.update(&transfer, |row| {
+            keep_reports(&mut row.steps, reports, MAX_REPORTS);
+            row.worker = Some(worker);
+        });
+        for report in reports {
+            self.track(transfer, TransferChange::StepEnded(Box::new(report.clone())));
+        }
     }
 
     fn take_result(&mut self, node: NodeId, result: &WorkResult) {

@@ -18,6 +18,7 @@ use crate::shared::Shared;
 use crate::work::StepReport;
 
 pub use header::EventHeader;
+pub(crate) use row::EventRow;
 pub(crate) use run::Run;
 pub use table::{EventTable, OfEvent};
 

@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
-use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use serde::{Deserialize, Serialize};
 
 use crate::event::{EventHeader, EventKind, EventOptions, EventRecord, EventState, Subject};
 use crate::ids::{EventId, LaneId, NodeId};
@@ -12,19 +12,19 @@ use crate::names::AccountName;
 use crate::party::Route;
 use crate::shared::Shared;
 
-/// The order of the fields is the format.
+/// The order of the fields is the format. `R` is the route up to snapshot 16, and since then its number in a list of routes.
 #[derive(Serialize, Deserialize)]
-struct EventRow<'a> {
+pub(crate) struct EventRow<'a, R> {
     id: EventId,
     kind: EventKind,
     account: AccountName,
-    subject: Cow<'a, Subject>,
+    pub(crate) subject: Cow<'a, Subject>,
     lane: LaneId,
     priority: Priority,
     options: Cow<'a, Option<Box<EventOptions>>>,
     origin: NodeId,
     created_ms: u64,
-    route: Arc<Route>,
+    pub(crate) route: R,
     next_step: u32,
     state: Cow<'a, EventState>,
     attempt: u32,
@@ -32,37 +32,32 @@ struct EventRow<'a> {
     lost_leases: u32,
 }
 
-impl Serialize for EventRecord {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let EventHeader { kind, account, lane, priority, origin, route } = EventHeader::clone(&self.header);
-        let row = EventRow {
-            id: self.id,
-            kind,
-            account,
-            subject: Cow::Borrowed(&self.subject),
-            lane,
-            priority,
-            options: Cow::Borrowed(&self.options),
-            origin,
-            created_ms: self.created_ms,
+impl<'a, R> EventRow<'a, R> {
+    pub(crate) fn of(event: &'a EventRecord, route: R) -> Self {
+        Self {
+            id: event.id,
+            kind: event.kind.clone(),
+            account: event.account.clone(),
+            subject: Cow::Borrowed(&event.subject),
+            lane: event.lane,
+            priority: event.priority,
+            options: Cow::Borrowed(&event.options),
+            origin: event.origin,
+            created_ms: event.created_ms,
             route,
-            next_step: self.next_step,
-            state: Cow::Borrowed(&self.state),
-            attempt: self.attempt,
-            failures: self.failures,
-            lost_leases: self.lost_leases,
-        };
-        row.serialize(serializer)
+            next_step: event.next_step,
+            state: Cow::Borrowed(&event.state),
+            attempt: event.attempt,
+            failures: event.failures,
+            lost_leases: event.lost_leases,
+        }
     }
-}
 
-impl<'de> Deserialize<'de> for EventRecord {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let row = EventRow::deserialize(deserializer)?;
-        let EventRow { id, kind, account, subject, lane, priority, options, origin, created_ms, route, .. } = row;
+    pub(crate) fn into_record(self, route: Arc<Route>) -> EventRecord {
+        let Self { id, kind, account, subject, lane, priority, options, origin, created_ms, .. } = self;
         let header = Shared::new(EventHeader { kind, account, lane, priority, origin, route });
-        let EventRow { next_step, state, attempt, failures, lost_leases, .. } = row;
+        let Self { next_step, state, attempt, failures, lost_leases, .. } = self;
         let (subject, options, state) = (subject.into_owned(), options.into_owned(), state.into_owned());
-        Ok(Self { id, header, subject, options, created_ms, next_step, state, attempt, failures, lost_leases })
+        EventRecord { id, header, subject, options, created_ms, next_step, state, attempt, failures, lost_leases }
     }
 }

@@ -116,6 +116,11 @@ impl<V: OfEvent> EventTable<V> {
         blocks.flat_map(|(_, block)| block.iter()).filter(move |row| range.contains(&row.event()))
     }
 
+    /// Adds a row to the digest without keeping it.
+    pub(crate) fn count_in(&mut self, row: &V) {
+        self.digest = self.digest.wrapping_add(row_digest(&row.event(), row));
+    }
+
     /// Puts a new row.
     pub(crate) fn insert(&mut self, row: V) {
         self.extend([row]);

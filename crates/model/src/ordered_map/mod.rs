@@ -265,7 +265,24 @@ impl<K: Ord, V> OrderedMap<K, V> {
     }
 }
 
+impl<K, V> Node<K, V> {
+    fn drain_unshared(node: Arc<Self>, take: &mut dyn FnMut(V)) {
+        match Arc::into_inner(node) {
+            Some(Self::Leaf(entries)) => entries.into_iter().for_each(|(_, value)| take(value)),
+            Some(Self::Branch(children)) => {
+                children.into_iter().for_each(|(_, child)| Self::drain_unshared(child, take))
+            }
+            None => {}
+        }
+    }
+}
+
 impl<K, V> OrderedMap<K, V> {
+    /// Drops the map, and hands over the values that no clone shares.
+    pub(crate) fn drain_unshared(self, take: &mut dyn FnMut(V)) {
+        Node::drain_unshared(self.root, take);
+    }
+
     pub(crate) fn len(&self) -> usize {
         self.length
     }

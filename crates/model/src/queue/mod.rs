@@ -300,8 +300,8 @@ impl State {
         let expiry = self.queue.expiries.first().map(|(at, _)| *at);
         let lease = (!self.queue.leased.is_empty()).then_some(self.lease_check_ms);
         let upload = self.upload_expiries.first().map(|(at, ..)| *at);
-        let recount = (!self.recounts.is_empty()).then_some(self.clock_ms());
-        [waiting, expiry, lease, upload, recount].into_iter().flatten().min()
+        let backlog = self.has_backlog().then_some(self.clock_ms());
+        [waiting, expiry, lease, upload, backlog].into_iter().flatten().min()
     }
 
     /// Puts an event into another state, indexes included.

@@ -5,25 +5,25 @@ use proptest::prelude::*;
 
 use crate::common::*;
 
-fn action(kind: ActionKind) -> Step {
+pub(crate) fn action(kind: ActionKind) -> Step {
     Step::Action { kind, settings: "{}".to_owned() }
 }
 
-fn route(account: &str, kind: &str, steps: Vec<Step>) -> Command {
+pub(crate) fn route(account: &str, kind: &str, steps: Vec<Step>) -> Command {
     let (account, kind) = (name(account), KindPattern::parse(kind).unwrap());
     Command::PutKindRoute { account, kind, steps, lane: None, priority: None, expected_version: None }
 }
 
-fn service(kind: &str) -> Command {
+pub(crate) fn service(kind: &str) -> Command {
     let integration = Integration { kind: kind.to_owned(), ..Integration::default() };
     Command::PutIntegration { name: name(kind), integration, expected_version: None, now_ms: CREATED_MS }
 }
 
-fn hold(account: &str) -> Command {
+pub(crate) fn hold(account: &str) -> Command {
     crate::account_options::with(account, vec![AccountOption::HoldUntilScanned(Some(name("scanner")))])
 }
 
-fn fire(firing: Firing) -> Command {
+pub(crate) fn fire(firing: Firing) -> Command {
     let kind = KindPattern::parse("file.scheduled.s").unwrap();
     Command::FireSchedule { account: name("a"), kind, firing, node: NodeId(1), now_ms: CREATED_MS }
 }
@@ -32,11 +32,11 @@ fn object(blob: u128, change: ObjectChange) -> Command {
     Command::ChangeObject { blob: BlobId(blob), change, now_ms: CREATED_MS }
 }
 
-fn operate(event: EventId, action: EventAction) -> Command {
+pub(crate) fn operate(event: EventId, action: EventAction) -> Command {
     Command::ChangeEvents { events: vec![event], action, now_ms: CREATED_MS }
 }
 
-fn result(file: &str, blob: u128) -> RunChange {
+pub(crate) fn result(file: &str, blob: u128) -> RunChange {
     let file = FileSubject {
         path: path(file),
         blob: BlobId(blob),
@@ -47,27 +47,27 @@ fn result(file: &str, blob: u128) -> RunChange {
     RunChange::HoldResult { result: WorkFile { account: name("a"), file }, holders: vec![NodeId(1), NodeId(2)] }
 }
 
-fn fetched(version: u8, blob: u128) -> RunChange {
+pub(crate) fn fetched(version: u8, blob: u128) -> RunChange {
     let (source, name, file) = (Sha256([1; 32]), Sha256([2; 32]), EncodedCommand::new(&stored("b", "got", blob, 1)));
     RunChange::Fetched { source, name, version: Sha256([version; 32]), modified_ms: None, file }
 }
 
-fn refused(blob: u128) -> RunChange {
+pub(crate) fn refused(blob: u128) -> RunChange {
     RunChange::Scanned { refused: vec![(BlobId(blob), "infected".to_owned())] }
 }
 
-fn failed() -> WorkEnd {
+pub(crate) fn failed() -> WorkEnd {
     WorkEnd::Failed { reason: "no".to_owned(), retryable: false }
 }
 
 /// By the event's present lease, for its next step.
-fn change_of(state: &State, event: EventId, change: RunChange) -> Command {
+pub(crate) fn change_of(state: &State, event: EventId, change: RunChange) -> Command {
     let row = state.events.get(&event).unwrap();
     let EventState::Leased(Lease { node, session, attempt, .. }) = row.state else { panic!("{row:?}") };
     Command::ChangeRun(ChangeRun { event, attempt, node, session, step: row.next_step, change, now_ms: CREATED_MS })
 }
 
-fn apply(state: &mut State, commands: impl IntoIterator<Item = Command>) {
+pub(crate) fn apply(state: &mut State, commands: impl IntoIterator<Item = Command>) {
     for command in commands {
         state.apply(&command).unwrap_or_else(|rejection| panic!("{command:?}: {rejection}"));
         state.check_invariants().unwrap();
@@ -75,16 +75,16 @@ fn apply(state: &mut State, commands: impl IntoIterator<Item = Command>) {
 }
 
 /// Twice, as after a lost answer.
-fn change(state: &mut State, event: EventId, change: RunChange) {
+pub(crate) fn change(state: &mut State, event: EventId, change: RunChange) {
     let command = change_of(state, event, change);
     apply(state, [command.clone(), command]);
 }
 
-fn names(state: &State, account: &str) -> Vec<String> {
+pub(crate) fn names(state: &State, account: &str) -> Vec<String> {
     state.list_folder(&name(account), "", None).map(|(name, _)| name.to_owned()).collect()
 }
 
-fn cluster(steps: Vec<Step>) -> State {
+pub(crate) fn cluster(steps: Vec<Step>) -> State {
     let mut state = three_nodes();
     let upgrade = state.use_formats(Release::newest(), "test", CREATED_MS);
     let schedule = route("a", "file.scheduled.s", vec![action(ActionKind::Schedule), action(ActionKind::Select)]);
@@ -92,7 +92,7 @@ fn cluster(steps: Vec<Step>) -> State {
     state
 }
 
-fn arrives(state: &mut State, file: &str, blob: u128) -> EventId {
+pub(crate) fn arrives(state: &mut State, file: &str, blob: u128) -> EventId {
     apply(state, [stored("a", file, blob, 1)]);
     claimed(state, 1, 1)[0]
 }

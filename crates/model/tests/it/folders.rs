@@ -249,8 +249,8 @@ fn locks_exclude_each_other_until_they_end() {
 }
 
 #[test]
-fn a_deep_path_harms_nobody() {
-    for mut state in [three_nodes(), upgraded()] {
+fn a_deep_path_of_release_0_8_harms_nobody() {
+    for mut state in [three_nodes(), crate::limits::before_the_upgrade()] {
         let deep = vec!["a"; 2000].join("/");
         apply(&mut state, stored("b", &deep, 1, 1)).unwrap();
         assert!(state.file(&name("b"), &path(&deep)).is_some());

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `common`, `drawn` | states and commands, by hand and at random |
 //! | `properties`, `golden`, `snapshots`, `formats`, `restored` | invariants, stored formats, upgrades and restores |
+//! | `limits`, `drawn_limits`, `backlog`, `deep_trees` | limits, work that is spread over commands, and states from before the limits |
 //! | `files`, `folders`, `shared_folders`, `uploads`, `copies`, `carried` | files and contents |
 //! | `queue`, `lanes`, `ordering`, `times`, `publishing`, `deduplication`, `journal`, `listing` | the event queue |
 //! | `operators`, `resubmission`, `automation` | what people and routes do with events |
@@ -19,12 +20,15 @@ mod activity;
 mod api_tokens;
 mod audit;
 mod automation;
+mod backlog;
 mod carried;
 mod common;
 mod copies;
 mod deduplication;
+mod deep_trees;
 mod disabling;
 mod drawn;
+mod drawn_limits;
 mod files;
 mod folders;
 mod formats;
@@ -32,6 +36,7 @@ mod golden;
 mod integrations;
 mod journal;
 mod lanes;
+mod limits;
 mod listing;
 mod login;
 mod operators;

@@ -44,6 +44,7 @@ proptest! {
             }
         }
         prop_assert_eq!(snapshot(&first), snapshot(&second));
+        prop_assert_eq!(crate::limits::reloaded(&first).digest(), first.digest());
     }
 
     #[test]

@@ -9,13 +9,13 @@ use crate::folders::{begin, sent};
 use crate::people_of_accounts::{add_certificate, delegate};
 use flotilla_model::*;
 
-fn encoded(state: &State) -> Vec<u8> {
+pub(crate) fn encoded(state: &State) -> Vec<u8> {
     let mut bytes = Vec::new();
     state.encode_snapshot(&mut bytes).unwrap();
     bytes
 }
 
-fn version_of(snapshot: &[u8]) -> u32 {
+pub(crate) fn version_of(snapshot: &[u8]) -> u32 {
     u32::from_le_bytes(snapshot[8..12].try_into().unwrap())
 }
 
@@ -207,6 +207,7 @@ fn rows(state: &State) -> [(&'static str, usize); 31] {
 fn snapshots_from_version_9_on_open_completely_and_the_state_works() {
     let mut newest = filled_with_folders();
     crate::automation::fill(&mut newest);
+    crate::backlog::fill(&mut newest);
     let newest = encoded(&newest);
     let current = version_of(&newest);
     if std::env::var_os("UPDATE_GOLDEN").is_some() && !sample_file(current).exists() {
@@ -237,6 +238,8 @@ fn snapshots_from_version_9_on_open_completely_and_the_state_works() {
             state.objects.len(),
         ];
         assert_eq!(since_16, [usize::from(version >= 16); 6], "version {version}");
+        assert_eq!(State::check_snapshot(&mut sample.as_slice()).ok(), Some(state.digest()), "version {version}");
+        assert!(!state.was_read_with_repairs() && (state.has_backlog() || version < 17));
         let options = state.options_of(&name("b"));
         let said = (version >= 14).then_some(("Bob", 9));
         assert_eq!(options.contact().zip(options.expires_ms()), said, "version {version}");

@@ -1,0 +1,149 @@
+//! Work that grows with a folder, a run or a table. The command that causes it only queues it, and each later command does a small part.
+//!
+//! References to contents have a queue of their own, in `recount`.
+
+use std::ops::Bound;
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use crate::folder::Walk;
+use crate::ids::{BlobId, NodeId, TransferId, WorkerId};
+use crate::names::AccountName;
+use crate::shared_folder::Place;
+use crate::state::State;
+use crate::work::StepReport;
+
+/// Rows of listed references that a tick counts in the formats of release 0.8.
+const ROWS_PER_TICK: usize = 16;
+/// Beyond so many jobs, a command that adds one finishes the oldest: a pause is better than a queue without a bound.
+const JOBS_MAX: usize = 1024;
+/// Entries that a search visits in the time of one changed row.
+const VISITS_PER_ITEM: usize = 8;
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub(crate) enum Job {
+    /// Takes former members out of the holders of the contents behind `after`.
+    DropHolders { after: Option<BlobId> },
+    /// Removes all names of contents that a scanner has refused. `blobs` is sorted.
+    DropNames { blobs: Arc<Vec<BlobId>>, after: Option<(AccountName, String)> },
+    /// Adds the reports of a run's steps to the transfers of its files, the last one first.
+    Report { transfers: Vec<TransferId>, worker: (NodeId, WorkerId), reports: Vec<StepReport> },
+}
+
+impl State {
+    /// Whether later commands have work to finish. Ticks come four times a second until it is done.
+    pub fn has_backlog(&self) -> bool {
+        !self.recounts.is_empty() || !self.jobs.is_empty()
+    }
+
+    pub(super) fn work_off_backlog(&mut self, is_tick: bool) {
+        if !self.has_backlog() {
+            return;
+        }
+        if !self.has_limits() {
+            return self.recount_rows(if is_tick { ROWS_PER_TICK } else { 1 });
+        }
+        let items = if is_tick { self.limits.backlog_per_tick } else { self.limits.backlog_per_command };
+        let items = if self.recounts.is_empty() || self.jobs.is_empty() { items } else { items.div_ceil(2) };
+        self.recount(items);
+        self.work_on_jobs(items);
+    }
+
+    pub(super) fn queue_job(&mut self, job: Job) {
+        let last = self.jobs.last().map_or(0, |(number, _)| *number);
+        self.jobs.insert(last + 1, job);
+        while self.jobs.len() > JOBS_MAX {
+            self.work_on_jobs(self.limits.backlog_per_tick);
+        }
+    }
+
+    /// Queues one search for all contents that are refused before the search begins.
+    pub(super) fn queue_names_of(&mut self, mut refused: Vec<BlobId>) {
+        if refused.is_empty() {
+            return;
+        }
+        let waiting = self.jobs.iter().find_map(|(number, job)| match job {
+            Job::DropNames { blobs, after: None } if blobs.len() < self.limits.run_files => Some((*number, blobs)),
+            _ => None,
+        });
+        let number = waiting.map(|(number, blobs)| {
+            refused.extend(blobs.iter());
+            number
+        });
+        refused.sort_unstable();
+        refused.dedup();
+        let job = Job::DropNames { blobs: Arc::new(refused), after: None };
+        match number {
+            Some(number) => self.jobs.insert(number, job),
+            None => self.queue_job(job),
+        }
+    }
+
+    fn work_on_jobs(&mut self, mut items: usize) {
+        while items > 0 {
+            let Some(number) = self.jobs.first().map(|(number, _)| *number) else { return };
+            let Some(job) = self.jobs.remove(&number) else { return };
+            let rest = match Arc::unwrap_or_clone(job) {
+                Job::DropHolders { after } => self.drop_holders(after, &mut items),
+                Job::DropNames { blobs, after } => self.drop_names(blobs, after, &mut items),
+                Job::Report { mut transfers, worker, reports } => {
+                    while let Some(transfer) = transfers.pop_if(|_| items > 0) {
+                        self.report_to_transfer(transfer, worker, &reports);
+                        items = items.saturating_sub(2 * (1 + reports.len()));
+                    }
+                    (!transfers.is_empty()).then_some(Job::Report { transfers, worker, reports })
+                }
+            };
+            if let Some(rest) = rest {
+                return self.jobs.insert(number, rest);
+            }
+        }
+    }
+
+    fn drop_holders(&mut self, after: Option<BlobId>, items: &mut usize) -> Option<Job> {
+        let rows = self.blobs.range((after.map_or(Bound::Unbounded, Bound::Excluded), Bound::Unbounded));
+        let blobs: Vec<BlobId> = rows.take(*items).map(|(blob, _)| *blob).collect();
+        blobs.iter().for_each(|blob| self.drop_former_holders(*blob));
+        *items -= blobs.len();
+        (*items == 0).then(|| Job::DropHolders { after: blobs.last().copied() })
+    }
+
+    /// Takes nodes that are no members any more out of the holders of one content.
+    pub(super) fn drop_former_holders(&mut self, blob: BlobId) {
+        let members = &self.members;
+        if self.blobs.get(&blob).is_some_and(|row| !row.holders.iter().all(|node| members.contains(node))) {
+            self.blobs.change_holders(blob, |holders| holders.retain(|node| members.contains(node)));
+        }
+    }
+
+    /// A name that a partner moves behind the search is missed. Its contents stay held, so nobody can read or list the file.
+    fn drop_names(
+        &mut self,
+        blobs: Arc<Vec<BlobId>>,
+        after: Option<(AccountName, String)>,
+        items: &mut usize,
+    ) -> Option<Job> {
+        let (mut found, mut stop, mut visits) = (Vec::new(), None, *items * VISITS_PER_ITEM);
+        let tops = self.files.tops().filter(|(account, _)| after.as_ref().is_none_or(|(first, _)| *account >= first));
+        'accounts: for (account, top) in tops {
+            let behind = after.as_ref().filter(|(first, _)| first == account).map(|(_, path)| path.as_str());
+            let mut walk = Walk::after(top, behind);
+            while let Some(entry) = walk.next() {
+                let is_refused = |blob: BlobId| blobs.binary_search(&blob).is_ok() && self.is_held(blob);
+                if entry.file().is_some_and(|file| is_refused(file.blob)) {
+                    found.push(Place { owner: account.clone(), path: walk.path().to_owned().into() });
+                    visits = visits.saturating_sub(VISITS_PER_ITEM * walk.depth());
+                }
+                visits = visits.saturating_sub(1);
+                if visits == 0 {
+                    stop = Some((account.clone(), walk.path().to_owned()));
+                    break 'accounts;
+                }
+            }
+        }
+        *items = visits / VISITS_PER_ITEM;
+        found.iter().for_each(|at| self.drop_file_at(at));
+        stop.map(|stop| Job::DropNames { blobs, after: Some(stop) })
+    }
+}

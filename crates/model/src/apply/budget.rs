@@ -1,0 +1,118 @@
+//! What an account may keep in the state, and how long its paths may get. Only growth is refused, so that data above a limit stays usable.
+
+use crate::file::TIME_MAX_MS;
+use crate::folder::{Entry, Extent, Folder};
+use crate::names::{AccountName, FilePath};
+use crate::outcome::Rejection;
+use crate::shared_folder::Place;
+use crate::state::{State, parameter_names};
+
+/// The default of [`parameter_names::MAX_FILES`].
+const FILES_MAX: u64 = 1_000_000;
+
+/// The part of the state that files and folders take, whatever the size of their contents.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Footprint {
+    pub(super) files: u64,
+    pub(super) folders: u64,
+    pub(super) property_bytes: u64,
+}
+
+impl Footprint {
+    pub(super) fn of(entry: &Entry) -> Self {
+        let usage = entry.usage();
+        Self { files: usage.files, folders: usage.folders, property_bytes: entry.property_bytes() }
+    }
+
+    fn plus(self, other: Self) -> Self {
+        let property_bytes = self.property_bytes + other.property_bytes;
+        Self { files: self.files + other.files, folders: self.folders + other.folders, property_bytes }
+    }
+
+    fn minus(self, other: Self) -> Self {
+        let property_bytes = self.property_bytes - other.property_bytes;
+        Self { files: self.files - other.files, folders: self.folders - other.folders, property_bytes }
+    }
+}
+
+impl State {
+    pub(super) fn footprint(&self, account: &AccountName) -> Footprint {
+        let (usage, top) = (self.usage(account), self.files.top(account));
+        Footprint { files: usage.files, folders: usage.folders, property_bytes: top.map_or(0, Folder::property_bytes) }
+    }
+
+    /// Whether the account may change from one footprint to another.
+    pub(super) fn check_growth(&self, account: &AccountName, old: Footprint, new: Footprint) -> Result<(), Rejection> {
+        if !self.has_limits() {
+            return Ok(());
+        }
+        // A quota of files takes the place of the parameter, also a higher one.
+        let limit = self.number(parameter_names::MAX_FILES, FILES_MAX);
+        if new.files > old.files.max(limit) && self.quota_files(account).is_none() {
+            return Err(Rejection::TooManyAccountFiles { limit });
+        }
+        if new.folders > old.folders.max(self.limits.folders) {
+            return Err(Rejection::TooManyFolders { limit: self.limits.folders });
+        }
+        let limit =
+            self.limits.account_property_bytes + (new.files + new.folders) * self.limits.property_bytes_per_entry;
+        if new.property_bytes > old.property_bytes.max(limit) {
+            return Err(Rejection::TooManyProperties { limit });
+        }
+        Ok(())
+    }
+
+    /// Whether the owner of a place has room for `added` there, for the folders that the path lacks, and without what is there now.
+    pub(super) fn check_budget(&self, at: &Place<'_>, added: Footprint) -> Result<(), Rejection> {
+        let old = self.footprint(&at.owner);
+        let made = Footprint { folders: self.missing_folders(at).unwrap_or(0), ..Footprint::default() };
+        let replaced = self.entry_at(at).map(Footprint::of).unwrap_or_default();
+        self.check_growth(&at.owner, old, old.plus(added).plus(made).minus(replaced))
+    }
+
+    /// How many of the folders above a place do not exist. If a file is in their way, the error is the number of names behind that file.
+    pub(super) fn missing_folders(&self, at: &Place<'_>) -> Result<u64, usize> {
+        let Some((folders, _)) = at.path.rsplit_once('/') else { return Ok(0) };
+        let (mut folder, mut names) = (self.files.top(&at.owner), folders.split('/'));
+        while let Some(name) = names.next() {
+            match folder.and_then(|folder| folder.entry(name)) {
+                Some(Entry::Folder(next)) => folder = Some(next),
+                Some(Entry::File(_)) => return Err(names.count() + 1),
+                None => return Ok(names.count() as u64 + 1),
+            }
+        }
+        Ok(0)
+    }
+
+    /// Whether a new entry and all paths `below` it stay within the limits, for the account and for the owner of a shared folder.
+    /// An entry that comes `from` another place may stay as long and as deep as it was there.
+    pub(super) fn check_extent(
+        &self,
+        account: &AccountName,
+        path: &FilePath,
+        below: Option<&Folder>,
+        from: Option<&Place<'_>>,
+    ) -> Result<(), Rejection> {
+        if !self.has_limits() {
+            return Ok(());
+        }
+        let (seen, stored) = (Extent::of(path.as_str()), Extent::of(&self.place(account, path.as_str()).path));
+        let new = Extent { bytes: seen.bytes.max(stored.bytes), names: stored.names };
+        let old = from.map(|from| Extent::of(&from.path)).unwrap_or_default();
+        let fits = |room: Extent| new.fits(room) && below.is_none_or(|folder| folder.fits(new.room_below(room)));
+        let limit = FilePath::MAX_LENGTH as u32;
+        if new.bytes > old.bytes && !fits(Extent { bytes: limit, names: u32::MAX }) {
+            return Err(Rejection::PathTooLong { limit: limit.into() });
+        }
+        let limit = self.limits.path_names;
+        if new.names > old.names && !fits(Extent { bytes: u32::MAX, names: limit }) {
+            return Err(Rejection::PathTooDeep { limit: limit.into() });
+        }
+        Ok(())
+    }
+
+    pub(super) fn check_time(&self, client_modified_ms: Option<u64>) -> Result<(), Rejection> {
+        let is_late = client_modified_ms.is_some_and(|time_ms| time_ms > TIME_MAX_MS) && self.has_limits();
+        if is_late { Err(Rejection::TimeTooLate) } else { Ok(()) }
+    }
+}

@@ -1,0 +1,125 @@
+//! Free names for files that must not replace each other: `report.csv`, `report (2).csv`, and so on.
+
+use std::collections::BTreeMap;
+
+use crate::folder::Entry;
+use crate::ids::BlobId;
+use crate::names::{AccountName, FilePath};
+use crate::outcome::Rejection;
+use crate::state::State;
+
+/// Numbers below this one are tried one by one, so that gaps are filled.
+pub(super) const NUMBERED_MAX: u64 = 1000;
+
+/// The searches of one command. They share a budget, and each continues where the former one for the same name ended.
+#[derive(Default)]
+pub(super) struct Numbering {
+    last: BTreeMap<(AccountName, FilePath), u64>,
+    probes: usize,
+}
+
+impl State {
+    /// The wanted name if it is free or has these contents already; otherwise the same name with a number.
+    pub(super) fn unused_name(
+        &self,
+        numbering: &mut Numbering,
+        (account, wanted): (&AccountName, &FilePath),
+        blob: BlobId,
+    ) -> Result<FilePath, Rejection> {
+        let is_same = |entry: &Entry| entry.file().is_some_and(|there| there.blob == blob);
+        let is_free = |path: &FilePath| self.entry(account, path.as_str()).is_none_or(is_same);
+        if is_free(wanted) {
+            return Ok(wanted.clone());
+        }
+        if !self.has_limits() {
+            let numbers = (2..NUMBERED_MAX).chain(self.header.last_event.max(NUMBERED_MAX)..);
+            return Ok(numbers.map(|number| wanted.numbered(number)).find(is_free).unwrap_or_else(|| wanted.clone()));
+        }
+        numbering.next((account, wanted), self.limits.name_probes, is_free)
+    }
+}
+
+impl Numbering {
+    fn next(
+        &mut self,
+        (account, wanted): (&AccountName, &FilePath),
+        probes_max: usize,
+        is_free: impl Fn(&FilePath) -> bool,
+    ) -> Result<FilePath, Rejection> {
+        let last = self.last.entry((account.clone(), wanted.clone())).or_insert(1);
+        while *last < NUMBERED_MAX && self.probes < probes_max {
+            *last += 1;
+            let path = wanted.numbered(*last);
+            if is_free(&path) {
+                return Ok(path);
+            }
+            self.probes += 1;
+        }
+        let number = free_number(*last, |number| is_free(&wanted.numbered(number)));
+        *last = number.ok_or_else(|| Rejection::NameTaken { path: wanted.clone() })?;
+        Ok(wanted.numbered(*last))
+    }
+}
+
+/// A free number right behind a taken one, with 128 probes at most: the step doubles until a free number is found, then the range is halved.
+pub(super) fn free_number(mut taken: u64, is_free: impl Fn(u64) -> bool) -> Option<u64> {
+    let mut step = 1_u64;
+    let mut free = loop {
+        let number = taken.checked_add(step)?;
+        if is_free(number) {
+            break number;
+        }
+        (taken, step) = (number, step.checked_mul(2)?);
+    };
+    while free - taken > 1 {
+        let middle = taken + (free - taken) / 2;
+        *(if is_free(middle) { &mut free } else { &mut taken }) = middle;
+    }
+    Some(free)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::cell::Cell;
+    use std::collections::BTreeSet;
+
+    use super::*;
+
+    #[test]
+    fn the_first_number_behind_a_sequence_is_found_with_few_probes() {
+        for last_taken in [1, 2, 3, 1000, 1024, 1_000_000, 1 << 40] {
+            let probes = Cell::new(0);
+            let is_free = |number| {
+                probes.update(|count| count + 1);
+                number > last_taken
+            };
+            assert_eq!(free_number(1, is_free), Some(last_taken + 1));
+            assert!(probes.get() <= 2 * (last_taken.ilog2() + 1), "{} probes for {last_taken}", probes.get());
+        }
+    }
+
+    #[test]
+    fn many_files_of_one_name_cost_about_one_probe_each() {
+        let (account, wanted) = (AccountName::parse("a").unwrap(), FilePath::parse("report.csv").unwrap());
+        let (mut taken, probes) = (BTreeSet::new(), Cell::new(0));
+        for _ in 0..3 {
+            let mut numbering = Numbering::default();
+            probes.set(0);
+            for _ in 0..2000 {
+                let is_free = |path: &FilePath| {
+                    probes.update(|count| count + 1);
+                    !taken.contains(path)
+                };
+                let path = numbering.next((&account, &wanted), 500, is_free).unwrap();
+                assert!(taken.insert(path));
+            }
+            assert!(probes.get() < 2600, "{} probes", probes.get());
+        }
+        assert_eq!(taken, (2..6002).map(|number| wanted.numbered(number)).collect());
+    }
+
+    #[test]
+    fn the_search_ends_when_every_probe_is_taken() {
+        assert_eq!(free_number(1, |_| false), None);
+    }
+}

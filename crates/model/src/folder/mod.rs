@@ -1,0 +1,327 @@
+//! A folder with all that is below it. Its parts are shared with its copies until one of them changes, so that a copy costs nothing, whatever
+//! it contains.
+//!
+//! A folder knows the sums of what is below it: the bytes, the files, the digest. So a whole tree is moved, copied or taken away by one change of
+//! the folder above it.
+//!
+//! Nothing here recurses on the depth of a tree: releases up to 0.8 let partners nest 200,000 folders.
+
+mod extent;
+mod walk;
+
+use std::ops::Bound;
+use std::sync::{Arc, LazyLock};
+
+use serde::{Deserialize, Serialize};
+
+use crate::file::{FileRecord, Properties, Usage, property_bytes};
+use crate::ordered_map::{Iter, OrderedMap};
+use crate::table::row_digest;
+
+pub(crate) use extent::Extent;
+pub(crate) use walk::{Dismantling, Walk};
+
+/// Trees up to this depth are dropped by plain recursion.
+const RECURSION_MAX: u32 = 16;
+
+/// Holds the place of a folder that is being changed.
+static VACANT: LazyLock<Arc<Folder>> = LazyLock::new(Arc::default);
+
+/// Facts about the folder itself.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct FolderRecord {
+    /// When the folder was made, or an entry last came, went or got another name; 0 if that is not known.
+    pub modified_ms: u64,
+    pub properties: Properties,
+}
+
+/// A file or folder under a name.
+#[derive(Clone)]
+pub enum Entry {
+    File(Arc<FileRecord>),
+    Folder(Arc<Folder>),
+}
+
+#[derive(Clone, Default)]
+pub struct Folder {
+    pub(crate) record: FolderRecord,
+    entries: OrderedMap<Arc<str>, Entry>,
+    sums: Sums,
+    /// No path below is longer or deeper. The bound does not shrink when entries go, so it differs between nodes and is only a shortcut.
+    bound: Extent,
+}
+
+/// The totals of a folder's entries.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Sums {
+    pub(crate) usage: Usage,
+    pub(crate) property_bytes: u64,
+    digest: u64,
+}
+
+/// Whether folders are kept for themselves, and with which time. In a cluster whose formats have no folders, a folder is there as long as it has
+/// files, and nothing else is known of it: all nodes must agree, and those of the former release know no more.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Keeping {
+    ByFiles,
+    Since(u64),
+}
+
+impl Entry {
+    pub fn file(&self) -> Option<&FileRecord> {
+        match self {
+            Self::File(file) => Some(file),
+            Self::Folder(_) => None,
+        }
+    }
+
+    pub fn folder(&self) -> Option<&Folder> {
+        match self {
+            Self::File(_) => None,
+            Self::Folder(folder) => Some(folder),
+        }
+    }
+
+    /// The usage, itself included.
+    pub fn usage(&self) -> Usage {
+        match self {
+            Self::File(file) => Usage { bytes: file.length, files: 1, folders: 0 },
+            Self::Folder(folder) => folder.usage().plus(Usage { folders: 1, ..Usage::default() }),
+        }
+    }
+
+    /// The size of its properties and of all below it.
+    pub(crate) fn property_bytes(&self) -> u64 {
+        match self {
+            Self::File(file) => property_bytes(&file.properties),
+            Self::Folder(folder) => folder.property_bytes(),
+        }
+    }
+
+    /// The entry's share in the sums of its folder.
+    fn sums(&self, name: &str) -> Sums {
+        let digest = match self {
+            Self::File(file) => row_digest(&name, &**file),
+            Self::Folder(folder) => folder.digest_as(name),
+        };
+        Sums { usage: self.usage(), property_bytes: self.property_bytes(), digest }
+    }
+}
+
+impl Folder {
+    pub(crate) fn new(keeping: Keeping) -> Self {
+        let modified_ms = match keeping {
+            Keeping::ByFiles => 0,
+            Keeping::Since(now_ms) => now_ms,
+        };
+        Self::of(FolderRecord { modified_ms, properties: None })
+    }
+
+    /// An empty folder.
+    pub(crate) fn of(record: FolderRecord) -> Self {
+        Self { record, entries: OrderedMap::default(), sums: Sums::default(), bound: Extent::default() }
+    }
+
+    /// The folder itself, as a copy of it alone has it.
+    pub(crate) fn without_entries(&self) -> Self {
+        Self::of(self.record.clone())
+    }
+
+    pub(crate) fn note(&mut self, client_modified_ms: Option<u64>, properties: Properties) {
+        self.record.modified_ms = client_modified_ms.unwrap_or(self.record.modified_ms);
+        self.record.properties = properties;
+    }
+
+    pub fn record(&self) -> &FolderRecord {
+        &self.record
+    }
+
+    /// The usage below it.
+    pub fn usage(&self) -> Usage {
+        self.sums.usage
+    }
+
+    /// The size of its properties and of all below it.
+    pub(crate) fn property_bytes(&self) -> u64 {
+        self.sums.property_bytes + property_bytes(&self.record.properties)
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.entries.is_empty()
+    }
+
+    /// The digest of the folder under a name.
+    pub(crate) fn digest_as(&self, name: &str) -> u64 {
+        row_digest(&name, &(self.sums.digest, &self.record))
+    }
+
+    /// The entry at the end of a path.
+    pub fn entry(&self, path: &str) -> Option<&Entry> {
+        let mut names = path.split('/');
+        let first = self.entries.get(names.next()?)?;
+        names.try_fold(first, |entry, name| entry.folder()?.entries.get(name))
+    }
+
+    /// The entries in the order of their names, those behind `after`.
+    pub fn entries(&self, after: Option<&str>) -> impl Iterator<Item = (&str, &Entry)> {
+        self.iter_from(after.map_or(Bound::Unbounded, |name| Bound::Excluded(name.into())))
+            .map(|(name, entry)| (&**name, entry))
+    }
+
+    fn iter_from(&self, from: Bound<Arc<str>>) -> Iter<'_, Arc<str>, Entry> {
+        self.entries.range((from, Bound::Unbounded))
+    }
+
+    /// Puts an entry at the end of a path, or takes it away; gives what was there. Folders that the path lacks are made.
+    pub(crate) fn replace(&mut self, path: &str, entry: Option<Entry>, keeping: Keeping) -> Option<Entry> {
+        let makes = entry.is_some();
+        let replace = |folder: &mut Self, name: &str| {
+            folder.touch(keeping);
+            folder.set(name, entry)
+        };
+        self.reach(path, (makes, keeping), replace).flatten()
+    }
+
+    /// Changes an entry in its place; `None` if there is none.
+    pub(crate) fn change<R>(&mut self, path: &str, change: impl FnOnce(&mut Entry) -> R) -> Option<R> {
+        let change = |folder: &mut Self, name: &str| {
+            let mut entry = folder.entries.get(name)?.clone();
+            let answer = change(&mut entry);
+            folder.set(name, Some(entry));
+            Some(answer)
+        };
+        self.reach(path, (false, Keeping::Since(0)), change).flatten()
+    }
+
+    /// Runs `act` on the folder that has the last name of the path. The folders on the way are taken out of their parents and put back
+    /// afterwards, which keeps the sums right.
+    fn reach<R>(
+        &mut self,
+        path: &str,
+        (makes, keeping): (bool, Keeping),
+        act: impl FnOnce(&mut Self, &str) -> R,
+    ) -> Option<R> {
+        let Some((folders, last)) = path.rsplit_once('/') else { return Some(act(self, path)) };
+        let mut taken: Vec<(&str, Arc<Self>)> = Vec::new();
+        let is_reached = folders.split('/').all(|name| {
+            let parent = taken.last_mut().map_or(&mut *self, |(_, folder)| Arc::make_mut(folder));
+            if makes && parent.entries.get(name).is_none() {
+                parent.touch(keeping);
+                parent.set(name, Some(Entry::Folder(Arc::new(Self::new(keeping)))));
+            }
+            parent.take_out(name).map(|folder| taken.push((name, folder))).is_some()
+        });
+        let answer = taken.last_mut().filter(|_| is_reached).map(|(_, folder)| act(Arc::make_mut(folder), last));
+        while let Some((name, folder)) = taken.pop() {
+            let parent = taken.last_mut().map_or(&mut *self, |(_, folder)| Arc::make_mut(folder));
+            if keeping == Keeping::ByFiles && folder.is_empty() {
+                parent.entries.remove(name);
+            } else {
+                parent.put_back(name, Entry::Folder(folder));
+            }
+        }
+        answer
+    }
+
+    fn take_out(&mut self, name: &str) -> Option<Arc<Self>> {
+        let entry = self.entries.get_mut(name)?;
+        let sums = entry.sums(name);
+        let Entry::Folder(folder) = entry else { return None };
+        self.sums = self.sums.minus(sums);
+        Some(std::mem::replace(folder, Arc::clone(&VACANT)))
+    }
+
+    fn put_back(&mut self, name: &str, entry: Entry) {
+        self.count_in(name, &entry);
+        if let Some(place) = self.entries.get_mut(name) {
+            *place = entry;
+        }
+    }
+
+    fn touch(&mut self, keeping: Keeping) {
+        if let Keeping::Since(now_ms) = keeping {
+            self.record.modified_ms = now_ms;
+        }
+    }
+
+    /// Adds an entry to the sums without keeping it.
+    pub(crate) fn count_in(&mut self, name: &str, entry: &Entry) {
+        self.sums = self.sums.plus(entry.sums(name));
+        self.bound = self.bound.max(entry.bound(name));
+    }
+
+    /// Puts or removes one of the folder's own entries; gives what was there. No time changes.
+    pub(crate) fn set(&mut self, name: &str, entry: Option<Entry>) -> Option<Entry> {
+        let former = match entry {
+            Some(entry) => {
+                self.count_in(name, &entry);
+                self.entries.insert(name.into(), entry)
+            }
+            None => self.entries.remove(name),
+        };
+        if let Some(former) = &former {
+            self.sums = self.sums.minus(former.sums(name));
+        }
+        former
+    }
+
+    /// Whether the running sums of the folder and of all below it are those of their entries.
+    pub(crate) fn is_summed_up(&self) -> bool {
+        let mut folders = std::iter::once(self).chain(Walk::of(self).filter_map(Entry::folder));
+        folders.all(|folder| {
+            let mut recounted = folder.without_entries();
+            folder.entries.iter().for_each(|(name, entry)| recounted.count_in(name, entry));
+            recounted.sums == folder.sums && recounted.bound.fits(folder.bound)
+        })
+    }
+}
+
+impl Drop for Folder {
+    fn drop(&mut self) {
+        if self.bound.names <= RECURSION_MAX {
+            return;
+        }
+        let mut pending = vec![std::mem::take(&mut self.entries)];
+        while let Some(entries) = pending.pop() {
+            entries.drain_unshared(&mut |entry| {
+                if let Entry::Folder(folder) = entry
+                    && let Some(mut folder) = Arc::into_inner(folder)
+                {
+                    folder.bound = Extent::default();
+                    pending.push(std::mem::take(&mut folder.entries));
+                }
+            });
+        }
+    }
+}
+
+impl Sums {
+    fn plus(self, other: Self) -> Self {
+        Self {
+            usage: self.usage.plus(other.usage),
+            property_bytes: self.property_bytes + other.property_bytes,
+            digest: self.digest.wrapping_add(other.digest),
+        }
+    }
+
+    fn minus(self, other: Self) -> Self {
+        Self {
+            usage: self.usage.minus(other.usage),
+            property_bytes: self.property_bytes - other.property_bytes,
+            digest: self.digest.wrapping_sub(other.digest),
+        }
+    }
+}
+
+/// Lengths come from snapshots, which may be damaged: their sum wraps instead of panicking.
+impl Usage {
+    pub(crate) fn plus(self, other: Self) -> Self {
+        let bytes = self.bytes.wrapping_add(other.bytes);
+        Self { bytes, files: self.files + other.files, folders: self.folders + other.folders }
+    }
+
+    pub(crate) fn minus(self, other: Self) -> Self {
+        let bytes = self.bytes.wrapping_sub(other.bytes);
+        Self { bytes, files: self.files - other.files, folders: self.folders - other.folders }
+    }
+}

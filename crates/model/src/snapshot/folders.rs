@@ -1,0 +1,212 @@
+//! The trees of all accounts as rows: each folder, then its files, then its subfolders in the same way.
+
+use std::collections::{BTreeMap, HashSet};
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use super::SnapshotError;
+use super::rows::{Reader, Writer};
+use crate::file::{FileRecord, Properties};
+use crate::file_tree::{FileTree, FlatRecord};
+use crate::folder::{Entry, Folder, FolderRecord, Keeping, Walk};
+use crate::names::{AccountName, FilePath};
+
+/// Distinct sets of properties that reading remembers. Copies of a folder share theirs, and must not take more memory after a restart.
+const KNOWN_PROPERTIES_MAX: usize = 100_000;
+
+/// A folder, and how many files come behind it. `P` is its path up to version 16, and since then its depth and its name. Both are empty for
+/// the top of an account.
+#[derive(Serialize, Deserialize)]
+struct FolderRow<P> {
+    account: AccountName,
+    place: P,
+    record: FolderRecord,
+    files: u64,
+}
+
+impl Writer<'_, '_> {
+    pub(super) fn files(&mut self, tree: &FileTree) -> Result<(), SnapshotError> {
+        if self.version < 11 {
+            self.count(tree.len() as u64)?;
+            return tree
+                .iter()
+                .try_for_each(|(account, path, file)| self.row(&((account, path), FlatRecord::from(file))));
+        }
+        self.count(tree.tops().map(|(_, top)| top.usage().folders + 1).sum())?;
+        for (account, top) in tree.tops() {
+            let mut walk = Walk::of(top);
+            self.folder(account, &walk, top)?;
+            while let Some(folder) = walk.find_map(Entry::folder) {
+                self.folder(account, &walk, folder)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn folder(&mut self, account: &AccountName, at: &Walk<'_>, folder: &Folder) -> Result<(), SnapshotError> {
+        let files = || folder.entries(None).filter_map(|(name, entry)| Some((name, entry.file()?)));
+        let (account, record, count) = (account.clone(), folder.record().clone(), files().count() as u64);
+        if self.version < 17 {
+            self.row(&FolderRow { account, place: at.path(), record, files: count })?;
+        } else {
+            let name = at.path().rsplit('/').next().unwrap_or_default();
+            self.row(&FolderRow { account, place: (at.depth() as u64, name), record, files: count })?;
+        }
+        files().try_for_each(|file| self.row(&file))
+    }
+}
+
+impl Reader<'_, '_> {
+    pub(super) fn files(&mut self) -> Result<FileTree, SnapshotError> {
+        if self.version < 11 {
+            return self.flat_files();
+        }
+        let mut builder = Builder { keeps_entries: self.keeps_all, ..Builder::default() };
+        for _ in 0..self.count()? {
+            let (record, files) = if self.version < 17 {
+                let row: FolderRow<String> = self.row()?;
+                builder.begin_account(row.account);
+                builder.go_to(row.place.split('/').filter(|name| !name.is_empty()));
+                (row.record, row.files)
+            } else {
+                let row: FolderRow<(u64, String)> = self.row()?;
+                builder.begin_account(row.account);
+                builder.open_at(row.place.0 as usize, row.place.1)?;
+                (row.record, row.files)
+            };
+            let properties = builder.shared(record.properties);
+            builder.current().record = FolderRecord { properties, ..record };
+            for _ in 0..files {
+                let (name, mut file): (String, FileRecord) = self.row()?;
+                file.properties = builder.shared(file.properties);
+                builder.put_file(&name, file);
+            }
+        }
+        builder.end_account();
+        Ok(builder.tree)
+    }
+
+    /// The table of paths that there was up to release 0.2.
+    fn flat_files(&mut self) -> Result<FileTree, SnapshotError> {
+        let mut tree = FileTree::default();
+        for _ in 0..self.count()? {
+            let ((account, path), row): ((AccountName, FilePath), FlatRecord) = self.row()?;
+            tree.replace(&account, path.as_str(), Some(Entry::File(Arc::new(row.into()))), Keeping::ByFiles);
+        }
+        Ok(tree)
+    }
+}
+
+/// Builds the trees from their rows.
+///
+/// Up to version 16, names from below depth 500 contain slashes, and a move may have brought them to any depth. They become folders. Such a
+/// name can collide with an ordinary one: folders are merged then, and a file gets a number.
+#[derive(Default)]
+struct Builder {
+    tree: FileTree,
+    account: Option<AccountName>,
+    top: Folder,
+    /// The folders from the top to the latest one. Each joins its parent when it is closed.
+    open: Vec<(String, Folder)>,
+    keeps_entries: bool,
+    known: HashSet<Arc<BTreeMap<String, String>>>,
+}
+
+impl Builder {
+    fn begin_account(&mut self, account: AccountName) {
+        if self.account.as_ref() != Some(&account) {
+            self.end_account();
+            self.account = Some(account);
+        }
+    }
+
+    fn end_account(&mut self) {
+        self.close_to(0);
+        let top = std::mem::take(&mut self.top);
+        match self.account.take() {
+            Some(account) if self.keeps_entries => self.tree.put_top(&account, top),
+            Some(account) => self.tree.count_in(&account, &top),
+            None => {}
+        }
+    }
+
+    fn current(&mut self) -> &mut Folder {
+        self.open.last_mut().map_or(&mut self.top, |(_, folder)| folder)
+    }
+
+    fn open_at(&mut self, depth: usize, name: String) -> Result<(), SnapshotError> {
+        if depth > self.open.len() + 1 || (depth > 0) == name.is_empty() || name.contains('/') {
+            return Err(SnapshotError::Reference("a folder"));
+        }
+        self.close_to(depth.saturating_sub(1));
+        if depth > 0 {
+            self.open_folder(name);
+        }
+        Ok(())
+    }
+
+    fn go_to<'a>(&mut self, names: impl Iterator<Item = &'a str> + Clone) {
+        let common = self.open.iter().zip(names.clone()).take_while(|((open, _), name)| open == name).count();
+        self.close_to(common);
+        names.skip(common).for_each(|name| self.open_folder(name.to_owned()));
+    }
+
+    fn open_folder(&mut self, name: String) {
+        let folder = match self.current().set(&name, None) {
+            Some(Entry::Folder(folder)) => Arc::unwrap_or_clone(folder),
+            Some(file) => {
+                self.put_numbered(&name, file);
+                Folder::default()
+            }
+            None => Folder::default(),
+        };
+        self.open.push((name, folder));
+    }
+
+    fn close_to(&mut self, depth: usize) {
+        while self.open.len() > depth
+            && let Some((name, folder)) = self.open.pop()
+        {
+            self.put(&name, Entry::Folder(Arc::new(folder)));
+        }
+    }
+
+    fn put_file(&mut self, name: &str, file: FileRecord) {
+        let depth = self.open.len();
+        let mut names = name.split('/').filter(|name| !name.is_empty());
+        let last = names.next_back().unwrap_or("unnamed");
+        names.for_each(|folder| self.open_folder(folder.to_owned()));
+        self.put(last, Entry::File(Arc::new(file)));
+        self.close_to(depth);
+    }
+
+    fn put(&mut self, name: &str, entry: Entry) {
+        if !self.keeps_entries {
+            self.current().count_in(name, &entry);
+        } else if self.current().entry(name).is_some() {
+            self.put_numbered(name, entry);
+        } else {
+            self.current().set(name, Some(entry));
+        }
+    }
+
+    fn put_numbered(&mut self, name: &str, entry: Entry) {
+        let (folder, name) = (self.current(), FilePath::unchecked(name.to_owned()));
+        let mut numbered = (2..).map(|number| name.numbered(number));
+        if let Some(free) = numbered.find(|name| folder.entry(name.as_str()).is_none()) {
+            folder.set(free.as_str(), Some(entry));
+        }
+    }
+
+    fn shared(&mut self, properties: Properties) -> Properties {
+        let properties = properties?;
+        if let Some(known) = self.known.get(&properties) {
+            return Some(Arc::clone(known));
+        }
+        if self.keeps_entries && self.known.len() < KNOWN_PROPERTIES_MAX {
+            self.known.insert(Arc::clone(&properties));
+        }
+        Some(properties)
+    }
+}

@@ -1,0 +1,159 @@
+//! The order in which the tables are written; `read` has the same.
+
+use std::borrow::Cow;
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use super::SnapshotError;
+use super::rows::Writer;
+use crate::contents::CarriedContent;
+use crate::event::{EventRecord, EventRow, Subject};
+use crate::journal::JournalEntry;
+use crate::party::Route;
+use crate::state::State;
+
+impl Writer<'_, '_> {
+    pub(super) fn state(&mut self, state: &State) -> Result<(), SnapshotError> {
+        self.tables_of_version_9(state)?;
+        self.later_tables(state)?;
+        self.count(state.digest())
+    }
+
+    fn tables_of_version_9(&mut self, state: &State) -> Result<(), SnapshotError> {
+        self.row(&state.header)?;
+        self.table(&state.members)?;
+        self.table(&state.authorities)?;
+        self.table(&state.join_tokens)?;
+        self.table(&state.parameters)?;
+        self.table(&state.accounts)?;
+        self.table(&state.administrators)?;
+        self.table(&state.routes)?;
+        self.files(&state.files)?;
+        self.table(&state.blobs)?;
+        self.events(state)?;
+        self.table(&state.transfers)?;
+        self.table(&state.lanes)?;
+        self.table(&state.kind_routes)?;
+        self.table(&state.idempotency_keys)?;
+        self.journal(state)?;
+        self.table(&state.audit)?;
+        self.table(&state.parameter_history)?;
+        self.table(&state.certificates)?;
+        self.table(&state.revocations)?;
+        self.table(&state.stopped_tms)?;
+        self.table(&state.secret_rotations)?;
+        self.table(&state.leaving)?;
+        self.table(&state.api_tokens)?;
+        self.table(&state.login_sessions)?;
+        self.table(&state.login_failures)?;
+        self.table(&state.second_factors)?;
+        self.table(&state.requests)?;
+        self.table(&state.administrator_certificates)?;
+        self.table(&state.delegations)?;
+        self.table(&state.uploads)?;
+        self.table(&state.partner_sessions)?;
+        self.table(state.queue.lines.passes())
+    }
+
+    fn later_tables(&mut self, state: &State) -> Result<(), SnapshotError> {
+        if self.version >= 10 {
+            self.table(&state.acme_certificates)?;
+        }
+        if self.version >= 11 {
+            self.table(&state.activity)?;
+            self.table(&state.locks)?;
+            self.table(&state.recounts)?;
+        }
+        if self.version >= 12 {
+            self.table(&state.ssh_keys)?;
+            self.table(&state.partner_factors)?;
+            self.table(&state.ssh_host_keys)?;
+        }
+        if self.version >= 13 {
+            self.carried(state)?;
+        }
+        if self.version >= 14 {
+            self.table(&state.account_options)?;
+            self.table(&state.partner_groups)?;
+            self.table(&state.integrations)?;
+            self.table(&state.directory_refusals)?;
+        }
+        if self.version >= 16 {
+            self.table(&state.runs)?;
+            self.table(&state.run_files)?;
+            self.table(&state.run_results)?;
+            self.table(&state.counters)?;
+            self.table(&state.fetched)?;
+            self.table(&state.schedules)?;
+            self.table(&state.quarantine)?;
+            self.table(&state.feed)?;
+            self.table(&state.feed_readers)?;
+            self.table(&state.objects)?;
+            self.table(&state.blobs.held)?;
+        }
+        if self.version >= 17 {
+            self.bulks(state)?;
+            self.table(&state.jobs)?;
+        }
+        Ok(())
+    }
+
+    fn events(&mut self, state: &State) -> Result<(), SnapshotError> {
+        if self.version < 17 {
+            self.count(state.events.len() as u64)?;
+            return state.events.values().try_for_each(|event| self.event(event, &event.route));
+        }
+        // Equal routes get one number, so that equal states have equal snapshots. Addresses save comparing a route for each event.
+        let (mut routes, mut by_value, mut by_address) = (Vec::new(), HashMap::<&Route, u64>::new(), HashMap::new());
+        for event in state.events.values() {
+            by_address.entry(Arc::as_ptr(&event.route)).or_insert_with(|| {
+                *by_value.entry(&event.route).or_insert_with(|| {
+                    routes.push(&event.route);
+                    routes.len() as u64 - 1
+                })
+            });
+        }
+        self.count(routes.len() as u64)?;
+        routes.iter().try_for_each(|route| self.row(route))?;
+        self.count(state.events.len() as u64)?;
+        state.events.values().try_for_each(|event| self.event(event, by_address[&Arc::as_ptr(&event.route)]))
+    }
+
+    fn event(&mut self, event: &EventRecord, route: impl serde::Serialize) -> Result<(), SnapshotError> {
+        let mut row = EventRow::of(event, route);
+        match event.data() {
+            Some(data) => self.row_with(data, |data| {
+                row.subject = Cow::Owned(Subject::Data(data));
+                (event.id, row)
+            }),
+            None => self.row(&(event.id, row)),
+        }
+    }
+
+    fn journal(&mut self, state: &State) -> Result<(), SnapshotError> {
+        self.count(state.journal.len() as u64)?;
+        for entry in state.journal.iter() {
+            // The data of an event that is in the queue was placed with it.
+            if state.events.contains(&entry.id) {
+                self.row(entry)?;
+            } else {
+                self.row_with(&entry.data, |data| JournalEntry { data, ..entry.clone() })?;
+            }
+        }
+        Ok(())
+    }
+
+    fn carried(&mut self, state: &State) -> Result<(), SnapshotError> {
+        self.count(state.blobs.carried().len() as u64)?;
+        state.blobs.carried().iter().try_for_each(|(id, content)| {
+            self.row_with(&content.bytes, |bytes| (*id, CarriedContent { bytes, awaited: content.awaited.clone() }))
+        })
+    }
+
+    /// The contents that the rows of `recounts` do not list themselves.
+    fn bulks(&mut self, state: &State) -> Result<(), SnapshotError> {
+        let bulks = || state.recounts.iter().filter_map(|(number, row)| Some((number, row.bulk.as_ref()?)));
+        self.count(bulks().count() as u64)?;
+        bulks().try_for_each(|(number, bulk)| self.row(&(number, bulk.folders, bulk.clone().collect::<Vec<_>>())))
+    }
+}

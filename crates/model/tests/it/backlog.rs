@@ -1,0 +1,171 @@
+//! Work that grows with a folder, a run or a table is spread over several commands, and survives a restart in between.
+
+use flotilla_model::*;
+
+use crate::automation::{action, apply, arrives, change, cluster, fire, hold, operate, refused};
+use crate::common::*;
+use crate::folders::sent;
+use crate::limits::{before_the_upgrade, copy, make, reloaded, relocate, remove};
+
+const SMALL: fn() -> Limits =
+    || Limits { counted_at_once: 4, backlog_per_command: 2, backlog_per_tick: 8, ..Limits::default() };
+
+/// Ticks until nothing is left, with a restart before each tick, beside a node that keeps running. Returns the number of ticks.
+fn work_off(state: &mut State) -> usize {
+    let mut ticks = 0;
+    while state.has_backlog() {
+        assert_eq!(state.next_deadline_ms().map(|at_ms| at_ms <= state.clock_ms()), Some(true));
+        let mut restarted = reloaded(state);
+        restarted.set_limits(SMALL());
+        passes(state, 0);
+        passes(&mut restarted, 0);
+        assert_eq!((restarted.digest(), state.check_invariants()), (state.digest(), Ok(())));
+        ticks += 1;
+    }
+    ticks
+}
+
+fn with_folder(mut state: State, files: u128) -> State {
+    state.set_limits(SMALL());
+    apply(&mut state, (1..=files).map(|blob| sent("b", &format!("d/{}/{blob}", blob % 3), blob, 5)));
+    state
+}
+
+/// Puts a row into each table of snapshot 17. Node 3 is about to leave.
+pub(crate) fn fill(state: &mut State) {
+    state.set_limits(Limits { backlog_per_command: 1, ..SMALL() });
+    let holds = |node| Command::ReplicaAdded { blob: BlobId(3000), node: NodeId(node) };
+    apply(state, [remove("f"), holds(3), Command::RemoveMember { node: NodeId(3), now_ms: CREATED_MS }]);
+    let token = Sha256([9; 32]);
+    apply(
+        state,
+        [admit(4, Some(token)), Command::SetMemberLeaving { node: NodeId(4), is_leaving: true, now_ms: CREATED_MS }],
+    );
+}
+
+#[test]
+fn a_removed_folder_frees_its_contents_a_few_at_a_time() {
+    let mut state = with_folder(cluster(Vec::new()), 42);
+    apply(&mut state, [remove("d")]);
+    assert_eq!((state.files.len(), state.blobs.len()), (0, 40));
+    assert_eq!((work_off(&mut state), state.blobs.len()), (5, 0));
+}
+
+#[test]
+fn a_copy_keeps_its_contents_when_the_original_goes_before_it_is_counted() {
+    let mut state = with_folder(cluster(Vec::new()), 42);
+    apply(&mut state, [copy("d", "e"), copy("e/0", "f"), remove("d"), remove("e")]);
+    work_off(&mut state);
+    assert_eq!((state.files.len(), state.blobs.len()), (14, 14));
+}
+
+#[test]
+fn large_copies_wait_while_the_backlog_is_long() {
+    let mut state = with_folder(cluster(Vec::new()), 42);
+    state.set_limits(Limits { uncounted_references: 40, ..SMALL() });
+    apply(&mut state, [copy("d", "e"), copy("d", "f")]);
+    assert_eq!(state.apply(&copy("d", "g")), Err(Rejection::BacklogFull));
+    apply(&mut state, [make("small"), copy("d/0/3", "small/3"), copy("small", "other"), remove("e")]);
+    work_off(&mut state);
+    apply(&mut state, [copy("d", "g")]);
+}
+
+#[test]
+fn an_upload_of_one_part_keeps_its_contents_while_a_folder_is_counted() {
+    for state in [cluster(Vec::new()), before_the_upgrade()] {
+        let mut state = with_folder(state, 8);
+        for number in 0..7 {
+            apply(&mut state, [copy("d", "twin"), relocate("twin", &format!("d/t{number}"))]);
+        }
+        apply(&mut state, [open_upload("a", 1, "x", 10), append("a", 1, 0, 50, 10, 1), remove("d")]);
+        assert!(state.has_backlog());
+        apply(&mut state, [finish_upload("a", 1, "x", 10, 50)]);
+        state.set_limits(Limits::default());
+        while state.has_backlog() {
+            passes(&mut state, 0);
+        }
+        state.check_invariants().unwrap();
+        assert_eq!(state.blobs.iter().map(|(blob, _)| *blob).collect::<Vec<_>>(), [BlobId(50)]);
+    }
+}
+
+#[test]
+fn a_removed_member_leaves_the_holders_a_few_contents_at_a_time() {
+    let mut state = with_folder(cluster(Vec::new()), 42);
+    let named = |state: &State| state.blobs.values().filter(|row| row.holders.contains(&NodeId(2))).count();
+    apply(&mut state, [Command::RemoveMember { node: NodeId(2), now_ms: CREATED_MS }]);
+    assert_eq!(named(&state), 40);
+    // The former member is no copy: the remaining holder is the last one.
+    let only_holder = Rejection::OnlyHolder { node: NodeId(1), contents: 42 };
+    assert_eq!(state.apply(&Command::RemoveMember { node: NodeId(1), now_ms: CREATED_MS }), Err(only_holder));
+    apply(&mut state, [Command::ReplicaLost { blob: BlobId(42), node: NodeId(1) }]);
+    work_off(&mut state);
+    assert!(state.blobs.values().all(|row| row.holders == [NodeId(1)]));
+}
+
+#[test]
+fn other_names_of_a_refused_file_are_hidden_and_then_removed() {
+    let mut state = with_folder(cluster(vec![Step::Checksum]), 200);
+    apply(&mut state, [hold("b"), stored("b", "x", 500, 1), relocate("x", "z/x")]);
+    let event = claimed(&mut state, 1, 1)[0];
+    change(&mut state, event, refused(500));
+    assert_eq!((state.files.len(), state.list_folder(&name("b"), "z", None).count()), (201, 0));
+    assert!(work_off(&mut state) > 1);
+    assert_eq!((state.files.len(), state.quarantine.len()), (200, 1));
+}
+
+/// A run of account `a` that has selected so many files, which it has not started itself.
+fn run_of(state: &mut State, blobs: std::ops::Range<u128>) -> EventId {
+    apply(state, blobs.clone().map(|blob| stored("a", &blob.to_string(), blob, 1)).chain([fire(Firing::Now)]));
+    let event = claimed(state, 1, 1)[0];
+    let files = blobs.map(|blob| (path(&blob.to_string()), BlobId(blob))).collect();
+    change(state, event, RunChange::Select { files, adds: false });
+    event
+}
+
+#[test]
+fn reports_of_a_large_run_reach_all_its_transfers_in_their_order() {
+    let mut state = with_folder(cluster(Vec::new()), 0);
+    let event = run_of(&mut state, 1..21);
+    let (node, session, worker) = (NodeId(1), SessionId(1), WorkerId(1));
+    for (attempt, end) in [(1, WorkEnd::Returned), (2, WorkEnd::Done)] {
+        let (kind, result) = ("send".to_owned(), StepResult::Succeeded { detail: String::new() });
+        let steps = vec![StepReport { step: 0, kind, attempt, node, worker, started_ms: 1, duration_us: 1, result }];
+        let results = vec![WorkResult { event, attempt, worker, steps, end }];
+        apply(&mut state, [Command::Complete { node, session, results, now_ms: CREATED_MS }]);
+        claimed(&mut state, 1, 1);
+    }
+    assert!(state.transfers.values().filter(|row| row.steps.is_empty()).count() > 10);
+    work_off(&mut state);
+    let attempts = |row: &Transfer| row.steps.iter().map(|report| report.attempt).collect::<Vec<_>>();
+    assert_eq!(state.transfers.values().map(attempts).collect::<Vec<_>>(), vec![[1, 2]; 20]);
+}
+
+#[test]
+fn one_command_ends_a_limited_number_of_files_of_runs() {
+    let mut state = cluster(Vec::new());
+    state.set_limits(Limits { ended_run_files: 5, ..SMALL() });
+    let events = [1..6, 6..11].map(|blobs| {
+        let event = run_of(&mut state, blobs);
+        ended(&mut state, event, crate::automation::failed());
+        event
+    });
+    let discard = Command::ChangeEvents { events: events.into(), action: EventAction::Discard, now_ms: CREATED_MS };
+    let refused = vec![(events[1], Rejection::BacklogFull)];
+    assert_eq!(state.apply(&discard), Ok(Outcome::EventsChanged { changed: 1, refused }));
+    apply(&mut state, [operate(events[1], EventAction::Discard)]);
+    assert!(state.events.is_empty());
+}
+
+#[test]
+fn numbers_fill_gaps_and_continue_behind_earlier_files() {
+    let mut state = cluster(vec![action(ActionKind::Move)]);
+    apply(&mut state, [stored("b", "y", 1, 1), stored("b", "y (3)", 2, 1)]);
+    for blob in 3..6 {
+        let event = arrives(&mut state, "x", blob);
+        let place = RunChange::Place { account: Some(name("b")), paths: vec![path("y")], moves: true, replaces: false };
+        change(&mut state, event, place);
+    }
+    let blobs = ["y (2)", "y (4)", "y (5)"].map(|file| state.file(&name("b"), &path(file)).unwrap().blob.0);
+    assert_eq!(blobs, [3, 4, 5]);
+}
