@@ -2,9 +2,11 @@
 //!
 //! The window is bounded in time (`EventQueue.deduplicationWindow`) and in number (`EventQueue.maxDeduplicationKeys`).
 
+use std::ops::Bound;
+
 use serde::{Deserialize, Serialize};
 
-use crate::apply::CLOCK_TOLERANCE_MS;
+use crate::apply::{CLOCK_TOLERANCE_MS, Job};
 use crate::ids::EventId;
 use crate::names::{AccountName, EventKey};
 use crate::state::{State, parameter_names};
@@ -34,7 +36,9 @@ impl State {
     /// The event that was published under the key, within the window.
     pub(crate) fn remembered(&self, account: &AccountName, key: &EventKey) -> Option<EventId> {
         let row = self.idempotency_keys.get(&(account.clone(), key.clone()))?;
-        (row.at_ms.saturating_add(self.deduplication_window_ms()) > self.clock_ms()).then_some(row.event)
+        let is_recent = row.at_ms.saturating_add(self.deduplication_window_ms()) > self.clock_ms();
+        let is_dropped = |job: &Job| matches!(job, Job::DropKeys { account: removed, up_to, .. } if removed == account && row.event <= *up_to);
+        (is_recent && !self.jobs.values().any(is_dropped)).then_some(row.event)
     }
 
     pub(crate) fn remember(&mut self, account: &AccountName, key: &EventKey, event: EventId) {
@@ -79,13 +83,31 @@ impl State {
 
     /// An account that is made anew under the name must not be told of events of the former one.
     pub(crate) fn forget_keys_of(&mut self, account: &AccountName) {
-        let own = self.idempotency_keys.range((account.clone(), EventKey::lowest())..);
-        let own: Vec<_> =
-            own.take_while(|((owner, _), _)| owner == account).map(|(key, row)| (key.clone(), row.event)).collect();
-        for (key, event) in own {
-            self.idempotency_keys.remove(&key);
-            self.keys_by_age.remove(&event);
+        let up_to = EventId(self.header.last_event);
+        let mut items = if self.has_limits() { self.limits.counted_at_once } else { usize::MAX };
+        if let Some(rest) = self.drop_keys(account.clone(), up_to, None, &mut items) {
+            self.queue_job(rest);
         }
+    }
+
+    /// Drops the account's keys behind `after` whose events are not later than `up_to`, and returns the job that is left.
+    pub(crate) fn drop_keys(
+        &mut self,
+        account: AccountName,
+        up_to: EventId,
+        after: Option<EventKey>,
+        items: &mut usize,
+    ) -> Option<Job> {
+        let first = (account.clone(), after.unwrap_or_else(EventKey::lowest));
+        let own = self.idempotency_keys.range((Bound::Excluded(first), Bound::Unbounded));
+        let own = own.take_while(|((owner, _), _)| *owner == account).take(*items);
+        let own: Vec<_> = own.map(|(key, row)| (key.clone(), row.event)).collect();
+        for (key, event) in own.iter().filter(|(_, event)| *event <= up_to) {
+            self.idempotency_keys.remove(key);
+            self.keys_by_age.remove(event);
+        }
+        *items -= own.len();
+        (*items == 0).then(|| Job::DropKeys { account, up_to, after: own.last().map(|((_, key), _)| key.clone()) })
     }
 
     fn deduplication_keys_max(&self) -> usize {

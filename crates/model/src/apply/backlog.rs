@@ -8,8 +8,8 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use crate::folder::Walk;
-use crate::ids::{BlobId, NodeId, TransferId, WorkerId};
-use crate::names::AccountName;
+use crate::ids::{BlobId, EventId, NodeId, TransferId, WorkerId};
+use crate::names::{AccountName, EventKey};
 use crate::shared_folder::Place;
 use crate::state::State;
 use crate::work::StepReport;
@@ -29,6 +29,8 @@ pub(crate) enum Job {
     DropNames { blobs: Arc<Vec<BlobId>>, after: Option<(AccountName, String)> },
     /// Adds the reports of a run's steps to the transfers of its files, the last one first.
     Report { transfers: Vec<TransferId>, worker: (NodeId, WorkerId), reports: Vec<StepReport> },
+    /// Forgets the idempotency keys of a removed account. Until then they count for nothing.
+    DropKeys { account: AccountName, up_to: EventId, after: Option<EventKey> },
 }
 
 impl State {
@@ -50,7 +52,7 @@ impl State {
         self.work_on_jobs(items);
     }
 
-    pub(super) fn queue_job(&mut self, job: Job) {
+    pub(crate) fn queue_job(&mut self, job: Job) {
         let last = self.jobs.last().map_or(0, |(number, _)| *number);
         self.jobs.insert(last + 1, job);
         while self.jobs.len() > JOBS_MAX {
@@ -87,6 +89,7 @@ impl State {
             let rest = match Arc::unwrap_or_clone(job) {
                 Job::DropHolders { after } => self.drop_holders(after, &mut items),
                 Job::DropNames { blobs, after } => self.drop_names(blobs, after, &mut items),
+                Job::DropKeys { account, up_to, after } => self.drop_keys(account, up_to, after, &mut items),
                 Job::Report { mut transfers, worker, reports } => {
                     while let Some(transfer) = transfers.pop_if(|_| items > 0) {
                         self.report_to_transfer(transfer, worker, &reports);

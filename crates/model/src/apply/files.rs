@@ -235,14 +235,15 @@ impl State {
         if !row.enabled {
             return Err(Rejection::AccountDisabled { name: account.clone() });
         }
-        let old = self.file(account, path).cloned();
-        if old.is_none() {
-            if self.folder_exists(account, path.as_str()) {
-                return Err(Rejection::PathIsFolder { path: path.clone() });
+        let old = match self.entry(account, path.as_str()) {
+            Some(Entry::File(old)) => Some(FileRecord::clone(old)),
+            Some(Entry::Folder(_)) => return Err(Rejection::PathIsFolder { path: path.clone() }),
+            None => {
+                self.check_place(account, path)?;
+                self.check_extent(account, path, None, None)?;
+                None
             }
-            self.check_place(account, path)?;
-            self.check_extent(account, path, None, None)?;
-        }
+        };
         let owner = self.owner_of(account, path.as_str());
         // Parts belong to the account that sends them.
         let freed_bytes = if owner == *account { freed_bytes } else { 0 };

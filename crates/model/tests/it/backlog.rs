@@ -169,3 +169,15 @@ fn numbers_fill_gaps_and_continue_behind_earlier_files() {
     let blobs = ["y (2)", "y (4)", "y (5)"].map(|file| state.file(&name("b"), &path(file)).unwrap().blob.0);
     assert_eq!(blobs, [3, 4, 5]);
 }
+
+#[test]
+fn event_keys_of_a_removed_account_mean_nothing_while_they_are_dropped() {
+    let mut state = with_folder(cluster(Vec::new()), 0);
+    let keyed = |number: u8| NewEvent { idempotency_key: key(&number.to_string()), ..new_event("unrouted") };
+    published(&mut state, "b", 1, (10..50).map(keyed).collect());
+    apply(&mut state, [Command::RemoveAccount { name: name("b") }, account("b")]);
+    assert!(state.idempotency_keys.len() > 30);
+    let new = published(&mut state, "b", 1, vec![keyed(49)]);
+    work_off(&mut state);
+    assert_eq!(state.idempotency_keys.values().map(|row| row.event).collect::<Vec<_>>(), new);
+}

@@ -17,8 +17,8 @@ const FILES_MAX: u64 = 9;
 
 fn limits() -> Limits {
     Limits {
-        path_names: 18,
-        folders: 45,
+        path_names: 26,
+        folders: 60,
         entry_property_bytes: 30,
         account_property_bytes: 40,
         property_bytes_per_entry: 1,
@@ -85,7 +85,7 @@ impl Chooser<'_> {
         self.one_of(0, files.filter_map(|(_, path, file)| Some((FilePath::parse(path.as_str()).ok()?, file.blob))))
     }
 
-    /// Two long pieces and a name of 80 bytes make exactly 4,096 bytes; two chains and two names make exactly 18 names.
+    /// Two long pieces and a name of 80 bytes make exactly 4,096 bytes; three chains and two names make exactly 26 names.
     fn new_path(&self) -> Option<String> {
         let short = ["x", "y", "x/x", "y/x", "s", "s/x", "s/y"].map(str::to_owned);
         let long = [chain(&"l".repeat(250), 8), chain("d", 8), "m".repeat(self.around(80) as usize)];
