@@ -10,20 +10,14 @@ use base64::prelude::{BASE64_STANDARD, Engine};
 use futures::{StreamExt, stream};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use reqwest::{Body, Client, Proxy, RequestBuilder, Response, StatusCode, redirect};
-use roxmltree::{Document, Node, ParsingOptions};
+use roxmltree::Node;
 
 use crate::error::{Result, SiteError, printable};
 use crate::flow::{Pieces, signalling, within};
 use crate::protocol::Incoming;
-use crate::{RemoteFile, SiteConfig, pinning};
+use crate::{RemoteFile, SiteConfig, pinning, xml};
 
 const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
-/// Largest XML answer, enough for some 60,000 entries of a WebDAV folder.
-const DOCUMENT_BYTES_MAX: usize = 32 * 1024 * 1024;
-const DOCUMENT_NODES_MAX: u32 = 2_000_000;
-const DOCUMENT_DEPTH_MAX: usize = 32;
-/// Time for a whole XML answer, as a multiple of the timeout.
-const DOCUMENT_TIMEOUTS: u32 = 20;
 /// Shorter than the usual keep-alive time of servers, so that a commit does not meet a closing connection.
 const IDLE_TIME: Duration = Duration::from_secs(4);
 pub(crate) const SHA256_METADATA: &str = "x-amz-meta-flotilla-sha256";
@@ -70,22 +64,14 @@ impl Http {
         }
     }
 
-    pub(crate) async fn text(&self, mut response: Response) -> Result<String> {
-        let read = async {
-            let mut body = Vec::new();
-            while let Some(chunk) = within(self.timeout, response.chunk()).await?.map_err(explain)? {
-                if body.len() + chunk.len() > DOCUMENT_BYTES_MAX {
-                    return Err(SiteError::Interrupted(
-                        "the answer is too long; move old files out of the folder".into(),
-                    ));
-                }
-                body.extend_from_slice(&chunk);
-            }
-            // Servers copy names into XML that it cannot carry. DEL is valid XML and keeps such names out of listings.
-            let is_illegal = |character| matches!(character, '\0'..='\x08' | '\x0b' | '\x0c' | '\x0e'..='\x1f' | '\u{fffd}'..='\u{ffff}');
-            Ok(String::from_utf8_lossy(&body).replace(is_illegal, "\x7f"))
-        };
-        within(self.timeout.saturating_mul(DOCUMENT_TIMEOUTS), read).await?
+    /// Reads an XML answer whose root must have the given name, and returns what `extract` finds in the root.
+    pub(crate) async fn xml<T: Send + 'static>(
+        &self,
+        response: Response,
+        root: &'static str,
+        extract: impl FnOnce(Node<'_, '_>) -> Result<T> + Send + 'static,
+    ) -> Result<T> {
+        xml::read(response, self.timeout).await?.parse(root, extract).await
     }
 
     /// Streams a body from the offset, also if the server has ignored the requested range.
@@ -180,48 +166,4 @@ pub(crate) fn encode_path(path: &str) -> String {
 
 pub(crate) fn date_ms(text: &str) -> Option<u64> {
     Some(httpdate::parse_http_date(text).ok()?.duration_since(UNIX_EPOCH).ok()?.as_secs() * 1000)
-}
-
-/// Parses a document whose root must have the given name.
-pub(crate) fn parse_xml<'a>(text: &'a str, root: &str) -> Result<Document<'a>> {
-    let options = ParsingOptions { nodes_limit: DOCUMENT_NODES_MAX, ..ParsingOptions::default() };
-    let text = text.trim_start();
-    check_depth(text)
-        .and_then(|()| Document::parse_with_options(text, options).ok())
-        .filter(|document| document.root_element().tag_name().name() == root)
-        .ok_or_else(|| SiteError::malformed(&format!("XML with the root <{root}>")))
-}
-
-/// Rejects deep nesting, for which the parser would recurse until the stack overflows.
-fn check_depth(mut text: &str) -> Option<()> {
-    let mut depth = 0_usize;
-    while let Some((_, tag)) = text.split_once('<') {
-        let opaque = [("!--", "-->"), ("![CDATA[", "]]>"), ("?", "?>")];
-        if let Some((inside, end)) = opaque.iter().find_map(|(start, end)| Some((tag.strip_prefix(start)?, end))) {
-            text = inside.split_once(end)?.1;
-            continue;
-        }
-        let mut quote = None;
-        let end = tag.bytes().position(|byte| {
-            if quote == Some(byte) {
-                quote = None;
-            } else if quote.is_none() && matches!(byte, b'"' | b'\'') {
-                quote = Some(byte);
-            }
-            quote.is_none() && byte == b'>'
-        })?;
-        depth =
-            if tag.starts_with('/') { depth.checked_sub(1)? } else { depth + usize::from(!tag[..end].ends_with('/')) };
-        text = (depth <= DOCUMENT_DEPTH_MAX).then_some(&tag[end..])?;
-    }
-    Some(())
-}
-
-pub(crate) fn elements<'a>(node: Node<'a, 'a>, name: &'static str) -> impl Iterator<Item = Node<'a, 'a>> {
-    node.descendants().filter(move |node| node.tag_name().name() == name)
-}
-
-/// Returns the text of the first element of that name, or the empty text.
-pub(crate) fn text_of<'a>(node: Node<'a, 'a>, name: &'static str) -> &'a str {
-    elements(node, name).find_map(|node| node.text()).unwrap_or_default()
 }

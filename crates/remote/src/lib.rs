@@ -19,6 +19,7 @@
 //! | `s3` | S3 |
 //! | `folder` | folders on the node |
 //! | `http` | the HTTP client of WebDAV and S3 |
+//! | `xml` | their XML answers, within limits |
 //! | `pinning` | certificates accepted by fingerprint |
 
 mod address;
@@ -36,6 +37,7 @@ mod session;
 mod sftp;
 mod site;
 mod webdav;
+mod xml;
 
 pub use address::check_site;
 pub use delivery::{Delivery, Finding, Staged};

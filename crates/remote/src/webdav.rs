@@ -6,14 +6,16 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use percent_encoding::percent_decode_str;
 use reqwest::{Method, RequestBuilder, Response, Url};
+use roxmltree::Node;
 
 use crate::RemoteFile;
 use crate::error::{Result, SiteError, found, printable};
 use crate::flow::Pieces;
-use crate::http::{date_ms, elements, encode_path, header, parse_xml, status_error, text_of, with_range};
+use crate::http::{date_ms, encode_path, header, status_error, with_range};
 use crate::names::split;
-use crate::protocol::{FileTree, FolderEntries, Incoming, SiteProtocol, WriteMode};
+use crate::protocol::{FileTree, FolderEntries, Incoming, SiteProtocol, WriteMode, check_count};
 use crate::site::SiteContext;
+use crate::xml::{children, elements, text_of};
 
 const PROPERTIES: &str = concat!(
     r#"<?xml version="1.0" encoding="utf-8"?><propfind xmlns="DAV:"><prop>"#,
@@ -55,7 +57,7 @@ impl WebDavClient {
         let response = self.site.http.send(request.body(PROPERTIES)).await?;
         match response.status().as_u16() {
             405 | 501 => Ok(None),
-            200 | 207 => parse_entries(&self.site.http.text(response).await?).map(Some),
+            200 | 207 => self.site.http.xml(response, "multistatus", read_entries).await.map(Some),
             _ => Err(status_error(response.status(), if path.is_empty() { &self.base } else { path }, "")),
         }
     }
@@ -82,10 +84,10 @@ fn path_on_server(href: &str) -> Option<String> {
     Some(percent_decode_str(path).decode_utf8().ok()?.trim_matches('/').into())
 }
 
-fn parse_entries(text: &str) -> Result<FolderEntries> {
-    let document = parse_xml(text, "multistatus")?;
+fn read_entries(root: Node<'_, '_>) -> Result<FolderEntries> {
     let mut entries = FolderEntries::default();
-    for node in elements(document.root(), "response") {
+    for node in children(root, "response") {
+        check_count(entries.files.len() + entries.folders.len())?;
         let Some(path) = path_on_server(text_of(node, "href").trim()) else { continue };
         if elements(node, "collection").next().is_some() {
             entries.folders.push(path);

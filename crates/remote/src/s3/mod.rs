@@ -13,17 +13,17 @@ use object_store::aws::{AwsAuthorizer, AwsCredential};
 use object_store::client::{HttpRequest, HttpRequestBody};
 use percent_encoding::percent_decode_str;
 use reqwest::{Method, RequestBuilder, Response};
+use roxmltree::Node;
 use zeroize::Zeroize;
 
 pub(crate) use self::upload::{MultipartUpload, UnfinishedUploads};
 use crate::RemoteFile;
 use crate::error::{Result, SiteError, printable};
-use crate::http::{
-    date_ms, elements, encode, encode_path, explain, header, parse_xml, status_error, text_of, with_range,
-};
+use crate::http::{date_ms, encode, encode_path, explain, header, status_error, with_range};
 use crate::names::PATH_BYTES_MAX;
 use crate::protocol::{FolderEntries, Incoming, SiteProtocol, check_count};
 use crate::site::SiteContext;
+use crate::xml::{children, text_of, token_of};
 
 const PAGE_KEYS: usize = 1000;
 /// Most pages of one listing. Stores may return pages with few keys or none.
@@ -90,9 +90,8 @@ impl S3Client {
         if status.is_success() {
             return Ok(response);
         }
-        let text = self.site.http.text(response).await.unwrap_or_default();
-        let document = parse_xml(&text, "Error");
-        Err(match document.as_ref().map_or("", |document| text_of(document.root(), "Code")) {
+        let code = self.site.http.xml(response, "Error", |root| Ok(printable(text_of(root, "Code")))).await;
+        Err(match code.unwrap_or_default().as_str() {
             "" => status_error(status, path, ""),
             "NoSuchBucket" => SiteError::Refused("the bucket does not exist; check its name and `endpoint`".into()),
             "RequestTimeTooSkewed" => {
@@ -115,8 +114,12 @@ impl S3Client {
         let token = token.map(|token| format!("&continuation-token={}", encode(token))).unwrap_or_default();
         let query = format!("list-type=2&delimiter=%2F&encoding-type=url&max-keys={most}&prefix={}", encode(&prefix));
         let request = self.site.http.client.get(format!("{}?{query}{token}", self.bucket_url));
-        let text = self.site.http.text(self.send(request, &prefix).await?).await?;
-        parse_page(&text, &prefix, entries)
+        let response = self.send(request, &prefix).await?;
+        let (page, next) =
+            self.site.http.xml(response, "ListBucketResult", move |root| read_page(root, &prefix)).await?;
+        entries.files.extend(page.files);
+        entries.folders.extend(page.folders);
+        Ok(next)
     }
 }
 
@@ -124,9 +127,9 @@ fn version(etag: &str) -> String {
     printable(etag.trim_matches('"'))
 }
 
-fn parse_page(text: &str, prefix: &str, entries: &mut FolderEntries) -> Result<Option<String>> {
-    let document = parse_xml(text, "ListBucketResult")?;
-    let root = document.root();
+/// Returns the entries of a page, and the token of the next.
+fn read_page(root: Node<'_, '_>, prefix: &str) -> Result<(FolderEntries, Option<String>)> {
+    let mut entries = FolderEntries::default();
     let is_encoded = text_of(root, "EncodingType") == "url";
     let name_of = |key: &str| {
         let key = if is_encoded {
@@ -136,7 +139,7 @@ fn parse_page(text: &str, prefix: &str, entries: &mut FolderEntries) -> Result<O
         };
         key.strip_prefix(prefix).filter(|name| name.len() <= PATH_BYTES_MAX).map(str::to_owned)
     };
-    entries.files.extend(elements(root, "Contents").filter_map(|node| {
+    entries.files.extend(children(root, "Contents").filter_map(|node| {
         let modified = text_of(node, "LastModified").parse::<jiff::Timestamp>().ok();
         Some(RemoteFile {
             path: name_of(text_of(node, "Key"))?,
@@ -146,9 +149,10 @@ fn parse_page(text: &str, prefix: &str, entries: &mut FolderEntries) -> Result<O
             version: version(text_of(node, "ETag")),
         })
     }));
-    let folders = elements(root, "CommonPrefixes").filter_map(|node| name_of(text_of(node, "Prefix")));
+    let folders = children(root, "CommonPrefixes").filter_map(|node| name_of(text_of(node, "Prefix")));
     entries.folders.extend(folders.map(|name| name.trim_end_matches('/').to_owned()));
-    Ok((text_of(root, "IsTruncated") == "true").then(|| text_of(root, "NextContinuationToken").into()))
+    let next = (text_of(root, "IsTruncated") == "true").then(|| token_of(root, "NextContinuationToken"));
+    Ok((entries, next.transpose()?))
 }
 
 #[async_trait]

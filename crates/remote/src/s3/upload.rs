@@ -12,8 +12,9 @@ use ring::digest::{Context, SHA256, digest};
 use super::S3Client;
 use crate::error::{Result, SiteError, found, printable};
 use crate::flow::{Pieces, contents, reporting, signalling};
-use crate::http::{SHA256_METADATA, encode, header, parse_xml, text_of};
+use crate::http::{SHA256_METADATA, encode, header};
 use crate::names::tag;
+use crate::xml::token_of;
 use crate::{Delivery, Source};
 
 /// Size of a part, of which one is in memory. Files above 78 GiB need larger ones.
@@ -122,9 +123,10 @@ impl S3Client {
             }
         }
         let request = with_metadata(self.request(Method::POST, path, "?uploads="), delivery);
-        let text = self.site.http.text(self.send(request.header("content-length", 0), path).await?).await?;
-        let document = parse_xml(&text, "InitiateMultipartUploadResult")?;
-        Ok(MultipartUpload { id: text_of(document.root(), "UploadId").into(), parts: Vec::new() })
+        let response = self.send(request.header("content-length", 0), path).await?;
+        let id =
+            self.site.http.xml(response, "InitiateMultipartUploadResult", |root| token_of(root, "UploadId")).await?;
+        Ok(MultipartUpload { id, parts: Vec::new() })
     }
 
     /// Reads the whole source, so that its checksum is compared, and sends the parts that the store lacks.
@@ -182,7 +184,7 @@ impl S3Client {
         let request = self.sign(request, Some(digest(&SHA256, body.as_bytes()).as_ref()))?;
         let response = self.accepted(self.site.http.send(request.body(body)).await?, &delivery.path).await?;
         // The status is sent before the work is done; only the body shows success.
-        parse_xml(&self.site.http.text(response).await?, "CompleteMultipartUploadResult").map(drop)
+        self.site.http.xml(response, "CompleteMultipartUploadResult", |_| Ok(())).await
     }
 
     async fn abort(&self, delivery: &Delivery, upload: &MultipartUpload) {

@@ -113,3 +113,22 @@ async fn moto_conforms_and_transfers_resume() -> Result<()> {
     assert_eq!(session.list("many", false).await?.len(), 1001);
     Ok(())
 }
+
+#[tokio::test]
+async fn listings_are_bounded_whatever_their_shape() -> Result<()> {
+    let server = Nginx::start("location /shaped { error_page 418 =200 /answer; return 418; }").await?;
+    let session = connect(site(&server, server.port)).await?;
+    let list = async |entries: String| {
+        std::fs::write(server.root.join("answer"), format!("<multistatus>{entries}</multistatus>")).unwrap();
+        session.list("shaped", false).await
+    };
+    let attributes: String = (0..100_000).map(|number| format!(" a{number}=''")).collect();
+    fails(list(format!("<response{attributes}/>")).await, "more than 32 attributes");
+    fails(list("<![CDATA[x]]>".repeat(100_000)).await, "CDATA sections");
+    // More large answers than may be held at a time: each returns its permit.
+    let entry = "<response><href>/shaped/a</href><getcontentlength>1</getcontentlength></response>";
+    for _ in 0..5 {
+        assert_eq!(list(format!("{entry}{}", " ".repeat(1 << 20))).await?.len(), 1);
+    }
+    Ok(())
+}

@@ -1,0 +1,107 @@
+//! XML answers of WebDAV and S3 sites. A large answer needs about ten times its length in memory, so only a few are handled at a time.
+
+use std::time::Duration;
+
+use reqwest::Response;
+use roxmltree::Node;
+use tokio::sync::{Semaphore, SemaphorePermit};
+
+use crate::error::{Result, SiteError, printable};
+use crate::flow::within;
+use crate::http::explain;
+
+/// Enough for some 60,000 entries of a WebDAV folder.
+const BYTES_MAX: usize = 32 << 20;
+const NODES_MAX: u32 = 2_000_000;
+/// Time for a whole answer, as a multiple of the timeout.
+const TIMEOUTS: u32 = 20;
+/// Longer answers are large. A page of an S3 listing is usually shorter.
+const SMALL_BYTES_MAX: usize = 1 << 20;
+/// Ids of uploads and tokens of pages are kept, and sent back in addresses.
+const TOKEN_BYTES_MAX: usize = 8 << 10;
+
+/// Large answers that the process holds, and that it parses. Further ones wait.
+static HELD: Semaphore = Semaphore::const_new(4);
+static PARSED: Semaphore = Semaphore::const_new(1);
+
+/// The body of an answer.
+pub(crate) struct XmlAnswer {
+    bytes: Vec<u8>,
+    /// The permit of a large answer.
+    held: Option<SemaphorePermit<'static>>,
+}
+
+pub(crate) async fn read(mut response: Response, timeout: Duration) -> Result<XmlAnswer> {
+    let read = async {
+        let mut answer = XmlAnswer { bytes: Vec::new(), held: None };
+        while let Some(chunk) = within(timeout, response.chunk()).await?.map_err(explain)? {
+            let length = answer.bytes.len() + chunk.len();
+            if length > BYTES_MAX {
+                return Err(SiteError::Interrupted("the answer is too long; move old files out of the folder".into()));
+            }
+            if length > SMALL_BYTES_MAX && answer.held.is_none() {
+                answer.held = HELD.acquire().await.ok();
+            }
+            answer.bytes.extend_from_slice(&chunk);
+        }
+        Ok(answer)
+    };
+    within(timeout.saturating_mul(TIMEOUTS), read).await?
+}
+
+impl XmlAnswer {
+    /// Parses outside the runtime's threads, since a large answer takes seconds.
+    pub(crate) async fn parse<T: Send + 'static>(
+        self,
+        root: &'static str,
+        extract: impl FnOnce(Node<'_, '_>) -> Result<T> + Send + 'static,
+    ) -> Result<T> {
+        let Self { bytes, held } = self;
+        let turn = if held.is_some() { PARSED.acquire().await.ok() } else { None };
+        let parsing = tokio::task::spawn_blocking(move || {
+            let _permits = (held, turn);
+            let text = legal_text(bytes);
+            let malformed = |why: &str| SiteError::malformed(&format!("XML with the root <{root}> ({why})"));
+            let document = flotilla_xml::parse(text.trim_start(), NODES_MAX)
+                .map_err(|error| malformed(&printable(&error.to_string())))?;
+            let element = document.root_element();
+            if element.tag_name().name() == root { extract(element) } else { Err(malformed("it has another root")) }
+        });
+        parsing.await.map_err(|error| SiteError::Interrupted(error.to_string()))?
+    }
+}
+
+/// Servers copy names into XML that it cannot carry. DEL is valid XML and keeps such names out of listings.
+fn legal_text(bytes: Vec<u8>) -> String {
+    let is_illegal =
+        |character| matches!(character, '\0'..='\x08' | '\x0b' | '\x0c' | '\x0e'..='\x1f' | '\u{fffd}'..='\u{ffff}');
+    String::from_utf8_lossy(&bytes).replace(is_illegal, "\x7f")
+}
+
+/// The entries of a listing. Only children count: nested entries would each copy the same text.
+pub(crate) fn children<'a, 'input>(
+    node: Node<'a, 'input>,
+    name: &'static str,
+) -> impl Iterator<Item = Node<'a, 'input>> {
+    node.children().filter(move |node| node.tag_name().name() == name)
+}
+
+pub(crate) fn elements<'a, 'input>(
+    node: Node<'a, 'input>,
+    name: &'static str,
+) -> impl Iterator<Item = Node<'a, 'input>> {
+    node.descendants().filter(move |node| node.tag_name().name() == name)
+}
+
+/// Returns the text of the first element of that name, or the empty text.
+pub(crate) fn text_of<'a>(node: Node<'a, '_>, name: &'static str) -> &'a str {
+    elements(node, name).find_map(|node| node.text()).unwrap_or_default()
+}
+
+/// Returns a text that a later request has to repeat.
+pub(crate) fn token_of(node: Node<'_, '_>, name: &'static str) -> Result<String> {
+    match text_of(node, name) {
+        token if token.len() <= TOKEN_BYTES_MAX => Ok(token.to_owned()),
+        _ => Err(SiteError::malformed(&format!("S3 ({name} has more than {TOKEN_BYTES_MAX} bytes)"))),
+    }
+}
