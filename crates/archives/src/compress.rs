@@ -10,6 +10,8 @@ use crate::{ArchiveError, names::Names};
 
 /// Larger files get zip64 headers. The margin to 4 GiB is for contents that grow when they are compressed.
 const ZIP32_BYTES_MAX: u64 = 7 << 29;
+/// 2107-12-31 23:59:58 UTC.
+const ZIP_TIME_MAX_MS: u64 = 4_354_819_198_000;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Format {
@@ -83,7 +85,7 @@ fn write_zip(inputs: &mut dyn Iterator<Item = Input<'_>>, output: &mut dyn Write
         let options = SimpleFileOptions::default()
             .compression_method(CompressionMethod::Deflated)
             .large_file(input.length > ZIP32_BYTES_MAX)
-            .last_modified_time(zip_time(input.modified_ms).unwrap_or_default());
+            .last_modified_time(zip_time(input.modified_ms));
         zip.start_file(names.add(&input.name)?, options).map_err(io::Error::from)?;
         input.copy_to(&mut zip)?;
     }
@@ -91,10 +93,11 @@ fn write_zip(inputs: &mut dyn Iterator<Item = Input<'_>>, output: &mut dyn Write
     Ok(())
 }
 
-/// Zip has no time zones, so the time is UTC, and no years outside 1980 to 2107.
-fn zip_time(time_ms: u64) -> Option<DateTime> {
-    let time = Offset::UTC.to_datetime(Timestamp::from_millisecond(time_ms.try_into().ok()?).ok()?);
+/// The nearest time that zip can express. Zip has no time zones, so the time is UTC, and no years outside 1980 to 2107.
+pub fn zip_time(time_ms: u64) -> DateTime {
+    let time = Timestamp::from_millisecond(time_ms.min(ZIP_TIME_MAX_MS) as i64).unwrap_or_default();
+    let time = Offset::UTC.to_datetime(time);
     let [month, day, hour, minute, second] =
         [time.month(), time.day(), time.hour(), time.minute(), time.second()].map(i8::unsigned_abs);
-    DateTime::from_date_and_time(time.year().unsigned_abs(), month, day, hour, minute, second).ok()
+    DateTime::from_date_and_time(time.year().unsigned_abs(), month, day, hour, minute, second).unwrap_or_default()
 }

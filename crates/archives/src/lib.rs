@@ -21,7 +21,7 @@ mod unzip;
 
 pub use self::{
     blocks::ReadSeek,
-    compress::{Format, Input, compress},
+    compress::{Format, Input, compress, zip_time},
     decompress::{Limits, decompress},
     error::ArchiveError,
 };

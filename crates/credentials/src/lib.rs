@@ -14,6 +14,7 @@
 //! | `other_hashes` | hashes that other servers have made |
 //! | `passwords` | hashes, and how many are computed side by side |
 //! | `random` | secrets that people copy |
+//! | `waiting_room` | limits for connections before their login |
 
 mod basic;
 mod cache;
@@ -22,6 +23,7 @@ mod one_time_code;
 mod other_hashes;
 mod passwords;
 mod random;
+mod waiting_room;
 
 pub use basic::{BasicCredentials, parse_basic};
 pub use leaky_buckets::{LeakyBuckets, Rate};
@@ -31,3 +33,4 @@ pub use passwords::{
     check_password, is_of_other_kind,
 };
 pub use random::{random_bytes, random_password, random_recovery_code};
+pub use waiting_room::{Place, WAITING_BY_ADDRESS_MAX, WaitingRoom};

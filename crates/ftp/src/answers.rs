@@ -120,7 +120,7 @@ impl Session {
         match command.verb.as_str() {
             "SIZE" | "MDTM" | "MLST" | "STAT" => self.describe(partner, command).await,
             "MFMT" => {
-                let usage = || Reply::new(501, "MFMT takes a time such as 20260131080000, and a path");
+                let usage = || Reply::new(501, "MFMT takes a time from 19700101000000 to 99991230000000, and a path");
                 let at = argument.iter().position(|byte| *byte == b' ').ok_or_else(usage)?;
                 let time = String::from_utf8_lossy(&argument[..at]).into_owned();
                 let modified_ms = read_time(&time).ok_or_else(usage)?;

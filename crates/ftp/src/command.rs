@@ -1,5 +1,7 @@
 //! Commands, as clients write them.
 
+use flotilla_model::TIME_MAX_MS;
+
 /// A verb in capital letters, and what follows.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Command {
@@ -30,16 +32,16 @@ pub(crate) fn without_options(argument: &[u8]) -> &[u8] {
     rest
 }
 
-/// `20260131080000`, with or without parts of a second.
+/// `20260131080000`, with or without parts of a second. `None` also for a time that a file cannot have.
 pub(crate) fn read_time(text: &str) -> Option<u64> {
     let digits = text.split('.').next()?;
     let time = jiff::civil::DateTime::strptime("%Y%m%d%H%M%S", digits).ok()?;
     let at = time.to_zoned(jiff::tz::TimeZone::UTC).ok()?.timestamp();
-    u64::try_from(at.as_millisecond()).ok()
+    u64::try_from(at.as_millisecond()).ok().filter(|at_ms| *at_ms <= TIME_MAX_MS)
 }
 
 pub(crate) fn show_time(at_ms: u64) -> String {
-    let at = i64::try_from(at_ms).ok().and_then(|at_ms| jiff::Timestamp::from_millisecond(at_ms).ok());
+    let at = jiff::Timestamp::from_millisecond(at_ms.min(TIME_MAX_MS) as i64);
     at.unwrap_or_default().strftime("%Y%m%d%H%M%S").to_string()
 }
 
@@ -66,8 +68,10 @@ mod tests {
         assert_eq!(read_time("20260131080000"), Some(1_769_846_400_000));
         assert_eq!(read_time("20260131080000.123"), Some(1_769_846_400_000));
         assert_eq!(show_time(1_769_846_400_000), "20260131080000");
-        for wrong in ["", "2026", "20261331080000", "19600101000000"] {
+        for wrong in ["", "2026", "20261331080000", "19600101000000", "99991230000001", "99991231235959"] {
             assert_eq!(read_time(wrong), None, "{wrong}");
         }
+        assert_eq!(read_time("99991230000000"), Some(TIME_MAX_MS));
+        assert_eq!(show_time(u64::MAX), "99991230000000");
     }
 }

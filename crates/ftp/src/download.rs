@@ -112,6 +112,8 @@ pub(crate) async fn send_listing(
                 text.push_str("\r\n");
             }
             data.write(text.as_bytes()).await?;
+            // A fast client would otherwise keep this thread for many pages.
+            tokio::task::yield_now().await;
         }
     };
     let sent: io::Result<()> = sending.await;

@@ -6,10 +6,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use flotilla_credentials::BasicCredentials;
+use flotilla_credentials::Place;
 use flotilla_model::{AccountName, Feature, Protocol};
 use flotilla_partners::partner::Partner;
 use flotilla_partners::port::LOGIN_TIMEOUT;
-use flotilla_partners::waiting_room::Place;
 use flotilla_partners::{Client, Problem, check_password, codes, shut_out};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep_until, timeout};

@@ -11,7 +11,7 @@
 //! | `second_factor` | one-time codes |
 //! | `rights` | from where and until when a partner logs in, and what they may do in which folder |
 //! | `spelling`, `locks` | which names are the same, and which are locked |
-//! | `port`, `waiting_room` | connections of SFTP and FTPS, and limits for them before the log-in |
+//! | `port` | connections of SFTP and FTPS, and limits for them before the log-in |
 //! | `admission`, `slots`, `pressure` | whether a file may be uploaded now |
 //! | `limits` | how many connections and transfers an account has at a time, and how fast they are |
 //! | `storage` | an upload's bytes to the disks of several nodes, then its command to the log |
@@ -42,7 +42,6 @@ pub mod second_factor;
 pub mod slots;
 mod spelling;
 pub mod storage;
-pub mod waiting_room;
 
 pub use counters::{Counters, OwnedGauge, add};
 pub use download::{open, open_parts};

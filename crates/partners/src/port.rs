@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use flotilla_credentials::{Place, WAITING_BY_ADDRESS_MAX, WaitingRoom};
 use flotilla_loops::Loops;
 use ipnet::IpNet;
 use tokio::io::AsyncRead;
@@ -14,7 +15,6 @@ use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use crate::waiting_room::{Place, WaitingRoom};
 use crate::{OwnedGauge, Partners, add};
 
 /// Time from the connection to the login: people type passwords.
@@ -23,9 +23,8 @@ pub const LOGIN_TIMEOUT: Duration = Duration::from_secs(60);
 pub const FAREWELL_TIMEOUT: Duration = Duration::from_secs(1);
 /// Connections that the kernel holds ready.
 const BACKLOG: i32 = 1024;
-/// Limits for connections before their login: together, and from one address.
+/// Connections before their login, from all addresses together.
 const WAITING_MAX: usize = 512;
-const WAITING_BY_ADDRESS_MAX: usize = 64;
 /// Time to store the received bytes after the budget of a stop is spent.
 const CUT_TIMEOUT: Duration = Duration::from_secs(5);
 /// Pause while the system has no room for a new connection.

@@ -5,9 +5,9 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use flotilla_credentials::BasicCredentials;
+use flotilla_credentials::Place;
 use flotilla_model::{AccountName, Protocol, State};
 use flotilla_partners::second_factor::check_code;
-use flotilla_partners::waiting_room::Place;
 use flotilla_partners::{Client, Problem, check_password, codes};
 use russh::client::GexParams;
 use russh::kex::dh::groups::{DH_GROUP14, DhGroup};

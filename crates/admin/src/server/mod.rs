@@ -7,6 +7,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `start`, `context` | the port, and the state that handlers share |
+//! | `connection` | TLS, and the limit for connections before their login |
 //! | `authenticate`, `shown_certificate`, `browser_headers` | who asks |
 //! | `body`, `merge_patch` | bodies of requests |
 //! | `precondition`, `idempotency` | conditions and repeated requests |
@@ -14,6 +15,7 @@
 mod authenticate;
 mod body;
 mod browser_headers;
+mod connection;
 mod context;
 mod idempotency;
 mod merge_patch;

@@ -3,16 +3,20 @@
 use std::net::{SocketAddr, TcpListener};
 use std::time::Duration;
 
-use actix_web::dev::ServerHandle;
+use actix_http::HttpService;
+use actix_server::Server;
+use actix_service::{IntoServiceFactory, ServiceFactoryExt, fn_service, map_config};
+use actix_web::dev::{AppConfig, ServerHandle};
 use actix_web::middleware::{DefaultHeaders, from_fn};
-use actix_web::{App, HttpServer, web};
+use actix_web::{App, web};
 use flotilla_pki::asking_https_server_config;
 use thiserror::Error;
+use tokio::net::TcpStream;
 
 use super::Admin;
 use super::body::read_to_its_end;
 use super::browser_headers::{challenge_for_scripts, renew_cookie};
-use super::shown_certificate;
+use super::connection::{Acceptor, Connection};
 use crate::console;
 use crate::error::ApiError;
 use crate::interface::Routes;
@@ -23,7 +27,8 @@ use crate::resources;
 const WORKERS: usize = 2;
 /// For the request's head; a body has no deadline of its own, but a bound on its size.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
-const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
+/// Time for a client to read the last answer of a connection.
+const DISCONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 const KEEP_ALIVE: Duration = Duration::from_secs(60);
 /// Requests are short; one that takes longer at the end is cut off.
 const SHUTDOWN_TIMEOUT_S: u64 = 5;
@@ -51,9 +56,15 @@ impl AdminServer {
         // While nobody has registered one, browsers need not ask their users.
         let is_asked = move || !asking.view().state.administrator_certificates.is_empty();
         let tls = asking_https_server_config(&admin.parts().credentials, is_asked)?;
-        let data = web::Data::new(admin.clone());
-        let server = HttpServer::new(move || {
-            App::new()
+        let (acceptor, data) = (Acceptor::new(tls, connections_max), web::Data::new(admin.clone()));
+        let builder = Server::build()
+            .workers(WORKERS)
+            .max_concurrent_connections(connections_max.div_ceil(WORKERS))
+            .shutdown_timeout(SHUTDOWN_TIMEOUT_S)
+            .disable_signals();
+        let stopping = builder.graceful_shutdown_signal();
+        let service = move || {
+            let app = App::new()
                 .app_data(data.clone())
                 .app_data(web::QueryConfig::default().error_handler(|error, _| invalid("query", &error)))
                 .app_data(web::PathConfig::default().error_handler(|error, _| invalid("path", &error)))
@@ -71,19 +82,22 @@ impl AdminServer {
                 })
                 .configure(console::configure)
                 .default_service(web::to(resources::not_found))
-        })
-        .on_connect(shown_certificate::note)
-        .workers(WORKERS)
-        .max_connections(connections_max.div_ceil(WORKERS))
-        .client_request_timeout(REQUEST_TIMEOUT)
-        .tls_handshake_timeout(HANDSHAKE_TIMEOUT)
-        .keep_alive(KEEP_ALIVE)
-        // Without it the last part of an answer waits 40 ms for the client's acknowledgement of the part before.
-        .tcp_nodelay(true)
-        .shutdown_timeout(SHUTDOWN_TIMEOUT_S)
-        .disable_signals()
-        .listen_rustls_0_23(listener, tls)?
-        .run();
+                .into_factory()
+                .map_err(|error: actix_web::Error| error.error_response());
+            let (acceptor, stopping) = (acceptor.clone(), stopping.clone());
+            let http = HttpService::build()
+                .keep_alive(KEEP_ALIVE)
+                .client_request_timeout(REQUEST_TIMEOUT)
+                .client_disconnect_timeout(DISCONNECT_TIMEOUT)
+                .graceful_shutdown_signal(move || {
+                    let stopping = stopping.clone();
+                    async move { stopping.notified().await }
+                })
+                .on_connect_ext(Connection::note)
+                .finish(map_config(app, |()| AppConfig::default()));
+            fn_service(move |stream: TcpStream| acceptor.clone().accept(stream)).and_then(http.map_err(drop))
+        };
+        let server = builder.listen("admin", listener, service)?.run();
         let handle = server.handle();
         // Ends with `stop`.
         tokio::spawn(async move {

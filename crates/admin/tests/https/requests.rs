@@ -3,7 +3,7 @@
 use flotilla_client::api::{BASE_PATH, Problem};
 use reqwest::Method;
 
-use crate::harness::Harness;
+use crate::harness::{Harness, wait_for};
 
 async fn send(harness: &Harness, method: Method, path: &str, headers: &[(&str, &str)], body: Vec<u8>) -> Problem {
     let url = format!("{}{path}", harness.url());
@@ -126,4 +126,31 @@ async fn a_stopped_server_takes_no_connections() {
     harness.stop().await;
     assert!(std::net::TcpStream::connect(address).is_err());
     assert!(client.cluster().await.is_err());
+}
+
+#[tokio::test]
+async fn silent_connections_of_one_address_leave_room_for_other_addresses() {
+    let harness = Harness::start().await;
+    let status = async |client: &reqwest::Client| {
+        let request = client.get(format!("{}{BASE_PATH}/accounts", harness.url())).bearer_auth(harness.token.expose());
+        request.send().await.map(|response| response.status().as_u16())
+    };
+    // More than half of the port's 64 connections, which do not count after their login.
+    let clients: Vec<_> = (0..33).map(|_| harness.raw()).collect();
+    for client in &clients {
+        assert_eq!(status(client).await.unwrap(), 200);
+    }
+    drop(clients);
+    let mut silent = Vec::new();
+    for _ in 0..64 {
+        let socket = tokio::net::TcpSocket::new_v4().unwrap();
+        socket.bind("127.0.0.2:0".parse().unwrap()).unwrap();
+        silent.push(socket.connect(harness.address).await.unwrap());
+    }
+    let is_closed = |stream: &&tokio::net::TcpStream| matches!(stream.try_read(&mut [0]), Ok(0));
+    let half_is_closed = async || (silent.iter().filter(is_closed).count() == 32).then_some(());
+    let closing = wait_for("half of them are closed", half_is_closed);
+    tokio::time::timeout(std::time::Duration::from_secs(8), closing).await.unwrap();
+    assert_eq!(status(&harness.raw()).await.unwrap(), 200);
+    harness.stop().await;
 }

@@ -202,3 +202,11 @@ fn memory_does_not_grow_with_the_contents() {
     });
     assert!(large < small + 2000, "from {small} to {large} KiB");
 }
+
+#[test]
+fn times_outside_the_range_of_zip_become_the_nearest_one() {
+    for (time_ms, expected) in [(0, (1980, 1, 1)), (1_769_846_400_000, (2026, 1, 31)), (u64::MAX, (2107, 12, 31))] {
+        let time = flotilla_archives::zip_time(time_ms);
+        assert_eq!((time.year(), time.month(), time.day()), expected);
+    }
+}

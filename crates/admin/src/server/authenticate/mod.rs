@@ -13,6 +13,7 @@ mod password;
 mod scope;
 mod session;
 
+use super::connection::note_login;
 use super::{Admin, now_ms};
 use crate::api_token::ApiTokenSecret;
 use crate::console::{LOGOUT_PATH, PASSWORD_PATH};
@@ -55,6 +56,7 @@ pub(crate) async fn identify_with(request: &HttpRequest, csrf_token: &[u8]) -> R
             None => certificate::by_certificate(admin, request).ok_or_else(no_credentials)??,
         },
     };
+    note_login(request);
     if caller.must_change_password && !is_open_before_new_password(request, &caller.name) {
         return Err(new_password_first(&caller.name));
     }

@@ -1,0 +1,98 @@
+//! A connection to the admin port, from its acceptance to its first request.
+//!
+//! actix's `HttpServer` shows a connection only after its TLS handshake. That is too late to limit the connections of one address.
+
+use std::io;
+use std::net::SocketAddr;
+use std::pin::Pin;
+use std::sync::Arc;
+use std::task::{Context, Poll};
+use std::time::Duration;
+
+use actix_http::Protocol;
+use actix_web::HttpRequest;
+use actix_web::dev::Extensions;
+use flotilla_credentials::{Place, WaitingRoom};
+use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tokio::net::TcpStream;
+use tokio::time::timeout;
+use tokio_rustls::TlsAcceptor;
+use tokio_rustls::server::TlsStream;
+
+use super::shown_certificate;
+
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
+const HTTP2: &[u8] = b"h2";
+
+#[derive(Clone)]
+pub(super) struct Acceptor {
+    tls: TlsAcceptor,
+    room: WaitingRoom,
+    connections_max: usize,
+}
+
+impl Acceptor {
+    pub(super) fn new(mut tls: rustls::ServerConfig, connections_max: usize) -> Self {
+        tls.alpn_protocols.splice(0..0, [HTTP2.to_vec(), b"http/1.1".to_vec()]);
+        Self { tls: TlsAcceptor::from(Arc::new(tls)), room: WaitingRoom::default(), connections_max }
+    }
+
+    /// An error closes the connection.
+    pub(super) async fn accept(self, stream: TcpStream) -> Result<(Connection, Protocol, Option<SocketAddr>), ()> {
+        let peer = stream.peer_addr().map_err(drop)?;
+        let Some(place) = self.room.enter_https(peer.ip(), self.connections_max) else {
+            tracing::debug!(%peer, "too many connections to the admin port wait for their login");
+            return Err(());
+        };
+        // Without it the last part of an answer waits 40 ms for the client's acknowledgement of the part before.
+        stream.set_nodelay(true).map_err(drop)?;
+        let stream = timeout(HANDSHAKE_TIMEOUT, self.tls.accept(stream)).await.map_err(drop)?.map_err(drop)?;
+        let protocol =
+            if stream.get_ref().1.alpn_protocol() == Some(HTTP2) { Protocol::Http2 } else { Protocol::Http1 };
+        Ok((Connection { stream, place: Arc::new(place) }, protocol, Some(peer)))
+    }
+}
+
+pub(super) struct Connection {
+    stream: TlsStream<TcpStream>,
+    place: Arc<Place>,
+}
+
+impl Connection {
+    /// Keeps the facts that the requests of the connection need.
+    pub(super) fn note(&self, extensions: &mut Extensions) {
+        shown_certificate::note(self.stream.get_ref().1, extensions);
+        extensions.insert(Arc::clone(&self.place));
+    }
+}
+
+/// Stops counting the connection of a request among those before their login.
+pub(super) fn note_login(request: &HttpRequest) {
+    if let Some(place) = request.conn_data::<Arc<Place>>() {
+        place.leave();
+    }
+}
+
+impl AsyncRead for Connection {
+    fn poll_read(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        buffer: &mut ReadBuf<'_>,
+    ) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.stream).poll_read(context, buffer)
+    }
+}
+
+impl AsyncWrite for Connection {
+    fn poll_write(mut self: Pin<&mut Self>, context: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
+        Pin::new(&mut self.stream).poll_write(context, bytes)
+    }
+
+    fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.stream).poll_flush(context)
+    }
+
+    fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.stream).poll_shutdown(context)
+    }
+}
