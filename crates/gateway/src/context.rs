@@ -13,9 +13,9 @@ use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
 
 use crate::events::BODIES_BYTES_MAX;
+use crate::large_requests::LargeRequests;
 use crate::metrics::Metrics;
 use crate::observer::{Observed, observe};
-use crate::page::ARCHIVES_MAX;
 use crate::resumable::PartsUnderWay;
 use crate::server::Connections;
 use crate::{Dependencies, GatewayConfig};
@@ -37,8 +37,10 @@ pub(crate) struct Context {
     /// Streams on which events are published, and followed.
     pub(crate) publishers: Slots,
     pub(crate) followers: Slots,
-    /// Archives that are being made for downloads.
-    pub(crate) archives: Arc<Semaphore>,
+    /// Archives that are being made for downloads, and the large ones among them.
+    pub(crate) archives: Slots,
+    pub(crate) large_archives: Slots,
+    pub(crate) large_requests: LargeRequests,
     /// Bytes of events that are read as a whole.
     pub(crate) bodies: Semaphore,
     pub(crate) parts: PartsUnderWay,
@@ -62,7 +64,9 @@ impl Context {
             draining: connections.draining(),
             publishers: Slots::default(),
             followers: Slots::default(),
-            archives: Arc::new(Semaphore::new(ARCHIVES_MAX)),
+            archives: Slots::default(),
+            large_archives: Slots::default(),
+            large_requests: LargeRequests::new(),
             bodies: Semaphore::new(BODIES_BYTES_MAX),
             parts: PartsUnderWay::default(),
             finishing: Mutex::default(),

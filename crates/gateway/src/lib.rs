@@ -24,6 +24,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `config`, `context` | the settings, what the requests of a gateway share, the interface to the log |
+//! | `large_requests` | bounds for the memory and time of long listings, large pages and large forms |
 //! | `observer`, `metrics` | notices of changes in the log, counters |
 
 mod access;
@@ -31,6 +32,7 @@ mod config;
 mod context;
 mod events;
 mod files;
+mod large_requests;
 mod metrics;
 mod observer;
 mod page;

@@ -30,6 +30,7 @@ pub(crate) async fn authenticate(context: &Context, head: Head<'_>) -> Result<(A
         context.activity.refused(&account, head.client(), "a one-time code is needed");
         return Err(Problem::new(&codes::CODE_NEEDED, "name and password alone are not enough for this account"));
     }
+    head.note_login();
     Ok((account, state))
 }
 

@@ -39,6 +39,7 @@ impl Session {
         if shut_out(&state, row, head.client()).is_some() {
             return None;
         }
+        head.note_login();
         let account = session.account.clone();
         Some(Self { account, state, cookie })
     }

@@ -33,6 +33,8 @@ const EVENTS_MAX: usize = 1000;
 const BODY_BYTES_MAX: usize = 8 << 20;
 /// All bodies together.
 pub(crate) const BODIES_BYTES_MAX: usize = 64 << 20;
+/// Bodies up to this size do not count, so that a few slow requests of one account cannot stop all publishing.
+const UNCOUNTED_BYTES_MAX: u64 = 32 << 10;
 
 const IDEMPOTENCY_KEY: &str = "idempotency-key";
 
@@ -129,7 +131,8 @@ fn room(context: &Context, length: u64) -> Result<SemaphorePermit<'_>, Problem> 
     if length > BODY_BYTES_MAX as u64 {
         return Err(too_large(format!("{length} bytes are more than {BODY_BYTES_MAX}")));
     }
-    context.bodies.try_acquire_many(length as u32).map_err(|_| {
+    let counted = if length > UNCOUNTED_BYTES_MAX { length } else { 0 };
+    context.bodies.try_acquire_many(counted as u32).map_err(|_| {
         let detail = format!("{BODIES_BYTES_MAX} bytes of events are being published");
         Problem::new(&codes::PUBLISHING_FULL, detail).retry_after_s(RETRY_AFTER_S)
     })

@@ -1,28 +1,22 @@
 //! Listings of folders, as JSON in pages or as HTML with links.
 
-use std::convert::Infallible;
 use std::fmt::Write;
 use std::sync::Arc;
 
 use actix_web::HttpResponse;
 use actix_web::http::{Method, header};
-use bytes::Bytes;
 use flotilla_model::{AccountName, FileRecord, FolderRecord, Right, State};
-use futures::{Stream, stream};
 use serde::{Deserialize, Serialize};
 
 use crate::context::Context;
+use crate::files::{Listing, ListingFormat, Piece, Remaining};
 use crate::request::etag;
 use crate::request::head::{Head, text};
 use crate::request::path::encode;
 use crate::request::time::{http_date, rfc3339};
 use flotilla_partners::{Problem, check_right, codes};
 
-/// Entries that are put into one piece of a streamed listing.
-const PAGE_ENTRIES: usize = 500;
-
 const LIMIT_DEFAULT: usize = 1000;
-/// A page is built in memory: about 1 MiB.
 const LIMIT_MAX: usize = 5000;
 
 /// One line of a listing.
@@ -34,9 +28,10 @@ pub(crate) struct Entry {
 }
 
 /// A folder at one version of the state.
+#[derive(Clone)]
 pub(crate) struct Folder {
     state: Arc<State>,
-    account: AccountName,
+    pub(crate) account: AccountName,
     /// Without a slash at the end; empty for the top.
     pub(crate) path: String,
 }
@@ -84,46 +79,12 @@ impl Folder {
         names.into_iter().filter_map(entry).collect()
     }
 
-    pub(crate) fn page(&self, after: Option<&str>, limit: usize) -> Vec<Entry> {
-        let entries = self.state.list_folder(&self.account, &self.path, after).take(limit);
-        let entry = |(name, entry): (&str, &flotilla_model::Entry)| Entry {
+    /// The entries in the order of their names, those behind `after`.
+    pub(crate) fn entries<'a>(&'a self, after: Option<&'a str>) -> impl Iterator<Item = Entry> + 'a {
+        self.state.list_folder(&self.account, &self.path, after).map(|(name, entry)| Entry {
             name: name.to_owned(),
             file: entry.file().cloned(),
             folder: entry.folder().map(|folder| folder.record().clone()),
-        };
-        entries.map(entry).collect()
-    }
-
-    /// Streams the whole listing page by page: a folder of a million files takes no more memory than one of a thousand.
-    pub(crate) fn stream(
-        self,
-        first: String,
-        line: impl Fn(&mut String, &str, &Entry),
-        last: &'static str,
-    ) -> impl Stream<Item = Result<Bytes, Infallible>> {
-        enum At {
-            Start(String),
-            After(Option<String>),
-            End,
-        }
-        stream::unfold((self, line, At::Start(first)), move |(folder, line, at)| async move {
-            let (mut text, after) = match at {
-                At::Start(text) => (text, None),
-                At::After(name) => (String::new(), name),
-                At::End => return None,
-            };
-            let entries = folder.page(after.as_deref(), PAGE_ENTRIES);
-            for entry in &entries {
-                line(&mut text, &folder.path, entry);
-            }
-            let next = match entries.into_iter().nth(PAGE_ENTRIES - 1) {
-                Some(entry) => At::After(Some(entry.name)),
-                None => {
-                    text.push_str(last);
-                    At::End
-                }
-            };
-            Some((Ok(Bytes::from(text)), (folder, line, next)))
         })
     }
 }
@@ -148,8 +109,16 @@ pub(crate) async fn get(
     }
     Ok(match (head.method == Method::HEAD, as_html) {
         (true, _) => response.finish(),
-        (false, true) => response.streaming(html(folder)),
-        (false, false) => response.body(json(&folder, &query)),
+        (false, true) => {
+            let first = html_start(&folder.path);
+            response.body(Listing { folder, remaining: Remaining::ALL, format: Html }.into_body(context, first).await?)
+        }
+        (false, false) => {
+            let first = format!("{{\"path\":{},\"entries\":[", json(&folder.path));
+            let remaining = Remaining { after: query.after, count: query.limit };
+            response
+                .body(Listing { folder, remaining, format: Json { separator: "" } }.into_body(context, first).await?)
+        }
     })
 }
 
@@ -182,14 +151,6 @@ fn limit_default() -> usize {
 }
 
 #[derive(Serialize)]
-struct Listing<'a> {
-    path: &'a str,
-    entries: Vec<Line>,
-    /// The value of `after` for the next page.
-    next: Option<String>,
-}
-
-#[derive(Serialize)]
 struct Line {
     name: String,
     r#type: &'static str,
@@ -218,42 +179,67 @@ impl Query {
     }
 }
 
-fn json(folder: &Folder, query: &Query) -> String {
-    // The entry after the page tells whether there is a next one.
-    let mut entries = folder.page(query.after.as_deref(), query.limit + 1);
-    let is_full = entries.len() > query.limit;
-    entries.truncate(query.limit);
-    let next = entries.last().filter(|_| is_full).map(|entry| entry.name.clone());
-    let lines = entries.into_iter().map(|entry| {
-        let file = entry.file.as_ref();
-        Line {
-            name: entry.name,
-            r#type: if file.is_some() { "file" } else { "folder" },
-            length: file.map(|file| file.length),
-            modified: file.map(|file| rfc3339(file.modified_ms())),
-            sha256: file.map(|file| file.sha256.to_string()),
-            etag: file.map(|file| etag::of(&file.sha256)),
+/// The object with `path`, `entries`, and `next`: the value of `after` for the next page.
+struct Json {
+    /// The text before the next entry.
+    separator: &'static str,
+}
+
+impl ListingFormat for Json {
+    fn write_entries(&mut self, piece: &mut Piece<'_>) {
+        while let Some(entry) = piece.next_entry() {
+            let file = entry.file.as_ref();
+            let line = Line {
+                name: entry.name,
+                r#type: if file.is_some() { "file" } else { "folder" },
+                length: file.map(|file| file.length),
+                modified: file.map(|file| rfc3339(file.modified_ms())),
+                sha256: file.map(|file| file.sha256.to_string()),
+                etag: file.map(|file| etag::of(&file.sha256)),
+            };
+            piece.text.push_str(std::mem::replace(&mut self.separator, ","));
+            piece.text.push_str(&json(&line));
         }
-    });
-    let listing = Listing { path: &folder.path, entries: lines.collect(), next };
+    }
+
+    fn write_end(&self, text: &mut String, next: Option<&str>) {
+        text.push_str(&format!("],\"next\":{}}}", json(&next)));
+    }
+}
+
+fn json(value: &impl Serialize) -> String {
     // Strings and numbers always serialise.
-    serde_json::to_string(&listing).unwrap_or_default()
+    serde_json::to_string(value).unwrap_or_default()
 }
 
 /// A page of links: for browsers, and for rclone's http backend, which follows them.
-fn html(folder: Folder) -> impl Stream<Item = Result<Bytes, Infallible>> {
-    let title = escape(&format!("/{}", folder.path));
+struct Html;
+
+impl ListingFormat for Html {
+    fn write_entries(&mut self, piece: &mut Piece<'_>) {
+        while let Some(entry) = piece.next_entry() {
+            html_line(&mut piece.text, &entry);
+        }
+    }
+
+    fn write_end(&self, text: &mut String, _: Option<&str>) {
+        text.push_str("</table>\n</body>\n</html>\n");
+    }
+}
+
+fn html_start(path: &str) -> String {
+    let title = escape(&format!("/{path}"));
     let mut first = format!(
         "<!doctype html>\n<html lang=\"en\">\n<head><meta charset=\"utf-8\"><title>{title}</title></head>\n\
          <body>\n<h1>{title}</h1>\n<table>\n<tr><th>Name</th><th>Bytes</th><th>Modified</th></tr>\n"
     );
-    if !folder.path.is_empty() {
+    if !path.is_empty() {
         first.push_str("<tr><td><a href=\"../\">../</a></td><td></td><td></td></tr>\n");
     }
-    folder.stream(first, html_line, "</table>\n</body>\n</html>\n")
+    first
 }
 
-fn html_line(text: &mut String, _: &str, entry: &Entry) {
+fn html_line(text: &mut String, entry: &Entry) {
     let (slash, length, modified) = match &entry.file {
         Some(file) => ("", file.length.to_string(), http_date(file.modified_ms())),
         None => ("/", String::new(), String::new()),

@@ -5,6 +5,7 @@
 //! | `upload` | PUT: a file in one request |
 //! | `download` | GET and HEAD: a file or a part of it |
 //! | `folder` | GET of a folder: its listing as HTML or JSON |
+//! | `listing` | the body of any listing, piece by piece |
 //! | `changes` | DELETE, MKCOL, MOVE and COPY |
 //! | `target` | the file that an upload is to replace |
 //!
@@ -14,12 +15,14 @@
 mod changes;
 mod download;
 mod folder;
+mod listing;
 mod target;
 mod upload;
 
 pub(crate) use changes::{Placing, delete, make_folder, place};
 pub(crate) use download::get;
 pub(crate) use folder::{Entry, Folder, escape};
+pub(crate) use listing::{Listing, ListingFormat, PIECE_BYTES, Piece, Remaining};
 pub(crate) use target::check_target;
 pub(crate) use upload::{check as check_put, put, put_empty};
 

@@ -19,6 +19,7 @@ use crate::request::body::Body;
 use crate::request::conditions::Conditions;
 use crate::request::head::{Head, text};
 use crate::request::path::{Target, encode};
+use crate::request::time::read_seconds;
 use crate::request::{digest, etag};
 use crate::webdav::check_locks;
 use flotilla_partners::Problem;
@@ -115,9 +116,7 @@ async fn plan(context: &Context, head: Head<'_>) -> Result<Plan, Problem> {
 
 fn client_modified_ms(head: Head<'_>) -> Result<Option<u64>, Problem> {
     let Some(value) = text(head.headers, MODIFIED)? else { return Ok(None) };
-    let seconds = value.trim().split('.').next().unwrap_or_default().parse::<u64>();
-    let seconds = seconds.map_err(|_| Problem::header(MODIFIED, "seconds since 1970 are expected"))?;
-    Ok(Some(seconds.saturating_mul(1000)))
+    read_seconds(&value).map(Some).map_err(|error| Problem::header(MODIFIED, error.to_string()))
 }
 
 /// Makes an empty file under a name that nobody has, as a lock does.

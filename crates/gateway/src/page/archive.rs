@@ -1,6 +1,7 @@
 //! Several files and folders as one ZIP archive, made while it is sent.
 
 use flotilla_partners::Client;
+use std::collections::BTreeSet;
 use std::io::{self, Write};
 use std::sync::Arc;
 
@@ -8,29 +9,29 @@ use actix_web::HttpResponse;
 use actix_web::http::header;
 use actix_web::web::Payload;
 use bytes::Bytes;
-use flotilla_model::{AccountName, Entry, FileRecord, Right, State};
+use flotilla_archives::zip_time;
+use flotilla_model::{AccountName, State};
 use futures::{StreamExt, stream};
-use jiff::Timestamp;
-use jiff::tz::TimeZone;
 use tokio::sync::{mpsc, oneshot};
 use zip::write::SimpleFileOptions;
-use zip::{CompressionMethod, DateTime, ZipWriter};
+use zip::{CompressionMethod, ZipWriter};
 
 use crate::access::Session;
 use crate::context::Context;
-use crate::page::form::{bad, read_signed};
+use crate::page::form::read_signed;
+use crate::page::members::{Member, Members, below};
 use crate::request::head::Head;
 use crate::request::path::encode;
 use flotilla_partners::Problem;
 use flotilla_partners::activity::Delivery;
 use flotilla_partners::codes;
 use flotilla_partners::refusals::RETRY_AFTER_S;
-use flotilla_partners::{Direction, check_right_within, open};
+use flotilla_partners::{Direction, open};
 
-/// Each costs some 300 bytes while the archive is made.
-const MEMBERS_MAX: usize = 50_000;
-/// Archives at once on each node. Each has a thread that waits for the client.
-pub(crate) const ARCHIVES_MAX: usize = 32;
+/// Archives at a time on each node, half of them for one account. Each has a thread that waits for the client.
+const ARCHIVES_MAX: usize = 32;
+/// The large ones among them, which need up to 70 MiB each.
+const LARGE_ARCHIVES_MAX: usize = 4;
 /// Chunks that wait before and behind the compression.
 const CHUNKS_MAX: usize = 2;
 const CHUNK_BYTES: usize = 64 << 10;
@@ -38,13 +39,6 @@ const CHUNK_BYTES: usize = 64 << 10;
 const PLAIN_BYTES_MAX: u64 = 4_000_000_000;
 /// The quickest.
 const COMPRESSION: i64 = 1;
-
-struct Member {
-    /// As it stands in the archive.
-    name: String,
-    /// `None` for an empty folder.
-    file: Option<FileRecord>,
-}
 
 pub(super) async fn send(
     context: &Arc<Context>,
@@ -55,35 +49,29 @@ pub(super) async fn send(
     let fields: Vec<(String, String)> = read_signed(context, head, &session, payload).await?;
     let values = |wanted: &'static str| fields.iter().filter(move |(name, _)| name == wanted).map(|(_, value)| value);
     let folder = values("folder").next().cloned().unwrap_or_default();
-    let mut members = Vec::new();
-    for name in values("name") {
-        let path = below(&folder, name);
-        check_right_within(&session.state, &session.account, Right::Read, &path)?;
-        let entry = session.state.entry(&session.account, &path);
-        let entry =
-            entry.ok_or_else(|| Problem::new(&codes::NOT_FOUND, format!("{path:?} does not exist any longer")))?;
-        gather(&mut members, name.clone(), entry)?;
-    }
-    members.retain(|member| member.file.as_ref().is_none_or(|file| !session.state.is_held(file.blob)));
-    if members.is_empty() {
-        return Err(bad("nothing is selected"));
-    }
+    let names: BTreeSet<String> = values("name").cloned().collect();
+    let slot = context.archives.enter(&session.account, ARCHIVES_MAX).ok_or_else(busy)?;
+    let (state, account, base) = (Arc::clone(&session.state), session.account.clone(), folder.clone());
+    let members = context.large_requests.run(move || Members::gather(&state, &account, &base, &names)).await??;
+    let large_slot = members.is_large().then(|| context.large_archives.enter(&session.account, LARGE_ARCHIVES_MAX));
+    let slots = Arc::new((slot, large_slot.map(|slot| slot.ok_or_else(busy)).transpose()?));
     let chosen = values("name").next().filter(|_| values("name").count() == 1).unwrap_or(&folder);
     let name = chosen.rsplit('/').next().filter(|name| !name.is_empty()).unwrap_or("files");
     let disposition = format!("attachment; filename*=UTF-8''{}.zip", encode(name));
     let presence = context.enter(&session.state, &session.account)?;
-    let permit = Arc::clone(&context.archives).try_acquire_owned().map_err(|_| busy())?;
     let archive = Archive {
         context: Arc::clone(context),
         client: head.client(),
         account: session.account,
         state: session.state,
         folder,
-        members,
+        members: members.list,
     };
     let (pieces, packed) = (mpsc::channel(CHUNKS_MAX), mpsc::channel(CHUNKS_MAX));
     let (taken, is_taken) = oneshot::channel();
+    let reader_slots = Arc::clone(&slots);
     actix_web::rt::spawn(async move {
+        let _held = reader_slots;
         let mut deliveries = Vec::new();
         if let Err(error) = archive.read(pieces.0, &mut deliveries).await {
             tracing::warn!(%error, "an archive broke off");
@@ -94,7 +82,7 @@ pub(super) async fn send(
         }
     });
     tokio::task::spawn_blocking(move || {
-        let _held = (permit, presence);
+        let _held = (slots, presence);
         let mut out = Out { chunk: Vec::new(), chunks: packed.0 };
         if let Err(error) = pack(pieces.1, &mut out) {
             // An archive that breaks off must not look whole. Nobody listens when the client has left.
@@ -121,28 +109,9 @@ fn busy() -> Problem {
     Problem::new(&codes::STREAMS_FULL, "too many archives are being made here").retry_after_s(RETRY_AFTER_S)
 }
 
-pub(super) fn below(folder: &str, name: &str) -> String {
-    if folder.is_empty() { name.to_owned() } else { format!("{folder}/{name}") }
-}
-
 /// Windows would take a backslash for a further folder, or for the way out of it.
 fn harmless(name: &str) -> String {
     name.replace('\\', "_")
-}
-
-fn gather(members: &mut Vec<Member>, name: String, entry: &Entry) -> Result<(), Problem> {
-    match entry.folder() {
-        Some(folder) if !folder.is_empty() => {
-            for (child, entry) in folder.entries(None) {
-                gather(members, format!("{name}/{child}"), entry)?;
-            }
-        }
-        _ if members.len() == MEMBERS_MAX => {
-            return Err(bad(format!("an archive has {MEMBERS_MAX} files at most: choose fewer folders")));
-        }
-        _ => members.push(Member { name, file: entry.file().cloned() }),
-    }
-    Ok(())
 }
 
 struct Archive {
@@ -201,7 +170,7 @@ fn pack(mut pieces: mpsc::Receiver<Piece>, out: &mut Out) -> io::Result<()> {
                     .compression_method(CompressionMethod::Deflated)
                     .compression_level(Some(COMPRESSION))
                     .large_file(length > PLAIN_BYTES_MAX)
-                    .last_modified_time(date(modified_ms));
+                    .last_modified_time(zip_time(modified_ms));
                 zip.start_file(name, options)?;
             }
             Piece::Bytes(bytes) => zip.write_all(&bytes)?,
@@ -233,13 +202,4 @@ impl Write for Out {
         let chunk = Bytes::from(std::mem::take(&mut self.chunk));
         self.chunks.blocking_send(Ok(chunk)).map_err(|_| io::ErrorKind::BrokenPipe.into())
     }
-}
-
-/// In UTC. The format begins in 1980, and counts two seconds at a time.
-fn date(at_ms: u64) -> DateTime {
-    let at = i64::try_from(at_ms).ok().and_then(|at_ms| Timestamp::from_millisecond(at_ms).ok()).unwrap_or_default();
-    let at = at.to_zoned(TimeZone::UTC);
-    let [month, day, hour, minute, second] =
-        [at.month(), at.day(), at.hour(), at.minute(), at.second()].map(|part| part as u8);
-    DateTime::from_date_and_time(at.year() as u16, month, day, hour, minute, second).unwrap_or_default()
 }

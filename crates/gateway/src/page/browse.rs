@@ -1,24 +1,39 @@
 //! A folder: what is in it, and what can be done with that.
 
+use std::convert::Infallible;
+
 use actix_web::HttpResponse;
+use actix_web::body::{BodyStream, BoxBody, MessageBody};
 use actix_web::http::StatusCode;
 use askama::Template;
+use bytes::Bytes;
 use flotilla_model::Right;
+use flotilla_partners::slots::Slot;
+use futures::stream;
 use serde::Deserialize;
 
 use crate::access::Session;
 use crate::context::Context;
-use crate::files::{Entry, Folder};
+use crate::files::{Entry, Folder, PIECE_BYTES};
 use crate::page::form::bad;
 use crate::page::frame::{Frame, html, notice};
 use crate::page::target::FILES;
 use crate::request::head::Head;
 use crate::request::path::{Target, encode};
 use crate::request::time::rfc3339;
-use flotilla_partners::{Problem, check_right, codes};
+use flotilla_partners::{Problem, check_right};
 
 /// Entries of one page.
 const ENTRIES_MAX: usize = 500;
+/// The paths of one page's entries. A page shows each path several times, so a page with long paths has fewer entries.
+const PATHS_BYTES_MAX: usize = 64 << 10;
+/// A folder with more entries or a longer path makes a large request.
+const SMALL_ENTRIES_MAX: usize = 50;
+const SMALL_PATH_BYTES_MAX: usize = 256;
+/// Entries that a search reads in one turn.
+const TURN_ENTRIES: usize = 2000;
+/// The nearest folders above a page that get a link.
+const ABOVE_MAX: usize = 32;
 
 const HIDDEN: &str = "You cannot see the files in this folder.";
 
@@ -101,13 +116,18 @@ pub(super) async fn browse(context: &Context, head: Head<'_>, session: Session) 
     let may = May::of(&session, &path);
     let may_see = check_right(&session.state, &session.account, Right::List, &path).is_ok();
     let folder = Folder::find(context, session.account.clone(), session.state.clone(), path.clone()).await?;
-    // One more tells whether there is a next page.
-    let text = contains.trim().to_owned();
-    let search = move || if may_see { search(&folder, after, &text) } else { folder.with_rights() };
-    let found = tokio::task::spawn_blocking(search).await;
-    let mut entries = found.map_err(|error| Problem::new(&codes::INTERNAL, error))?;
-    let has_more = entries.len() > ENTRIES_MAX;
-    entries.truncate(ENTRIES_MAX);
+    let is_large = path.len() > SMALL_PATH_BYTES_MAX || folder.entries(None).nth(SMALL_ENTRIES_MAX).is_some();
+    let slot = if is_large { Some(context.large_requests.enter(&session.account).await?) } else { None };
+    let mut entries =
+        if may_see { search(context, &folder, after, contains.trim()).await? } else { folder.with_rights() };
+    let mut paths_bytes = 0;
+    let fits = |entry: &&Entry| {
+        paths_bytes += path.len() + entry.name.len();
+        paths_bytes <= PATHS_BYTES_MAX
+    };
+    let shown = entries.iter().take(ENTRIES_MAX).take_while(fits).count();
+    let has_more = entries.len() > shown;
+    entries.truncate(shown);
     let next = entries.last().filter(|_| has_more);
     let next = next.map(|last| {
         format!("{}?after={}&contains={}", folder_address(&path), encode(&last.name), encode(contains.trim()))
@@ -124,23 +144,52 @@ pub(super) async fn browse(context: &Context, head: Head<'_>, session: Session) 
         room,
         next,
     };
-    Ok(html(StatusCode::OK, &page))
+    let response = html(StatusCode::OK, &page);
+    Ok(match slot {
+        Some(slot) => response.map_body(|_, body| in_pieces(body, slot)),
+        None => response,
+    })
 }
 
-/// The first entries whose names contain the text, one more than a page has.
-fn search(folder: &Folder, mut after: Option<String>, text: &str) -> Vec<Entry> {
-    let (text, mut found) = (text.to_lowercase(), Vec::new());
-    while found.len() <= ENTRIES_MAX {
-        let entries = folder.page(after.as_deref(), ENTRIES_MAX + 1);
-        let is_last = entries.len() <= ENTRIES_MAX;
-        after = entries.last().map(|last| last.name.clone());
-        found.extend(entries.into_iter().filter(|entry| entry.name.to_lowercase().contains(&text)));
-        if is_last {
-            break;
+/// The first entries whose names contain the text. One more than a page has shows that there is a next page.
+async fn search(
+    context: &Context,
+    folder: &Folder,
+    mut after: Option<String>,
+    text: &str,
+) -> Result<Vec<Entry>, Problem> {
+    let mut found = Vec::new();
+    loop {
+        let (folder, text, wanted) = (folder.clone(), text.to_lowercase(), ENTRIES_MAX + 1 - found.len());
+        let turn = move || {
+            let mut entries = folder.entries(after.as_deref());
+            let read = entries.by_ref().take(TURN_ENTRIES);
+            let mut last = None;
+            let matching = read.inspect(|entry| last = Some(entry.name.clone()));
+            let matching: Vec<_> =
+                matching.filter(|entry| entry.name.to_lowercase().contains(&text)).take(wanted).collect();
+            (matching, entries.next().and(last))
+        };
+        let (matching, next) = context.large_requests.run(turn).await?;
+        found.extend(matching);
+        if next.is_none() || found.len() > ENTRIES_MAX {
+            return Ok(found);
         }
+        after = next;
     }
-    found.truncate(ENTRIES_MAX + 1);
-    found
+}
+
+/// Keeps the slot until the client has read the page. The connection would copy a whole body immediately.
+fn in_pieces(body: BoxBody, slot: Slot) -> BoxBody {
+    let mut rest = match body.try_into_bytes() {
+        Ok(bytes) => bytes,
+        Err(body) => return body,
+    };
+    let pieces = std::iter::from_fn(move || {
+        let _held = &slot;
+        (!rest.is_empty()).then(|| Ok::<Bytes, Infallible>(rest.split_to(rest.len().min(PIECE_BYTES))))
+    });
+    BoxBody::new(BodyStream::new(stream::iter(pieces)))
 }
 
 fn room(session: &Session) -> Option<String> {
@@ -162,8 +211,9 @@ pub(super) fn folder_of(path: &str) -> &str {
 fn above(folder: &str) -> Vec<(String, String)> {
     let mut above = vec![("Files".to_owned(), folder_address(""))];
     let ends = folder.match_indices('/').map(|(at, _)| at).chain((!folder.is_empty()).then_some(folder.len()));
-    let mut begin = 0;
-    for end in ends {
+    let (mut begin, joined) = (0, ends.clone().count().saturating_sub(ABOVE_MAX));
+    // Higher folders share one link.
+    for end in ends.skip(joined) {
         above.push((folder[begin..end].to_owned(), folder_address(&folder[..end])));
         begin = end + 1;
     }

@@ -8,10 +8,10 @@ use serde::Deserialize;
 
 use crate::access::Session;
 use crate::context::{Context, now_ms};
-use crate::page::archive::below;
 use crate::page::browse::{folder_address, folder_of};
 use crate::page::form::{bad, read_signed};
 use crate::page::frame::see_other;
+use crate::page::members::below;
 use crate::request::head::Head;
 use flotilla_partners::Problem;
 use flotilla_partners::codes::{self, Code};
@@ -41,16 +41,15 @@ pub(super) async fn delete(
     let fields: Vec<(String, String)> = read_signed(context, head, &session, payload).await?;
     let values = |wanted: &'static str| fields.iter().filter(move |(name, _)| name == wanted).map(|(_, value)| value);
     let folder = values("folder").next().map(String::as_str).unwrap_or_default();
-    let paths = values("path").cloned().chain(values("name").map(|name| below(folder, name))).collect::<Vec<_>>();
-    let mut notice = "";
-    for path in &paths {
-        notice = remove(context, head, &session, path).await?;
+    let paths = values("path").cloned().chain(values("name").map(|name| below(folder, name)));
+    // The paths are made one by one, since each repeats the folder.
+    let mut first: Option<(String, &str)> = None;
+    for path in paths {
+        let notice = remove(context, head, &session, &path).await?;
+        first = Some(first.map_or((path, notice), |(path, _)| (path, "all-deleted")));
     }
-    match paths.as_slice() {
-        [] => Err(bad("nothing is selected")),
-        [path] => Ok(back(context, &session, folder_of(path), notice)),
-        [path, ..] => Ok(back(context, &session, folder_of(path), "all-deleted")),
-    }
+    let (path, notice) = first.ok_or_else(|| bad("nothing is selected"))?;
+    Ok(back(context, &session, folder_of(&path), notice))
 }
 
 /// Says which notice tells it.

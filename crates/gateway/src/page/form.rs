@@ -16,6 +16,10 @@ use flotilla_partners::codes;
 
 /// The encoded names of all files on a page.
 const BYTES_MAX: usize = 512 << 10;
+/// A longer form needs a session, and is a large request.
+const SMALL_BYTES_MAX: usize = 32 << 10;
+/// Ten times the entries of a page.
+const FIELDS_MAX: usize = 5000;
 
 /// The fields that every form has after the login.
 #[derive(Deserialize)]
@@ -29,7 +33,7 @@ pub(super) async fn read<T: DeserializeOwned>(
     head: Head<'_>,
     payload: Payload,
 ) -> Result<T, Problem> {
-    parse(&text(context, head, payload).await?)
+    parse(&text(context, head, None, payload).await?)
 }
 
 /// The fields of a form that a page of the session has sent.
@@ -39,7 +43,7 @@ pub(super) async fn read_signed<T: DeserializeOwned>(
     session: &Session,
     payload: Payload,
 ) -> Result<T, Problem> {
-    let text = text(context, head, payload).await?;
+    let text = text(context, head, Some(session), payload).await?;
     let Signature { csrf } = parse(&text)?;
     session.check_token(csrf.as_bytes())?;
     parse(&text)
@@ -53,19 +57,31 @@ fn parse<T: DeserializeOwned>(text: &str) -> Result<T, Problem> {
     Query::<T>::from_query(text).map(Query::into_inner).map_err(bad)
 }
 
-async fn text(context: &Context, head: Head<'_>, payload: Payload) -> Result<String, Problem> {
+async fn text(
+    context: &Context,
+    head: Head<'_>,
+    session: Option<&Session>,
+    payload: Payload,
+) -> Result<String, Problem> {
     check_media_type(head, "application/x-www-form-urlencoded")?;
     let config = &context.config;
     let mut body = Body::new(payload, context.counters.clone(), config.body_timeout, config.body_progress_bytes);
-    let mut bytes = Vec::new();
+    let (mut bytes, mut slot) = (Vec::new(), None);
+    let bytes_max = if session.is_some() { BYTES_MAX } else { SMALL_BYTES_MAX };
     while let Some(piece) = body.next().await {
         bytes.extend_from_slice(&piece.map_err(|error| match error {
             BodyError::Stalled { .. } => Problem::new(&codes::BODY_STALLED, error),
             BodyError::CutOff { .. } | BodyError::WrongSha1 => Problem::new(&codes::BODY_CUT_OFF, error),
         })?);
-        if bytes.len() > BYTES_MAX {
-            return Err(bad(format!("it has more than {BYTES_MAX} bytes")));
+        if bytes.len() > bytes_max {
+            return Err(bad(format!("it has more than {bytes_max} bytes")));
         }
+        if let Some(session) = session.filter(|_| bytes.len() > SMALL_BYTES_MAX && slot.is_none()) {
+            slot = Some(context.large_requests.enter(&session.account).await?);
+        }
+    }
+    if memchr::memchr_iter(b'&', &bytes).count() >= FIELDS_MAX {
+        return Err(bad(format!("it has more than {FIELDS_MAX} fields")));
     }
     String::from_utf8(bytes).map_err(bad)
 }

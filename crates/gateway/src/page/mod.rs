@@ -13,7 +13,7 @@
 //! | `browse` | the listing of a folder |
 //! | `send`, `fields` | upload by a form |
 //! | `change` | files are deleted and renamed, folders are made |
-//! | `archive` | several files as one download |
+//! | `archive`, `members` | several files as one download |
 //! | `form`, `frame`, `assets` | parts of all pages: form fields, layout, style sheet and script |
 
 mod archive;
@@ -25,6 +25,7 @@ mod form;
 mod frame;
 mod keys;
 mod login;
+mod members;
 mod password;
 mod second_factor;
 mod send;
@@ -43,7 +44,6 @@ use crate::request::head::Head;
 use flotilla_partners::Problem;
 use flotilla_partners::codes;
 
-pub(crate) use archive::ARCHIVES_MAX;
 pub(crate) use target::Target;
 
 /// Answers a request for a page.

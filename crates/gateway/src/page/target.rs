@@ -82,7 +82,13 @@ mod tests {
         if with_password {
             headers.insert(header::AUTHORIZATION, HeaderValue::from_static("Basic eDp5"));
         }
-        Target::parse(Head { method: &Method::GET, uri: &path.parse::<Uri>().unwrap(), headers: &headers, peer: None })
+        Target::parse(Head {
+            method: &Method::GET,
+            uri: &path.parse::<Uri>().unwrap(),
+            headers: &headers,
+            peer: None,
+            place: None,
+        })
     }
 
     #[test]

@@ -5,6 +5,7 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use actix_web::http::header::{self, HeaderMap};
 use actix_web::http::{Method, Uri};
 
+use flotilla_credentials::Place;
 use flotilla_model::Protocol;
 use flotilla_partners::storage::Sender;
 use flotilla_partners::{Client, Problem};
@@ -15,9 +16,18 @@ pub(crate) struct Head<'a> {
     pub(crate) uri: &'a Uri,
     pub(crate) headers: &'a HeaderMap,
     pub(crate) peer: Option<SocketAddr>,
+    /// The connection's place among those before their login.
+    pub(crate) place: Option<&'a Place>,
 }
 
 impl Head<'_> {
+    /// Stops counting the connection among those before their login.
+    pub(crate) fn note_login(&self) {
+        if let Some(place) = self.place {
+            place.leave();
+        }
+    }
+
     pub(crate) fn address(&self) -> IpAddr {
         self.peer.map_or(IpAddr::V4(Ipv4Addr::UNSPECIFIED), |peer| peer.ip())
     }

@@ -239,7 +239,13 @@ mod tests {
     }
 
     fn head(headers: &HeaderMap) -> Head<'_> {
-        Head { method: &Method::POST, uri: ALL.get_or_init(|| Uri::from_static("/uploads")), headers, peer: None }
+        Head {
+            method: &Method::POST,
+            uri: ALL.get_or_init(|| Uri::from_static("/uploads")),
+            headers,
+            peer: None,
+            place: None,
+        }
     }
 
     fn read_path(value: &str) -> Result<FilePath, Problem> {

@@ -4,6 +4,7 @@
 use std::cell::Cell;
 use std::rc::Rc;
 
+use flotilla_credentials::Place;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
@@ -16,12 +17,19 @@ struct Inner {
     idle_since: Cell<Instant>,
     /// Nothing more will come from the client.
     is_left: CancellationToken,
+    /// `None` for a proxy, whose connections carry the requests of many clients.
+    place: Option<Place>,
 }
 
 impl Activity {
-    pub(crate) fn new() -> Self {
+    pub(crate) fn new(place: Option<Place>) -> Self {
         let (requests, idle_since) = (Cell::new(0), Cell::new(Instant::now()));
-        Self(Rc::new(Inner { requests, idle_since, is_left: CancellationToken::new() }))
+        Self(Rc::new(Inner { requests, idle_since, is_left: CancellationToken::new(), place }))
+    }
+
+    /// The connection's place among those before their login.
+    pub(crate) fn place(&self) -> Option<&Place> {
+        self.0.place.as_ref()
     }
 
     /// Since when nothing is under way; `None` while something is.

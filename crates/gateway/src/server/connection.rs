@@ -32,10 +32,16 @@ pub(crate) struct Connection {
 }
 
 impl Connection {
-    pub(crate) fn new(stream: TlsStream<Plain>, open: Open, idle_limit: Duration, write_limit: Duration) -> Self {
+    pub(crate) fn new(
+        stream: TlsStream<Plain>,
+        open: Open,
+        activity: Activity,
+        idle_limit: Duration,
+        write_limit: Duration,
+    ) -> Self {
         Self {
             stream,
-            activity: Activity::new(),
+            activity,
             idle_limit,
             idle: Timer::default(),
             write_limit,

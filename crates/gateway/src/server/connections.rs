@@ -1,8 +1,10 @@
-//! The count of connections: its bound, and the wait until none is left.
+//! The count of connections: its bounds, and the wait until none is left.
 
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
+use flotilla_credentials::{Place, WaitingRoom};
 use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
 
@@ -15,6 +17,7 @@ pub(crate) struct Connections(Arc<Inner>);
 struct Inner {
     metrics: Arc<Metrics>,
     limit: u64,
+    room: WaitingRoom,
     leaving: CancellationToken,
     draining: CancellationToken,
     one_ended: Notify,
@@ -26,7 +29,8 @@ pub(crate) struct Open(Arc<Inner>);
 impl Connections {
     pub(crate) fn new(metrics: Arc<Metrics>, limit: usize) -> Self {
         let (leaving, draining) = (CancellationToken::new(), CancellationToken::new());
-        Self(Arc::new(Inner { metrics, limit: limit as u64, leaving, draining, one_ended: Notify::new() }))
+        let (room, one_ended) = (WaitingRoom::default(), Notify::new());
+        Self(Arc::new(Inner { metrics, limit: limit as u64, room, leaving, draining, one_ended }))
     }
 
     /// Takes a new connection in, unless there are too many or the gateway stops.
@@ -43,6 +47,16 @@ impl Connections {
         }
         add(&inner.metrics.connections_accepted, 1);
         Some(open)
+    }
+
+    /// A place among the connections that wait for their login, unless the client has too many.
+    pub(crate) fn admit(&self, client: IpAddr) -> Option<Place> {
+        let place = self.0.room.enter_https(client, self.0.limit as usize);
+        if place.is_none() {
+            add(&self.0.metrics.connections_refused, 1);
+            tracing::debug!(%client, "too many connections wait for their login");
+        }
+        place
     }
 
     /// From now on a connection ends with the answer to its next request.

@@ -16,6 +16,7 @@ use tokio::time::timeout;
 use tokio_rustls::TlsAcceptor;
 
 use crate::context::Context;
+use crate::server::activity::Activity;
 use crate::server::connection::Connection;
 use crate::server::connections::Connections;
 use crate::server::service;
@@ -87,6 +88,15 @@ impl Accepting {
         Self { tls, context: Arc::clone(context), connections }
     }
 
+    /// `None` if the client has too many connections that wait for their login.
+    fn admit(&self, client: Option<SocketAddr>) -> Option<Activity> {
+        let proxies = &self.context.config.forwarded_for;
+        match client.map(|client| client.ip()).filter(|address| !proxies.iter().any(|proxy| proxy.contains(address))) {
+            Some(address) => self.connections.admit(address).map(|place| Activity::new(Some(place))),
+            None => Some(Activity::new(None)),
+        }
+    }
+
     async fn accept(self, stream: TcpStream) -> Result<(Connection, Option<SocketAddr>), ()> {
         // Dropping the stream closes it.
         let open = self.connections.open().ok_or(())?;
@@ -105,14 +115,17 @@ impl Accepting {
                 Some(_) => flotilla_tcp::proxied_client(&mut stream).await?,
                 None => None,
             };
-            Ok::<_, io::Error>((self.tls.accept(stream).await?, client.or(peer)))
+            let client = client.or(peer);
+            let Some(activity) = self.admit(client) else { return Ok(None) };
+            Ok::<_, io::Error>(Some((self.tls.accept(stream).await?, client, activity)))
         };
         match timeout(config.handshake_timeout, handshake).await {
+            Ok(Ok(None)) => Err(()),
             // A CA that checks a name has seen what it came for (RFC 8737).
-            Ok(Ok((stream, _))) if stream.get_ref().1.alpn_protocol() == Some(ACME_TLS_PROTOCOL) => Err(()),
-            Ok(Ok((stream, client))) => {
+            Ok(Ok(Some((stream, ..)))) if stream.get_ref().1.alpn_protocol() == Some(ACME_TLS_PROTOCOL) => Err(()),
+            Ok(Ok(Some((stream, client, activity)))) => {
                 let idle_limit = config.keep_alive + config.header_timeout;
-                Ok((Connection::new(stream, open, idle_limit, config.body_timeout), client))
+                Ok((Connection::new(stream, open, activity, idle_limit, config.body_timeout), client))
             }
             Ok(Err(error)) => {
                 tracing::debug!(?peer, %error, "a TLS handshake failed");

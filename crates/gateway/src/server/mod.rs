@@ -8,7 +8,7 @@
 //! |---|---|
 //! | `gateway` | start and stop |
 //! | `listener` | worker threads; accept, TLS and HTTP of a connection |
-//! | `connections` | the bound of connections |
+//! | `connections` | the bounds of connections, also before their login |
 //! | `connection`, `activity` | timeouts of a connection, and whether it has a request |
 //! | `service` | from a request to its handler and to an answer |
 //! | `cross_origin` | pages of other web sites |

@@ -35,7 +35,8 @@ pub(crate) async fn serve(
     let left = request.conn_data::<Activity>().map(Activity::left).unwrap_or_default();
     let context = context.into_inner();
     let peer = forwarded::client(&context.config.forwarded_for, request.peer_addr(), request.headers());
-    let head = Head { method: request.method(), uri: request.uri(), headers: request.headers(), peer };
+    let place = request.conn_data::<Activity>().and_then(Activity::place);
+    let head = Head { method: request.method(), uri: request.uri(), headers: request.headers(), peer, place };
     let origin = Origin::allowed(&context, head);
     let mut response = match origin.as_ref().and_then(|origin| origin.preflight(head)) {
         Some(response) => response,
@@ -67,7 +68,8 @@ pub(crate) async fn expected(
     let busy = request.conn_data::<Activity>().map(Activity::begin);
     let headers = &request.head().headers;
     let peer = forwarded::client(&context.config.forwarded_for, request.head().peer_addr, headers);
-    let head = Head { method: request.method(), uri: request.uri(), headers, peer };
+    let place = request.conn_data::<Activity>().and_then(Activity::place);
+    let head = Head { method: request.method(), uri: request.uri(), headers, peer, place };
     if head.method != Method::PUT {
         return Ok(request);
     }

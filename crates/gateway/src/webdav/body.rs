@@ -5,7 +5,7 @@ use std::fmt::Write;
 use actix_web::error::PayloadError;
 use bytes::Bytes;
 use futures::{Stream, StreamExt};
-use roxmltree::{Document, Node, ParsingOptions};
+use roxmltree::{Document, NS_XML_URI, Node};
 
 use crate::context::Context;
 use crate::files::escape;
@@ -17,6 +17,9 @@ use flotilla_partners::codes;
 /// A body that names properties is small.
 const BYTES_MAX: usize = 64 << 10;
 const NODES_MAX: u32 = 10_000;
+/// Properties that one request names. An answer repeats the names, with their namespaces, for each entry of a folder.
+const PROPERTIES_MAX: usize = 256;
+const NAMES_BYTES_MAX: usize = 16 << 10;
 
 pub(super) const DAV: &str = "DAV:";
 
@@ -45,13 +48,16 @@ where
 
 /// The document, whose root is this element of WebDAV.
 pub(super) fn parse<'a>(text: &'a str, root: &str) -> Result<Document<'a>, Problem> {
-    let options = ParsingOptions { allow_dtd: false, nodes_limit: NODES_MAX };
-    let document = Document::parse_with_options(text, options).map_err(|error| Problem::new(&codes::BAD_XML, error))?;
+    let document = flotilla_xml::parse(text, NODES_MAX).map_err(|error| Problem::new(&codes::BAD_XML, error))?;
     let declares_nothing = |node: Node<'_, '_>| {
         node.namespaces().any(|namespace| namespace.name().is_some() && namespace.uri().is_empty())
     };
     if document.descendants().any(declares_nothing) {
         return Err(Problem::new(&codes::BAD_XML, "a prefix stands for no namespace"));
+    }
+    // An answer would have to declare it as the default namespace, which XML forbids.
+    if document.descendants().any(|node| node.tag_name().namespace() == Some(NS_XML_URI)) {
+        return Err(Problem::new(&codes::BAD_XML, "the prefix xml is reserved for attributes"));
     }
     if !document.root_element().has_tag_name((DAV, root)) {
         return Err(Problem::new(&codes::BAD_XML, format!("the element {root} of DAV: is expected")));
@@ -59,43 +65,64 @@ pub(super) fn parse<'a>(text: &'a str, root: &str) -> Result<Document<'a>, Probl
     Ok(document)
 }
 
-pub(super) fn name_of(node: Node<'_, '_>) -> Name {
+/// The names of the properties in a request.
+pub(super) fn names_of<'a, 'input: 'a>(
+    properties: impl Iterator<Item = Node<'a, 'input>>,
+) -> Result<Vec<Name>, Problem> {
+    let (mut names, mut bytes) = (Vec::new(), 0);
+    for property in properties {
+        let (namespace, name) = name_of(property);
+        bytes += escape(namespace).len() + name.len();
+        if names.len() == PROPERTIES_MAX || bytes > NAMES_BYTES_MAX {
+            let detail = format!(
+                "a request names at most {PROPERTIES_MAX} properties, with {NAMES_BYTES_MAX} bytes of names and namespaces"
+            );
+            return Err(Problem::new(&codes::BAD_XML, detail));
+        }
+        names.push((namespace.to_owned(), name.to_owned()));
+    }
+    Ok(names)
+}
+
+fn name_of<'a>(node: Node<'a, '_>) -> (&'a str, &'a str) {
     let name = node.tag_name();
-    (name.namespace().unwrap_or_default().to_owned(), name.name().to_owned())
+    (name.namespace().unwrap_or_default(), name.name())
 }
 
-/// The contents of an element, in a form that needs nothing of what was around it.
-pub(super) fn contents(node: Node<'_, '_>) -> String {
+/// The contents of an element, in a form that needs nothing of what was around it. That form repeats the namespace in each element, so it can be much
+/// longer than the request: `None` if it exceeds `bytes_max`.
+pub(super) fn contents(node: Node<'_, '_>, bytes_max: usize) -> Option<String> {
     let mut text = String::new();
-    write_contents(node, &mut text);
-    text
+    write_contents(node, &mut text, bytes_max).map(|()| text)
 }
 
-fn write_contents(node: Node<'_, '_>, text: &mut String) {
+/// The recursion is as deep as the document, which [`parse`] limits.
+fn write_contents(node: Node<'_, '_>, text: &mut String, bytes_max: usize) -> Option<()> {
     for child in node.children() {
         if let Some(own) = child.text().filter(|_| child.is_text()) {
             text.push_str(&escape(own));
         } else if child.is_element() {
-            let (namespace, name) = name_of(child);
-            // Writing to a string cannot fail.
-            let _ = write!(text, "<{name} xmlns=\"{}\"", escape(&namespace));
-            for (number, attribute) in child.attributes().enumerate() {
-                let value = escape(attribute.value());
-                let _ = match attribute.namespace() {
-                    None => write!(text, " {}=\"{value}\"", attribute.name()),
-                    Some(space) => {
-                        write!(
-                            text,
-                            " xmlns:n{number}=\"{}\" n{number}:{}=\"{value}\"",
-                            escape(space),
-                            attribute.name()
-                        )
-                    }
-                };
-            }
-            text.push('>');
-            write_contents(child, text);
-            let _ = write!(text, "</{name}>");
+            write_start_tag(child, text);
+            (text.len() <= bytes_max).then_some(())?;
+            write_contents(child, text, bytes_max)?;
+            text.extend(["</", child.tag_name().name(), ">"]);
         }
     }
+    (text.len() <= bytes_max).then_some(())
+}
+
+fn write_start_tag(element: Node<'_, '_>, text: &mut String) {
+    let (namespace, name) = name_of(element);
+    // Writing to a string cannot fail.
+    let _ = write!(text, "<{name} xmlns=\"{}\"", escape(namespace));
+    for (number, attribute) in element.attributes().enumerate() {
+        let (name, value) = (attribute.name(), escape(attribute.value()));
+        let _ = match attribute.namespace() {
+            None => write!(text, " {name}=\"{value}\""),
+            // No other prefix may stand for this namespace.
+            Some(NS_XML_URI) => write!(text, " xml:{name}=\"{value}\""),
+            Some(space) => write!(text, " xmlns:n{number}=\"{}\" n{number}:{name}=\"{value}\"", escape(space)),
+        };
+    }
+    text.push('>');
 }

@@ -1,11 +1,17 @@
 //! The `If` header (RFC 4918, 10.4): which locks the client knows, and what must hold for its request.
 
-use flotilla_model::{AccountName, LockToken, State};
+use std::borrow::Cow;
+
+use flotilla_model::{AccountName, Lock, LockToken, State};
 
 use crate::request::etag::Tag;
 use crate::request::head::{Head, text};
 use crate::request::path::Target;
 use flotilla_partners::Problem;
+
+/// Room for the tokens and addresses of a folder with many locked files. Each list has a copy of its path, and is compared with each lock.
+const BYTES_MAX: usize = 32 << 10;
+const CONDITIONS_MAX: usize = 256;
 
 /// One of the lists in brackets: true if all its conditions are.
 struct List {
@@ -20,7 +26,8 @@ struct Condition {
 }
 
 enum What {
-    Token(String),
+    /// `None`: not a token of this server.
+    Token(Option<LockToken>),
     Tag(Tag),
 }
 
@@ -32,7 +39,13 @@ pub(super) struct IfHeader {
 impl IfHeader {
     pub(super) fn parse(head: Head<'_>) -> Result<Self, Problem> {
         let Some(value) = text(head.headers, "if")? else { return Ok(Self::default()) };
-        read_lists(value.trim()).map(|lists| Self { lists }).ok_or_else(|| Problem::header("if", "it cannot be read"))
+        let refused = || {
+            Problem::header(
+                "if",
+                format!("it cannot be read, or exceeds {BYTES_MAX} bytes or {CONDITIONS_MAX} conditions"),
+            )
+        };
+        read_lists(value.trim()).map(|lists| Self { lists }).ok_or_else(refused)
     }
 
     /// Whether the client has named a lock.
@@ -42,28 +55,32 @@ impl IfHeader {
 
     pub(super) fn tokens(&self) -> impl Iterator<Item = LockToken> {
         self.lists.iter().flat_map(|list| &list.conditions).filter_map(|condition| match &condition.what {
-            What::Token(token) => LockToken::parse(token),
+            What::Token(token) => *token,
             What::Tag(_) => None,
         })
     }
 
     /// Whether one of the lists is true, or there is none.
     pub(super) fn holds(&self, state: &State, account: &AccountName, path: &str) -> bool {
+        if self.lists.is_empty() {
+            return true;
+        }
+        let is_named = |(token, _): &(LockToken, _)| self.names(*token);
+        let locks: Vec<_> = state.locks_of(account).filter(is_named).collect();
         let is_true = |list: &List| {
             let path = list.path.as_deref().unwrap_or(path);
-            list.conditions.iter().all(|condition| condition.holds(state, account, path) != condition.is_negated)
+            list.conditions
+                .iter()
+                .all(|condition| condition.holds(state, account, &locks, path) != condition.is_negated)
         };
-        self.lists.is_empty() || self.lists.iter().any(is_true)
+        self.lists.iter().any(is_true)
     }
 }
 
 impl Condition {
-    fn holds(&self, state: &State, account: &AccountName, path: &str) -> bool {
+    fn holds(&self, state: &State, account: &AccountName, locks: &[(LockToken, Cow<'_, Lock>)], path: &str) -> bool {
         match &self.what {
-            What::Token(token) => {
-                let token = LockToken::parse(token);
-                state.locks_of(account).any(|(own, lock)| Some(own) == token && lock.covers(path))
-            }
+            What::Token(token) => locks.iter().any(|(own, lock)| Some(*own) == *token && lock.covers(path)),
             What::Tag(tag) => {
                 let file = state.entry(account, path).and_then(|entry| entry.file());
                 file.is_some_and(|file| tag.matches_strongly(&file.sha256))
@@ -73,7 +90,10 @@ impl Condition {
 }
 
 fn read_lists(mut rest: &str) -> Option<Vec<List>> {
-    let (mut lists, mut path) = (Vec::new(), None);
+    if rest.len() > BYTES_MAX {
+        return None;
+    }
+    let (mut lists, mut path, mut conditions_left) = (Vec::new(), None, CONDITIONS_MAX);
     while !rest.is_empty() {
         if let Some(tagged) = rest.strip_prefix('<') {
             let (address, after) = tagged.split_once('>')?;
@@ -81,6 +101,7 @@ fn read_lists(mut rest: &str) -> Option<Vec<List>> {
             rest = after.trim_start();
         }
         let (conditions, after) = read_conditions(rest.strip_prefix('(')?)?;
+        conditions_left = conditions_left.checked_sub(conditions.len())?;
         lists.push(List { path: path.clone(), conditions });
         // Several headers are joined with a comma.
         rest = after.trim_start_matches([' ', '\t', ',']);
@@ -100,7 +121,7 @@ fn read_conditions(rest: &str) -> Option<(Vec<Condition>, &str)> {
         }
         let (what, after) = if let Some(token) = rest.strip_prefix('<') {
             let (token, after) = token.split_once('>')?;
-            (What::Token(token.to_owned()), after)
+            (What::Token(LockToken::parse(token)), after)
         } else {
             let (tag, after) = rest.strip_prefix('[')?.split_once(']')?;
             (What::Tag(Tag::parse(tag)?), after)
@@ -139,5 +160,13 @@ mod tests {
         for text in ["", "()", "(", "x", "(<a)", "([x])", "<a>", "(Not)", "(notä)"] {
             assert_eq!(read(text), None, "{text}");
         }
+    }
+
+    #[test]
+    fn the_header_is_limited() {
+        assert!(read_lists(&"(<a>)".repeat(CONDITIONS_MAX)).is_some());
+        assert!(read_lists(&"(<a>)".repeat(CONDITIONS_MAX + 1)).is_none());
+        assert!(read_lists(&format!("({})", "<a>".repeat(CONDITIONS_MAX + 1))).is_none());
+        assert!(read_lists(&format!("(<{}>)", "a".repeat(BYTES_MAX))).is_none());
     }
 }

@@ -13,7 +13,7 @@ use futures::Stream;
 
 use super::body::{DAV, contents, parse, read};
 use super::condition::IfHeader;
-use super::property::active_lock;
+use super::property::{OWNER_BYTES_MAX, active_lock};
 use crate::access::authenticate;
 use crate::context::{Context, new_id, now_ms};
 use crate::files::put_empty;
@@ -68,7 +68,8 @@ where
             None | Some("infinity") => true,
             Some(other) => return Err(Problem::header("depth", format!("{other:.20} is neither 0 nor infinity"))),
         };
-        let owner = document.descendants().find(|node| node.has_tag_name((DAV, "owner"))).map(contents);
+        let owner = document.descendants().find(|node| node.has_tag_name((DAV, "owner")));
+        let owner = owner.map(|owner| contents(owner, OWNER_BYTES_MAX).ok_or_else(owner_too_long)).transpose()?;
         let (path, owner) = (path.to_owned(), owner.unwrap_or_default());
         (LockToken(new_id()), Lock { path, is_deep, is_shared: has("shared"), owner, expires_ms })
     };
@@ -111,6 +112,13 @@ pub(crate) async fn unlock(context: &Context, head: Head<'_>) -> Result<HttpResp
     }
     commit(context, Command::Unlock { account, token, now_ms: now_ms() }, Repeat::Never).await?;
     Ok(HttpResponse::NoContent().finish())
+}
+
+fn owner_too_long() -> Problem {
+    Problem::new(
+        &codes::BAD_XML,
+        format!("the owner of a lock has at most {OWNER_BYTES_MAX} bytes, with its namespaces"),
+    )
 }
 
 fn no_such_lock() -> Problem {

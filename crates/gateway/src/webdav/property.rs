@@ -1,6 +1,6 @@
 //! The facts about a file or folder, as XML: the properties of WebDAV, and what clients have noted.
 
-use std::borrow::Cow;
+use std::collections::BTreeMap;
 use std::fmt::Write;
 
 use flotilla_model::{FileRecord, FolderRecord, Lock, LockToken};
@@ -29,6 +29,11 @@ pub(super) const LIVE: [&str; 11] = [
 /// Given only to those who name them (RFC 4331, 3).
 const ASKED_FOR: [&str; 2] = ["quota-used-bytes", "quota-available-bytes"];
 
+/// The owner of a lock, in its stored form. Earlier releases have stored longer ones, which are not shown.
+pub(super) const OWNER_BYTES_MAX: usize = 4 << 10;
+/// The locks of one entry are shown until they exceed this size: a thousand shared locks can cover each entry of a folder.
+const LOCKS_BYTES_MAX: usize = 16 << 10;
+
 /// Which properties a client wants.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Wanted {
@@ -50,7 +55,7 @@ pub(super) struct Resource<'a> {
     /// `None` for a folder.
     pub(super) file: Option<&'a FileRecord>,
     pub(super) folder: Option<&'a FolderRecord>,
-    pub(super) locks: Vec<(LockToken, Cow<'a, Lock>)>,
+    pub(super) locks: Vec<(LockToken, &'a Lock)>,
     pub(super) quota: Option<Quota>,
 }
 
@@ -72,18 +77,35 @@ impl Resource<'_> {
             ("creationdate", Some(file)) => Some(rfc3339(file.arrived_ms)),
             ("getetag", Some(file)) => Some(escape(&etag::of(&file.sha256))),
             ("supportedlock", _) => Some(SUPPORTED_LOCKS.to_owned()),
-            ("lockdiscovery", _) => Some(self.locks.iter().map(|(token, lock)| active_lock(*token, lock)).collect()),
+            ("lockdiscovery", _) => Some(self.active_locks()),
             ("quota-used-bytes", None) => self.quota.map(|quota| quota.used_bytes.to_string()),
             ("quota-available-bytes", None) => self.quota.map(|quota| quota.available_bytes.to_string()),
             _ => None,
         }
     }
 
-    fn notes(&self) -> impl Iterator<Item = (&str, &str, &str)> {
+    fn active_locks(&self) -> String {
+        let mut text = String::new();
+        for (shown, (token, lock)) in self.locks.iter().enumerate() {
+            if text.len() > LOCKS_BYTES_MAX {
+                let _ = write!(text, "<!-- {} more locks are not shown -->", self.locks.len() - shown);
+                break;
+            }
+            text.push_str(&active_lock(*token, lock));
+        }
+        text
+    }
+
+    /// The properties that clients have set, by `{namespace}name`.
+    fn stored(&self) -> Option<&BTreeMap<String, String>> {
         let file = self.file.and_then(|file| file.properties.as_deref());
-        let notes = file.or_else(|| self.folder.and_then(|folder| folder.properties.as_deref()));
-        notes.into_iter().flatten().filter_map(|(name, value)| {
-            let (namespace, name) = name.strip_prefix('{')?.split_once('}')?;
+        file.or_else(|| self.folder.and_then(|folder| folder.properties.as_deref()))
+    }
+
+    fn notes(&self) -> impl Iterator<Item = (&str, &str, &str)> {
+        self.stored().into_iter().flatten().filter_map(|(name, value)| {
+            // A namespace may contain a brace, a name may not.
+            let (namespace, name) = name.strip_prefix('{')?.rsplit_once('}')?;
             Some((namespace, name, value.as_str()))
         })
     }
@@ -105,9 +127,9 @@ impl Resource<'_> {
             }
             Wanted::Listed(names) => {
                 for (namespace, name) in names {
-                    let note = || self.notes().find(|note| (note.0, note.1) == (namespace, name));
+                    let note = || self.stored()?.get(&format!("{{{namespace}}}{name}")).cloned();
                     let live = if namespace == DAV { self.live(name) } else { None };
-                    match live.or_else(|| note().map(|(_, _, value)| value.to_owned())) {
+                    match live.or_else(note) {
                         Some(value) => element(&mut found, (namespace, name), &value),
                         None => element(&mut missing, (namespace, name), ""),
                     }
@@ -147,7 +169,11 @@ pub(super) fn active_lock(token: LockToken, lock: &Lock) -> String {
     let (scope, depth) =
         (if lock.is_shared { "shared" } else { "exclusive" }, if lock.is_deep { "infinity" } else { "0" });
     let left_s = lock.expires_ms.saturating_sub(flotilla_clock::now_ms()).div_ceil(1000);
-    let owner = if lock.owner.is_empty() { String::new() } else { format!("<D:owner>{}</D:owner>", lock.owner) };
+    let owner = match lock.owner.len() {
+        0 => String::new(),
+        1..=OWNER_BYTES_MAX => format!("<D:owner>{}</D:owner>", lock.owner),
+        _ => "<!-- the owner is too long to be shown -->".to_owned(),
+    };
     format!(
         "<D:activelock><D:locktype><D:write/></D:locktype><D:lockscope><D:{scope}/></D:lockscope><D:depth>{depth}</D:depth>\
          {owner}<D:timeout>Second-{left_s}</D:timeout><D:locktoken><D:href>{token}</D:href></D:locktoken>\

@@ -1,19 +1,21 @@
 //! OPTIONS and PROPFIND.
 
+use std::borrow::Cow;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use actix_web::HttpResponse;
 use actix_web::error::PayloadError;
 use actix_web::http::{StatusCode, header};
 use bytes::Bytes;
-use flotilla_model::{AccountName, Right, State};
+use flotilla_model::{AccountName, Lock, LockToken, Right, State};
 use futures::Stream;
 
-use super::body::{DAV, name_of, parse, read};
+use super::body::{DAV, names_of, parse, read};
 use super::property::{Quota, Resource, Wanted};
 use crate::access::authenticate;
 use crate::context::Context;
-use crate::files::{ALLOW, Entry, Folder};
+use crate::files::{ALLOW, Entry, Folder, Listing, ListingFormat, Piece, Remaining};
 use crate::request::head::{Head, text};
 use crate::request::path::{Target, encode};
 use flotilla_partners::{Problem, check_right, codes};
@@ -59,25 +61,22 @@ where
     }
     let (path, state) = find(context, &account, state, target).await?;
     let quota = quota(&state, &state.owner_of(&account, &path));
-    let own = Shown { state: Arc::clone(&state), account: account.clone(), wanted, quota };
+    let own = Shown { state: Arc::clone(&state), account: account.clone(), path: path.clone(), wanted, quota };
     let mut first = FIRST.to_owned();
     if let Some(file) = state.entry(&account, &path).and_then(|entry| entry.file()) {
         let name = path.rsplit('/').next().unwrap_or_default().to_owned();
-        own.write(&mut first, &path, &Entry { name, file: Some(file.clone()), folder: None });
+        own.write(&mut first, &path, &own.locks(), &Entry { name, file: Some(file.clone()), folder: None });
         first.push_str(LAST);
         return Ok(answer().body(first));
     }
     let folder = Folder::find(context, account.clone(), Arc::clone(&state), path.clone()).await?;
     let record = state.folder(&account, &path).map(|folder| folder.record().clone());
     let name = path.rsplit('/').next().unwrap_or_default().to_owned();
-    own.write(&mut first, &path, &Entry { name, file: None, folder: record });
+    own.write(&mut first, &path, &own.locks(), &Entry { name, file: None, folder: record });
     if with_entries {
         check_right(&state, &account, Right::List, &path)?;
-        let line = move |text: &mut String, folder: &str, entry: &Entry| {
-            let path = if folder.is_empty() { entry.name.clone() } else { format!("{folder}/{}", entry.name) };
-            own.write(text, &path, entry);
-        };
-        return Ok(answer().streaming(folder.stream(first, line, LAST)));
+        let listing = Listing { folder, remaining: Remaining::ALL, format: own };
+        return Ok(answer().body(listing.into_body(context, first).await?));
     }
     first.push_str(LAST);
     Ok(answer().body(first))
@@ -103,19 +102,40 @@ async fn find(
 struct Shown {
     state: Arc<State>,
     account: AccountName,
+    /// The path of the request.
+    path: String,
     wanted: Wanted,
     quota: Quota,
 }
 
+impl ListingFormat for Shown {
+    fn write_entries(&mut self, piece: &mut Piece<'_>) {
+        let (locks, folder) = (self.locks(), &self.path);
+        while let Some(entry) = piece.next_entry() {
+            let path = if folder.is_empty() { entry.name.clone() } else { format!("{folder}/{}", entry.name) };
+            self.write(&mut piece.text, &path, &locks, &entry);
+        }
+    }
+
+    fn write_end(&self, text: &mut String, _: Option<&str>) {
+        text.push_str(LAST);
+    }
+}
+
 impl Shown {
-    fn write(&self, text: &mut String, path: &str, entry: &Entry) {
+    /// Locks of shared folders are copied, so this is called once for many entries.
+    fn locks(&self) -> Vec<(LockToken, Cow<'_, Lock>)> {
+        self.state.locks_of(&self.account).collect()
+    }
+
+    fn write(&self, text: &mut String, path: &str, locks: &[(LockToken, Cow<'_, Lock>)], entry: &Entry) {
         let slash = if entry.file.is_some() || path.is_empty() { "" } else { "/" };
         let resource = Resource {
             href: format!("/files/{}{slash}", encode(path)),
             name: &entry.name,
             file: entry.file.as_ref(),
             folder: entry.folder.as_ref(),
-            locks: self.state.locks_of(&self.account).filter(|(_, lock)| lock.covers(path)).collect(),
+            locks: locks.iter().filter(|(_, lock)| lock.covers(path)).map(|(token, lock)| (*token, &**lock)).collect(),
             quota: Some(self.quota),
         };
         resource.write(text, &self.wanted);
@@ -153,7 +173,13 @@ fn wanted(body: &str) -> Result<Wanted, Problem> {
     let document = parse(body, "propfind")?;
     let child = |name| document.root_element().children().find(|node| node.has_tag_name((DAV, name)));
     Ok(match (child("prop"), child("propname")) {
-        (Some(listed), _) => Wanted::Listed(listed.children().filter(|node| node.is_element()).map(name_of).collect()),
+        (Some(listed), _) => {
+            let (mut names, mut seen) =
+                (names_of(listed.children().filter(|node| node.is_element()))?, BTreeSet::new());
+            // A repeated name would repeat its value.
+            names.retain(|name| seen.insert(name.clone()));
+            Wanted::Listed(names)
+        }
         (None, Some(_)) => Wanted::Names,
         (None, None) => Wanted::All,
     })

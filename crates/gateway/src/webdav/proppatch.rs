@@ -1,14 +1,12 @@
 //! PROPPATCH: the client's time of a file, and what it notes.
 
-use std::time::SystemTime;
-
 use actix_web::HttpResponse;
 use actix_web::error::PayloadError;
 use bytes::Bytes;
 use flotilla_model::{ChangeProperties, Command};
 use futures::Stream;
 
-use super::body::{DAV, Name, contents, name_of, parse, read};
+use super::body::{DAV, Name, contents, names_of, parse, read};
 use super::lock::check;
 use super::property::{LIVE, element, status};
 use super::propfind::{FIRST, LAST, answer};
@@ -16,12 +14,15 @@ use crate::access::authenticate;
 use crate::context::{Context, now_ms};
 use crate::request::head::Head;
 use crate::request::path::{Target, encode};
+use crate::request::time::{TimeError, read_http_date, read_seconds};
 use flotilla_partners::Problem;
 use flotilla_partners::Touched;
 use flotilla_partners::codes;
 use flotilla_partners::commit::{Repeat, commit};
 
 const MICROSOFT: &str = "urn:schemas-microsoft-com:";
+/// The values of one request, in their stored form. The state has a lower limit for the values that one file keeps.
+const VALUES_BYTES_MAX: usize = 64 << 10;
 
 /// A property gets a value, or is taken away.
 type Change = (Name, Option<String>);
@@ -53,7 +54,7 @@ where
         text
     };
     if refused.is_empty() {
-        let client_modified_ms = taken.iter().rev().find_map(|change| time_of(change));
+        let client_modified_ms = last_time(&changes)?;
         let properties = taken.iter().filter(|(name, _)| name.0 != DAV);
         let properties = properties.map(|((namespace, name), value)| (format!("{{{namespace}}}{name}"), value.clone()));
         let properties = properties.collect();
@@ -80,7 +81,7 @@ where
 
 fn changes(body: &str) -> Result<Vec<Change>, Problem> {
     let document = parse(body, "propertyupdate")?;
-    let mut changes = Vec::new();
+    let mut properties = Vec::new();
     for instruction in document.root_element().children().filter(|node| node.is_element()) {
         let sets = instruction.has_tag_name((DAV, "set"));
         if !sets && !instruction.has_tag_name((DAV, "remove")) {
@@ -88,10 +89,21 @@ fn changes(body: &str) -> Result<Vec<Change>, Problem> {
         }
         let lists = instruction.children().filter(|node| node.has_tag_name((DAV, "prop")));
         for property in lists.flat_map(|list| list.children()).filter(|node| node.is_element()) {
-            changes.push((name_of(property), sets.then(|| contents(property))));
+            properties.push((property, sets));
         }
     }
+    let names = names_of(properties.iter().map(|(property, _)| *property))?;
+    let (mut changes, mut left_bytes) = (Vec::new(), VALUES_BYTES_MAX);
+    for (name, (property, sets)) in names.into_iter().zip(properties) {
+        let value = sets.then(|| contents(property, left_bytes).ok_or_else(values_too_long)).transpose()?;
+        left_bytes -= value.as_ref().map_or(0, String::len);
+        changes.push((name, value));
+    }
     if changes.is_empty() { Err(Problem::new(&codes::BAD_XML, "it changes no property")) } else { Ok(changes) }
+}
+
+fn values_too_long() -> Problem {
+    Problem::new(&codes::BAD_XML, format!("the values have more than {VALUES_BYTES_MAX} bytes, with their namespaces"))
 }
 
 /// Properties that the server alone sets. The time is the client's to say, too.
@@ -99,14 +111,23 @@ fn is_protected((namespace, name): &Name) -> bool {
     namespace == DAV && name != "getlastmodified" && LIVE.contains(&name.as_str())
 }
 
-/// The time of the file's last change, as one of several kinds of clients says it.
-fn time_of((name, value): &Change) -> Option<u64> {
-    let is_time = matches!(
-        (name.0.as_str(), name.1.as_str()),
-        (DAV, "getlastmodified" | "lastmodified") | (MICROSOFT, "Win32LastModifiedTime")
-    );
-    let value = value.as_deref().filter(|_| is_time)?.trim();
-    let seconds = value.parse::<u64>().ok().map(|seconds| seconds.saturating_mul(1000));
-    let date = || httpdate::parse_http_date(value).ok()?.duration_since(SystemTime::UNIX_EPOCH).ok();
-    seconds.or_else(|| date().and_then(|since| u64::try_from(since.as_millis()).ok()))
+/// The time of the file's last change, as one of several kinds of clients sends it.
+fn last_time(changes: &[Change]) -> Result<Option<u64>, Problem> {
+    let mut last = None;
+    for ((namespace, name), value) in changes {
+        let is_time = matches!(
+            (namespace.as_str(), name.as_str()),
+            (DAV, "getlastmodified" | "lastmodified") | (MICROSOFT, "Win32LastModifiedTime")
+        );
+        let Some(value) = value.as_deref().filter(|_| is_time).map(str::trim) else { continue };
+        match read_seconds(value)
+            .or_else(|error| if error == TimeError::TooLate { Err(error) } else { read_http_date(value) })
+        {
+            Ok(time_ms) => last = Some(time_ms),
+            // A date before 1970, or in a format of the client's own, must not fail the copy of a file.
+            Err(TimeError::Unreadable) => {}
+            Err(error) => return Err(Problem::new(&codes::BAD_XML, format!("{name}: {error}"))),
+        }
+    }
+    Ok(last)
 }

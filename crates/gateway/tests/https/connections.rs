@@ -3,7 +3,8 @@
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-use tokio::io::AsyncReadExt;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::{TcpSocket, TcpStream};
 
 use crate::raw::connect;
 use crate::rig::{Rig, bytes_of, rig, rig_with, wait_until};
@@ -85,7 +86,7 @@ async fn a_client_that_reads_slowly_and_steadily_is_not_cut() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_tls_handshake_that_does_not_come_is_cut() {
     let rig = rig_with(1, |config| config.handshake_timeout = Duration::from_millis(200)).await;
-    let mut stream = tokio::net::TcpStream::connect(rig.gateway.local_addr()).await.unwrap();
+    let mut stream = TcpStream::connect(rig.gateway.local_addr()).await.unwrap();
     let mut byte = [0; 1];
     assert_eq!(stream.read(&mut byte).await.unwrap_or(0), 0);
     wait_until("it is counted", || rig.metrics.handshakes_failed.load(Ordering::Relaxed) == 1).await;
@@ -102,6 +103,51 @@ async fn connections_are_bounded() {
     drop(first);
     wait_until("one is gone", || open(&rig) == 1).await;
     assert!(connect(&rig).await.is_ok());
+}
+
+/// Opens silent connections that begin with `first`, and waits until the gateway has kept or refused each.
+async fn silent(rig: &Rig, source: &str, first: &str, count: u64, kept: u64) -> Vec<TcpStream> {
+    let refused = || rig.metrics.connections_refused.load(Ordering::Relaxed);
+    let (expected, mut streams) = ((open(rig) + kept, refused() + count - kept), Vec::new());
+    for _ in 0..count {
+        let socket = TcpSocket::new_v4().unwrap();
+        socket.bind(format!("{source}:0").parse().unwrap()).unwrap();
+        let mut stream = socket.connect(rig.gateway.local_addr()).await.unwrap();
+        stream.write_all(first.as_bytes()).await.unwrap();
+        streams.push(stream);
+    }
+    wait_until("each is kept or refused", || (open(rig), refused()) == expected).await;
+    streams
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn one_address_cannot_take_all_connections_before_its_login() {
+    let rig = rig_with(1, |config| config.connections_max = 40).await;
+    let _silent = silent(&rig, "127.0.0.2", "", 40, 20).await;
+    // Another address has 10 places, and each login frees one.
+    let mut logged_in = Vec::new();
+    for _ in 0..15 {
+        let mut raw = connect(&rig).await.unwrap();
+        raw.head("HEAD /files/", "").await;
+        assert_eq!(raw.status().await, 200);
+        logged_in.push(raw);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn clients_of_load_balancers_and_proxies_do_not_share_a_limit() {
+    let rig = rig_with(1, |config| {
+        config.connections_max = 40;
+        config.proxy_protocol = vec!["127.0.0.2/32".parse().unwrap()];
+        config.forwarded_for = vec!["127.0.0.3/32".parse().unwrap()];
+    })
+    .await;
+    let client = |host: u8| format!("PROXY TCP4 192.0.2.{host} 10.0.0.1 12345 8443\r\n");
+    let first = silent(&rig, "127.0.0.2", &client(1), 25, 20).await;
+    let second = silent(&rig, "127.0.0.2", &client(2), 12, 10).await;
+    drop((first, second));
+    wait_until("all are closed", || open(&rig) == 0).await;
+    silent(&rig, "127.0.0.3", "", 40, 40).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -36,6 +36,26 @@ impl TestLog {
         self.state().file(&name("ann"), &FilePath::parse(path).unwrap()).cloned()
     }
 
+    /// Gives `ann` empty files without contents on a disk.
+    pub(crate) fn put_files(&self, paths: impl Iterator<Item = String>) {
+        for path in paths {
+            self.apply(Command::FileStored(FileStored {
+                account: name("ann"),
+                path: FilePath::parse(&path).unwrap(),
+                blob: BlobId(self.state().usage(&name("ann")).files.into()),
+                length: 0,
+                sha256: Sha256([1; 32]),
+                holders: vec![NodeId(1), NodeId(2)],
+                node: NodeId(1),
+                protocol: Protocol::Https,
+                remote: String::new(),
+                condition: PutCondition::Any,
+                started_ms: 1,
+                now_ms: 1,
+            }));
+        }
+    }
+
     pub(crate) fn set(&self, parameter: &str, value: &str) {
         self.apply(&Command::SetParameter {
             name: parameter.to_owned(),

@@ -8,6 +8,7 @@
 //! | `events` | events of applications |
 //! | `page` | the page for browsers |
 //! | `access`, `connections` | login, limits of connections, the ordered stop |
+//! | `limits` | XML, times and answers at and past their limits |
 //! | `clients_address` | load balancers, and pages of other web sites |
 //! | `outcome` | changes while the log fails |
 //! | `curl`, `rclone` | the real clients |
@@ -21,6 +22,7 @@ mod connections;
 mod curl;
 mod download;
 mod events;
+mod limits;
 mod listing;
 mod log;
 mod nodes;

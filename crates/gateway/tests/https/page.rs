@@ -349,3 +349,29 @@ async fn a_file_counts_as_fetched_only_when_all_of_it_has_gone() {
     assert_eq!(rig.get("/files/a").await, "hello");
     wait_until("the whole file is recorded", || downloads().iter().any(|row| row.fetched.is_some())).await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn long_paths_make_neither_huge_pages_nor_huge_archives() {
+    let rig = rig().await;
+    let visit = visit(&rig).await;
+    let folder = vec!["f".repeat(250); 16].join("/");
+    rig.log.put_files((0..2100).map(|number| format!("{folder}/{number:04}")));
+    let page = visit.page(&rig, &format!("/web/files/{folder}/")).await;
+    assert!(page.len() < 1 << 20 && page.contains("?after=0015"), "{}", page.len());
+    // The search needs a second turn for this name.
+    let found = visit.page(&rig, &format!("/web/files/{folder}/?contains=2099")).await;
+    assert!(found.contains("data-name=\"2099\"") && !found.contains("?after="));
+    let answer = visit.form(&rig, "/web/archive", &[("folder", ""), ("name", &folder[..250])]).await;
+    assert_eq!(answer.status(), StatusCode::BAD_REQUEST);
+    assert!(answer.text().await.unwrap().contains("the paths in an archive"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn forms_are_limited() {
+    let rig = rig().await;
+    let answer = log_in(&rig, "ann", &"p".repeat(33_000)).await;
+    assert!(answer.text().await.unwrap().contains("more than 32768 bytes"));
+    let answer = visit(&rig).await.form(&rig, "/web/delete", &[("name", "a"); 5000]).await;
+    assert_eq!(answer.status(), StatusCode::BAD_REQUEST);
+    assert!(answer.text().await.unwrap().contains("more than 5000 fields"));
+}
