@@ -41,6 +41,7 @@ use crate::commands::primary::PrimaryCommand;
 use crate::commands::profile::ProfileCommand;
 use crate::commands::quarantine::QuarantineCommand;
 use crate::commands::queue::arguments::QueueCommand;
+use crate::commands::recover::RecoverArguments;
 use crate::commands::route::arguments::RouteCommand;
 use crate::commands::schedule::ScheduleCommand;
 use crate::commands::servers::ServersCommand;
@@ -99,6 +100,9 @@ pub(crate) enum Command {
     Backup(BackupArguments),
     /// Make the first node of a new cluster from a backup.
     Restore(RestoreArguments),
+    /// Make the first node of a new cluster from the folder of a surviving node, which stays unchanged.
+    #[command(after_help = exit_codes::RECOVER)]
+    Recover(RecoverArguments),
     /// Run a node until it is stopped.
     #[command(after_help = exit_codes::RUN)]
     Run(RunArguments),
@@ -223,6 +227,7 @@ impl Command {
                 | Self::Init(_)
                 | Self::Join(_)
                 | Self::Restore(_)
+                | Self::Recover(_)
                 | Self::Run(_)
                 | Self::Profile(_)
                 | Self::Completions(_)

@@ -13,6 +13,8 @@ pub(crate) const TAEH_CHANGE: &str =
 pub(crate) const RUN: &str = "Exit codes: 0 after an ordered stop, 2 if the node file is wrong, 70 if a part has failed that the node cannot do \
     without, 71 if the node was removed from its cluster.";
 pub(crate) const BACKUP: &str = "Exit codes: with --verify 0 if the archive can be restored, else 1.";
+pub(crate) const RECOVER: &str = "Exit codes: with --dry-run 0 if the recovery can be made, even if files are missing, else 1; 2 without a \
+    terminal and without --yes.";
 pub(crate) const DEMO: &str =
     "Exit codes: 0 if the file went through the cluster and the nodes stopped in order, else 1.";
 pub(crate) const IMPORT: &str = "Exit codes: with --dry-run 0 if the import would succeed, 1 if it would be refused.";

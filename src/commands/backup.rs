@@ -8,7 +8,8 @@ use std::sync::atomic::AtomicU64;
 use anyhow::{Context, Result, ensure};
 use clap::Args;
 use flotilla_backup::{ArchiveWriter, Beginning, FORMAT_VERSION, Meter, Password, Source};
-use flotilla_client::api::from_ms;
+use flotilla_client::api::{BackupPermission, from_ms};
+use flotilla_client::{Client, ClientError};
 use flotilla_clock::now_ms;
 use flotilla_node::setup::{Verified, verify};
 use serde::Serialize;
@@ -20,7 +21,7 @@ use crate::backup::{Connection, Rounds};
 use crate::cli::ConnectionArguments;
 use crate::commands::node::PlaceArguments;
 use crate::connection::connect;
-use crate::exit::{CHECK_FAILED, USAGE, coded};
+use crate::exit::{CHECK_FAILED, USAGE, code_of, coded};
 use crate::output::{Format, answer, bytes, remark};
 use crate::profiles::first_line_of_secret;
 use crate::progress::metered;
@@ -116,6 +117,18 @@ pub(super) async fn run(arguments: &BackupArguments, format: Format) -> Result<(
     })
 }
 
+/// Begins a backup. A cluster without a primary refuses, but its data can still be saved.
+async fn begin(client: &Client) -> Result<BackupPermission> {
+    let begun = client.begin_backup().await;
+    let problem = begun.as_ref().err().and_then(ClientError::problem);
+    let lacks_primary = problem.is_some_and(|problem| matches!(problem.status, 503 | 504));
+    call(begun).map_err(|error| {
+        let way_out = "a backup needs a primary. If most nodes are lost for good, 'flotilla recover' makes a new cluster from the folder \
+                       of a surviving node: see docs/runbooks/recover.md";
+        if lacks_primary { coded(code_of(&error), format!("{error}\n{way_out}")) } else { error }
+    })
+}
+
 /// The file, and the folder for contents if a folder is meant.
 fn place(out: &Path) -> Result<(PathBuf, Option<PathBuf>)> {
     let is_folder = out.is_dir() || out.as_os_str().as_encoded_bytes().ends_with(b"/");
@@ -137,7 +150,7 @@ async fn back_up<W: Write + Send + 'static>(
     password: Option<Arc<Password>>,
 ) -> Result<(Made, W)> {
     let client = connect(&arguments.connection)?;
-    let begun = call(client.begin_backup().await)?;
+    let begun = begin(&client).await?;
     let beginning = Beginning {
         format_version: FORMAT_VERSION,
         software_version: env!("CARGO_PKG_VERSION").to_owned(),

@@ -2,7 +2,7 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `node`, `token`, `servers`, `primary`, `upgrade`, `sync`, `backup`, `restore`, `edge`, `parameter` | nodes and the cluster; `node` has `init`, `join` and `run` |
+//! | `node`, `token`, `servers`, `primary`, `upgrade`, `sync`, `backup`, `restore`, `recover`, `edge`, `parameter` | nodes and the cluster; `node` has `init`, `join` and `run` |
 //! | `account`, `account_import`, `account_activity`, `group`, `partner_access`, `ssh_keys`, `files`, `quarantine` | partners and their files |
 //! | `route`, `schedule`, `integration`, `service`, `pgp` | what is done with files |
 //! | `queue`, `manager` | events; `manager` is `tm` |
@@ -46,6 +46,7 @@ pub(crate) mod primary;
 pub(crate) mod profile;
 pub(crate) mod quarantine;
 pub(crate) mod queue;
+pub(crate) mod recover;
 mod restore;
 pub(crate) mod route;
 pub(crate) mod schedule;
@@ -103,6 +104,7 @@ async fn dispatch(command: Command, format: Format) -> Result<()> {
         Command::Join(arguments) => node::join(&arguments, format).await,
         Command::Backup(arguments) => backup::run(&arguments, format).await,
         Command::Restore(arguments) => restore::run(&arguments, format).await,
+        Command::Recover(arguments) => recover::run(&arguments, format).await,
         Command::Status(arguments) => status::run(&arguments, format).await,
         Command::Top(arguments) => top::run(&arguments, format).await,
         Command::Token(command) => token::run(command, format).await,

@@ -7,6 +7,7 @@
 //! | `log`, `disk`, `entry_codec` | the log on disk |
 //! | `machine`, `state_machine`, `payloads` | applying entries, and where their data lies |
 //! | `snapshot`, `compaction`, `begin`, `replace` | snapshots, and states from a backup or from another node |
+//! | `replay` | the state in the directory of a stopped node, read without changing it |
 //! | `election`, `heartbeat`, `membership`, `restored` | who leads and who votes |
 //! | `transport`, `network`, `wire`, `pieces` | messages between nodes |
 //! | `types`, `runtime` | what openraft is built with |
@@ -31,6 +32,7 @@ mod pieces;
 mod propose;
 mod read;
 mod replace;
+mod replay;
 mod replicated_log;
 mod restored;
 mod runtime;
@@ -58,6 +60,7 @@ pub use membership::MembershipError;
 pub use propose::{Applied, ProposeError};
 pub use read::ReadError;
 pub use replace::ReplaceError;
+pub use replay::{ReplayError, Replayed, replay};
 pub use runtime::{random_below, random_u64, seed_randomness};
 pub use snapshot::SnapshotError;
 pub use start::StartError;

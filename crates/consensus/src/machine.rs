@@ -1,6 +1,7 @@
 //! The replicated state machine around [`flotilla_model::State`]: the one place that applies commands.
 
 use std::collections::VecDeque;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 
 use flotilla_log::View;
@@ -38,10 +39,12 @@ pub(crate) struct BatchReply {
 
 /// Why an entry could not be applied. The node must stop: going on would make it differ from the others.
 #[derive(Debug, thiserror::Error)]
-#[error("log entry {index} cannot be applied")]
+#[error(
+    "log entry {index} cannot be applied: {reason}; if every node fails at this entry, see docs/runbooks/recover.md"
+)]
 pub(crate) struct ApplyError {
-    index: u64,
-    source: BatchError,
+    pub(crate) index: u64,
+    pub(crate) reason: String,
 }
 
 /// The state, and what Raft wants to know about it.
@@ -97,13 +100,33 @@ impl Machine {
         View { index, term, digest: self.state.digest(), state: Arc::new(self.state.clone()) }
     }
 
-    /// `payloads` looks after the data of events, which can be read from `log` later.
+    /// `payloads` looks after the data of events, which can be read from `log` later. After an error the state may hold a part of the
+    /// entry, and must not be used.
     pub(crate) fn apply(
         &mut self,
         entry: &Entry,
         payloads: &PayloadStore,
         log: &LogReader,
     ) -> Result<BatchReply, ApplyError> {
+        let reason = match catch_unwind(AssertUnwindSafe(|| self.apply_unguarded(entry, payloads, log))) {
+            Ok(Ok(reply)) => return Ok(reply),
+            Ok(Err(error)) => error.to_string(),
+            Err(panic) => {
+                let text = panic.downcast_ref::<String>().map(String::as_str).or(panic.downcast_ref::<&str>().copied());
+                format!("it panics ({})", text.unwrap_or("no message"))
+            }
+        };
+        let error = ApplyError { index: entry.index(), reason };
+        tracing::error!(index = error.index, %error, "a log entry cannot be applied");
+        Err(error)
+    }
+
+    fn apply_unguarded(
+        &mut self,
+        entry: &Entry,
+        payloads: &PayloadStore,
+        log: &LogReader,
+    ) -> Result<BatchReply, BatchError> {
         let index = entry.index();
         let mut results = Vec::new();
         match &entry.payload {
@@ -112,7 +135,9 @@ impl Machine {
                 self.membership = StoredMembership::new(Some(entry.log_id), membership.clone());
             }
             EntryPayload::Normal(payload) => {
-                let commands = batch::decode(payload).map_err(|source| ApplyError { index, source })?;
+                let commands = batch::decode(payload)?;
+                #[cfg(test)]
+                crate::replay::tests::panic_at_poison(&commands);
                 payloads.note(&commands, index, &payload.0, log, self.state.queue_memory_bytes());
                 results.extend(commands.iter().map(|command| self.state.apply(command)));
             }

@@ -53,5 +53,6 @@ pub use repair::Repaired;
 pub use replicator::{FileService, ObjectSource, Replicator};
 pub use scrub::{ScrubReport, SweepReport};
 pub use store::{BlobReader, BlobStat, BlobStore, BlobWriter, CompactionReport, Remains};
+pub use store::{FoundCopy, ReadOnlyStore, StoredCopy, VerifyingReader};
 pub use stream::{BlobDigest, ByteRange, ChunkStream, Seal, collect};
 pub use upload::{GATHERED_MAX, StoredBlob, UploadRequest};

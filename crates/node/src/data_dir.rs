@@ -6,7 +6,8 @@
 //! bootstrap.json  a new cluster's      blobs/  contents of files
 //!                 first commands       admin.token  lets who can read it in
 //! removed         the node is a member no more
-//! restoring       a restore is not finished
+//! restoring       a restore or recovery is not finished
+//! recovery.json   what a recovery found
 //! raft.diverged/  a log that contradicted the cluster's
 //! addresses.json  where the other nodes
 //!                 were reached last
@@ -130,6 +131,25 @@ impl DataDir {
 
     pub fn bootstrap_file(&self) -> PathBuf {
         self.root.join("bootstrap.json")
+    }
+
+    /// The findings of the recovery that made this folder.
+    pub(crate) fn recovery_file(&self) -> PathBuf {
+        self.root.join("recovery.json")
+    }
+
+    /// Keeps a node from starting while the file is open, without writing anything. `None`: the folder has no lock file.
+    pub(crate) fn lock_for_reading(&self) -> Result<Option<File>, DataDirError> {
+        let path = self.root.join("lock");
+        let file = match File::open(&path) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
+            opened => opened.map_err(|source| DataDirError::Read { path: path.clone(), source })?,
+        };
+        match file.try_lock_shared() {
+            Ok(()) => Ok(Some(file)),
+            Err(fs::TryLockError::WouldBlock) => Err(DataDirError::Locked { path: self.root.clone() }),
+            Err(fs::TryLockError::Error(source)) => Err(DataDirError::Read { path, source }),
+        }
     }
 
     /// Keeps a second process off the folder for as long as the file is open.

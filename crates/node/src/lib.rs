@@ -2,7 +2,7 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `setup`, `bootstrap` | `init`, `join` and `restore` |
+//! | `setup`, `bootstrap` | `init`, `join`, `restore` and `recover` |
 //! | `run`, `assembly`, `shutdown`, `signals`, `service_manager` | a node's life |
 //! | `data_dir`, `addresses`, `damage` | its folder |
 //! | `wiring`, `credentials`, `tls_ports` | ports between crates, and the certificates that they use |

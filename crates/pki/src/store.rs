@@ -159,6 +159,11 @@ impl Store {
         Ok(Self { folder, turn: Arc::default() })
     }
 
+    /// Refers to a folder without creating anything in it: for a caller that only reads.
+    pub fn existing(folder: impl Into<PathBuf>) -> Self {
+        Self { folder: folder.into(), turn: Arc::default() }
+    }
+
     /// Held while several files are read or written as one. Whoever looks before a change holds it from the look to the change.
     pub fn turn(&self) -> ReentrantMutexGuard<'_, ()> {
         self.turn.lock()

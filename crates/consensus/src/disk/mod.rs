@@ -7,6 +7,7 @@ mod aligned;
 mod blocking;
 mod direct;
 mod directory;
+mod read_only;
 
 use std::io;
 use std::sync::Arc;
@@ -16,6 +17,7 @@ pub(crate) use aligned::Aligned;
 pub(crate) use blocking::{run_blocking, run_giving_way};
 pub use directory::DirectoryDisk;
 pub(crate) use flotilla_disk_memory::BLOCK_BYTES;
+pub(crate) use read_only::ReadOnlyDisk;
 
 const ZEROS_BYTES: u64 = 1 << 20;
 

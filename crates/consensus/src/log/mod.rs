@@ -32,4 +32,5 @@ mod tests;
 
 pub use error::LogError;
 pub(crate) use reader::{Located, LogReader};
+pub(crate) use recovery::stored::StoredLog;
 pub(crate) use store::{LogSettings, LogStore};

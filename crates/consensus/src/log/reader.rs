@@ -73,7 +73,7 @@ impl LogReader {
         }
     }
 
-    fn read(&self, start: u64, end: u64, bytes_max: usize) -> io::Result<Vec<Entry>> {
+    pub(super) fn read(&self, start: u64, end: u64, bytes_max: usize) -> io::Result<Vec<Entry>> {
         let found = self.shared.index().find(start, end, bytes_max);
         let entry = |found| match found {
             Found::Cached(entry) => Ok(entry),

@@ -1,5 +1,7 @@
 //! Reads the log at start: replays all records, cuts a torn tail, refuses damage.
 
+pub(super) mod stored;
+
 use std::io;
 use std::sync::{Arc, Weak};
 

@@ -13,4 +13,4 @@ mod tests;
 pub use file::SnapshotError;
 pub(crate) use file::SnapshotFile;
 pub(crate) use incoming::{Incoming, Received};
-pub(crate) use store::SnapshotStore;
+pub(crate) use store::{PREFIX as SNAPSHOT_PREFIX, SnapshotStore};

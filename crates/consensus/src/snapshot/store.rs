@@ -12,7 +12,7 @@ use crate::disk::{Disk, DiskFile, Pace, read_exact_at};
 use crate::payloads::PayloadStore;
 use crate::types::{SnapshotMeta, term_of};
 
-const PREFIX: &str = "snapshot-";
+pub(crate) const PREFIX: &str = "snapshot-";
 const BUILDING_NAME: &str = "snapshot.building";
 pub(super) const INCOMING_NAME: &str = "snapshot.incoming";
 const COPY_BYTES: u64 = 1 << 20;

@@ -7,6 +7,7 @@
 //! | `appender`, `batch`, `active_segment`, `segment`, `record`, `compaction` | small blobs in segments |
 //! | `large_file`, `large_reader`, `checksums`, `read_lately`, `remains` | large blobs in files of their own |
 //! | `damaged`, `removed` | blobs that must not be read or stored |
+//! | `read_only` | the blobs of a stopped node, read without changing its directory |
 //! | `direct`, `directory_sync`, `free_space` | the file system |
 
 mod active_segment;
@@ -26,6 +27,7 @@ mod large_reader;
 mod layout;
 mod open;
 mod read_lately;
+mod read_only;
 mod reader;
 mod record;
 mod remains;
@@ -36,6 +38,7 @@ mod writer;
 
 pub use blob_store::{BlobStat, BlobStore};
 pub use compaction::CompactionReport;
+pub use read_only::{FoundCopy, ReadOnlyStore, StoredCopy, VerifyingReader};
 pub use reader::BlobReader;
 pub use remains::Remains;
 pub use writer::BlobWriter;

@@ -5,6 +5,7 @@
 //! | `support` | stores, and replicators that can fail |
 //! | `store`, `model`, `space` | one disk |
 //! | `durability`, `crash`, `damage`, `care` | syncs, crashes, damage and repair |
+//! | `read_only` | the directory of a stopped node |
 //! | `upload`, `download` | several nodes |
 
 // The helpers are tests too, though clippy cannot see it.
@@ -16,6 +17,7 @@ mod damage;
 mod download;
 mod durability;
 mod model;
+mod read_only;
 mod space;
 mod store;
 mod support;

@@ -13,7 +13,7 @@ use flotilla_files::Files;
 use flotilla_loops::Loops;
 use flotilla_model::NodeId;
 use flotilla_services::Services;
-pub(crate) use object_store::ObjectReader;
+pub(crate) use object_store::{ObjectReader, object_path};
 use tokio::task::JoinHandle;
 
 const LOOK_EVERY: Duration = Duration::from_secs(1);

@@ -33,7 +33,7 @@ const PAUSE_FACTOR: u32 = 100;
 const FAILURE_PAUSE: Duration = Duration::from_secs(10);
 
 /// Clusters may share a bucket.
-fn object_path(state: &State, blob: BlobId) -> String {
+pub(crate) fn object_path(state: &State, blob: BlobId) -> String {
     format!("{:032x}/{blob}", state.cluster().id)
 }
 

@@ -2,7 +2,7 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `init`, `join`, `restore` | the three ways to make a node |
+//! | `init`, `join`, `restore`, `recover` | the four ways to make a node |
 //! | `place`, `preflight` | its folder and ports, and checks before anything is made |
 //! | `secret`, `trust`, `pki` | its cluster secret, CA and certificate |
 
@@ -11,6 +11,7 @@ mod join;
 pub(crate) mod pki;
 mod place;
 mod preflight;
+mod recover;
 pub(crate) mod restore;
 mod secret;
 mod trust;
@@ -21,6 +22,10 @@ pub use join::{JoinError, JoinOptions, JoinReport, Permission, join};
 pub use pki::{FolderPki, FolderPkiError};
 pub use place::Place;
 pub use preflight::{Obstacle, Obstacles};
-pub use restore::{RestoreError, RestoreOptions, RestoreReport, Verified, restore, verify};
+pub use recover::{
+    ContentTotals, Findings, ListedEntry, Loss, MissingFile, RecoverError, RecoverOptions, Recovery, RecoveryPlan,
+    rehearse_replay,
+};
+pub use restore::{FirstNode, RestoreError, RestoreOptions, RestoreReport, Room, Verified, restore, verify};
 pub use secret::{FolderSecretError, export_secret, folder_secret, import_secret};
 pub(crate) use trust::CLUSTER_ALIAS;

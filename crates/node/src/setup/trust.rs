@@ -3,8 +3,9 @@
 use std::time::Duration;
 
 use flotilla_pki::{
-    Alias, Authority, AuthorityError, AuthorityParameters, ClusterSecret, IssueParameters, KeyAlgorithm,
-    LocalCertificate, Store, StoreError,
+    Alias, Authority, AuthorityError, AuthorityParameters, ClusterSecret, Credentials, CredentialsHandle,
+    CredentialsParts, IssueParameters, KeyAlgorithm, LocalCertificate, ReceiverTrust, RevokedSerials, Store,
+    StoreError, TrustStore,
 };
 
 use super::Place;
@@ -61,6 +62,19 @@ pub(super) fn load_or_make_authority(store: &Store, place: &Place) -> Result<Aut
     let authority = make_authority(place)?;
     store.save_authority(&authority)?;
     Ok(authority)
+}
+
+/// Trust in the servers of other systems for a command that runs without a node. It accepts the CAs `others`, as a node does.
+pub(super) fn receiver_trust(place: &Place, others: &[&str]) -> anyhow::Result<ReceiverTrust> {
+    let mut trust = TrustStore::new();
+    for pem in others {
+        trust.add_pem(pem.as_bytes())?;
+    }
+    // Credentials require a certificate of their own. This one is never shown.
+    let parameters = certificate_parameters(&place.name, place.certificate_names(), 1);
+    let local = make_authority(place)?.issue(CLUSTER_ALIAS.parse()?, &parameters)?;
+    let credentials = Credentials::new_unproven(CredentialsParts { local, trust, revoked: RevokedSerials::default() })?;
+    Ok(ReceiverTrust::new(CredentialsHandle::new(credentials)))
 }
 
 /// Writes secret, CA, certificate under the alias, and the CAs of the others.

@@ -6,6 +6,8 @@ use super::commands::Commands;
 use super::rules::Alert;
 
 pub(super) const FOLDER: &str = "docs/runbooks/";
+/// Procedures that other runbooks lead to, without an alert of their own.
+const WITHOUT_ALERT: [&str; 1] = ["recover.md"];
 const SECTIONS: [&str; 5] = ["## Meaning", "## Impact", "## Diagnosis", "## Remedy", "## Solved when"];
 
 /// `pages` by file name; `index` is the page that has to link to each.
@@ -26,7 +28,8 @@ pub(super) fn problems(
         }
     }
     for (page, text) in pages {
-        if !alerts.iter().any(|alert| alert.runbook.strip_prefix(FOLDER) == Some(page)) {
+        let has_alert = alerts.iter().any(|alert| alert.runbook.strip_prefix(FOLDER) == Some(page));
+        if !has_alert && !WITHOUT_ALERT.contains(&page.as_str()) {
             problems.push(format!("{FOLDER}{page}: no alert leads to it"));
         }
         if !index.contains(&format!("](runbooks/{page})")) {

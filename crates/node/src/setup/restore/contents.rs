@@ -1,4 +1,4 @@
-//! Files go from the archive into the node's store as they come.
+//! Files go from an archive or a surviving node into the node's store as they come.
 
 use std::collections::VecDeque;
 use std::io::{self, Read};
@@ -18,14 +18,14 @@ const SMALL_MAX: usize = 64;
 const CHUNK_BYTES: usize = 256 << 10;
 
 /// Used on a thread that may block; the store works on `runtime`.
-pub(super) struct ContentWriter {
+pub(in crate::setup) struct ContentWriter {
     store: BlobStore,
     runtime: Handle,
     waiting: VecDeque<JoinHandle<Result<BlobDigest, StoreError>>>,
 }
 
 impl ContentWriter {
-    pub(super) fn open(dir: &DataDir, runtime: Handle) -> Result<Self, RestoreError> {
+    pub(in crate::setup) fn open(dir: &DataDir, runtime: Handle) -> Result<Self, RestoreError> {
         let store = BlobStore::open(BlobStoreConfig::new(dir.blobs()), runtime.clone())?;
         Ok(Self { store, runtime, waiting: VecDeque::new() })
     }
@@ -40,7 +40,7 @@ impl ContentWriter {
     }
 
     /// Waits until everything is durable.
-    pub(super) fn finish(mut self) -> Result<(), RestoreError> {
+    pub(in crate::setup) fn finish(mut self) -> Result<(), RestoreError> {
         self.settle(0)?;
         self.runtime.block_on(self.store.close());
         Ok(())

@@ -1,9 +1,11 @@
-//! The folder that a restore fills. A file in it says that it is not whole: no node starts from it, and only another restore may go on.
+//! The folder that a restore or a recovery fills. A file marks it as unfinished: no node starts from it, and either command may empty it.
 
 use std::fs::{self, File};
 use std::io;
 use std::os::unix::fs::{MetadataExt, lchown};
 use std::path::{Path, PathBuf};
+
+use rustix::fs::statvfs;
 
 use super::RestoreError;
 use crate::data_dir::{DataDir, DataDirError};
@@ -12,8 +14,8 @@ const NAME: &str = "restoring";
 /// Log, snapshots, and what the store for files keeps free.
 const RESERVE_BYTES: u64 = 512 << 20;
 
-pub(super) struct Unfinished {
-    pub(super) dir: DataDir,
+pub(in crate::setup) struct Unfinished {
+    pub(in crate::setup) dir: DataDir,
     _lock: File,
 }
 
@@ -24,19 +26,63 @@ fn marker(root: &Path) -> PathBuf {
 /// Whether a node may start from the folder.
 pub(crate) fn check_finished(dir: &DataDir) -> anyhow::Result<()> {
     if marker(dir.root()).exists() {
-        anyhow::bail!("a restore into {:?} was interrupted: repeat 'flotilla restore'", dir.root());
+        anyhow::bail!(
+            "a restore into {:?} was interrupted: repeat 'flotilla restore' or 'flotilla recover'",
+            dir.root()
+        );
     }
     Ok(())
 }
 
+/// The free space for a new node's folder, and how much it needs.
+#[derive(Clone, Copy, Debug, serde::Serialize)]
+pub struct Room {
+    /// `None` if it is not known.
+    pub free_bytes: Option<u64>,
+    pub needed_bytes: u64,
+}
+
+impl Room {
+    /// `root` need not exist yet. Files of an interrupted attempt count as free, since the next one removes them.
+    pub(in crate::setup) fn at(root: &Path, data_bytes: u64) -> Self {
+        let disk = std::path::absolute(root).ok().and_then(|root| root.ancestors().find_map(|one| statvfs(one).ok()));
+        let left_bytes = if marker(root).exists() { bytes_below(root) } else { 0 };
+        let free_bytes = disk.map(|disk| disk.f_bavail * disk.f_frsize + left_bytes);
+        Self { free_bytes, needed_bytes: data_bytes.saturating_add(RESERVE_BYTES) }
+    }
+
+    pub(in crate::setup) fn check(&self, root: &Path) -> Result<(), RestoreError> {
+        let Some(free) = self.free_bytes.filter(|free| *free < self.needed_bytes) else { return Ok(()) };
+        Err(RestoreError::NoSpace {
+            folder: root.to_owned(),
+            free_mib: free >> 20,
+            needed_mib: self.needed_bytes >> 20,
+        })
+    }
+}
+
+/// The length of all files below a folder, as far as they can be listed.
+pub(in crate::setup) fn bytes_below(folder: &Path) -> u64 {
+    let items = fs::read_dir(folder).into_iter().flatten().flatten();
+    let bytes =
+        |item: fs::DirEntry| item.metadata().map(|it| if it.is_dir() { bytes_below(&item.path()) } else { it.len() });
+    items.flat_map(bytes).sum()
+}
+
 impl Unfinished {
-    /// Takes an empty folder, or one that a restore was cut off in.
-    pub(super) fn begin(root: &Path, archive_bytes: Option<u64>) -> Result<Self, RestoreError> {
+    /// Refuses a folder that [`Self::begin`] would refuse for its contents. Changes nothing.
+    pub(in crate::setup) fn check_usable(root: &Path) -> Result<(), RestoreError> {
         let read = |source| DataDirError::Read { path: root.to_owned(), source };
-        let is_left = marker(root).exists();
-        if !is_left && root.exists() && fs::read_dir(root).map_err(read)?.next().is_some() {
+        if !marker(root).exists() && root.exists() && fs::read_dir(root).map_err(read)?.next().is_some() {
             return Err(RestoreError::NotEmpty { folder: root.to_owned() });
         }
+        Ok(())
+    }
+
+    /// Takes an empty folder, or one that a restore was cut off in.
+    pub(in crate::setup) fn begin(root: &Path, data_bytes: Option<u64>) -> Result<Self, RestoreError> {
+        let read = |source| DataDirError::Read { path: root.to_owned(), source };
+        Self::check_usable(root)?;
         let dir = DataDir::open_or_create(root)?;
         let lock = dir.lock()?;
         dir.write(&marker(root), b"")?;
@@ -47,25 +93,14 @@ impl Unfinished {
                 removed.map_err(|source| DataDirError::Write { path, source })?;
             }
         }
-        let unfinished = Self { dir, _lock: lock };
-        unfinished.check_space(archive_bytes)?;
-        Ok(unfinished)
-    }
-
-    fn check_space(&self, archive_bytes: Option<u64>) -> Result<(), RestoreError> {
-        let (Some(archive_bytes), Ok(disk)) = (archive_bytes, rustix::fs::statvfs(self.dir.root())) else {
-            return Ok(());
-        };
-        let (free, needed) = (disk.f_bavail * disk.f_frsize, archive_bytes + RESERVE_BYTES);
-        if free >= needed {
-            return Ok(());
+        if let Some(bytes) = data_bytes {
+            Room::at(root, bytes).check(root)?;
         }
-        let folder = self.dir.root().to_owned();
-        Err(RestoreError::NoSpace { folder, free_mib: free >> 20, needed_mib: needed >> 20 })
+        Ok(Self { dir, _lock: lock })
     }
 
     /// From now on it is a node's.
-    pub(super) fn finish(self) -> Result<(), RestoreError> {
+    pub(in crate::setup) fn finish(self) -> Result<(), RestoreError> {
         let root = self.dir.root();
         let wrong = |source| DataDirError::Write { path: root.to_owned(), source };
         let owner = fs::metadata(root).map_err(wrong)?;

@@ -1,4 +1,4 @@
-//! The first node of a new cluster, from a backup of another one.
+//! The first node of a new cluster, from a backup of another one. `recover` uses the same parts.
 //!
 //! | file | subject |
 //! |---|---|
@@ -16,25 +16,28 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use flotilla_actors::certificates::alias_in_force;
-use flotilla_backup::{ArchiveError, Meter, Password, Restorable, Source, read};
+use flotilla_backup::{ArchiveError, Meter, Password, Source, read};
 use flotilla_client::{LocalToken, LocalTokenError};
 use flotilla_clock::now_ms;
 use flotilla_config::parameters::TlsPort;
 use flotilla_consensus::disk::{DirectoryDisk, Disk};
 use flotilla_consensus::{BeginError, PeerAddress, begin_with_state};
 use flotilla_files::{OpenError, StoreError as FileStoreError};
-use flotilla_model::{Authority, NewHome, NodeId, Rejection};
+use flotilla_model::{Authority, Command, NewHome, NodeId, Rejection, State};
 use flotilla_pki::{ClusterSecret, SecretFileError, Store, StoreError};
+use serde::Serialize;
 use tokio::runtime::Handle;
 
-use self::contents::ContentWriter;
-use self::folder::Unfinished;
 use super::preflight::{self, Obstacles};
 use super::trust::{TrustError, load_or_make_authority, store_trust};
 use super::{Place, random_number};
 use crate::data_dir::{DataDir, DataDirError, Identity};
 
+pub(super) use contents::ContentWriter;
+pub use folder::Room;
 pub(crate) use folder::check_finished;
+pub(super) use folder::{Unfinished, bytes_below};
+pub(super) use sealed::unopened;
 pub use verify::{Verified, verify};
 
 /// The settings with which `restore` creates a node from a backup.
@@ -47,16 +50,33 @@ pub struct RestoreOptions {
     pub is_stopped: bool,
 }
 
-/// The result of `restore`: the restored node's identity, configuration file and URLs, and a summary of the archive.
-#[derive(Clone, Debug)]
-pub struct RestoreReport {
+/// The first node of a cluster that continues the state of a former one.
+#[derive(Clone, Debug, Serialize)]
+pub struct FirstNode {
     pub node: NodeId,
     pub cluster_id: String,
     pub authority_fingerprint: String,
     pub config_file: PathBuf,
     pub admin_url: String,
     pub transfer_url: String,
+}
+
+/// The result of `restore`: the new node, and a summary of the archive.
+#[derive(Clone, Debug, Serialize)]
+pub struct RestoreReport {
+    #[serde(flatten)]
+    pub made: FirstNode,
     pub archive: Verified,
+}
+
+/// The part of a former cluster that the new one continues, apart from the contents of files.
+pub(super) struct Inheritance {
+    pub(super) state: State,
+    pub(super) log_index: u64,
+    /// The current secret first.
+    pub(super) secrets: Vec<ClusterSecret>,
+    /// A further row for the new cluster's audit log.
+    pub(super) audit_row: Option<Command>,
 }
 
 /// Why `restore` failed. It can be repeated once the cause is mended.
@@ -70,7 +90,7 @@ pub enum RestoreError {
     DataDir(#[from] DataDirError),
     #[error("{folder:?} is not empty: choose another --dir, or empty it")]
     NotEmpty { folder: PathBuf },
-    #[error("{folder:?} has {free_mib} MiB free, and the archive needs {needed_mib} MiB")]
+    #[error("{folder:?} has {free_mib} MiB free, and the new node needs {needed_mib} MiB")]
     NoSpace { folder: PathBuf, free_mib: u64, needed_mib: u64 },
     #[error(transparent)]
     Archive(#[from] ArchiveError),
@@ -86,7 +106,7 @@ pub enum RestoreError {
     Store(#[from] StoreError),
     #[error(transparent)]
     Trust(#[from] TrustError),
-    #[error("the state of the archive cannot be used here: {0}")]
+    #[error("the state of the former cluster cannot be used here: {0}")]
     State(#[from] Rejection),
     #[error(transparent)]
     Log(#[from] BeginError),
@@ -127,28 +147,27 @@ fn fill(
     let restorable = read(source, password, dir.root(), &mut contents, meter)?;
     contents.finish()?;
     let archive = Verified::of(&restorable, meter)?;
-    let report = settle(options, dir, restorable, archive)?;
+    let secrets = restorable.secrets.iter().map(|text| ClusterSecret::from_text(text)).collect::<Result<_, _>>()?;
+    let (state, log_index) = (restorable.state.state, restorable.end.log_index);
+    let made = settle(options, dir, Inheritance { state, log_index, secrets, audit_row: None })?;
     unfinished.finish()?;
-    Ok(report)
+    Ok(RestoreReport { made, archive })
 }
 
 /// Everything but the files: the state goes on with this node as its only member.
-fn settle(
+pub(super) fn settle(
     options: &RestoreOptions,
     dir: &DataDir,
-    restorable: Restorable,
-    archive: Verified,
-) -> Result<RestoreReport, RestoreError> {
+    inheritance: Inheritance,
+) -> Result<FirstNode, RestoreError> {
     let place = &options.place;
-    let secrets = restorable.secrets.iter().map(|text| ClusterSecret::from_text(text));
-    let secrets = secrets.collect::<Result<Vec<_>, _>>()?;
+    let Inheritance { mut state, log_index, secrets, audit_row } = inheritance;
     let secret = secrets.first().ok_or(RestoreError::NoSecret)?;
     let store = Store::open(dir.pki())?;
     store.save_secrets(secret, None)?;
     let authority = load_or_make_authority(&store, place)?;
     let cluster_id = random_number().ok_or(RestoreError::Random)?;
     let now_ms = now_ms();
-    let mut state = restorable.state.state;
     let node = state.settle(&NewHome {
         cluster_id,
         name: place.name.clone(),
@@ -165,6 +184,9 @@ fn settle(
         is_stopped: options.is_stopped,
         now_ms,
     })?;
+    if let Some(row) = &audit_row {
+        state.apply(row)?;
+    }
     let alias = alias_in_force(&state, node, TlsPort::Cluster);
     store_trust(&store, secret, &authority, place, node.0, &alias, &[])?;
     // During a change of the secret some values are still sealed under the one before.
@@ -172,7 +194,7 @@ fn settle(
 
     let disk: Arc<dyn Disk> = Arc::new(DirectoryDisk::open(&dir.raft()).map_err(BeginError::from)?);
     let address = PeerAddress { name: place.name.clone(), address: place.mesh_address() };
-    begin_with_state(&disk, node, address, restorable.end.log_index.max(1), &state)?;
+    begin_with_state(&disk, node, address, log_index.max(1), &state)?;
     LocalToken::load_or_create(dir.root())?;
     let identity = Identity {
         format_version: Identity::FORMAT_VERSION,
@@ -183,13 +205,12 @@ fn settle(
     };
     dir.write_json(&dir.identity_file(), &identity)?;
     dir.write(&dir.config_file(), place.node_file().as_bytes())?;
-    Ok(RestoreReport {
+    Ok(FirstNode {
         node,
         cluster_id: identity.cluster_id,
         authority_fingerprint: authority.fingerprint().to_string(),
         config_file: dir.config_file(),
         admin_url: place.admin_url(),
         transfer_url: place.transfer_url(),
-        archive,
     })
 }

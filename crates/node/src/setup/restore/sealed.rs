@@ -6,7 +6,7 @@ use flotilla_model::{Route, Sealed, State};
 use flotilla_pki::{ClusterSecret, Key, Purpose};
 
 /// Describes each sealed value in the state that none of `secrets` can decrypt.
-pub(super) fn unopened(state: &State, secrets: &[ClusterSecret]) -> Vec<String> {
+pub(in crate::setup) fn unopened(state: &State, secrets: &[ClusterSecret]) -> Vec<String> {
     let keys: Vec<Key> = secrets.iter().map(|secret| secret.derive(Purpose::SealedValues)).collect();
     let opens = |context: &[u8], sealed: &Sealed| keys.iter().any(|key| key.open(context, &sealed.0).is_ok());
     let has_keys = |route: &Route| {

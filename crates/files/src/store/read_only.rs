@@ -1,0 +1,138 @@
+//! The blobs of a stopped node, read without changing its directory: no lock, no repair, no new index.
+//!
+//! The caller knows the digest of each blob, so any record with the right bytes will do, whatever its generation.
+
+use std::collections::HashMap;
+use std::fs::{self, File};
+use std::io::{self, BufReader, Read, Seek, SeekFrom};
+use std::mem;
+use std::path::Path;
+use std::sync::Arc;
+
+use flotilla_model::BlobId;
+
+use super::layout::{Layout, parse_segment_name};
+use super::record::RECORD_HEADER_BYTES;
+use super::segment::{read_index, scan};
+use crate::stream::Hasher;
+use crate::{BlobDigest, StoreError};
+
+const BUFFER_BYTES: u64 = 256 << 10;
+
+/// A blob directory that stays as it is. All calls block.
+pub struct ReadOnlyStore {
+    layout: Layout,
+    small: HashMap<BlobId, Vec<StoredCopy>>,
+}
+
+/// The result of looking for a blob.
+#[derive(Debug)]
+pub enum FoundCopy {
+    /// All bytes were read and match the digest.
+    Sound(StoredCopy),
+    Damaged,
+    Absent,
+}
+
+/// Where the bytes of a blob begin.
+#[derive(Clone, Debug)]
+pub struct StoredCopy {
+    file: Arc<Path>,
+    offset: u64,
+}
+
+impl ReadOnlyStore {
+    /// Lists the small blobs. A missing directory is an empty store, as a witness has.
+    pub fn open(directory: &Path) -> Result<Self, StoreError> {
+        let layout = Layout { root: directory.to_owned() };
+        let mut small: HashMap<_, Vec<_>> = HashMap::new();
+        let items = match fs::read_dir(layout.segments()) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Self { layout, small }),
+            items => items.map_err(StoreError::io("list segments"))?,
+        };
+        for item in items {
+            let file: Arc<Path> = item.map_err(StoreError::io("list segments"))?.path().into();
+            let Some(number) = parse_segment_name(&file) else { continue };
+            let contents = read_index(&layout, number).map_or_else(|| scan(&file, number), Ok);
+            let rows = match contents.map_err(StoreError::io("read a segment")) {
+                Ok(contents) => contents.rows,
+                // The blobs of a segment with a bad sector are reported as absent.
+                Err(error) if error.is_loss() => continue,
+                Err(error) => return Err(error),
+            };
+            for row in rows {
+                let offset = u64::from(row.offset) + RECORD_HEADER_BYTES as u64;
+                small.entry(row.blob).or_default().push(StoredCopy { file: Arc::clone(&file), offset });
+            }
+        }
+        Ok(Self { layout, small })
+    }
+
+    /// Reads the copies of a blob until one is sound. An error, such as a missing permission, says nothing about the blob.
+    pub fn find(&self, blob: BlobId, digest: BlobDigest) -> Result<FoundCopy, StoreError> {
+        let path = self.layout.large_blob(blob, &digest);
+        let is_large = path.try_exists().map_err(StoreError::io("look for a blob"))?;
+        let large = is_large.then(|| StoredCopy { file: path.into(), offset: 0 });
+        let mut found = FoundCopy::Absent;
+        for copy in large.iter().chain(self.small.get(&blob).into_iter().flatten()) {
+            let buffered = |reader| BufReader::with_capacity(digest.length.clamp(1, BUFFER_BYTES) as usize, reader);
+            match copy.open(digest).and_then(|reader| io::copy(&mut buffered(reader), &mut io::sink())) {
+                Ok(_) => return Ok(FoundCopy::Sound(copy.clone())),
+                Err(error) if error.kind() == io::ErrorKind::InvalidData => {}
+                Err(error) => {
+                    let error = StoreError::io("read a blob")(error);
+                    if !error.is_loss() {
+                        return Err(error);
+                    }
+                }
+            }
+            found = FoundCopy::Damaged;
+        }
+        Ok(found)
+    }
+}
+
+impl StoredCopy {
+    pub fn open(&self, digest: BlobDigest) -> io::Result<VerifyingReader<io::Take<File>>> {
+        let mut file = File::open(&self.file)?;
+        file.seek(SeekFrom::Start(self.offset))?;
+        Ok(VerifyingReader::new(file.take(digest.length), digest))
+    }
+}
+
+/// A reader that ends with [`io::ErrorKind::InvalidData`] unless its bytes match a digest.
+pub struct VerifyingReader<R> {
+    inner: R,
+    expected: BlobDigest,
+    hasher: Hasher,
+    /// Known at the end of the bytes.
+    matches: Option<bool>,
+}
+
+impl<R> VerifyingReader<R> {
+    pub fn new(inner: R, expected: BlobDigest) -> Self {
+        Self { inner, expected, hasher: Hasher::default(), matches: None }
+    }
+
+    /// Whether all bytes were read and do not match.
+    pub fn is_damaged(&self) -> bool {
+        self.matches == Some(false)
+    }
+}
+
+impl<R: Read> Read for VerifyingReader<R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        if self.matches.is_none() && !buffer.is_empty() {
+            let count = self.inner.read(buffer)?;
+            if count > 0 {
+                self.hasher.update(&buffer[..count]);
+                return Ok(count);
+            }
+            self.matches = Some(mem::take(&mut self.hasher).finish() == self.expected);
+        }
+        if self.is_damaged() {
+            return Err(io::Error::new(io::ErrorKind::InvalidData, "the bytes do not match their checksum"));
+        }
+        Ok(0)
+    }
+}

@@ -1,0 +1,171 @@
+//! Finds a sound copy of each content that the state names, and copies it to the new node.
+//!
+//! The state's list of holders is ignored: a node may have a copy that was never recorded, or lack one that was.
+
+use std::collections::BTreeMap;
+use std::io::{self, Cursor, Read};
+use std::sync::atomic::Ordering;
+
+use flotilla_backup::{ContentName, Contents, Meter};
+use flotilla_files::{BlobDigest, FoundCopy, ReadOnlyStore, StoreError, StoredCopy, VerifyingReader};
+use flotilla_model::{BlobId, BlobRecord, State};
+use serde::Serialize;
+use tokio::runtime::Handle;
+
+use super::RecoverError;
+use super::folders::OldFolder;
+use super::objects::ObjectStores;
+use crate::data_dir::DataDir;
+use crate::setup::restore::ContentWriter;
+
+/// Why the new node will not have a content.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Loss {
+    /// None of the folders has a copy.
+    Absent,
+    /// The copies do not match their checksum.
+    Damaged,
+    /// Only an object store has a copy, and the operator chose not to read it.
+    ObjectNotRead,
+    /// The object store should have the only copy, but the object is gone or has changed.
+    ObjectLost,
+}
+
+enum Supply {
+    Folder(StoredCopy),
+    /// The state still carries the bytes.
+    Log,
+    Object,
+    None(Loss),
+}
+
+/// The contents that the new node gets.
+#[derive(Clone, Copy, Debug, Default, Serialize)]
+pub struct ContentTotals {
+    pub from_folders: u64,
+    pub from_log: u64,
+    pub from_object_stores: u64,
+    pub bytes: u64,
+}
+
+pub(super) struct Inventory(BTreeMap<BlobId, Supply>);
+
+fn digest_of(row: &BlobRecord) -> BlobDigest {
+    BlobDigest { sha256: row.sha256, length: row.length }
+}
+
+fn count(meter: &Meter, row: &BlobRecord) {
+    meter.contents.fetch_add(1, Ordering::Relaxed);
+    meter.bytes.fetch_add(row.length, Ordering::Relaxed);
+}
+
+fn carried(state: &State, blob: BlobId) -> io::Result<impl Read> {
+    Ok(Cursor::new(state.blobs.carried().get(&blob).ok_or(io::ErrorKind::NotFound)?.bytes.read()?))
+}
+
+impl Inventory {
+    /// Reads and verifies the copies in the folders and in the state. For the rest it asks `stores` whether the object exists. Blocks.
+    pub(super) fn take<'a>(
+        state: &State,
+        folders: impl Iterator<Item = &'a OldFolder>,
+        stores: Option<&ObjectStores>,
+        meter: &Meter,
+    ) -> Result<Self, RecoverError> {
+        let mut supplies: BTreeMap<_, _> =
+            state.blobs.iter().map(|(blob, _)| (*blob, Supply::None(Loss::Absent))).collect();
+        for folder in folders {
+            let unreadable = |error: StoreError| RecoverError::Files {
+                folder: folder.dir.blobs(),
+                reason: format!("{:#}", anyhow::Error::from(error)),
+            };
+            let store = ReadOnlyStore::open(&folder.dir.blobs()).map_err(unreadable)?;
+            for (blob, row) in state.blobs.iter() {
+                let Some(supply @ Supply::None(_)) = supplies.get_mut(blob) else { continue };
+                match store.find(*blob, digest_of(row)).map_err(unreadable)? {
+                    FoundCopy::Sound(copy) => {
+                        count(meter, row);
+                        *supply = Supply::Folder(copy);
+                    }
+                    FoundCopy::Damaged => *supply = Supply::None(Loss::Damaged),
+                    FoundCopy::Absent => {}
+                }
+            }
+        }
+        let mut wanted = Vec::new();
+        for (blob, row) in state.blobs.iter() {
+            let Some(supply @ Supply::None(_)) = supplies.get_mut(blob) else { continue };
+            let verify = |bytes| io::copy(&mut VerifyingReader::new(bytes, digest_of(row)), &mut io::sink());
+            if carried(state, *blob).and_then(verify).is_ok() {
+                *supply = Supply::Log;
+            } else if state.objects.contains(blob) {
+                *supply = Supply::None(Loss::ObjectNotRead);
+                wanted.push(*blob);
+            }
+        }
+        if let Some(stores) = stores {
+            for (blob, exists) in wanted.iter().zip(stores.exist(&wanted)?) {
+                supplies.insert(*blob, if exists { Supply::Object } else { Supply::None(Loss::ObjectLost) });
+            }
+        }
+        Ok(Self(supplies))
+    }
+
+    pub(super) fn loss(&self, blob: BlobId) -> Option<Loss> {
+        match self.0.get(&blob) {
+            Some(Supply::None(loss)) => Some(*loss),
+            Some(_) => None,
+            None => Some(Loss::Absent),
+        }
+    }
+
+    pub(super) fn totals(&self, state: &State) -> ContentTotals {
+        let mut totals = ContentTotals::default();
+        for (blob, row) in state.blobs.iter() {
+            match self.0.get(blob) {
+                Some(Supply::Folder(_)) => totals.from_folders += 1,
+                Some(Supply::Log) => totals.from_log += 1,
+                Some(Supply::Object) => totals.from_object_stores += 1,
+                Some(Supply::None(_)) | None => continue,
+            }
+            totals.bytes += row.length;
+        }
+        totals
+    }
+
+    /// Fills the store of `new`. An object with wrong bytes becomes a loss; any other failure ends the recovery. Blocks.
+    pub(super) fn copy(
+        &mut self,
+        state: &State,
+        stores: &ObjectStores,
+        new: &DataDir,
+        runtime: Handle,
+        meter: &Meter,
+    ) -> Result<(), RecoverError> {
+        let mut writer = ContentWriter::open(new, runtime)?;
+        for (blob, row) in state.blobs.iter() {
+            let Some(supply) = self.0.get_mut(blob) else { continue };
+            let mut put =
+                |bytes: &mut dyn Read| writer.take(&ContentName { id: *blob, sha256: row.sha256 }, row.length, bytes);
+            let copied = match supply {
+                Supply::None(_) => continue,
+                Supply::Folder(copy) => {
+                    copy.open(digest_of(row)).map_err(Into::into).and_then(|mut bytes| put(&mut bytes))
+                }
+                Supply::Log => carried(state, *blob).map_err(Into::into).and_then(|mut bytes| put(&mut bytes)),
+                Supply::Object => {
+                    let mut bytes = VerifyingReader::new(stores.read(*blob)?, digest_of(row));
+                    let copied = put(&mut bytes);
+                    if bytes.is_damaged() {
+                        *supply = Supply::None(Loss::ObjectLost);
+                        continue;
+                    }
+                    copied
+                }
+            };
+            copied.map_err(|error| RecoverError::Copy { content: blob.to_string(), reason: error.to_string() })?;
+            count(meter, row);
+        }
+        Ok(writer.finish()?)
+    }
+}

@@ -1,0 +1,77 @@
+//! Log entries in a few words, without the passwords, keys and data that their commands may hold.
+
+use std::fmt::{self, Write};
+use std::ops::Range;
+
+use flotilla_consensus::Replayed;
+use flotilla_model::Command;
+use serde::Serialize;
+
+/// The deepest nesting of commands that the state accepts is far below this.
+const NESTING_MAX: usize = 8;
+
+/// A log entry in a report.
+#[derive(Clone, Debug, Serialize)]
+pub struct ListedEntry {
+    pub index: u64,
+    /// The name of each command, with account and path if it concerns a file. Commands that only advance the clock are not listed.
+    pub commands: Vec<String>,
+}
+
+pub(super) fn listed(replayed: &Replayed, indices: Range<u64>) -> Vec<ListedEntry> {
+    let entry = |index| {
+        let commands = replayed.commands(index).map_or_else(
+            || vec!["unreadable".to_owned()],
+            |commands| commands.into_iter().filter(|one| !matches!(one, Command::Tick { .. })).map(describe).collect(),
+        );
+        ListedEntry { index, commands }
+    };
+    indices.map(entry).collect()
+}
+
+fn describe(mut command: Command) -> String {
+    for _ in 0..NESTING_MAX {
+        let Some(inner) = inner(&command) else { break };
+        command = inner;
+    }
+    let mut name = FirstWord::default();
+    // The writer ends the formatting with an error as soon as it has the name.
+    let _ = write!(name, "{command:?}");
+    let name = name.0;
+    match &command {
+        Command::FileStored(file) => format!("{name} {} {}", file.account, file.path),
+        Command::MoveEntry(entry) => format!("{name} {} {} to {}", entry.account, entry.from, entry.to),
+        Command::CopyEntry(entry) => format!("{name} {} {} to {}", entry.account, entry.from, entry.to),
+        Command::MoveFile { account, from, to, .. } => format!("{name} {account} {from} to {to}"),
+        Command::RemoveFile { account, path, .. }
+        | Command::RemoveFolder { account, path, .. }
+        | Command::MakeFolder { account, path, .. } => format!("{name} {account} {path}"),
+        Command::PublishEvents { account, events, .. } => format!("{name} {account} ({})", events.len()),
+        _ => name,
+    }
+}
+
+fn inner(command: &Command) -> Option<Command> {
+    match command {
+        Command::Attributed { command, .. }
+        | Command::IfVersion { command, .. }
+        | Command::Once { command, .. }
+        | Command::WithContents { command, .. }
+        | Command::PutAccountWith { account: command, .. }
+        | Command::FinishUpload { file: command, .. }
+        | Command::FileStoredFor { file: command, .. }
+        | Command::StoreFile { file: command, .. } => command.decode(),
+        _ => None,
+    }
+}
+
+/// Keeps the letters at the beginning of a `Debug` form, which are the name of the variant.
+#[derive(Default)]
+struct FirstWord(String);
+
+impl Write for FirstWord {
+    fn write_str(&mut self, text: &str) -> fmt::Result {
+        self.0.extend(text.chars().take_while(char::is_ascii_alphanumeric));
+        Err(fmt::Error)
+    }
+}

@@ -1,0 +1,53 @@
+//! A folder that a recovery reads: its node is stopped, and the new folder lies neither inside it nor around it.
+
+use std::fs::{self, File};
+use std::io;
+use std::os::unix::fs::MetadataExt;
+use std::path::{Component, Path};
+
+use super::RecoverError;
+use crate::data_dir::{DataDir, DataDirError};
+use crate::setup::restore::check_finished;
+
+pub(super) struct OldFolder {
+    pub(super) dir: DataDir,
+    _lock: Option<File>,
+}
+
+impl OldFolder {
+    /// `part` is the subfolder that the caller needs; `new` is the folder of the new node.
+    pub(super) fn open(folder: &Path, part: &'static str, new: &Path) -> Result<Self, RecoverError> {
+        let dir = DataDir::new(folder);
+        let lock = dir.lock_for_reading()?;
+        if !folder.join(part).is_dir() {
+            return Err(RecoverError::NoNode { folder: folder.to_owned(), part });
+        }
+        check_finished(&dir).map_err(|_| RecoverError::Unfinished { folder: folder.to_owned() })?;
+        // The parts may be links to other disks.
+        for old in [folder.to_owned(), dir.raft(), dir.blobs(), dir.pki()].iter().filter(|old| old.exists()) {
+            check_apart(old, new)?;
+        }
+        Ok(Self { dir, _lock: lock })
+    }
+}
+
+fn check_apart(old: &Path, new: &Path) -> Result<(), RecoverError> {
+    let unreadable = |source| DataDirError::Read { path: new.to_owned(), source };
+    let absolute = std::path::absolute(new).map_err(unreadable)?;
+    let existing = absolute.ancestors().find(|path| path.exists()).unwrap_or(&absolute);
+    if absolute.components().skip(existing.components().count()).any(|part| part == Component::ParentDir) {
+        return Err(RecoverError::Roundabout { folder: new.to_owned() });
+    }
+    let is_around = new.exists() && contains(new, old).map_err(unreadable)?;
+    if is_around || contains(old, existing).map_err(unreadable)? {
+        return Err(RecoverError::Overlap { new: new.to_owned(), old: old.to_owned() });
+    }
+    Ok(())
+}
+
+/// Compares inodes, so that a second mount of `outer` counts too.
+fn contains(outer: &Path, inner: &Path) -> io::Result<bool> {
+    let identity = |path: &Path| fs::metadata(path).map(|metadata| (metadata.dev(), metadata.ino()));
+    let outer = identity(outer)?;
+    Ok(inner.canonicalize()?.ancestors().any(|path| identity(path).is_ok_and(|found| found == outer)))
+}

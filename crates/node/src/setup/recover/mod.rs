@@ -1,0 +1,218 @@
+//! The first node of a new cluster, from the folder of a node whose cluster cannot continue.
+//!
+//! A recovery is a restore with another source. It first reads everything and reports what is missing; only then does it write, and never
+//! into the folders that it reads.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `folders` | the old folders: locked for reading, and apart from the new one |
+//! | `contents`, `objects` | where the contents of files come from |
+//! | `findings`, `entries` | the report |
+
+mod contents;
+mod entries;
+mod findings;
+mod folders;
+mod objects;
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use flotilla_backup::Meter;
+use flotilla_clock::now_ms;
+use flotilla_consensus::{ReplayError, replay};
+use flotilla_model::{Command, EncodedCommand, Origin, State};
+use flotilla_pki::{ClusterSecret, SecretSet, Store, StoreError};
+use tokio::runtime::Handle;
+
+use self::contents::Inventory;
+use self::folders::OldFolder;
+use self::objects::ObjectStores;
+use super::preflight;
+use super::restore::{
+    FirstNode, Inheritance, RestoreError, RestoreOptions, Room, Unfinished, bytes_below, settle, unopened,
+};
+use crate::data_dir::{DataDir, DataDirError};
+
+pub use contents::{ContentTotals, Loss};
+pub use entries::ListedEntry;
+pub use findings::{Findings, MissingFile};
+
+/// The settings with which `recover` creates a node.
+#[derive(Clone, Debug)]
+pub struct RecoverOptions {
+    /// The data folder that supplies the state, the secret and contents.
+    pub survivor: PathBuf,
+    /// Data folders of other nodes, which supply contents only.
+    pub files_from: Vec<PathBuf>,
+    /// The first log entry to leave out.
+    pub stop_before: Option<u64>,
+    pub reads_object_stores: bool,
+    pub new_node: RestoreOptions,
+}
+
+/// Why `recover` failed. The old folders are unchanged, so it can be repeated.
+#[derive(Debug, thiserror::Error)]
+pub enum RecoverError {
+    #[error(transparent)]
+    Restore(#[from] RestoreError),
+    #[error(transparent)]
+    DataDir(#[from] DataDirError),
+    #[error("{folder:?} is not the data folder of a node that has run: it has no {part}/")]
+    NoNode { folder: PathBuf, part: &'static str },
+    #[error("{folder:?} is the result of an interrupted restore or recovery, and is incomplete")]
+    Unfinished { folder: PathBuf },
+    #[error("{new:?} overlaps {old:?}, which must stay unchanged: choose another --dir")]
+    Overlap { new: PathBuf, old: PathBuf },
+    #[error("{folder:?} leads through a folder that does not exist: write --dir without '..'")]
+    Roundabout { folder: PathBuf },
+    #[error(transparent)]
+    Secret(#[from] StoreError),
+    #[error("{0}; {remedy}", remedy = remedy(.0))]
+    Replay(ReplayError),
+    #[error("the log holds no cluster up to entry {index}: use the folder of another node, or a backup")]
+    NoCluster { index: u64 },
+    #[error("the files in {folder:?} cannot be read: {reason}")]
+    Files { folder: PathBuf, reason: String },
+    #[error("contents {content} cannot be copied: {reason}")]
+    Copy { content: String, reason: String },
+    #[error(
+        "the object store at the site {site} cannot be read: {reason}; repeat when it is back, or give up the files that only it has \
+         with --without-object-store"
+    )]
+    ObjectStore { site: String, reason: String },
+    #[error("the recovery ended unexpectedly: {reason}")]
+    Failed { reason: String },
+}
+
+fn remedy(error: &ReplayError) -> String {
+    match error {
+        ReplayError::Entry { index, .. } | ReplayError::Damaged { index, .. } => {
+            format!("to leave out this entry and all later ones, add --stop-before {index}")
+        }
+        ReplayError::SnapshotIsPast { .. } | ReplayError::NoSnapshot { .. } => {
+            "use the folder of another node, or a backup".to_owned()
+        }
+        ReplayError::NoSuchEntry { .. } => "correct --stop-before, or leave it out".to_owned(),
+        ReplayError::Unreadable { .. } => {
+            "run the command as the owner of the folder, with the node's release or a later one".to_owned()
+        }
+    }
+}
+
+/// Applies the survivor's log and discards the result; `begins` gets the index of each entry first. For a process of its own: an entry that
+/// exhausts stack or memory ends the process, and no error can be returned. Blocks.
+pub fn rehearse_replay(survivor: &Path, stop_before: Option<u64>, begins: &mut dyn FnMut(u64)) {
+    // Errors recur in the real replay, which reports them. Freeing a large state only takes time.
+    std::mem::forget(replay(&DataDir::new(survivor).raft(), stop_before, begins));
+}
+
+/// A recovery whose folders are checked. No node can start from the old ones while it exists.
+pub struct Recovery {
+    options: RecoverOptions,
+    survivor: OldFolder,
+    others: Vec<OldFolder>,
+    secrets: SecretSet,
+}
+
+/// Everything that the new node is made from. Nothing is written yet.
+pub struct RecoveryPlan {
+    pub findings: Findings,
+    recovery: Recovery,
+    state: State,
+    inventory: Inventory,
+    stores: ObjectStores,
+    data_bytes: u64,
+}
+
+impl Recovery {
+    /// Makes the checks that take no time.
+    pub async fn begin(mut options: RecoverOptions) -> Result<Self, RecoverError> {
+        let place = &mut options.new_node.place;
+        place.check().map_err(RestoreError::Name)?;
+        let survivor = OldFolder::open(&options.survivor, "raft", &place.dir)?;
+        let others = options.files_from.iter().map(|folder| OldFolder::open(folder, "blobs", &place.dir));
+        let others = others.collect::<Result<_, _>>()?;
+        Unfinished::check_usable(&place.dir)?;
+        *place = preflight::look_at_place(place).await.map_err(RestoreError::from)?;
+        let secrets = Store::existing(survivor.dir.pki()).load_secrets()?;
+        Ok(Self { options, survivor, others, secrets })
+    }
+
+    /// Builds the state, and reads all contents that it names.
+    pub async fn examine(self, meter: Arc<Meter>) -> Result<RecoveryPlan, RecoverError> {
+        blocking(move |runtime| self.plan(&meter, runtime)).await
+    }
+
+    fn plan(self, meter: &Meter, runtime: Handle) -> Result<RecoveryPlan, RecoverError> {
+        let (raft, place) = (self.survivor.dir.raft(), &self.options.new_node.place);
+        let replayed = replay(&raft, self.options.stop_before, &mut |_| {}).map_err(RecoverError::Replay)?;
+        let state = replayed.state.clone();
+        if state.cluster().id == 0 {
+            return Err(RecoverError::NoCluster { index: replayed.index });
+        }
+        let stores = ObjectStores::new(&state, &self.secrets, place, runtime)?;
+        let folders = std::iter::once(&self.survivor).chain(&self.others);
+        let inventory = Inventory::take(&state, folders, self.options.reads_object_stores.then_some(&stores), meter)?;
+        // Snapshot and log together are an upper bound for the new snapshot.
+        let data_bytes = inventory.totals(&state).bytes + bytes_below(&raft);
+        let room = Room::at(&place.dir, data_bytes);
+        let findings =
+            Findings::of(&self.survivor, &replayed, &inventory, unopened(&state, &self.kept_secrets()), room);
+        Ok(RecoveryPlan { findings, recovery: self, state, inventory, stores, data_bytes })
+    }
+
+    /// The new node keeps the current secret and the one before it.
+    fn kept_secrets(&self) -> Vec<ClusterSecret> {
+        self.secrets.all().take(2).cloned().collect()
+    }
+}
+
+impl RecoveryPlan {
+    pub fn check_room(&self) -> Result<(), RecoverError> {
+        Ok(self.findings.room.check(&self.recovery.options.new_node.place.dir)?)
+    }
+
+    /// Makes the node. The returned findings also name objects that turned out to be damaged when they were downloaded.
+    pub async fn carry_out(self, meter: Arc<Meter>) -> Result<(FirstNode, Findings), RecoverError> {
+        blocking(move |runtime| self.fill(&meter, runtime)).await
+    }
+
+    fn fill(self, meter: &Meter, runtime: Handle) -> Result<(FirstNode, Findings), RecoverError> {
+        let Self { mut findings, recovery, state, mut inventory, stores, data_bytes } = self;
+        let options = &recovery.options.new_node;
+        let unfinished = Unfinished::begin(&options.place.dir, Some(data_bytes))?;
+        let dir = &unfinished.dir;
+        inventory.copy(&state, &stores, dir, runtime, meter)?;
+        findings.note_contents(&state, &inventory);
+        dir.write_json(&dir.recovery_file(), &findings)?;
+        let (secrets, audit_row) = (recovery.kept_secrets(), Some(audit_row(&findings)));
+        let made = settle(options, dir, Inheritance { state, log_index: findings.log_index, secrets, audit_row })?;
+        unfinished.finish()?;
+        Ok((made, findings))
+    }
+}
+
+fn audit_row(findings: &Findings) -> Command {
+    let (entries, files) = (findings.left_out_entries.len(), findings.missing.len());
+    let noted = Command::RecordOperation {
+        operation: "cluster.recover".to_owned(),
+        subject: format!("cluster {} at log index {}", findings.cluster_id, findings.log_index),
+        before: None,
+        after: Some(format!("log entries left out: {entries}, files without contents: {files}")),
+    };
+    Command::Attributed {
+        origin: Origin { who: "recover".to_owned(), remote: String::new() },
+        credential: "folder".to_owned(),
+        command: EncodedCommand::new(&noted),
+        now_ms: now_ms(),
+    }
+}
+
+async fn blocking<T: Send + 'static>(
+    work: impl FnOnce(Handle) -> Result<T, RecoverError> + Send + 'static,
+) -> Result<T, RecoverError> {
+    let runtime = Handle::current();
+    let ended = tokio::task::spawn_blocking(move || work(runtime)).await;
+    ended.map_err(|error| RecoverError::Failed { reason: error.to_string() })?
+}

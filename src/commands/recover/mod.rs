@@ -1,0 +1,120 @@
+//! `flotilla recover`
+
+mod rehearsal;
+mod report;
+
+use std::io::{self, Write};
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
+
+use anyhow::Result;
+use clap::Args;
+use flotilla_backup::Meter;
+use flotilla_node::setup::{Findings, FirstNode, RecoverError, RecoverOptions, Recovery, RestoreOptions};
+use serde::Serialize;
+
+use super::node::{PlaceArguments, place};
+use super::restore::next_steps;
+use crate::descriptors;
+use crate::exit::{CHECK_FAILED, coded};
+use crate::output::{Format, answer, print, printable};
+use crate::progress::metered;
+use crate::standard_input::confirm;
+
+#[derive(Debug, Args)]
+pub(crate) struct RecoverArguments {
+    /// The data folder of the surviving node, which must be stopped.
+    pub(crate) survivor: PathBuf,
+    #[command(flatten)]
+    pub(crate) place: PlaceArguments,
+    /// The data folder of another stopped node, for files that the survivor lacks; may be repeated.
+    #[arg(long, value_name = "FOLDER")]
+    pub(crate) files_from: Vec<PathBuf>,
+    /// Leave out this log entry and all later ones.
+    #[arg(long, value_name = "INDEX")]
+    pub(crate) stop_before: Option<u64>,
+    /// Do not download contents that only an object store has; their files are listed as missing.
+    #[arg(long)]
+    pub(crate) without_object_store: bool,
+    /// Run pending steps that are not safe to repeat, without asking. Only if the former cluster did nothing after the last recovered entry.
+    #[arg(long)]
+    pub(crate) run_pending_steps: bool,
+    /// Work on no events until `flotilla tm start`.
+    #[arg(long)]
+    pub(crate) stopped: bool,
+    /// Only report what would be missing. With --json the lists are complete.
+    #[arg(long)]
+    pub(crate) dry_run: bool,
+    /// Do not ask.
+    #[arg(long)]
+    pub(crate) yes: bool,
+    /// Only `recover` uses this option, to start its rehearsal.
+    #[arg(long, hide = true)]
+    pub(crate) rehearse: bool,
+}
+
+#[derive(Serialize)]
+struct Recovered<'a> {
+    /// `None` after a dry run.
+    #[serde(flatten)]
+    made: Option<&'a FirstNode>,
+    findings: &'a Findings,
+}
+
+fn refused(error: RecoverError) -> anyhow::Error {
+    coded(CHECK_FAILED, error)
+}
+
+pub(super) async fn run(arguments: &RecoverArguments, format: Format) -> Result<()> {
+    if arguments.rehearse {
+        return rehearsal::perform(arguments).await;
+    }
+    descriptors::raise_limit();
+    let recovery = Recovery::begin(options(arguments)).await.map_err(refused)?;
+    rehearsal::watch(arguments).await?;
+    let meter = Arc::new(Meter::default());
+    let work = tokio::spawn(recovery.examine(Arc::clone(&meter)));
+    let plan = metered("checked", &meter, &AtomicU64::new(0), work).await?.map_err(refused)?;
+    let text = report::of(&plan.findings);
+    if arguments.dry_run {
+        answer(format, &Recovered { made: None, findings: &plan.findings }, |_| text)?;
+        return plan.check_room().map_err(refused);
+    }
+    match format {
+        Format::Text => print(&printable(&format!("{text}\n")))?,
+        // Standard output is reserved for the one document.
+        Format::Json => drop(writeln!(io::stderr(), "{}", printable(&text))),
+    }
+    plan.check_room().map_err(refused)?;
+    if !arguments.yes {
+        confirm("The nodes of the former cluster must never run again. Make a new cluster from this state?")?;
+    }
+    let (meter, total_bytes) = (Arc::new(Meter::default()), AtomicU64::new(plan.findings.contents.bytes));
+    let announced = plan.findings.missing.len();
+    let work = tokio::spawn(plan.carry_out(Arc::clone(&meter)));
+    let (made, findings) = metered("copied", &meter, &total_bytes, work).await?.map_err(refused)?;
+    answer(format, &Recovered { made: Some(&made), findings: &findings }, |_| {
+        let outcome = report::outcome(&findings, announced, &arguments.place.dir);
+        format!(
+            "Node {} of the new cluster {} is made.\n{outcome}\n\n{}",
+            made.node,
+            made.cluster_id,
+            next_steps(&made)
+        )
+    })
+}
+
+fn options(arguments: &RecoverArguments) -> RecoverOptions {
+    RecoverOptions {
+        survivor: arguments.survivor.clone(),
+        files_from: arguments.files_from.clone(),
+        stop_before: arguments.stop_before,
+        reads_object_stores: !arguments.without_object_store,
+        new_node: RestoreOptions {
+            place: place(&arguments.place),
+            runs_pending_steps: arguments.run_pending_steps,
+            is_stopped: arguments.stopped,
+        },
+    }
+}
