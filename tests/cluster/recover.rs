@@ -166,11 +166,18 @@ async fn the_last_of_three_nodes_becomes_a_new_cluster() -> Result<()> {
 async fn a_recovery_stops_before_an_entry_and_stays_out_of_the_old_folder() -> Result<()> {
     let mut scene = Scene::start(1).await?;
     scene.partner("alice", &[]).await?;
+    let early = (scene.node_status(0).await?.consensus.applied_index + 1).to_string();
     scene.upload(0, "alice", "kept", body(100)).await?;
-    let stop = (scene.node_status(0).await?.consensus.applied_index + 1).to_string();
     scene.upload(0, "alice", "left-out", body(200)).await?;
     scene.cluster.nodes[0].kill()?;
     let attempt = Attempt::prepare(&mut scene)?;
+
+    // Right after its entry, the log still carries a small file.
+    fs::remove_dir_all(attempt.old.join("blobs/segments"))?;
+    let findings = attempt.findings(&["--dry-run", "--stop-before", &early])?;
+    let mut entries = findings["left_out_entries"].as_array().into_iter().flatten();
+    let kept = entries.find(|entry| entry["commands"].to_string().contains("FileStored alice kept"));
+    let stop = (kept.and_then(|entry| entry["index"].as_u64()).context("the upload is not listed")? + 1).to_string();
 
     let (link, root) = (scene.cluster.dir.join("link"), scene.cluster.dir.clone());
     symlink(attempt.old.join("blobs"), &link)?;
@@ -185,8 +192,9 @@ async fn a_recovery_stops_before_an_entry_and_stays_out_of_the_old_folder() -> R
         assert!(!attempt.new.exists());
         let mut terminal = Terminal::start(&attempt.arguments(&attempt.new, &["--stop-before", &stop]), &[], 200, 60)?;
         let shown = terminal.shows("the question", |screen| screen.contains("[y/N]")).await?;
+        assert!(shown.contains("1 from the log"), "{shown}");
         assert!(
-            shown.contains(&format!("Log entries {stop} to")) && shown.contains("FileStored alice left-out"),
+            shown.contains(&format!("Left out: log entries {stop} to")) && shown.contains("FileStored alice left-out"),
             "{shown}"
         );
         terminal.press(answer)?;

@@ -31,9 +31,9 @@ pub(super) fn of(findings: &Findings) -> String {
         format!("missing        {}", findings.missing.len()),
     ];
     lines.extend(findings.warnings.iter().map(|warning| format!("warning        {warning}")));
-    let unconfirmed = "may not have been committed. They are applied, because a client may have had them acknowledged";
+    let unconfirmed = "Applied, although possibly not committed, because clients may have had an acknowledgement";
     lines.extend(entries(&findings.unconfirmed_entries, unconfirmed));
-    lines.extend(entries(&findings.left_out_entries, "are left out"));
+    lines.extend(entries(&findings.left_out_entries, "Left out"));
     if !findings.missing.is_empty() {
         lines.push("\nThe contents of these files are missing:".to_owned());
         lines.extend(shortened(findings.missing.iter().map(missing_row)));
@@ -62,8 +62,13 @@ fn entries(entries: &[ListedEntry], fate: &str) -> Vec<String> {
         format!("  {}  {shown}{rest}", entry.index)
     };
     let rows = shortened(entries.iter().filter(|entry| !entry.commands.is_empty()).map(row));
-    let end = if rows.is_empty() { ". None of them holds a request." } else { ":" };
-    [vec![format!("\nLog entries {} to {} {fate}{end}", first.index, last.index)], rows].concat()
+    let end = if rows.is_empty() { ", without any request" } else { "" };
+    let indices = if entries.len() == 1 {
+        format!("entry {}", first.index)
+    } else {
+        format!("entries {} to {}", first.index, last.index)
+    };
+    [vec![format!("\n{fate}: log {indices}{end}")], rows].concat()
 }
 
 fn missing_row(file: &MissingFile) -> String {

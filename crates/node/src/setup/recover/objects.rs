@@ -56,7 +56,7 @@ impl ObjectStores {
     pub(super) fn read(&self, blob: BlobId) -> Result<impl Read, RecoverError> {
         let opened = self.runtime.block_on(async {
             let (session, object) = self.find(blob).await?.context("an object has disappeared during the recovery")?;
-            Ok(session.read(&object, 0..object.length))
+            anyhow::Ok(session.read(&object, 0..object.length))
         });
         let chunks = opened.map_err(|error| self.failed(blob, &error))?;
         Ok(SyncIoBridge::new_with_handle(StreamReader::new(chunks), self.runtime.clone()))
