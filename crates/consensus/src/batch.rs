@@ -59,6 +59,15 @@ impl Commands {
         Ok(Self { count: commands.len(), bytes: bytes.into() })
     }
 
+    /// Reads the commands as every node will. Encoding checks nothing, and an entry that cannot be read stops all nodes.
+    pub(crate) fn check(&self) -> Result<(), BatchError> {
+        let mut rest = &self.bytes[..];
+        for _ in 0..self.count {
+            rest = take_command(&self.bytes, rest)?.1;
+        }
+        if rest.is_empty() { Ok(()) } else { Err(BatchError::TrailingBytes { count: rest.len() }) }
+    }
+
     /// Whether one batch can hold both.
     pub(crate) fn fits_with(&self, more: &Self) -> bool {
         self.count + more.count <= BATCH_COMMANDS_MAX && self.bytes.len() + more.bytes.len() <= BATCH_BYTES_MAX
@@ -111,10 +120,7 @@ pub(crate) fn decode(payload: &Payload) -> Result<Vec<Command>, BatchError> {
         {
             (piece, rest) = (next, next);
         }
-        let (command, behind) = EventData::sharing(piece, || postcard::take_from_bytes::<Command>(rest))?;
-        if !command.is_readable() {
-            return Err(BatchError::Unreadable);
-        }
+        let (command, behind) = take_command(piece, rest)?;
         commands.push(command);
         rest = behind;
     }
@@ -122,6 +128,12 @@ pub(crate) fn decode(payload: &Payload) -> Result<Vec<Command>, BatchError> {
         0 => Ok(commands),
         count => Err(BatchError::TrailingBytes { count }),
     }
+}
+
+/// The first command of `rest`, which is a part of `piece`, and the bytes behind it.
+fn take_command<'a>(piece: &Bytes, rest: &'a [u8]) -> Result<(Command, &'a [u8]), BatchError> {
+    let (command, behind) = EventData::sharing(piece, || postcard::take_from_bytes::<Command>(rest))?;
+    if command.is_readable() { Ok((command, behind)) } else { Err(BatchError::Unreadable) }
 }
 
 #[cfg(test)]

@@ -2,8 +2,9 @@
 
 use async_trait::async_trait;
 use flotilla_log::{Applied, Changes, ProposalError, ReplicatedLog, View, changes};
-use flotilla_model::Command;
+use flotilla_model::{Command, Rejection};
 
+use crate::batch::Commands;
 use crate::consensus::Consensus;
 use crate::propose::ProposeError;
 use crate::status::Role;
@@ -33,8 +34,8 @@ impl ReplicatedLog for Consensus {
                 index: applied.last().map_or(0, |last| last.index),
                 answers: applied.into_iter().map(|one| one.outcome).collect(),
             }),
-            Err(ProposeError::Unknown) => Err(ProposalError::Unknown { reason: ProposeError::Unknown.to_string() }),
-            Err(error) => Err(ProposalError::NotDone { reason: error.to_string() }),
+            Err(ProposeError::Unreadable) => self.propose_readable(commands).await,
+            Err(error) => Err(proposal_error(error)),
         }
     }
 
@@ -45,6 +46,30 @@ impl ReplicatedLog for Consensus {
         }
         ReplicatedLog::propose_many(self, commands).await
     }
+}
+
+impl Consensus {
+    /// Rejects the commands that decoding would refuse, as the state rejects others, and proposes the rest. A rejection is final, so
+    /// the caller does not repeat them, and one bad command does not hold up those beside it.
+    async fn propose_readable(&self, commands: &[Command]) -> Result<Applied, ProposalError> {
+        let is_readable =
+            |command| Commands::encode(std::slice::from_ref(command)).is_ok_and(|one| one.check().is_ok());
+        let verdicts: Vec<bool> = commands.iter().map(is_readable).collect();
+        let kept: Vec<Command> =
+            commands.iter().zip(&verdicts).filter(|(_, is_kept)| **is_kept).map(|(one, _)| one.clone()).collect();
+        tracing::error!(commands = commands.len() - kept.len(), "rejected commands that nodes could not read again");
+        let applied = Consensus::propose_many(self, &kept).await.map_err(proposal_error)?;
+        let index = applied.last().map_or_else(|| Consensus::view(self).index, |last| last.index);
+        let mut outcomes = applied.into_iter().map(|one| one.outcome);
+        let answer =
+            |is_kept: bool| is_kept.then(|| outcomes.next()).flatten().unwrap_or(Err(Rejection::NestedCommand));
+        Ok(Applied { index, answers: verdicts.into_iter().map(answer).collect() })
+    }
+}
+
+fn proposal_error(error: ProposeError) -> ProposalError {
+    let reason = error.to_string();
+    if error == ProposeError::Unknown { ProposalError::Unknown { reason } } else { ProposalError::NotDone { reason } }
 }
 
 /// Whether what is proposed now goes into this node's own log. One that has just been elected was answered by a majority, although it

@@ -48,6 +48,9 @@ pub enum ProposeError {
         /// Its commands.
         commands: usize,
     },
+    /// Decoding would refuse one of the commands. Repeating the proposal does not help.
+    #[error("the change contains a name, path or value that nodes could not read again; nothing was changed")]
+    Unreadable,
     /// The command cannot be encoded.
     #[error("the command cannot be encoded: {reason}")]
     Encoding {

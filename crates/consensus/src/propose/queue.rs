@@ -72,6 +72,7 @@ impl Proposer {
         if !commands.fits() {
             return Err(ProposeError::TooLarge { bytes: commands.bytes.len(), commands: commands.count });
         }
+        commands.check().map_err(|_| ProposeError::Unreadable)?;
         let deadline = Instant::now() + self.timeout;
         let bytes = commands.bytes.len().max(1) as u32;
         let room = timeout_at(deadline, Arc::clone(&self.room).acquire_many_owned(bytes)).await;

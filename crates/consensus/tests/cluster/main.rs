@@ -5,7 +5,7 @@
 //! | `harness`, `forged` | clusters, and messages made by hand |
 //! | `durability`, `real_disk`, `group_commit`, `snapshots`, `long_queue` | the log |
 //! | `failover`, `membership`, `restored`, `replace` | nodes that die, join, or come back with other data |
-//! | `hostile` | bad messages |
+//! | `hostile`, `unreadable` | bad messages and commands |
 
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
 
@@ -21,3 +21,4 @@ mod real_disk;
 mod replace;
 mod restored;
 mod snapshots;
+mod unreadable;
