@@ -6,7 +6,7 @@
 //! While the log grows fast, the processors have other things to do, and what fills a queue now may be worked off soon: the
 //! snapshot waits for a while then, or until the log is several times as long.
 //!
-//! Some are ordered besides: of a state that was replaced, and in place of one that found no room.
+//! Some are ordered besides: of a state that was replaced, and in place of one that failed.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -41,7 +41,12 @@ pub(crate) async fn snapshot_when_due(raft: Raft, published: Arc<Published>, con
         let (entries, bytes) = published.log_since_snapshot();
         let since = Since { entries, bytes, time: last.elapsed() };
         let is_ordered = published.snapshot_ordered().is_some_and(|from| from <= Instant::now());
-        if !published.is_writing_snapshot() && (is_ordered || is_due(since, published.snapshot_bytes(), &config)) {
+        let is_wanted = match published.failed_snapshot() {
+            // A restarted node first applies the log up to the state that failed. A long log does not shorten the pause.
+            Some(failure) => is_ordered && published.view().index >= failure.index,
+            None => is_ordered || is_due(since, published.snapshot_bytes(), &config),
+        };
+        if is_wanted && !published.is_writing_snapshot() {
             last = Instant::now();
             if raft.trigger().snapshot().await.is_err() {
                 return;

@@ -133,6 +133,11 @@ impl Consensus {
         status::status(&inner.raft, !inner.right.is_full(), inner.log.syncs(), inner.log.failure())
     }
 
+    /// Why this node gets no new snapshot, if so. It keeps the former snapshot and the log, and tries again.
+    pub fn snapshot_failure(&self) -> Option<String> {
+        self.inner.published.snapshot_failure()
+    }
+
     /// Tells of each change of [`Consensus::status`] from now on.
     pub fn watch_status(&self) -> StatusWatch {
         StatusWatch::new(&self.inner.raft)

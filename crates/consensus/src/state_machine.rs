@@ -3,7 +3,6 @@
 use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::time::Duration;
 
 use flotilla_log::View;
 use flotilla_model::State;
@@ -19,16 +18,13 @@ use crate::log::LogReader;
 use crate::machine::{Checkpoint, Machine};
 use crate::payloads::PayloadStore;
 use crate::replace::{self, ReplaceError};
-use crate::snapshot::{SnapshotFile, SnapshotStore};
+use crate::snapshot::{Failure, SnapshotFile, SnapshotStore};
 use crate::types::{Entry, EntryPayload, LogId, SnapshotMeta, StoredMembership, TypeConfig};
 
 type RaftSnapshot = openraft::type_config::alias::SnapshotOf<TypeConfig, SnapshotFile>;
 
 /// A view is published at least after so many entries, when many are applied at once.
 const ENTRIES_PER_VIEW: usize = 64;
-
-/// A snapshot that found no room is tried again after this: each try takes room from the log for a while.
-const FULL_PAUSE: Duration = Duration::from_secs(60);
 
 /// The view and counters that the state machine publishes to the rest of the crate.
 pub(crate) struct Published {
@@ -43,6 +39,9 @@ pub(crate) struct Published {
     is_writing_snapshot: AtomicBool,
     /// From when on a snapshot is due, however little log there is since the last one.
     snapshot_ordered: Mutex<Option<Instant>>,
+    snapshots: SnapshotStore,
+    /// Why the primary's last snapshot was refused, and the index applied at that time.
+    refused_snapshot: Mutex<Option<(u64, String)>>,
     /// Told after each step of applying: waiters in this crate, in their order, which a watch would not keep.
     moved: Notify,
     /// The same for the one that decides about snapshots.
@@ -50,7 +49,7 @@ pub(crate) struct Published {
 }
 
 impl Published {
-    fn new(machine: &Machine) -> Self {
+    fn new(machine: &Machine, snapshots: SnapshotStore) -> Self {
         Self {
             view: watch::Sender::new(Arc::new(machine.view())),
             checkpoints: Mutex::new(machine.checkpoints()),
@@ -59,7 +58,9 @@ impl Published {
             log_bytes: AtomicU64::new(0),
             snapshot_bytes: AtomicU64::new(0),
             is_writing_snapshot: AtomicBool::new(false),
-            snapshot_ordered: Mutex::default(),
+            snapshot_ordered: Mutex::new(snapshots.failure().map(|_| Instant::now())),
+            snapshots,
+            refused_snapshot: Mutex::default(),
             moved: Notify::new(),
             applied: Notify::new(),
         }
@@ -112,9 +113,42 @@ impl Published {
         *self.snapshot_ordered.lock()
     }
 
+    /// An earlier order stays in force.
     fn order_snapshot(&self, from: Instant) {
-        *self.snapshot_ordered.lock() = Some(from);
+        let mut ordered = self.snapshot_ordered.lock();
+        *ordered = Some(ordered.map_or(from, |earlier| earlier.min(from)));
         self.applied.notify_one();
+    }
+
+    /// Renews the order after a snapshot that is older than the one that failed before a restart.
+    fn keep_trying(&self) {
+        if self.failed_snapshot().is_some() && self.snapshot_ordered().is_none() {
+            self.order_snapshot(Instant::now());
+        }
+    }
+
+    /// The failure of this node's last snapshot, until one succeeds.
+    pub(crate) fn failed_snapshot(&self) -> Option<Failure> {
+        self.snapshots.failure()
+    }
+
+    /// Why this node gets no new snapshot, by its own work or from the primary.
+    pub(crate) fn snapshot_failure(&self) -> Option<String> {
+        let applied = self.view().index;
+        // A node that needs the primary's snapshot applies nothing until it has one.
+        let refused = self.refused_snapshot.lock().clone().filter(|(index, _)| *index == applied);
+        refused.map(|(_, reason)| reason).or_else(|| Some(self.failed_snapshot()?.reason))
+    }
+
+    pub(crate) fn refuse_snapshot(&self, reason: &str) {
+        let refused = (self.view().index, format!("the snapshot from the primary cannot be stored: {reason}"));
+        let former = self.refused_snapshot.lock().replace(refused.clone());
+        if former != Some(refused) {
+            tracing::error!(
+                reason,
+                "the primary's snapshot cannot be stored; the former snapshot and the log are kept"
+            );
+        }
     }
 
     fn note_snapshot(&self, snapshot: &SnapshotFile) {
@@ -153,7 +187,7 @@ pub(crate) struct StateMachine {
 
 impl StateMachine {
     pub(crate) fn new(machine: Machine, log: LogReader, snapshots: SnapshotStore, payloads: PayloadStore) -> Self {
-        let published = Arc::new(Published::new(&machine));
+        let published = Arc::new(Published::new(&machine, snapshots.clone()));
         if let Some((_, snapshot)) = snapshots.current() {
             published.note_snapshot(&snapshot);
         }
@@ -222,6 +256,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         let state = run_blocking(self.snapshots.disk().as_ref(), install).await?;
         self.machine = Machine::from_snapshot(meta, state);
         self.published.count_from_zero();
+        self.published.keep_trying();
         if let Some((_, snapshot)) = self.snapshots.current() {
             self.published.note_snapshot(&snapshot);
         }
@@ -248,27 +283,38 @@ impl RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder {
         let (machine, snapshots) = (self.machine.clone(), self.snapshots.clone());
         let published = Arc::clone(&self.published);
         let build = move || {
-            let meta = machine.meta();
-            match snapshots.build(&meta, machine.state()) {
-                Ok(snapshot) => {
-                    published.note_snapshot(&snapshot);
-                    Ok(Snapshot { meta, snapshot })
-                }
-                Err(error) if error.is_full() => {
-                    tracing::warn!(%error, "no room for a snapshot; the log grows until there is");
-                    published.order_snapshot(Instant::now() + FULL_PAUSE);
-                    snapshots.give_up().map_err(io::Error::other)?;
-                    // Raft takes any other error for the end, and does nothing with a snapshot that is not newer than its own.
-                    let current =
-                        snapshots.current().unwrap_or_else(|| (SnapshotMeta::default(), SnapshotFile::none()));
-                    Ok(Snapshot { meta: current.0, snapshot: current.1 })
-                }
-                Err(error) => Err(io::Error::other(error)),
-            }
+            let built = snapshots.build(&machine.meta(), machine.state());
+            Ok(built.inspect(|snapshot| published.note_snapshot(snapshot)))
         };
         self.published.is_writing_snapshot.store(true, Ordering::Relaxed);
-        let built = run_giving_way(self.snapshots.disk().as_ref(), "snapshot", build).await;
+        let built = match run_giving_way(self.snapshots.disk().as_ref(), "snapshot", build).await {
+            Ok(Ok(snapshot)) => Ok(Snapshot { meta: self.machine.meta(), snapshot }),
+            Ok(Err(error)) => self.keep_former(error.reason(), error.is_full()).await,
+            Err(error) => self.keep_former(format!("cannot write a snapshot: {error}"), false).await,
+        };
+        self.published.keep_trying();
         self.published.is_writing_snapshot.store(false, Ordering::Relaxed);
         built
+    }
+}
+
+impl SnapshotBuilder {
+    /// Orders another attempt and returns the former snapshot. Raft stops at any error, but ignores a snapshot that is not newer than
+    /// its own, and so keeps the log.
+    async fn keep_former(&self, reason: String, is_disk_full: bool) -> Result<RaftSnapshot, io::Error> {
+        let (snapshots, index) = (self.snapshots.clone(), self.machine.applied().map_or(0, |id| id.index));
+        let give_up = move || Ok(snapshots.give_up(index, reason));
+        let failure = run_blocking(self.snapshots.disk().as_ref(), give_up).await?;
+        let pause = failure.pause(is_disk_full);
+        tracing::error!(
+            reason = failure.reason,
+            index,
+            retry_seconds = pause.as_secs(),
+            "a snapshot failed; the former snapshot and the log are kept"
+        );
+        self.published.order_snapshot(Instant::now() + pause);
+        let (meta, snapshot) =
+            self.snapshots.current().unwrap_or_else(|| (SnapshotMeta::default(), SnapshotFile::none()));
+        Ok(Snapshot { meta, snapshot })
     }
 }

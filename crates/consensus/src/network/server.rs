@@ -92,13 +92,15 @@ impl RaftServer {
             let checked = match received {
                 Received::Wanted(offset) => Checked::Wanted(offset),
                 Received::Complete(file) => {
-                    let (meta, _) = file.read(&payloads).map_err(std::io::Error::other)?;
+                    let (meta, _) = file.read(&payloads).map_err(|error| std::io::Error::other(error.reason()))?;
                     Checked::Complete(meta, file)
                 }
             };
             Ok((checked, incoming))
         };
-        let (checked, incoming) = run_blocking(self.disk.as_ref(), work).await?;
+        let taken = run_blocking(self.disk.as_ref(), work).await;
+        let (checked, incoming) =
+            taken.inspect_err(|error| self.history.published.refuse_snapshot(&error.to_string()))?;
         match checked {
             Checked::Wanted(offset) => Ok(SnapshotPieceAnswer::Wanted(offset)),
             Checked::Complete(meta, snapshot) => {

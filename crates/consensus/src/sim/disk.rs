@@ -22,6 +22,8 @@ pub struct DiskFaults {
     pub capacity_bytes: Option<u64>,
     /// Every sync fails.
     pub fail_syncs: bool,
+    /// Writes to the file of this name succeed, but store a wrong last byte.
+    pub garbled_file: Option<&'static str>,
     /// A batch takes up to this long.
     pub latency_max: Duration,
 }
@@ -257,9 +259,14 @@ impl DiskFile for SimFile {
         self.with(|store, number| {
             let length = contents(store, number)?.length();
             store.check_room((offset + bytes.len() as u64).saturating_sub(length))?;
+            let mut bytes = bytes.to_vec();
+            let is_garbled = store.faults.garbled_file.is_some_and(|name| store.names.get(name) == Some(&number));
+            if is_garbled && let Some(last) = bytes.last_mut() {
+                *last ^= 1;
+            }
             let contents = contents(store, number)?;
-            overwrite(&mut contents.current, offset, bytes);
-            contents.unsynced.push((offset, bytes.to_vec()));
+            overwrite(&mut contents.current, offset, &bytes);
+            contents.unsynced.push((offset, bytes));
             Ok(())
         })
     }

@@ -3,12 +3,13 @@
 //! Layout, little endian: magic, version u16, length of the meta data u32, meta data (postcard), state, crc32 u32.
 
 use std::cell::Cell;
-use std::io::{self, BufReader, Read, Write};
+use std::io::{self, Read, Write};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use flotilla_model::State;
 
+use super::reader::ChecksummedReader;
 use crate::disk::{DiskFile, FileIdentity};
 use crate::payloads::{Counted, Moves, PayloadStore};
 use crate::types::SnapshotMeta;
@@ -65,18 +66,33 @@ pub enum SnapshotError {
         /// The cause.
         source: flotilla_model::SnapshotError,
     },
+    /// A new snapshot does not hold the state that was written to it.
+    #[error("the new snapshot cannot be read back: {reason}")]
+    NotReadBack {
+        /// The difference or damage found.
+        reason: String,
+    },
 }
 
 impl SnapshotError {
     /// Whether the file does not hold what was written to it, or is of a version that is not known.
     pub(crate) fn is_damage(&self) -> bool {
         match self {
-            Self::Io { .. } => false,
+            Self::Io { .. } | Self::NotReadBack { .. } => false,
             Self::State { source: flotilla_model::SnapshotError::Io(source), .. } => {
                 source.kind() == io::ErrorKind::UnexpectedEof
             }
             Self::Corrupt { .. } | Self::UnknownVersion { .. } | Self::State { .. } => true,
         }
+    }
+
+    /// The error with all its causes, without the remedy for a node that cannot start.
+    pub(crate) fn reason(&self) -> String {
+        if let Self::Corrupt { reason, .. } = self {
+            return (*reason).to_owned();
+        }
+        let causes = std::iter::successors(Some(self as &dyn std::error::Error), |error| error.source());
+        causes.map(ToString::to_string).collect::<Vec<_>>().join(": ")
     }
 
     /// Whether there was no room for it.
@@ -139,24 +155,33 @@ impl SnapshotFile {
 
     /// Reads and checks the whole snapshot. The data of events is read from it when it is needed.
     pub(crate) fn read(&self, payloads: &PayloadStore) -> Result<(SnapshotMeta, State), SnapshotError> {
+        let data_file = payloads.file(&self.file).map_err(self.io("read"))?;
+        self.read_with(|reader, head_bytes| payloads.read_state_of(&data_file, reader, head_bytes))
+    }
+
+    /// Proves that a starting node would find `meta` and a state with this digest in the file.
+    pub(super) fn read_back(&self, meta: &SnapshotMeta, digest: u64) -> Result<(), SnapshotError> {
+        let reason = match self.read_with(|reader, _| State::check_snapshot(reader)) {
+            Ok((found, _)) if found != *meta => "its log position or membership differs".to_owned(),
+            Ok((_, found)) if found != digest => format!("its digest is {found:016x}, the state's is {digest:016x}"),
+            Ok(_) => return Ok(()),
+            Err(error) => error.reason(),
+        };
+        Err(SnapshotError::NotReadBack { reason })
+    }
+
+    /// `read_state` also gets the offset at which the state begins.
+    fn read_with<T>(
+        &self,
+        read_state: impl FnOnce(&mut dyn Read, u64) -> Result<T, flotilla_model::SnapshotError>,
+    ) -> Result<(SnapshotMeta, T), SnapshotError> {
         let length = self.file.length().map_err(self.io("read"))?;
         let content_bytes = length.checked_sub(CHECKSUM_BYTES).ok_or_else(|| self.corrupt("too short"))?;
-        let source = ChecksummedReader {
-            file: self.file.as_ref(),
-            offset: 0,
-            end: content_bytes,
-            hasher: crc32fast::Hasher::new(),
-        };
-        let mut reader = BufReader::with_capacity(BUFFER_BYTES, source);
+        let mut reader = ChecksummedReader::new(self.file.as_ref(), content_bytes);
         let (meta, head_bytes) = self.read_head(&mut reader)?;
-        let data_file = payloads.file(&self.file).map_err(self.io("read"))?;
-        let state = payloads.read_state_of(&data_file, &mut reader, head_bytes);
+        let state = read_state(&mut reader, head_bytes);
         let state = state.map_err(|source| SnapshotError::State { file: self.name.clone(), source })?;
-        io::copy(&mut reader, &mut io::sink()).map_err(self.io("read"))?;
-        let actual = reader.into_inner().hasher.finalize();
-        let mut expected = [0; 4];
-        self.file.read_at(content_bytes, &mut expected).map_err(self.io("read"))?;
-        if actual != u32::from_le_bytes(expected) {
+        if !reader.finish().map_err(self.io("read"))? {
             return Err(self.corrupt("bad checksum"));
         }
         Ok((meta, state))
@@ -270,22 +295,5 @@ impl DiskFile for Nothing {
 
     fn identity(&self) -> io::Result<FileIdentity> {
         Err(io::ErrorKind::NotFound.into())
-    }
-}
-
-struct ChecksummedReader<'a> {
-    file: &'a dyn DiskFile,
-    offset: u64,
-    end: u64,
-    hasher: crc32fast::Hasher,
-}
-
-impl Read for ChecksummedReader<'_> {
-    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        let wanted = (self.end - self.offset).min(buffer.len() as u64) as usize;
-        let count = self.file.read_at(self.offset, &mut buffer[..wanted])?;
-        self.hasher.update(&buffer[..count]);
-        self.offset += count as u64;
-        Ok(count)
     }
 }

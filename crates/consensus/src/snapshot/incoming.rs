@@ -33,7 +33,7 @@ pub(crate) struct Incoming {
 pub(crate) enum Received {
     /// The sender goes on at this offset.
     Wanted(u64),
-    /// All is there.
+    /// All pieces are on the disk.
     Complete(SnapshotFile),
 }
 
@@ -63,8 +63,10 @@ impl Incoming {
         if transfer.received < length {
             return Ok(Received::Wanted(transfer.received));
         }
-        let file = Arc::clone(&transfer.file);
+        let synced = transfer.file.sync();
         self.transfer = None;
+        synced?;
+        let file = disk.open_direct(INCOMING_NAME)?;
         Ok(Received::Complete(SnapshotFile { name: INCOMING_NAME.to_owned(), file }))
     }
 }

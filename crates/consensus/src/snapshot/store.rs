@@ -7,7 +7,7 @@ use std::time::Duration;
 use flotilla_model::State;
 use parking_lot::Mutex;
 
-use super::{SnapshotError, SnapshotFile};
+use super::{Failure, SnapshotError, SnapshotFile};
 use crate::disk::{Disk, DiskFile, Pace, read_exact_at};
 use crate::payloads::PayloadStore;
 use crate::types::{SnapshotMeta, term_of};
@@ -30,6 +30,7 @@ pub(crate) struct SnapshotStore {
     disk: Arc<dyn Disk>,
     payloads: PayloadStore,
     current: Arc<Mutex<Option<(SnapshotMeta, SnapshotFile)>>>,
+    failure: Arc<Mutex<Option<Failure>>>,
 }
 
 impl SnapshotStore {
@@ -46,7 +47,8 @@ impl SnapshotStore {
         for name in names.iter().filter(|name| [BUILDING_NAME, INCOMING_NAME].contains(&name.as_str())) {
             disk.remove(name).map_err(io("remove", name))?;
         }
-        let store = Self { disk, payloads: payloads.clone(), current: Arc::new(Mutex::new(None)) };
+        let failure = Arc::new(Mutex::new(Failure::recorded(disk.as_ref())));
+        let store = Self { disk, payloads: payloads.clone(), current: Arc::default(), failure };
         let mut snapshots: Vec<_> = names.into_iter().filter(|name| name.starts_with(PREFIX)).collect();
         snapshots.sort_unstable();
         let Some(newest) = snapshots.pop() else {
@@ -71,7 +73,13 @@ impl SnapshotStore {
         self.current.lock().clone()
     }
 
-    /// Writes a snapshot and makes it the current one, unless there is a newer one. The data of events is read from it from then on.
+    /// The failure of the last attempt, until a snapshot succeeds. Does not block.
+    pub(crate) fn failure(&self) -> Option<Failure> {
+        self.failure.lock().clone()
+    }
+
+    /// Writes a snapshot, reads it back, and makes it the current one, unless there is a newer one. The data of events is read from it
+    /// from then on.
     pub(crate) fn build(&self, meta: &SnapshotMeta, state: &State) -> Result<SnapshotFile, SnapshotError> {
         let io = |source| SnapshotError::Io { action: "make", file: BUILDING_NAME.to_owned(), source };
         self.disk.create(BUILDING_NAME).map_err(io)?;
@@ -79,20 +87,29 @@ impl SnapshotStore {
         let building = SnapshotFile { name: BUILDING_NAME.to_owned(), file };
         let rest = if self.disk.pace() == Pace::Threads { REST_MAX } else { Duration::ZERO };
         let moves = building.write(meta, state, rest)?;
+        building.read_back(meta, state.digest())?;
         let data_file = self.payloads.file(&building.file).map_err(io)?;
         let published = self.publish(meta, building)?;
         moves.carry_out(&data_file);
         Ok(published)
     }
 
-    /// Removes what there is of a snapshot that found no room.
-    pub(crate) fn give_up(&self) -> Result<(), SnapshotError> {
+    /// Removes the remains of a snapshot that failed, and records the failure.
+    pub(crate) fn give_up(&self, index: u64, reason: String) -> Failure {
         match self.disk.remove(BUILDING_NAME) {
-            Err(source) if source.kind() != io::ErrorKind::NotFound => {
-                Err(SnapshotError::Io { action: "remove", file: BUILDING_NAME.to_owned(), source })
+            Err(error) if error.kind() != io::ErrorKind::NotFound => {
+                tracing::warn!(%error, "cannot remove {BUILDING_NAME}");
             }
-            _ => Ok(()),
+            _ => {}
         }
+        let (index, repeats) =
+            self.failure().map_or((index, 0), |former| (index.max(former.index), former.repeats.saturating_add(1)));
+        let failure = Failure { index, reason, repeats };
+        *self.failure.lock() = Some(failure.clone());
+        if let Err(error) = failure.record(self.disk.as_ref()) {
+            tracing::warn!(%error, "cannot record that a snapshot failed");
+        }
+        failure
     }
 
     /// Reads a snapshot that came from elsewhere and makes it the current one.
@@ -140,6 +157,12 @@ impl SnapshotStore {
             && former.name != name
         {
             self.disk.remove(&former.name).map_err(io)?;
+        }
+        let index = meta.last_log_id.map_or(0, |id| id.index);
+        let ended = self.failure.lock().take_if(|failure| failure.index <= index);
+        if ended.is_some() {
+            tracing::info!(index, "snapshots succeed again");
+            Failure::forget(self.disk.as_ref());
         }
         Ok(published)
     }

@@ -8,7 +8,7 @@ use flotilla_model::{Command, State};
 use super::{Incoming, Received, SnapshotError, SnapshotStore};
 use crate::disk::{Disk, read_all};
 use crate::payloads::PayloadStore;
-use crate::sim::SimDisk;
+use crate::sim::{DiskFaults, SimDisk};
 use crate::types::{SnapshotMeta, StoredMembership, log_id};
 
 fn state(ticks: u64) -> State {
@@ -104,4 +104,41 @@ fn lengths_that_no_snapshot_has_are_refused() {
     let mut incoming = Incoming::default();
     assert!(incoming.take(&disk, 1, u64::MAX, 0, &Bytes::new()).is_err());
     assert!(matches!(incoming.take(&disk, 1, 5, 0, &Bytes::from_static(b"longer than five")), Ok(Received::Wanted(0))));
+}
+
+#[test]
+fn reading_back_finds_any_damage_and_another_state() {
+    let disk = Arc::new(SimDisk::new());
+    let (file, digest) = (open(&disk).unwrap().0.build(&meta(5), &state(5)).unwrap(), state(5).digest());
+    file.read_back(&meta(5), digest).unwrap();
+    assert!(file.read_back(&meta(5), state(6).digest()).unwrap_err().to_string().contains("digest"));
+    assert!(file.read_back(&meta(6), digest).unwrap_err().to_string().contains("log position"));
+    for position in 0..file.file.length().unwrap() as usize {
+        disk.damage(&file.name, |bytes| bytes[position] ^= 1).unwrap();
+        let error = file.read_back(&meta(5), digest).unwrap_err();
+        assert!(matches!(error, SnapshotError::NotReadBack { .. }), "{position}: {error}");
+        disk.damage(&file.name, |bytes| bytes[position] ^= 1).unwrap();
+    }
+}
+
+#[test]
+fn a_bad_snapshot_does_not_replace_one_of_the_same_name() {
+    let disk = Arc::new(SimDisk::new());
+    let (store, _) = open(&disk).unwrap();
+    store.build(&meta(5), &state(5)).unwrap();
+    disk.set_faults(DiskFaults { garbled_file: Some("snapshot.building"), ..DiskFaults::default() });
+    store.build(&meta(5), &state(9)).unwrap_err();
+    assert_eq!(open(&disk).unwrap().1.unwrap().1.digest(), state(5).digest());
+}
+
+#[test]
+fn a_failure_outlives_a_crash_and_older_snapshots() {
+    let disk = Arc::new(SimDisk::new());
+    let failure = open(&disk).unwrap().0.give_up(9, "no luck".to_owned());
+    disk.crash();
+    let (store, _) = open(&disk).unwrap();
+    store.build(&meta(8), &state(8)).unwrap();
+    assert_eq!(store.failure(), Some(failure));
+    store.build(&meta(9), &state(9)).unwrap();
+    assert_eq!((store.failure(), open(&disk).unwrap().0.failure()), (None, None));
 }

@@ -5,10 +5,10 @@ use std::time::Duration;
 use flotilla_consensus::disk::Disk;
 use flotilla_consensus::sim::{DiskCopy, DiskFaults, SimDisk};
 use flotilla_consensus::{CHECKPOINT_INTERVAL, Lane, random_below, seed_randomness};
-use flotilla_model::NodeId;
+use flotilla_model::{NodeId, State};
 
 use crate::forged::snapshot_piece;
-use crate::harness::{Cluster, NODES, set, snapshot_of, value, wait_until};
+use crate::harness::{Cluster, NODES, set, snapshot_of, time, value, wait_until};
 
 fn small_log(config: &mut flotilla_consensus::Config) {
     // The audit log makes this state larger than the log of it, so ten times as many entries are waited for.
@@ -126,9 +126,84 @@ async fn a_node_without_room_for_a_snapshot_goes_on_and_makes_it_when_there_is()
     cluster.wait_converged().await;
     assert_eq!(cluster.node(3).status().snapshot_index, None);
     assert!(!disk.list().unwrap().contains(&"snapshot.building".to_owned()), "its remains take room from the log");
+    assert!(cluster.node(3).snapshot_failure().is_some());
 
     disk.set_faults(DiskFaults::default());
     wait_until("the snapshot is made", || cluster.node(3).status().snapshot_index.is_some()).await;
+    assert_eq!(cluster.node(3).snapshot_failure(), None);
+}
+
+fn garble(cluster: &Cluster, file: Option<&'static str>) {
+    cluster.disks[&NodeId(3)].set_faults(DiskFaults { garbled_file: file, ..DiskFaults::default() });
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_snapshot_that_cannot_be_read_back_leaves_the_former_one_and_the_log() {
+    let mut cluster = Cluster::formed(small_log).await;
+    write(&cluster, 0..50).await;
+    cluster.wait_converged().await;
+    snapshot_of(&cluster, NodeId(3)).await;
+    let former = cluster.node(3).status().snapshot_index;
+    garble(&cluster, Some("snapshot.building"));
+    write(&cluster, 50..500).await;
+    for _ in 0..2 {
+        cluster.wait_converged().await;
+        let (status, reason) = (cluster.node(3).status(), cluster.node(3).snapshot_failure().unwrap());
+        assert!(reason.contains("cannot be read back"), "{reason}");
+        assert!(status.snapshot_index == former && status.purged_index < former, "{status:?}");
+        assert_eq!(value(cluster.node(3), "p49").as_deref(), Some("499"));
+        cluster.crash(NodeId(3)).await;
+        cluster.start(NodeId(3)).await;
+        assert!(cluster.node(3).snapshot_failure().is_some(), "a restart does not end the alert");
+    }
+    cluster.wait_converged().await;
+
+    garble(&cluster, None);
+    wait_until("the log is purged", || cluster.node(3).status().purged_index > former).await;
+    assert_eq!(cluster.node(3).snapshot_failure(), None);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_failed_snapshot_is_tried_again_less_and_less_often() {
+    let cluster = Cluster::formed(|_| ()).await;
+    garble(&cluster, Some("snapshot.building"));
+    cluster.node(3).trigger_snapshot().await.unwrap();
+    wait_until("the snapshot fails", || cluster.node(3).snapshot_failure().is_some()).await;
+    let mut pauses = Vec::new();
+    for _ in 0..3 {
+        let syncs = cluster.disks[&NodeId(3)].file_syncs();
+        // An attempt syncs the snapshot, and then the record of its failure.
+        let attempt = wait_until("the next attempt", || cluster.disks[&NodeId(3)].file_syncs() >= syncs + 2);
+        pauses.push(time(attempt).await.1.as_secs_f64().round() as u64);
+    }
+    assert_eq!(pauses, [10, 20, 40]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_replaced_state_reaches_the_disk_after_its_first_snapshot_failed() {
+    let cluster = Cluster::formed(|_| ()).await;
+    garble(&cluster, Some("snapshot.building"));
+    let view = cluster.node(1).view();
+    let at = cluster.node(3).replace_state(view.index, State::clone(&view.state)).await.unwrap();
+    wait_until("the snapshot fails", || cluster.node(3).snapshot_failure().is_some()).await;
+    garble(&cluster, None);
+    wait_until("a snapshot is made", || cluster.node(3).status().snapshot_index >= Some(at)).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_received_snapshot_that_cannot_be_read_back_is_refused_and_reported() {
+    let mut cluster = Cluster::formed(small_log).await;
+    cluster.crash(NodeId(3)).await;
+    write(&cluster, 0..500).await;
+    wait_until("the log is purged", || cluster.node(1).status().purged_index > Some(300)).await;
+    garble(&cluster, Some("snapshot.incoming"));
+    cluster.start(NodeId(3)).await;
+    wait_until("it is refused", || cluster.node(3).snapshot_failure().is_some()).await;
+    let status = cluster.node(3).status();
+    assert_eq!((status.snapshot_index, status.fatal_error), (None, None));
+    garble(&cluster, None);
+    cluster.wait_converged().await;
+    assert_eq!(cluster.node(3).snapshot_failure(), None);
 }
 
 #[tokio::test(start_paused = true)]
