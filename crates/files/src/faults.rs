@@ -8,6 +8,8 @@ pub enum DiskOperation {
     Write,
     Sync,
     Rename,
+    /// Punches a hole into a file.
+    Punch,
 }
 
 pub trait DiskGate: Send + Sync + 'static {

@@ -8,7 +8,7 @@
 //! - [`Files`] is the facade for gateways and actors: an upload is done when enough nodes have synced the same bytes.
 //! - [`Replicator`] is the port to other nodes; [`FileService`] is its other end.
 //!
-//! This crate knows no protocol, no actor and no state beyond ids.
+//! This crate knows no protocol and no actor.
 //!
 //! | file | subject |
 //! |---|---|
@@ -17,6 +17,7 @@
 //! | `download` | reads from whichever node has a copy |
 //! | `replicator` | blobs to and from other nodes |
 //! | `repair`, `scrub`, `rate`, `probe` | care in the background |
+//! | `missing` | files of the state whose contents are missing |
 //! | `store` | the local disk |
 //! | `buffer`, `stream`, `faults` | memory, streams, and failures for tests |
 
@@ -30,6 +31,7 @@ mod error;
 mod fan_out;
 mod faults;
 mod files;
+mod missing;
 mod probe;
 mod rate;
 mod repair;
@@ -47,6 +49,7 @@ pub use error::{OpenError, ReadError, RepairError, ReplicaError, StoreError, Str
 pub use faults::{DiskGate, DiskOperation, OpenGate};
 pub use files::Files;
 pub use flotilla_model::{BlobId, NodeId, Sha256};
+pub use missing::{MissingFiles, is_nowhere};
 pub use probe::DiskProbe;
 pub use rate::{Pace, RateLimiter};
 pub use repair::Repaired;

@@ -49,7 +49,7 @@ pub(crate) struct Append {
     pub(crate) parts: Vec<Bytes>,
     pub(crate) entering: Entering,
     pub(crate) reply: oneshot::Sender<Result<(), StoreError>>,
-    /// Reserved disk space. `None` for a blob moved by compaction, which reserves space for the whole segment.
+    /// Reserved disk space. `None` for a blob moved by compaction, which reserves space itself.
     room: Option<Room>,
 }
 
@@ -58,20 +58,28 @@ pub(crate) struct Appenders {
     threads: Mutex<Vec<thread::JoinHandle<()>>>,
     next_generation: AtomicU32,
     space: Arc<FreeSpace>,
+    open_segments: Vec<OpenSegment>,
 }
+
+/// The segment that one thread appends to. The thread holds the lock during a batch; between two, compaction may seal the segment.
+type OpenSegment = Arc<Mutex<Option<ActiveSegment>>>;
 
 impl Appenders {
     /// `next_generation` must be above all that are on the disk.
     pub(crate) fn start(shared: &Arc<Shared>, next_generation: u32) -> io::Result<Self> {
         let (queue, waiting) = mpsc::channel(shared.config.appender_queue.max(1));
         let waiting = Arc::new(Mutex::new(waiting));
-        let threads = (0..shared.config.appenders.max(1))
-            .map(|number| {
+        let open_segments: Vec<OpenSegment> = (0..shared.config.appenders.max(1)).map(|_| Arc::default()).collect();
+        let threads = open_segments
+            .iter()
+            .cloned()
+            .enumerate()
+            .map(|(number, segment)| {
                 let (shared, waiting) = (Arc::clone(shared), Arc::clone(&waiting));
                 let (loops, name) = (shared.config.loops.clone(), format!("blob-append-{number}"));
                 thread::Builder::new().name(name.clone()).spawn(move || {
                     let mut appender = Appender::new(shared);
-                    loops.keep_blocking(&name, || appender.run(&waiting));
+                    loops.keep_blocking(&name, || appender.run(&waiting, &segment));
                 })
             })
             .collect::<io::Result<_>>()?;
@@ -80,6 +88,7 @@ impl Appenders {
             threads: Mutex::new(threads),
             next_generation: next_generation.into(),
             space: Arc::clone(&shared.space),
+            open_segments,
         })
     }
 
@@ -104,6 +113,14 @@ impl Appenders {
         answer.await.map_err(|_| StoreError::Closed)?
     }
 
+    /// Seals those of these segments that are open, so that their space can be freed. Blocks.
+    pub(crate) fn seal(&self, shared: &Shared, numbers: &[u32]) {
+        for open in &self.open_segments {
+            let taken = open.lock().take_if(|segment| numbers.contains(&segment.number()));
+            seal(taken, shared);
+        }
+    }
+
     /// Finishes what waits, seals the segments and ends the threads. Blocks.
     pub(crate) fn close(&self) {
         drop(self.queue.lock().take());
@@ -118,29 +135,29 @@ impl Appenders {
 struct Appender {
     shared: Arc<Shared>,
     buffer: BatchBuffer,
-    segment: Option<ActiveSegment>,
 }
 
 impl Appender {
     fn new(shared: Arc<Shared>) -> Self {
         let record_bytes = record_span(SMALL_LIMIT_BYTES_MAX) as usize;
-        Self { shared, buffer: BatchBuffer::new(BATCH_BYTES + record_bytes), segment: None }
+        Self { shared, buffer: BatchBuffer::new(BATCH_BYTES + record_bytes) }
     }
 
     /// Ends when every sender is gone.
-    fn run(&mut self, waiting: &Mutex<mpsc::Receiver<Append>>) {
+    fn run(&mut self, waiting: &Mutex<mpsc::Receiver<Append>>, open: &OpenSegment) {
         // A run that panicked has left its segment behind, and what that holds is not known.
-        self.seal();
+        seal(open.lock().take(), &self.shared);
         while let Some(batch) = next_batch(waiting) {
-            let stored = self.store(&batch);
+            let mut segment = open.lock();
+            let stored = self.store(&mut segment, &batch);
             if let Err(error) = &stored {
                 tracing::warn!(%error, blobs = batch.len(), "could not append small blobs");
                 // After a failed write or sync the segment's contents are unknown: stop appending to it.
-                self.seal();
+                seal(segment.take(), &self.shared);
             }
             for (position, append) in batch.into_iter().enumerate() {
                 let result = match &stored {
-                    Ok(offsets) => self.enter(&append, offsets[position]),
+                    Ok(offsets) => self.enter(segment.as_mut(), &append, offsets[position]),
                     Err(error) => Err(error.clone()),
                 };
                 // Free the reservation before replying: the caller may need the space immediately.
@@ -148,19 +165,17 @@ impl Appender {
                 // A receiver that is gone has given up its upload; the sweep removes the blob.
                 let _ = append.reply.send(result);
             }
-            if self.segment.as_ref().is_some_and(|segment| segment.length() >= self.shared.config.segment_bytes) {
-                self.seal();
-            }
+            seal(segment.take_if(|segment| segment.length() >= self.shared.config.segment_bytes), &self.shared);
         }
-        self.seal();
+        seal(open.lock().take(), &self.shared);
     }
 
     /// Writes and syncs a batch; says where its records begin, in its order.
-    fn store(&mut self, batch: &[Append]) -> Result<Vec<u32>, StoreError> {
-        if self.segment.is_none() {
-            self.segment = Some(ActiveSegment::create(&self.shared).map_err(StoreError::io("create a segment"))?);
-        }
-        let Some(segment) = self.segment.as_mut() else { return Err(StoreError::Closed) };
+    fn store(&mut self, segment: &mut Option<ActiveSegment>, batch: &[Append]) -> Result<Vec<u32>, StoreError> {
+        let segment = match segment {
+            Some(segment) => segment,
+            None => segment.insert(ActiveSegment::create(&self.shared).map_err(StoreError::io("create a segment"))?),
+        };
         self.buffer.clear();
         let mut offsets = Vec::with_capacity(batch.len());
         for append in batch {
@@ -183,8 +198,8 @@ impl Appender {
     }
 
     /// Enters a durable record into the index, and into that of its segment if it counts.
-    fn enter(&mut self, append: &Append, offset: u32) -> Result<(), StoreError> {
-        let Some(segment) = self.segment.as_mut() else { return Err(StoreError::Closed) };
+    fn enter(&self, segment: Option<&mut ActiveSegment>, append: &Append, offset: u32) -> Result<(), StoreError> {
+        let segment = segment.ok_or(StoreError::Closed)?;
         let header = &append.header;
         let place = Place::Segment { number: segment.number(), offset };
         let entry = Entry { length: header.length.into(), created_ms: header.created_ms, place: place.clone() };
@@ -202,11 +217,11 @@ impl Appender {
         }
         Ok(())
     }
+}
 
-    fn seal(&mut self) {
-        if let Some(segment) = self.segment.take() {
-            segment.seal(&self.shared);
-        }
+fn seal(segment: Option<ActiveSegment>, shared: &Shared) {
+    if let Some(segment) = segment {
+        segment.seal(shared);
     }
 }
 

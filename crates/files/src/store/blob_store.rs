@@ -12,6 +12,7 @@ use super::{
     compaction,
     compaction::CompactionReport,
     directory_sync::DirectorySync,
+    index::Place,
     large_reader::Purpose,
     open,
     reader::BlobReader,
@@ -29,6 +30,8 @@ pub(crate) struct StoreParts {
     pub(crate) appenders: Appenders,
     pub(crate) directory_sync: DirectorySync,
     pub(crate) runtime: Handle,
+    /// Held during a compaction: two would replace the same index.
+    pub(crate) compacting: tokio::sync::Mutex<()>,
 }
 
 impl StoreParts {
@@ -65,7 +68,15 @@ impl BlobStore {
         let loops = shared.config.loops.clone();
         let directory_sync = DirectorySync::start(large, gate, counters, loops).map_err(failed("start a thread"))?;
         let appenders = Appenders::start(&shared, next_generation).map_err(failed("start a thread"))?;
-        Ok(Self { parts: Arc::new(StoreParts { shared, appenders, directory_sync, runtime }) })
+        Ok(Self {
+            parts: Arc::new(StoreParts {
+                shared,
+                appenders,
+                directory_sync,
+                runtime,
+                compacting: tokio::sync::Mutex::default(),
+            }),
+        })
     }
 
     /// Begins a new blob. With `announced`, one that does not fit on the disk is refused now instead of in the middle.
@@ -195,6 +206,9 @@ impl BlobStore {
         let Some(entry) = self.parts.shared.index.remove(blob, None) else { return Ok(false) };
         self.parts.shared.damaged.forget(blob);
         Counters::add(&self.parts.shared.counters.blobs_deleted, 1);
+        if matches!(entry.place, Place::Segment { .. }) {
+            return Ok(true);
+        }
         let shared = Arc::clone(&self.parts.shared);
         self.parts
             .blocking(move || {
@@ -215,7 +229,7 @@ impl BlobStore {
         self.delete(blob).await
     }
 
-    /// Rewrites segments of which less than half is wanted, and removes them; at most `limit`.
+    /// Frees the space of deleted small blobs. Rewrites at most `limit` segments for it.
     pub async fn compact(&self, limit: usize) -> Result<CompactionReport, StoreError> {
         compaction::compact(&self.parts, limit).await
     }

@@ -1,18 +1,35 @@
-//! Frees the space of deleted small blobs: what is left of a wasteful segment moves to the end of another, then the file goes.
+//! Frees the space of deleted small blobs, the cheapest way first.
+//!
+//! 1. A segment without live blobs is removed.
+//! 2. Holes free the whole blocks of deleted contents, and nothing is moved: see `holes`.
+//! 3. A segment that still wastes much is rewritten: its live blobs move to the end of an open segment.
 
 use std::{fs::File, sync::Arc};
 
 use bytes::Bytes;
+use flotilla_disk_memory::BLOCK_BYTES;
 use flotilla_model::BlobId;
+use futures::future::join_all;
 
 use super::appender::Entering;
 use super::blob_store::StoreParts;
-use super::index::Place;
+use super::holes;
+use super::index::{Place, SegmentUse};
 use super::open::remove_segment;
-use super::record::RecordHeader;
-use super::segment::{read_index, read_payload};
+use super::record::{RecordHeader, record_span};
+use super::segment::{INDEX_ROW_BYTES, IndexRow, read_payload};
 use super::shared::Shared;
 use crate::{Counters, StoreError};
+
+/// The most live bytes that are moved to free one dead byte. This bounds the writes that deletions cause.
+const MOVED_PER_FREED: u64 = 4;
+/// The same on a disk with less than twice its reserve, where space matters more than writes.
+const MOVED_PER_FREED_WHEN_FULL: u64 = 32;
+/// Blobs move in groups that share syncs. Uploads wait behind one group at most.
+const GROUP_BYTES: u64 = 1 << 20;
+const GROUP_BLOBS: usize = 128;
+/// A segment shrinks each time that this part of the reserve has been moved, so that a full disk needs no room for a whole segment.
+const STEPS_PER_RESERVE: u64 = 12;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct CompactionReport {
@@ -22,54 +39,128 @@ pub struct CompactionReport {
     pub segments_kept: usize,
 }
 
+/// Holes must free at least as much as the new index takes to write.
+fn is_worth_punching(segment: &SegmentUse) -> bool {
+    segment.sealed && segment.punchable_bytes > segment.live_blobs * INDEX_ROW_BYTES as u64
+}
+
+fn is_worth_rewriting(segment: &SegmentUse, moved_per_freed: u64) -> bool {
+    // Such a segment consists of holes or of the padding of small batches.
+    let is_sparse = segment.live_bytes * 3 < segment.written_bytes;
+    segment.sealed && (is_sparse || segment.dead_bytes * moved_per_freed >= segment.live_bytes)
+}
+
+/// A segment that fails does not hold up the others, which may make room for it. The first error is returned at the end.
 pub(crate) async fn compact(parts: &Arc<StoreParts>, limit: usize) -> Result<CompactionReport, StoreError> {
-    let mut report = CompactionReport::default();
-    for number in parts.shared.index.wasteful_segments().into_iter().take(limit) {
-        let live_bytes = parts.shared.index.segment(number).map_or(0, |segment| segment.live_bytes);
-        let _room = parts.shared.space.take_of_reserve(live_bytes)?;
-        report.blobs_moved += empty_segment(parts, number).await?;
-        if parts.shared.index.segment(number).is_some_and(|segment| segment.live_blobs > 0) {
-            report.segments_kept += 1;
-            continue;
-        }
-        let shared = Arc::clone(&parts.shared);
-        parts
-            .blocking(move || remove_segment(&shared.layout, number).map_err(StoreError::io("remove a segment")))
-            .await?;
-        parts.shared.index.segment_removed(number);
-        Counters::add(&parts.shared.counters.segments_compacted, 1);
-        report.segments_removed += 1;
+    let _alone = parts.compacting.lock().await;
+    let (shared, mut report) = (&parts.shared, CompactionReport::default());
+    let is_full = shared.space.measure()? < 2 * shared.config.reserve_bytes;
+    let moved_per_freed = if is_full { MOVED_PER_FREED_WHEN_FULL } else { MOVED_PER_FREED };
+    seal_wasteful(parts, moved_per_freed).await?;
+    let mut result = Ok(());
+    for number in shared.index.segments(|segment| segment.sealed && segment.live_blobs == 0) {
+        result = result.and(remove(parts, number, &mut report).await);
     }
-    Ok(report)
+    for number in shared.index.segments(is_worth_punching) {
+        result = result.and(punch(parts, number).await);
+    }
+    for number in shared.index.segments(|segment| is_worth_rewriting(segment, moved_per_freed)).into_iter().take(limit)
+    {
+        result = result.and(rewrite(parts, number, &mut report).await);
+    }
+    result.map(|()| report)
 }
 
-async fn empty_segment(parts: &Arc<StoreParts>, number: u32) -> Result<usize, StoreError> {
+/// Seals the open segments that have deleted blobs and would then give space back.
+async fn seal_wasteful(parts: &Arc<StoreParts>, moved_per_freed: u64) -> Result<(), StoreError> {
+    let numbers = parts.shared.index.segments(|segment| {
+        let sealed = SegmentUse { sealed: true, ..*segment };
+        let is_wasteful = is_worth_punching(&sealed) || is_worth_rewriting(&sealed, moved_per_freed);
+        !segment.sealed && segment.dead_bytes > 0 && is_wasteful
+    });
+    if numbers.is_empty() {
+        return Ok(());
+    }
+    let own = Arc::clone(parts);
+    let seal = move || {
+        own.appenders.seal(&own.shared, &numbers);
+        Ok(())
+    };
+    parts.blocking(seal).await
+}
+
+async fn remove(parts: &StoreParts, number: u32, report: &mut CompactionReport) -> Result<(), StoreError> {
     let shared = Arc::clone(&parts.shared);
-    let live = parts.blocking(move || Ok(live_rows(&shared, number))).await?;
-    let mut moved = 0;
-    for (blob, offset) in live {
-        let shared = Arc::clone(&parts.shared);
-        let Some((header, payload)) = parts.blocking(move || read_live(&shared, number, offset, blob)).await? else {
-            tracing::warn!(segment = number, %blob, "a damaged blob keeps its segment");
-            continue;
-        };
-        let from = Place::Segment { number, offset };
-        parts.appenders.append(header, vec![payload], Entering::Moved(from)).await?;
-        moved += 1;
-    }
-    Ok(moved)
+    parts.blocking(move || remove_segment(&shared.layout, number).map_err(StoreError::io("remove a segment"))).await?;
+    parts.shared.index.segment_removed(number);
+    Counters::add(&parts.shared.counters.segments_compacted, 1);
+    report.segments_removed += 1;
+    Ok(())
 }
 
-/// The blobs that are still in the segment.
-fn live_rows(shared: &Shared, number: u32) -> Vec<(BlobId, u32)> {
-    let rows = read_index(&shared.layout, number).map(|contents| contents.rows).unwrap_or_default();
-    rows.into_iter()
-        .filter(|row| {
-            let place = Place::Segment { number, offset: row.offset };
-            shared.index.get(row.blob).is_some_and(|entry| entry.place == place)
-        })
-        .map(|row| (row.blob, row.offset))
-        .collect()
+async fn punch(parts: &StoreParts, number: u32) -> Result<(), StoreError> {
+    let shared = Arc::clone(&parts.shared);
+    parts.blocking(move || holes::punch(&shared, number).map_err(StoreError::io("free space in a segment"))).await
+}
+
+/// Moves the live blobs from the last to the first, so that the segment can shrink meanwhile.
+async fn rewrite(parts: &StoreParts, number: u32, report: &mut CompactionReport) -> Result<(), StoreError> {
+    let shared = Arc::clone(&parts.shared);
+    let rows = move || holes::live_and_dead(&shared, number).map_err(StoreError::io("read a segment"));
+    let (mut live, _) = parts.blocking(rows).await?;
+    let step_bytes = GROUP_BYTES.max(parts.shared.config.reserve_bytes / STEPS_PER_RESERVE);
+    let mut moved_bytes = 0;
+    while !live.is_empty() {
+        if moved_bytes >= step_bytes {
+            punch(parts, number).await?;
+            moved_bytes = 0;
+        }
+        let group = take_group(&mut live);
+        moved_bytes += group.iter().map(|row| record_span(row.length.into())).sum::<u64>();
+        report.blobs_moved += move_group(parts, number, group).await?;
+    }
+    if parts.shared.index.segment(number).is_some_and(|segment| segment.live_blobs > 0) {
+        report.segments_kept += 1;
+        return Ok(());
+    }
+    remove(parts, number, report).await
+}
+
+/// The last rows, at least one.
+fn take_group(rows: &mut Vec<IndexRow>) -> Vec<IndexRow> {
+    let mut bytes = 0;
+    let has_room = |row: &&IndexRow| {
+        let has_room = bytes < GROUP_BYTES;
+        bytes += u64::from(row.length);
+        has_room
+    };
+    let count = rows.iter().rev().take(GROUP_BLOBS).take_while(has_room).count();
+    rows.split_off(rows.len() - count)
+}
+
+/// Returns how many blobs were moved.
+async fn move_group(parts: &StoreParts, number: u32, rows: Vec<IndexRow>) -> Result<usize, StoreError> {
+    // At worst each blob is alone in its batch, and takes whole blocks.
+    let blocks = rows.iter().map(|row| record_span(row.length.into()).next_multiple_of(BLOCK_BYTES as u64));
+    let _room = parts.shared.space.take_of_reserve(blocks.sum())?;
+    let shared = Arc::clone(&parts.shared);
+    let read = move || {
+        let mut records = Vec::new();
+        for IndexRow { blob, offset, .. } in rows {
+            match read_live(&shared, number, offset, blob)? {
+                Some(record) => records.push((offset, record)),
+                None if shared.index.contains(blob) => {
+                    tracing::warn!(segment = number, %blob, "a damaged blob keeps its segment")
+                }
+                None => {}
+            }
+        }
+        Ok(records)
+    };
+    let appends = parts.blocking(read).await?.into_iter().map(|(offset, (header, payload))| {
+        parts.appenders.append(header, vec![payload], Entering::Moved(Place::Segment { number, offset }))
+    });
+    join_all(appends).await.into_iter().try_fold(0, |moved, appended| appended.map(|()| moved + 1))
 }
 
 /// A record with its contents, or nothing if it is damaged.

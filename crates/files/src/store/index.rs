@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use flotilla_model::{BlobId, Sha256};
 use parking_lot::RwLock;
 
-use super::record::record_span;
+use super::record::{content_blocks, record_span};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Place {
@@ -30,6 +30,10 @@ pub(crate) struct SegmentUse {
     pub(crate) live_blobs: u64,
     pub(crate) written_bytes: u64,
     pub(crate) sealed: bool,
+    /// Bytes of deleted or moved records that still take space on the disk.
+    pub(crate) dead_bytes: u64,
+    /// The part of them that holes can free.
+    pub(crate) punchable_bytes: u64,
 }
 
 #[derive(Default)]
@@ -47,7 +51,7 @@ impl Tables {
         } else {
             self.bytes -= entry.length;
         }
-        if let Place::Segment { number, .. } = entry.place {
+        if let Place::Segment { number, offset } = entry.place {
             let segment = self.segments.entry(number).or_default();
             let span = record_span(entry.length);
             if added {
@@ -56,6 +60,9 @@ impl Tables {
             } else {
                 segment.live_bytes -= span;
                 segment.live_blobs -= 1;
+                segment.dead_bytes += span;
+                let blocks = content_blocks(offset, entry.length);
+                segment.punchable_bytes += blocks.end - blocks.start;
             }
         }
     }
@@ -160,15 +167,19 @@ impl Index {
         self.tables.read().segments.get(&number).copied()
     }
 
-    /// Sealed segments of which less than half is live, emptiest first.
-    pub(crate) fn wasteful_segments(&self) -> Vec<u32> {
+    /// Sets the dead bytes of a segment as measured on the disk. Deletions since `before` still count.
+    pub(crate) fn segment_measured(&self, number: u32, before: &SegmentUse, dead_bytes: u64) {
+        if let Some(segment) = self.tables.write().segments.get_mut(&number) {
+            segment.dead_bytes = segment.dead_bytes.saturating_sub(before.dead_bytes) + dead_bytes;
+            segment.punchable_bytes = segment.punchable_bytes.saturating_sub(before.punchable_bytes);
+        }
+    }
+
+    /// The segments that `is_meant` selects, emptiest first.
+    pub(crate) fn segments(&self, is_meant: impl Fn(&SegmentUse) -> bool) -> Vec<u32> {
         let tables = self.tables.read();
-        let mut found: Vec<_> = tables
-            .segments
-            .iter()
-            .filter(|(_, segment)| segment.sealed && segment.live_bytes * 2 < segment.written_bytes)
-            .map(|(number, segment)| (segment.live_bytes, *number))
-            .collect();
+        let meant = tables.segments.iter().filter(|(_, segment)| is_meant(segment));
+        let mut found: Vec<_> = meant.map(|(number, segment)| (segment.live_bytes, *number)).collect();
         found.sort_unstable();
         found.into_iter().map(|(_, number)| number).collect()
     }
@@ -189,7 +200,7 @@ mod tests {
         for blob in 1..=4 {
             index.put_new(BlobId(blob), small(1, blob as u32 * 1000)).unwrap();
         }
-        assert!(index.wasteful_segments().is_empty());
+        assert_eq!(index.segment(1).unwrap().dead_bytes, 0);
         assert_eq!(index.put_new(BlobId(1), small(2, 0)), Err(small(1, 1000)));
         index.remove(BlobId(1), None).unwrap();
         index.put(BlobId(2), small(2, 8));
@@ -198,7 +209,7 @@ mod tests {
         assert!(index.relocate(BlobId(3), &small(1, 3000).place, small(2, 16).place));
         assert!(!index.relocate(BlobId(3), &small(1, 3000).place, small(2, 24).place), "moved already");
         assert!(!index.relocate(BlobId(1), &small(1, 1000).place, small(2, 24).place), "deleted already");
-        assert_eq!(index.wasteful_segments(), vec![1]);
+        assert_eq!(index.segment(1).unwrap().dead_bytes, 3 * record_span(100));
         assert_eq!(index.segment(2).unwrap().live_bytes, 2 * record_span(100));
         assert_eq!(index.bytes(), 300);
     }

@@ -6,6 +6,7 @@
 //! large/<blob>-<length>-<sha256>   the contents, then the checksums of their pieces
 //! segments/<number>.segment   small blobs, appended
 //! segments/<number>.index     what a sealed segment holds; without it the segment is scanned
+//! segments/<number>.next      the next index of a segment, while it is written
 //! ```
 //! A large blob's name holds all that must be known of it, so that a start reads names only, and it appears by one rename.
 
@@ -50,6 +51,10 @@ impl Layout {
 
     pub(crate) fn segment_index(&self, number: u32) -> PathBuf {
         self.segments().join(format!("{number:08}.index"))
+    }
+
+    pub(crate) fn next_segment_index(&self, number: u32) -> PathBuf {
+        self.segments().join(format!("{number:08}.next"))
     }
 }
 

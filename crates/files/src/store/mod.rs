@@ -4,7 +4,8 @@
 //! |---|---|
 //! | `blob_store`, `shared`, `open`, `layout`, `index` | the handle, the start, and where each blob is |
 //! | `writer`, `reader`, `at_work` | one blob in or out |
-//! | `appender`, `batch`, `active_segment`, `segment`, `record`, `compaction` | small blobs in segments |
+//! | `appender`, `batch`, `active_segment`, `segment`, `record` | small blobs in segments |
+//! | `compaction`, `holes` | the space of deleted small blobs |
 //! | `large_file`, `large_reader`, `checksums`, `read_lately`, `remains` | large blobs in files of their own |
 //! | `damaged`, `removed` | blobs that must not be read or stored |
 //! | `read_only` | the blobs of a stopped node, read without changing its directory |
@@ -21,6 +22,7 @@ mod damaged;
 mod direct;
 mod directory_sync;
 mod free_space;
+mod holes;
 mod index;
 mod large_file;
 mod large_reader;

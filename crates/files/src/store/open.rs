@@ -14,7 +14,8 @@ use rustix::fs::FlockOperation;
 use super::appender::SMALL_LIMIT_BYTES_MAX;
 use super::damaged::Damaged;
 use super::free_space::FreeSpace;
-use super::index::{Entry, Index, Place};
+use super::holes::dead_bytes;
+use super::index::{Entry, Index, Place, SegmentUse};
 use super::layout::{Layout, parse_large_name, parse_segment_name};
 use super::read_lately::ReadLately;
 use super::removed::Removed;
@@ -150,6 +151,8 @@ pub(crate) fn load_segments(layout: &Layout, index: &Index) -> io::Result<Segmen
             write_index(layout, number, &contents)?;
         }
         index.segment_written(number, contents.written_bytes, true);
+        let dead_bytes = dead_bytes(&contents.rows, &fs::metadata(layout.segment(number))?);
+        index.segment_measured(number, &SegmentUse::default(), dead_bytes);
     }
     Ok(found)
 }
@@ -167,10 +170,10 @@ fn scan_after_crash(layout: &Layout, number: u32) -> io::Result<SegmentContents>
     Ok(contents)
 }
 
-/// An index whose segment is gone would be believed for the next segment of its number.
+/// An index whose segment is gone would be believed for the next segment of its number. An unfinished index is of no use.
 fn remove_orphan(path: &Path) -> io::Result<()> {
-    let is_orphan = path.extension().is_some_and(|extension| extension == "index")
-        && !path.with_extension("segment").try_exists()?;
+    let is = |wanted: &str| path.extension().is_some_and(|extension| extension == wanted);
+    let is_orphan = is("next") || (is("index") && !path.with_extension("segment").try_exists()?);
     if is_orphan { fs::remove_file(path) } else { Ok(()) }
 }
 

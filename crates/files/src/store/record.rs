@@ -3,6 +3,9 @@
 //! Every segment draws a random salt, and each record repeats it: contents that a partner uploads can never pass for a record
 //! when a torn segment is scanned. Version 1 of both forms is named by its magic.
 
+use std::ops::Range;
+
+use flotilla_disk_memory::BLOCK_BYTES;
 use flotilla_model::{BlobId, Sha256};
 
 use crate::BlobDigest;
@@ -69,6 +72,13 @@ impl RecordHeader {
 /// Bytes that a record takes, up to where the next may start.
 pub(crate) fn record_span(length: u64) -> u64 {
     (RECORD_HEADER_BYTES as u64 + length).next_multiple_of(RECORD_ALIGNMENT as u64)
+}
+
+/// The whole disk blocks within the contents of the record at `offset`; often none.
+pub(crate) fn content_blocks(offset: u32, length: u64) -> Range<u64> {
+    let (begin, block) = (u64::from(offset) + RECORD_HEADER_BYTES as u64, BLOCK_BYTES as u64);
+    let first = begin.next_multiple_of(block);
+    first..((begin + length) / block * block).max(first)
 }
 
 pub(crate) fn encode_segment_header(number: u32, salt: u64) -> Vec<u8> {

@@ -1,6 +1,6 @@
 //! Reading segments: the index of a sealed one, the scan of one that a crash left open, and single records.
 
-use std::{fs::File, io, os::unix::fs::FileExt, path::Path};
+use std::{fs::File, io, io::Write, os::unix::fs::FileExt, path::Path};
 
 use bytes::Bytes;
 use flotilla_disk_memory::BLOCK_BYTES;
@@ -13,7 +13,7 @@ use super::{
 use crate::stream::Hasher;
 
 const INDEX_MAGIC: &[u8; 8] = b"FLSEGX01";
-const INDEX_ROW_BYTES: usize = 36;
+pub(crate) const INDEX_ROW_BYTES: usize = 36;
 
 /// One blob of a segment, as its index says.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -30,6 +30,11 @@ impl IndexRow {
         let RecordHeader { blob, length, created_ms, generation, .. } = *header;
         Self { blob, offset, length, created_ms, generation }
     }
+
+    /// The offset behind its record.
+    pub(crate) fn end(&self) -> u64 {
+        u64::from(self.offset) + record_span(self.length.into())
+    }
 }
 
 /// A segment's index rows and written length.
@@ -41,6 +46,26 @@ pub(crate) struct SegmentContents {
 
 /// Writes the index of a sealed segment. It saves a scan and no more, so it needs no sync: a torn one is not used.
 pub(crate) fn write_index(layout: &Layout, number: u32, contents: &SegmentContents) -> io::Result<()> {
+    std::fs::write(layout.segment_index(number), encode_index(number, contents))
+}
+
+/// Replaces the index durably: the former one names records whose bytes are about to go.
+pub(crate) fn replace_index(layout: &Layout, number: u32, contents: &SegmentContents) -> io::Result<()> {
+    let next = layout.next_segment_index(number);
+    let written = File::create(&next).and_then(|mut file| {
+        file.write_all(&encode_index(number, contents))?;
+        file.sync_all()
+    });
+    if written.is_err() {
+        // The next start removes a file that stays.
+        let _ = std::fs::remove_file(&next);
+        return written;
+    }
+    std::fs::rename(next, layout.segment_index(number))?;
+    File::open(layout.segments())?.sync_all()
+}
+
+fn encode_index(number: u32, contents: &SegmentContents) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(24 + contents.rows.len() * INDEX_ROW_BYTES);
     bytes.extend_from_slice(INDEX_MAGIC);
     bytes.extend_from_slice(&number.to_le_bytes());
@@ -53,7 +78,7 @@ pub(crate) fn write_index(layout: &Layout, number: u32, contents: &SegmentConten
         bytes.extend_from_slice(&row.generation.to_le_bytes());
     }
     bytes.extend_from_slice(&crc32fast::hash(&bytes).to_le_bytes());
-    std::fs::write(layout.segment_index(number), bytes)
+    bytes
 }
 
 /// The index of a sealed segment; nothing if there is none or it is damaged.
@@ -109,7 +134,7 @@ pub(crate) fn scan(path: &Path, number: u32) -> io::Result<SegmentContents> {
             contents.rows.push(IndexRow::of(&header, position as u32));
             contents.written_bytes = end.next_multiple_of(BLOCK_BYTES as u64);
         } else {
-            tracing::warn!(segment = number, blob = %header.blob, "left out a record whose contents did not reach the disk");
+            tracing::warn!(segment = number, blob = %header.blob, "left out a record that was deleted or did not reach the disk");
         }
         position = end;
     }

@@ -3,7 +3,8 @@
 //! | file | subject |
 //! |---|---|
 //! | `support` | stores, and replicators that can fail |
-//! | `store`, `model`, `space` | one disk |
+//! | `store`, `model`, `space`, `deleted` | one disk |
+//! | `missing` | files of a state without contents |
 //! | `durability`, `crash`, `damage`, `care` | syncs, crashes, damage and repair |
 //! | `read_only` | the directory of a stopped node |
 //! | `upload`, `download` | several nodes |
@@ -14,8 +15,10 @@
 mod care;
 mod crash;
 mod damage;
+mod deleted;
 mod download;
 mod durability;
+mod missing;
 mod model;
 mod read_only;
 mod space;

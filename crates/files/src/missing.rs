@@ -1,0 +1,74 @@
+//! Files whose contents are missing, by account and path: for `doctor`, and for the report of a backup.
+
+use std::fmt;
+
+use flotilla_model::{BlobId, State};
+use serde::Serialize;
+
+/// More names would not be read; `flotilla files list --unavailable` has all files.
+const NAMES_MAX: usize = 10;
+
+/// Files, upload parts, events, files of runs and quarantined files that lack their contents.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+pub struct MissingFiles {
+    pub count: u64,
+    /// The first ten, as `account/path`, and their kind unless they are plain files.
+    pub names: Vec<String>,
+}
+
+/// Whether the state knows no place that has the content.
+pub fn is_nowhere(state: &State, blob: BlobId) -> bool {
+    let is_elsewhere = || state.objects.contains(&blob) || state.blobs.carried().contains(&blob);
+    state.blobs.get(&blob).is_none_or(|row| !row.holders.iter().any(|node| state.is_member(*node)) && !is_elsewhere())
+}
+
+impl MissingFiles {
+    /// Asks `is_missing` about every reference to a content. This takes seconds for millions of files: call it on a thread that may block.
+    pub fn find(state: &State, mut is_missing: impl FnMut(BlobId) -> bool) -> Self {
+        let mut found = Self::default();
+        let mut check = |blob, name: fmt::Arguments<'_>| {
+            if is_missing(blob) {
+                found.count += 1;
+                if found.names.len() < NAMES_MAX {
+                    found.names.push(name.to_string());
+                }
+            }
+        };
+        for (account, path, file) in state.files.iter() {
+            check(file.blob, format_args!("{account}/{path}"));
+        }
+        for ((account, _), upload) in state.uploads.iter() {
+            for part in &upload.parts {
+                check(part.blob, format_args!("{account}/{} (part of an upload)", upload.path));
+            }
+        }
+        for (event, file) in state.events.values().filter_map(|event| Some((event, event.file()?))) {
+            check(file.blob, format_args!("{}/{} (event {})", event.account, file.path, event.id));
+        }
+        for (event, files) in state.run_files.iter() {
+            for one in files {
+                check(one.file.blob, format_args!("{}/{} (run of event {event})", one.account, one.file.path));
+            }
+        }
+        for one in state.quarantine.values().map(|row| &row.original) {
+            check(one.file.blob, format_args!("{}/{} (in quarantine)", one.account, one.file.path));
+        }
+        found
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.count == 0
+    }
+}
+
+/// `2 files: alice/a, bob/b`
+impl fmt::Display for MissingFiles {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let noun = if self.count == 1 { "file" } else { "files" };
+        write!(formatter, "{} {noun}: {}", self.count, self.names.join(", "))?;
+        match self.count.saturating_sub(self.names.len() as u64) {
+            0 => Ok(()),
+            more => write!(formatter, " and {more} more"),
+        }
+    }
+}

@@ -1,0 +1,79 @@
+//! Frees the space of deleted records where they lie: punches holes into a sealed segment, and cuts off its dead end.
+//!
+//! The index is replaced first, so that no start finds a record whose bytes are gone. Record headers stay, because a scan needs them to
+//! get from one record to the next; it leaves out a record whose contents do not match their checksum.
+
+use std::{
+    fs::{File, Metadata},
+    io,
+    os::unix::fs::MetadataExt,
+};
+
+use flotilla_disk_memory::BLOCK_BYTES;
+use rustix::fs::{FallocateFlags, fallocate};
+
+use super::{
+    index::Place,
+    record::{SEGMENT_HEADER_BYTES, content_blocks},
+    segment::{IndexRow, SegmentContents, read_index, replace_index, scan},
+    shared::Shared,
+};
+use crate::DiskOperation;
+
+const BLOCK: u64 = BLOCK_BYTES as u64;
+/// The unit of `st_blocks` (stat(2)).
+const STAT_BLOCK_BYTES: u64 = 512;
+
+/// The live and the dead records of a sealed segment, each by offset. A full disk may have left the segment without an index.
+pub(super) fn live_and_dead(shared: &Shared, number: u32) -> io::Result<(Vec<IndexRow>, Vec<IndexRow>)> {
+    let contents =
+        read_index(&shared.layout, number).map_or_else(|| scan(&shared.layout.segment(number), number), Ok)?;
+    Ok(contents.rows.into_iter().partition(|row| {
+        let place = Place::Segment { number, offset: row.offset };
+        shared.index.get(row.blob).is_some_and(|entry| entry.place == place)
+    }))
+}
+
+/// Frees as much of a sealed segment as it can without moving a record. Blocks.
+pub(super) fn punch(shared: &Shared, number: u32) -> io::Result<()> {
+    let Some(before) = shared.index.segment(number) else { return Ok(()) };
+    let (live, dead) = live_and_dead(shared, number)?;
+    if shared.index.segment(number).is_some_and(|now| now.live_blobs > live.len() as u64) {
+        return Err(io::Error::other("the segment has no index, and a scan does not find all its blobs"));
+    }
+    let end = live.iter().map(IndexRow::end).max().unwrap_or(SEGMENT_HEADER_BYTES as u64).next_multiple_of(BLOCK);
+    let contents = SegmentContents { rows: live, written_bytes: end };
+    shared.config.gate.before(DiskOperation::Rename, 0)?;
+    replace_index(&shared.layout, number, &contents)?;
+
+    let file = File::options().write(true).open(shared.layout.segment(number))?;
+    if file.metadata()?.len() > end {
+        file.set_len(end)?;
+    }
+    shared.index.segment_written(number, end, true);
+    let ranges = dead.iter().map(|row| content_blocks(row.offset, row.length.into()));
+    let punched = ranges.filter(|range| !range.is_empty() && range.start < end).try_for_each(|range| {
+        shared.config.gate.before(DiskOperation::Punch, range.end - range.start)?;
+        let mode = FallocateFlags::PUNCH_HOLE | FallocateFlags::KEEP_SIZE;
+        fallocate(&file, mode, range.start, range.end - range.start).map_err(io::Error::from)
+    });
+    // Bytes that stay count as dead, so that compaction rewrites the segment on a file system without holes.
+    shared.index.segment_measured(number, &before, dead_bytes(&contents.rows, &file.metadata()?));
+    match punched {
+        Err(error) if error.kind() != io::ErrorKind::Unsupported => Err(error),
+        _ => file.sync_all(),
+    }
+}
+
+/// The bytes between and behind the live records that take space on the disk, without the padding of batches.
+pub(super) fn dead_bytes(live: &[IndexRow], file: &Metadata) -> u64 {
+    let (mut gap_bytes, mut end) = (0, SEGMENT_HEADER_BYTES as u64);
+    let records = live.iter().map(|row| (u64::from(row.offset), row.end()));
+    for (next_begin, next_end) in records.chain([(file.len(), file.len())]) {
+        if next_begin != end.next_multiple_of(BLOCK) {
+            gap_bytes += next_begin.saturating_sub(end);
+        }
+        end = next_end;
+    }
+    gap_bytes.saturating_sub(file.len().saturating_sub(file.blocks() * STAT_BLOCK_BYTES))
+}
