@@ -7,7 +7,7 @@
 //! |---|---|
 //! | `suite`, `build`, `tidy`, `deny`, `demo`, `parts` | `cargo xtask test` and its steps |
 //! | `packages`, `test_tools` | programs that tests need |
-//! | `simulation`, `api_test`, `upgrade_test` | long checks |
+//! | `simulation`, `fuzz`, `api_test`, `upgrade_test` | long checks |
 //! | `docs`, `distribution` | generated pages; packages |
 //! | `step` | one command of a chore |
 #![expect(clippy::print_stdout, clippy::print_stderr, reason = "a tool for a terminal")]
@@ -18,6 +18,7 @@ mod demo;
 mod deny;
 mod distribution;
 mod docs;
+mod fuzz;
 mod packages;
 mod parts;
 mod simulation;
@@ -80,6 +81,8 @@ enum Chore {
     UpgradeTest(upgrade_test::Arguments),
     /// The seeded simulation
     Sim(simulation::Options),
+    /// Coverage-guided fuzzing of the parsers, by libFuzzer; needs a C++ compiler
+    Fuzz(fuzz::Options),
     /// The sizing model of the book against 5, 7, 20 and 100 simulated members
     Sizing,
     /// How fast the parts are, as ratios to fixed work; the ratios of a short run are held against recorded ones
@@ -111,6 +114,7 @@ fn main() -> ExitCode {
         Chore::Package(options) => distribution::package(&options),
         Chore::UpgradeTest(arguments) => upgrade_test::check(&arguments),
         Chore::Sim(options) => simulation::run(&options),
+        Chore::Fuzz(options) => fuzz::run(&options),
         Chore::Sizing => suite::sizing(),
         Chore::Parts { short: false, .. } => parts::measure(parts::Run::Release),
         Chore::Parts { record: false, .. } => parts::measure(parts::Run::Short),

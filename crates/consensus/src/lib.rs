@@ -54,7 +54,7 @@ pub use batch::BatchError;
 pub use begin::{BeginError, begin_with_state};
 pub use config::Config;
 pub use consensus::Consensus;
-pub use log::LogError;
+pub use log::{LogError, fuzzing};
 pub use machine::{CHECKPOINT_INTERVAL, Checkpoint};
 pub use membership::MembershipError;
 pub use propose::{Applied, ProposeError};

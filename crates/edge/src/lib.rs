@@ -15,10 +15,12 @@
 //! | `control` | how a node pairs with an Edge, sends its settings and renews the keys |
 //! | `identity` | keys and certificates of both sides, which know each other by them |
 //! | `wire` | what both sides say before a partner's bytes |
+//! | `fuzzing` | entry points for the fuzz targets |
 
 mod admission;
 mod control;
 mod folder;
+pub mod fuzzing;
 mod identity;
 mod ports;
 mod ready;

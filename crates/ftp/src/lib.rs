@@ -12,12 +12,14 @@
 //! | `answers` | commands about names and folders |
 //! | `data` | connections that carry a file or a listing |
 //! | `download`, `upload` | files that clients read and write |
+//! | `fuzzing` | entry points for the fuzz targets |
 
 mod answers;
 mod command;
 mod control;
 mod data;
 mod download;
+pub mod fuzzing;
 mod server;
 mod session;
 mod upload;

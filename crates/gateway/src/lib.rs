@@ -45,3 +45,4 @@ mod webdav;
 pub use config::{Dependencies, GatewayConfig};
 pub use metrics::{Histogram, LATENCY_BOUNDS_MS, METHODS, Metrics};
 pub use server::{Gateway, StartError};
+pub use webdav::fuzzing;

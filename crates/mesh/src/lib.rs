@@ -41,7 +41,7 @@ mod wire;
 pub use bulk::{ChunkReader, ChunkWriter, StreamError, UploadStream};
 pub use error::{BindError, CallError, DialError, NotSentReason, Refusal, UnknownReason};
 pub use handler::{Body, Handler};
-pub use handshake::{HandshakeError, HandshakeStep, RefusalCode};
+pub use handshake::{HandshakeError, HandshakeStep, RefusalCode, fuzzing};
 pub use identity::{Identity, PeerIdentity, PeerRole};
 pub use lane::Lane;
 pub use limits::{LaneLimits, Limits};

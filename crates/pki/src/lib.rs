@@ -15,6 +15,7 @@
 //! | `trust`, `peer`, `handshake`, `pin`, `receivers` | whom a connection trusts |
 //! | `secret`, `secret_file`, `key`, `rotation` | the cluster secret, and keys derived from it |
 //! | `store`, `atomic`, `exposure` | the folder on disk |
+//! | `fuzzing` | entry points for the fuzz targets |
 
 mod acme;
 mod algorithm;
@@ -28,6 +29,7 @@ mod credentials;
 mod exposure;
 mod fingerprint;
 mod forms;
+pub mod fuzzing;
 mod handle;
 mod handshake;
 mod key;

@@ -44,4 +44,5 @@ pub use delivery::{Delivery, Finding, Staged};
 pub use error::{CommitError, SiteError};
 pub use flow::{Chunks, Source};
 pub use session::{RemoteFile, Session};
+pub use sftp::fuzzing;
 pub use site::{Site, SiteConfig};

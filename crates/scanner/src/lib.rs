@@ -11,9 +11,11 @@
 //! | `icap` | RFC 3507 |
 //! | `clamd` | `INSTREAM` of ClamAV |
 //! | `samples` | the files of the acceptance test |
+//! | `fuzzing` | entry points for the fuzz targets |
 
 mod clamd;
 mod exchange;
+pub mod fuzzing;
 mod icap;
 mod samples;
 mod scanner;

@@ -14,6 +14,7 @@
 //! | `download` | files that are read |
 //! | `upload` | files that are written |
 //! | `extensions` | what OpenSSH has added to the protocol |
+//! | `fuzzing` | entry points for the fuzz targets |
 
 mod algorithms;
 mod answers;
@@ -21,6 +22,7 @@ mod attributes;
 mod connection;
 mod download;
 mod extensions;
+pub mod fuzzing;
 mod legacy;
 mod login;
 mod server;

@@ -7,12 +7,14 @@
 //! | `blocks`, `spare` | the end of the file that is written, the next file |
 //! | `recovery`, `torn`, `sectors` | reading at start: a torn tail is cut, damage is refused |
 //! | `index`, `reader`, `store`, `shared` | what openraft sees, and what it shares with the writer |
+//! | `fuzzing` | entry points for the fuzz targets |
 //!
 //! Not here: snapshots and the state machine.
 
 mod blocks;
 mod error;
 mod frame;
+pub mod fuzzing;
 mod index;
 mod operation;
 mod pump;

@@ -8,9 +8,11 @@
 //! | `proppatch` | PROPPATCH: times and notes of clients |
 //! | `condition` | the `If` header |
 //! | `lock` | LOCK and UNLOCK, and whether a change may be made |
+//! | `fuzzing` | entry points for the fuzz targets |
 
 mod body;
 mod condition;
+pub mod fuzzing;
 mod lock;
 mod property;
 mod propfind;

@@ -16,11 +16,13 @@
 //! | `dial`, `accept` | the two sides |
 //! | `hello`, `message` | what they send |
 //! | `admission`, `judge` | what they trust, and the decision |
+//! | `fuzzing` | entry points for the fuzz targets |
 
 mod accept;
 mod admission;
 mod dial;
 mod error;
+pub mod fuzzing;
 mod hello;
 mod judge;
 mod message;

@@ -12,6 +12,7 @@ use async_trait::async_trait;
 
 use self::handle::SftpHandle;
 pub(crate) use self::host_keys::TrustedHostKeys;
+pub use self::packets::fuzzing;
 use self::packets::{SftpAttributes, SftpChannel, SftpRequest, kind};
 use self::ssh::SshConnection;
 use crate::RemoteFile;

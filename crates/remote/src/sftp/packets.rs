@@ -1,5 +1,7 @@
 //! Requests and answers of SFTP version 3 (draft-ietf-secsh-filexfer-02), many at a time on one channel.
 
+pub mod fuzzing;
+
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,0 +1,23 @@
+//! Entry point for the fuzz targets in `tests/fuzz`: the private parsers of documents, with plain arguments and results.
+
+use std::io;
+
+use serde_json::Value;
+use tokio::io::AsyncRead;
+
+use crate::wire::{Assignment, EdgeReport, Hello, Intent, Welcome, receive, send};
+
+/// Receives a document and sends it again. `kind` chooses a hello, a welcome, a report or an assignment. For tests.
+pub async fn repeat_document(kind: u8, mut stream: impl AsyncRead + Unpin) -> io::Result<Vec<u8>> {
+    let mut sent = Vec::new();
+    match kind % 4 {
+        0 => {
+            let Hello::<Value> { version, node, intent } = receive(&mut stream).await?;
+            send(&mut sent, &Hello::<Intent> { version, node, intent: serde_json::from_value(intent)? }).await?;
+        }
+        1 => send(&mut sent, &receive::<Welcome>(&mut stream).await?).await?,
+        2 => send(&mut sent, &receive::<EdgeReport>(&mut stream).await?).await?,
+        _ => send(&mut sent, &receive::<Assignment>(&mut stream).await?).await?,
+    }
+    Ok(sent)
+}

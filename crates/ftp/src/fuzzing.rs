@@ -1,0 +1,33 @@
+//! Entry points for the fuzz targets in `tests/fuzz`: the server's private parsers, with plain arguments and results.
+
+use tokio::io::{AsyncRead, AsyncWrite};
+
+use crate::command::{Command, read_time, show_time, without_options};
+use crate::control::{Control, Reply};
+
+/// One command, and the meanings that its argument can have.
+#[derive(Debug, PartialEq, Eq)]
+pub struct FuzzedCommand {
+    pub verb: String,
+    pub argument: Vec<u8>,
+    /// The argument as the path of a listing.
+    pub listed: Vec<u8>,
+    /// The argument's first word as a time, in the form that the server shows.
+    pub time: Option<String>,
+}
+
+/// Reads the commands of a control connection, and quotes each one in a reply. For tests.
+pub async fn read_commands(stream: impl AsyncRead + AsyncWrite + Send + Sync + Unpin + 'static) -> Vec<FuzzedCommand> {
+    let (mut control, mut commands) = (Control::new(Box::new(stream)), Vec::new());
+    while let Ok(Some(line)) = control.line().await {
+        let command = Command::parse(&line);
+        let text = command.text();
+        if control.reply(&Reply::new(500, format!("{} {text}", command.verb))).await.is_err() {
+            break;
+        }
+        let time = text.split(' ').next().and_then(read_time).map(show_time);
+        let listed = without_options(&command.argument).to_vec();
+        commands.push(FuzzedCommand { verb: command.verb, argument: command.argument, listed, time });
+    }
+    commands
+}

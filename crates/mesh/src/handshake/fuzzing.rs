@@ -1,0 +1,36 @@
+//! Entry points for the fuzz targets in `tests/fuzz`: the private parsers of the mesh, with plain arguments and results.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::BytesMut;
+use tokio::io::AsyncRead;
+
+use super::HandshakeStep;
+use super::message::{receive, send};
+use crate::wire::frame::Kind;
+use crate::wire::reader::FrameReader;
+use crate::wire::refusal::RefusedBody;
+
+/// Receives a message of the handshake and sends it again. For tests.
+pub async fn repeat_handshake_message(mut stream: impl AsyncRead + Unpin, timeout: Duration) -> Option<Vec<u8>> {
+    let message = receive(&mut stream, HandshakeStep::ReceiveHello, timeout).await.ok()?;
+    let mut sent = Vec::new();
+    send(&mut sent, &message, HandshakeStep::SendHello, timeout).await.ok()?;
+    Some(sent)
+}
+
+/// Reads frames up to the first error. Returns each frame encoded again, and the texts of refusals. For tests.
+pub async fn repeat_frames(stream: impl AsyncRead + Unpin, body_max_bytes: usize) -> (Vec<Vec<u8>>, Vec<String>) {
+    let mut reader = FrameReader::new(stream, body_max_bytes, Arc::default());
+    let (mut frames, mut refusals) = (Vec::new(), Vec::new());
+    while let Ok(frame) = reader.next().await {
+        let mut head = BytesMut::new();
+        frame.put_head(&mut head);
+        frames.push([&head[..], &frame.body[..]].concat());
+        if frame.kind == Kind::Refused {
+            refusals.push(RefusedBody::decode(RefusedBody::decode(frame.body).encode()).text);
+        }
+    }
+    (frames, refusals)
+}

@@ -1,0 +1,80 @@
+//! The targets. Each has seeds, and a check that calls the real parser and asserts rules about its result.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `http` | WebDAV bodies, `If` headers, paths in URLs |
+//! | `sftp`, `ftp` | packets in both directions, commands |
+//! | `scanner` | answers of ICAP servers and clamd |
+//! | `proxy`, `edge`, `mesh` | the beginnings of connections, frames and Raft's requests |
+//! | `ber` | certificates and keys in BER |
+//! | `routes` | cron lines, placeholders |
+//! | `log`, `snapshot` | stored data |
+
+mod ber;
+mod edge;
+mod ftp;
+mod http;
+mod log;
+mod mesh;
+mod proxy;
+mod routes;
+mod scanner;
+mod sftp;
+mod snapshot;
+
+use flotilla_model::{AccountName, FilePath};
+
+use crate::FuzzTarget;
+
+pub const TARGETS: &[FuzzTarget] = &[
+    FuzzTarget { name: "webdav-body", check: http::check_body, seeds: http::bodies, rounds: 2000 },
+    FuzzTarget { name: "webdav-if", check: http::check_if_header, seeds: http::if_headers, rounds: 2000 },
+    FuzzTarget { name: "http-path", check: http::check_path, seeds: http::paths, rounds: 2000 },
+    FuzzTarget { name: "sftp-server", check: sftp::check_requests, seeds: sftp::requests, rounds: 1000 },
+    FuzzTarget { name: "sftp-client", check: sftp::check_answers, seeds: sftp::answers, rounds: 1000 },
+    FuzzTarget { name: "ftp-command", check: ftp::check, seeds: ftp::seeds, rounds: 300 },
+    FuzzTarget { name: "scanner-answer", check: scanner::check, seeds: scanner::seeds, rounds: 1000 },
+    FuzzTarget { name: "proxy-header", check: proxy::check, seeds: proxy::seeds, rounds: 2000 },
+    FuzzTarget { name: "edge-frame", check: edge::check, seeds: edge::seeds, rounds: 2000 },
+    FuzzTarget { name: "mesh-frame", check: mesh::check_frames, seeds: mesh::frames, rounds: 2000 },
+    FuzzTarget { name: "raft-request", check: mesh::check_raft_request, seeds: mesh::raft_requests, rounds: 2000 },
+    FuzzTarget { name: "ber", check: ber::check, seeds: ber::seeds, rounds: 2000 },
+    FuzzTarget { name: "cron", check: routes::check_cron, seeds: routes::cron_lines, rounds: 500 },
+    FuzzTarget { name: "placeholder", check: routes::check_pattern, seeds: routes::patterns, rounds: 500 },
+    FuzzTarget { name: "log-segment", check: log::check_segment, seeds: log::segments, rounds: 500 },
+    FuzzTarget { name: "command-batch", check: log::check_batch, seeds: log::batches, rounds: 5000 },
+    FuzzTarget { name: "snapshot", check: snapshot::check_state, seeds: snapshot::states, rounds: 100 },
+    FuzzTarget { name: "snapshot-file", check: snapshot::check_file, seeds: snapshot::files, rounds: 200 },
+];
+
+fn texts(texts: &[&str]) -> Vec<Vec<u8>> {
+    texts.iter().map(|text| text.as_bytes().to_vec()).collect()
+}
+
+fn account() -> AccountName {
+    AccountName::parse("alice").expect("the name is valid")
+}
+
+/// An accepted path is the top folder, or the state can read it again, unchanged.
+fn assert_storable(path: &str) {
+    if !path.is_empty() {
+        assert_eq!(FilePath::parse(path).as_ref().map(FilePath::as_str), Ok(path), "an accepted path is refused later");
+    }
+}
+
+/// A text from outside must not add lines to a log.
+fn assert_one_line(text: &str) {
+    assert!(!text.contains(char::is_control), "{text:?} has a control character");
+}
+
+/// The encoding of an accepted input is accepted too, and is encoded in the same way.
+fn assert_stable(input: &[u8], repeat: impl Fn(&[u8]) -> Option<Vec<u8>>) -> bool {
+    let Some(encoded) = repeat(input) else { return false };
+    assert_eq!(repeat(&encoded).as_ref(), Some(&encoded), "the encoding of an accepted input is read differently");
+    true
+}
+
+/// The bytes after their length, as a big-endian `u32`.
+fn with_length(bytes: &[u8]) -> Vec<u8> {
+    [&(bytes.len() as u32).to_be_bytes(), bytes].concat()
+}
