@@ -21,6 +21,9 @@ use super::torn::Ground;
 use crate::disk::{BLOCK_BYTES, Disk, DiskFile, fill_at};
 use crate::types::{LogId, term_of};
 
+/// No log writes so many frames. Counting on from a higher number could overflow.
+const FIRST_FRAME_MAX: u64 = u64::MAX / 2;
+
 /// A segment that is complete, or was before the last start.
 #[derive(Clone)]
 pub(super) struct ClosedSegment {
@@ -205,6 +208,9 @@ impl Recovery<'_> {
         if header.number != number {
             return Err(corrupt(0, "header of another segment"));
         }
+        if header.first_frame > FIRST_FRAME_MAX {
+            return Err(corrupt(0, "a frame number that no log reaches"));
+        }
         header.check_length(bytes.len() as u64, self.shortest, &name)?;
         if is_first {
             self.recovered.next_frame = header.first_frame;
@@ -309,6 +315,12 @@ struct SegmentReplay<'a> {
 impl SegmentReplay<'_> {
     fn apply(&mut self, index: &mut Index, record: Record, at: usize, length: usize) -> Result<(), &'static str> {
         match record {
+            // The index behind it could not be counted.
+            Record::Entry { id, .. } | Record::Purged(id) if id.index == u64::MAX => {
+                return Err("an index that no log reaches");
+            }
+            // The entries before it would get other indexes.
+            Record::LastBefore(_) if self.entries_end > 0 => return Err("the head of a segment behind its entries"),
             Record::Entry { id, .. } => {
                 let location = Location { file: Arc::clone(self.file), offset: at as u64, length: length as u32 };
                 let pushed = index.push_stored(id, location);
