@@ -17,7 +17,7 @@ pub(super) fn seeds() -> Vec<Vec<u8>> {
         b"USER alice\r\npass  secret \nPWD\r\n\xff\xf4\xf2ABOR\r\n".to_vec(),
         "LIST -a -l ~/in/../ä\r\nSTOR /in/./a b.csv\r\n".into(),
         b"MFMT 20260131080000.123 a.csv\r\nMFMT 99991230000000 b\r\nMDTM 19700101000000 c\r\n".to_vec(),
-        format!("RETR {}\r\n", "long/".repeat(1637)).into(),
+        format!("RETR {}\r\nNOOP {}\r\n", "long/".repeat(1637), "x".repeat(1000)).into(),
     ]
 }
 

@@ -6,6 +6,9 @@ use roxmltree::{Document, Node};
 
 use super::{account, assert_storable, texts};
 
+/// Two copies of a longer `If` header may have more conditions than the gateway accepts.
+const DOUBLED_BYTES_MAX: usize = 256;
+
 pub(super) fn bodies() -> Vec<Vec<u8>> {
     texts(&[
         r#"<?xml version="1.0" encoding="utf-8"?><propfind xmlns="DAV:"><allprop/></propfind>"#,
@@ -64,7 +67,9 @@ pub(super) fn if_headers() -> Vec<Vec<u8>> {
 pub(super) fn check_if_header(input: &[u8]) -> bool {
     let (state, account) = (State::default(), account());
     let Some((tokens, holds)) = read_if_header(&[input], &state, &account) else { return false };
-    assert_eq!(read_if_header(&[input, input], &state, &account), Some((tokens.repeat(2), holds)));
+    if input.len() <= DOUBLED_BYTES_MAX {
+        assert_eq!(read_if_header(&[input, input], &state, &account), Some((tokens.repeat(2), holds)));
+    }
     let header = String::from_utf8_lossy(input).to_ascii_lowercase();
     for token in tokens {
         assert_eq!(LockToken::parse(&token.to_string()), Some(token));

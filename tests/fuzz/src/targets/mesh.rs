@@ -54,8 +54,9 @@ pub(super) fn raft_requests() -> Vec<Vec<u8>> {
     vec![
         [&[1, 1][..], &vote, &log_id, &log_id, &3_u32.to_le_bytes(), &entries].concat(),
         [&[1, SNAPSHOT_PIECE][..], &vote, &numbers(&[9, 100, 10]), &[0; 4], b"piece"].concat(),
-        vec![1, 2, 2, 1, 0, 1, 1, 5, 0],
-        vec![1, 5, 2, 1, 1, 2, 1, 1, 5],
+        // A request for a vote and a hand-over, in postcard.
+        vec![1, 2, 2, 1, 1, 0, 1, 1, 5, 0],
+        vec![1, 5, 2, 1, 1, 1, 2, 1, 1, 5],
     ]
 }
 
