@@ -25,6 +25,8 @@ pub(super) struct Verified {
     rows: u64,
     /// Always 0, for programs that read it: a row that does not name its predecessor fails the check.
     unlinked: u64,
+    /// Rows of partners that `Audit.maxRecords` has removed between the checked rows.
+    removed_partner_rows: u64,
     #[serde(skip_serializing_if = "Option::is_none")]
     newest_row: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -32,14 +34,16 @@ pub(super) struct Verified {
 }
 
 impl Verified {
-    fn of(check: &ChainCheck) -> Self {
+    fn of(check: &ChainCheck) -> Result<Self> {
+        check.finish().map_err(|error| coded(CHECK_FAILED, error))?;
         let newest = check.last();
-        Self {
+        Ok(Self {
             rows: check.rows(),
             unlinked: 0,
+            removed_partner_rows: check.removed_rows(),
             newest_row: newest.map(|(id, _)| id.0),
             newest_hash: newest.map(|(_, hash)| hash.to_string()),
-        }
+        })
     }
 
     pub(super) fn require_newest(&self, wanted: Option<&str>) -> Result<()> {
@@ -55,7 +59,11 @@ impl Verified {
     pub(super) fn text(&self) -> String {
         let rows = self.rows;
         let (row, hash) = (self.newest_row.unwrap_or_default(), self.newest_hash.as_deref().unwrap_or("-"));
-        format!("{rows} rows hold together; the newest, {row}, has the hash\n{hash}")
+        let removed = match self.removed_partner_rows {
+            0 => String::new(),
+            count => format!("{count} old rows of partners were removed by Audit.maxRecords and cannot be checked\n"),
+        };
+        format!("{removed}{rows} rows hold together; the newest, {row}, has the hash\n{hash}")
     }
 }
 
@@ -126,7 +134,7 @@ pub(super) async fn verify_cluster(client: &Client) -> Result<Verified> {
         Ok(())
     })
     .await?;
-    Ok(Verified::of(&check))
+    Verified::of(&check)
 }
 
 pub(super) fn verify_file(file: &Path) -> Result<Verified> {
@@ -152,7 +160,7 @@ fn verify(mut reader: impl BufRead) -> Result<Verified> {
             serde_json::from_slice(&line).with_context(|| format!("line {number} is not from an audit log"))?;
         follow(&row, &mut check)?;
     }
-    Ok(Verified::of(&check))
+    Verified::of(&check)
 }
 
 fn follow(row: &AuditView, check: &mut ChainCheck) -> Result<()> {

@@ -5,9 +5,12 @@ use serde::{Deserialize, Serialize};
 
 use crate::command::{ChangeRun, Command};
 use crate::ids::Sha256;
+use crate::ordered_map::OrderedSet;
 
 /// Longest text of a row, in bytes; longer ones are cut.
 pub(crate) const TEXT_MAX_BYTES: usize = 1024;
+/// The author and the credential of rows that no user requested.
+pub(crate) const SYSTEM: (&str, &str) = ("system", "none");
 
 /// On whose behalf a command is proposed.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -34,6 +37,14 @@ impl EncodedCommand {
 }
 
 impl Command {
+    /// The largest command that one entry of the log holds, in [`Command::encoded_bytes`].
+    pub const BYTES_MAX: usize = 512 << 10;
+
+    /// The size of the command in the log.
+    pub fn encoded_bytes(&self) -> usize {
+        EncodedCommand::new(self).0.len()
+    }
+
     fn inner(&self) -> Option<&EncodedCommand> {
         match self {
             Self::Attributed { command, .. }
@@ -85,6 +96,50 @@ pub struct AuditRecord {
     pub credential: Option<String>,
     /// [`AuditRecord::hash`] of the row before. `None` in the first row of all.
     pub previous: Option<Sha256>,
+}
+
+impl AuditRecord {
+    pub(crate) fn is_of_system(&self) -> bool {
+        (self.origin.who.as_str(), self.credential.as_deref()) == (SYSTEM.0, Some(SYSTEM.1))
+    }
+
+    /// False for rows that a partner or a stranger can cause: a partner's own changes, a partner's arrival from a directory, and the lock
+    /// after failed logins. Names of administrators contain no space.
+    pub(crate) fn is_of_administrator(&self) -> bool {
+        match self.origin.who.split_once(' ') {
+            Some(("partner", _)) => false,
+            Some(("directory" | "sign-on", _)) => self.operation.starts_with("administrator."),
+            _ => !self.is_of_system(),
+        }
+    }
+}
+
+/// The rows that decide what may leave the audit log. Derived from the table.
+#[derive(Clone, Default)]
+pub(crate) struct AuditIndex {
+    pub(crate) of_administrators: OrderedSet<AuditId>,
+    pub(crate) links: OrderedSet<AuditId>,
+}
+
+impl AuditIndex {
+    pub(crate) fn of<'a>(rows: impl Iterator<Item = &'a AuditRecord>) -> Self {
+        let mut index = Self::default();
+        rows.for_each(|row| index.add(row));
+        index
+    }
+
+    pub(crate) fn add(&mut self, row: &AuditRecord) {
+        if row.is_of_administrator() {
+            self.of_administrators.insert(row.id);
+        } else if row.link().is_some() {
+            self.links.insert(row.id);
+        }
+    }
+
+    pub(crate) fn remove(&mut self, id: AuditId) {
+        self.of_administrators.remove(&id);
+        self.links.remove(&id);
+    }
 }
 
 /// Cuts a text to what a row may hold.

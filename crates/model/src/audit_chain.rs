@@ -1,16 +1,59 @@
 //! The chain of the audit log: each row carries the hash of the row before it, so that none can be altered, put in or taken
 //! out of the middle without all later ones telling. It does not keep the newest rows from being cut off, or all of them
 //! from being made anew: against that, keep the last hash elsewhere.
+//!
+//! Old rows of partners leave the log before old rows of administrators, which makes gaps. A [`Link`] row follows each run of partners' rows
+//! and names the row before that run, so the chain holds across the gap.
 
 use ring::digest::{Context, SHA256};
 
-use crate::audit::{AuditId, AuditRecord};
+use crate::audit::{AuditId, AuditRecord, Origin, SYSTEM};
 use crate::ids::Sha256;
 
 /// Begins what is hashed, so that a row is never taken for something else.
 const LABEL: &[u8] = b"flotilla audit v1";
+/// The texts of a link's row. Part of the format.
+const LINK_OPERATION: &str = "audit.link";
+const LINK_SUBJECT: &str = "row ";
+const LINK_REMOVED: &str = "partners' rows removed up to row ";
+
+/// The contents of a row that lets the rows before it leave the log, back to its anchor.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Link {
+    /// The newest earlier row that stays, and its hash.
+    pub(crate) anchor: (AuditId, Sha256),
+    /// The newest row that had left a gap when the link was written; 0 if there is none. No gap is valid without such a statement.
+    pub(crate) removed_until: AuditId,
+}
+
+impl Link {
+    /// The row, before it has its place in the chain.
+    pub(crate) fn row(self) -> AuditRecord {
+        AuditRecord {
+            id: AuditId(0),
+            at_ms: 0,
+            origin: Origin { who: SYSTEM.0.to_owned(), remote: String::new() },
+            operation: LINK_OPERATION.to_owned(),
+            subject: format!("{LINK_SUBJECT}{}", self.anchor.0),
+            before: Some(self.anchor.1.to_string()),
+            after: (self.removed_until.0 > 0).then(|| format!("{LINK_REMOVED}{}", self.removed_until)),
+            credential: Some(SYSTEM.1.to_owned()),
+            previous: None,
+        }
+    }
+}
 
 impl AuditRecord {
+    pub(crate) fn link(&self) -> Option<Link> {
+        if self.operation != LINK_OPERATION || !self.is_of_system() {
+            return None;
+        }
+        let id = |text: &str, prefix: &str| text.strip_prefix(prefix)?.parse().ok().map(AuditId);
+        let anchor = (id(&self.subject, LINK_SUBJECT)?, Sha256::parse(self.before.as_deref()?)?);
+        let removed_until = self.after.as_deref().map_or(Some(AuditId(0)), |text| id(text, LINK_REMOVED))?;
+        Some(Link { anchor, removed_until })
+    }
+
     /// SHA-256 over the label and the fields, in the order of [`AuditRecord`] with numbers as decimal text. Each is preceded by
     /// its length (8 bytes, big-endian), an absent one is the length of all ones: no two rows look alike. Part of the format.
     pub fn hash(&self) -> Sha256 {
@@ -49,6 +92,8 @@ pub enum ChainError {
     Altered { id: AuditId, next: AuditId },
     #[error("row {id} names no predecessor: it was altered")]
     Unlinked { id: AuditId },
+    #[error("the rows before row {id} are missing, and no later row records their removal: they were taken out")]
+    Unrecorded { id: AuditId },
 }
 
 /// Follows a chain from its oldest row on.
@@ -56,24 +101,43 @@ pub enum ChainError {
 pub struct ChainCheck {
     last: Option<(AuditId, Sha256)>,
     rows: u64,
+    removed_rows: u64,
+    /// The row behind the newest gap, until a link records that gap.
+    unrecorded: Option<AuditId>,
 }
 
 impl ChainCheck {
-    /// Checks one more row against the one before.
+    /// Checks one more row against the one before. [`ChainCheck::finish`] follows the last row.
     pub fn follow(&mut self, row: &AuditRecord) -> Result<(), ChainError> {
+        let link = row.link();
         if let Some((after, hash)) = self.last {
-            if row.id.0 != after.0 + 1 {
-                return Err(ChainError::Order { id: row.id, after });
-            }
-            match row.previous {
-                Some(previous) if previous != hash => return Err(ChainError::Altered { id: after, next: row.id }),
-                None => return Err(ChainError::Unlinked { id: row.id }),
-                _ => {}
+            let named = match (row.id.0.checked_sub(after.0), link) {
+                (Some(1), _) => row.previous.ok_or(ChainError::Unlinked { id: row.id })?,
+                (Some(distance @ 2..), Some(Link { anchor, .. })) if anchor.0 == after => {
+                    self.removed_rows += distance - 1;
+                    self.unrecorded = Some(row.id);
+                    anchor.1
+                }
+                _ => return Err(ChainError::Order { id: row.id, after }),
+            };
+            if named != hash {
+                return Err(ChainError::Altered { id: after, next: row.id });
             }
         }
+        self.unrecorded.take_if(|behind| link.is_some_and(|link| link.removed_until.0 >= behind.0 - 1));
         self.last = Some((row.id, row.hash()));
         self.rows += 1;
         Ok(())
+    }
+
+    /// Checks that the log itself has made every gap.
+    pub fn finish(&self) -> Result<(), ChainError> {
+        self.unrecorded.map_or(Ok(()), |id| Err(ChainError::Unrecorded { id }))
+    }
+
+    /// Rows of partners that have left gaps between the checked rows.
+    pub fn removed_rows(&self) -> u64 {
+        self.removed_rows
     }
 
     /// The newest row, and its hash.
@@ -89,7 +153,6 @@ impl ChainCheck {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::audit::Origin;
 
     fn row(id: u64, previous: Option<Sha256>) -> AuditRecord {
         AuditRecord {

@@ -5,9 +5,9 @@ use serde::{Deserialize, Serialize};
 use crate::access::{AdministratorCertificate, ApiToken, Delegation};
 use crate::account_option::{AccountOption, PartnerGroup};
 use crate::acme::AcmeCertificate;
-use crate::activity::Activity;
+use crate::activity::{Activity, ActivityIndex};
 use crate::apply::{Job, QuarantinedFile, Schedule, StoredObject};
-use crate::audit::{AuditId, AuditRecord};
+use crate::audit::{AuditId, AuditIndex, AuditRecord};
 use crate::contents::Contents;
 use crate::deduplication::RememberedKey;
 use crate::event::{EventRecord, EventTable};
@@ -239,6 +239,8 @@ pub struct State {
     pub(crate) ended_transfers: OrderedSet<TransferId>,
     pub(crate) lane_ids: OrderedMap<LaneName, LaneId>,
     pub(crate) keys_by_age: OrderedMap<EventId, (AccountName, EventKey)>,
+    pub(crate) audit_index: AuditIndex,
+    pub(crate) activity_index: ActivityIndex,
     /// No lease ends earlier: they are looked through when this time comes.
     pub(crate) lease_check_ms: u64,
     /// References in all rows of `recounts`.

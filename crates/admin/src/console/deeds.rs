@@ -20,6 +20,7 @@ const DEEDS: &[(&str, &str)] = &[
     ("administrator-certificate.remove", "removed a client certificate of {}"),
     ("api-token.create", "created the API token {}"),
     ("api-token.revoke", "revoked the API token {}"),
+    ("audit.link", "linked the audit log to {}"),
     ("authority.generate", "created a CA: {}"),
     ("authority.remove", "removed the CA {}"),
     ("authority.renew", "renewed the CA of {}"),

@@ -1,15 +1,17 @@
-//! Partners' activity is kept for a while.
+//! Partners' activity is kept for a while. When the log is full, the account with the most rows loses its oldest.
 
 use std::sync::Arc;
 
 use crate::activity::{Activity, ActivityKind};
 use crate::folder::Entry;
+use crate::formats::Feature;
 use crate::outcome::{Outcome, Rejection};
 use crate::state::{State, parameter_names};
 
 impl State {
     pub(super) fn record_activity(&mut self, rows: &[Activity], now_ms: u64) -> Result<Outcome, Rejection> {
         self.advance_clock(now_ms);
+        let has_limits = self.formats().has(Feature::Limits);
         for row in rows.iter().filter(|row| self.accounts.contains(&row.account)).cloned().collect::<Vec<_>>() {
             if let Some(blob) = row.fetched {
                 let at = self.place(&row.account, &row.path);
@@ -26,13 +28,16 @@ impl State {
             // Numbers follow the time, so that none comes again when all rows have left.
             let last = self.activity.last().map_or(0, |(number, _)| *number);
             let number = (last + 1).max(self.header.clock_ms * 1000);
+            let row = if has_limits { row.shortened() } else { row };
+            self.activity_index.add(number, &row);
             self.activity.insert(number, row);
             if let Some(row) = self.activity.shared(&number).cloned() {
                 self.add_to_feed(crate::FeedFact::Activity { number, row });
             }
         }
         // Twice as many as came catch up with a lowered bound without one long pause.
-        self.forget_activity(2 * rows.len() + 1);
+        let came = if has_limits { rows.iter().map(Activity::records).sum() } else { rows.len() };
+        self.forget_activity(2 * came + 1);
         Ok(Outcome::Done)
     }
 
@@ -44,13 +49,20 @@ impl State {
         let limit = self.number(parameter_names::MAX_ACTIVITY, 100_000) as usize;
         let retention_ms = self.number(parameter_names::ACTIVITY_RETENTION, 90 * 86_400).saturating_mul(1000);
         let oldest_ms = self.header.clock_ms.saturating_sub(retention_ms);
+        let has_limits = self.formats().has(Feature::Limits);
         for _ in 0..most {
-            let Some((number, row)) = self.activity.first() else { break };
-            if self.activity.len() <= limit && row.at_ms >= oldest_ms {
-                break;
+            let Some((oldest, row)) = self.activity.first() else { break };
+            let number = if row.at_ms < oldest_ms {
+                Some(*oldest)
+            } else if has_limits {
+                (self.activity_index.records() > limit).then(|| self.activity_index.oldest_of_largest()).flatten()
+            } else {
+                (self.activity.len() > limit).then_some(*oldest)
+            };
+            let Some(number) = number else { break };
+            if let Some(row) = self.activity.remove(&number) {
+                self.activity_index.remove(number, &row);
             }
-            let number = *number;
-            self.activity.remove(&number);
         }
     }
 }

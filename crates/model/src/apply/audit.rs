@@ -7,17 +7,16 @@ use crate::command::{
     PutPartnerGroup, VersionedRow,
 };
 use crate::event::Run;
+use crate::formats::Feature;
 use crate::ids::{EventId, NodeId};
 use crate::names::AccountName;
 use crate::outcome::{Outcome, Rejection};
 use crate::party::Step;
-use crate::state::{State, parameter_names};
+use crate::ssh::{SshAccessChange, SshKey};
+use crate::state::State;
 
 use super::parties::check_version;
 use super::ssh;
-
-/// Most rows of the audit log that one command removes: a lowered bound is reached over several commands.
-const REMOVED_MAX: usize = 1000;
 
 /// The operation and the subject of a command, in words.
 pub(super) struct Deed {
@@ -85,6 +84,9 @@ impl State {
             self.write_audit(by, deed, [before.clone(), after.clone()]);
             return Ok(Outcome::Done);
         }
+        if self.repeats_key(command) && self.formats().has(Feature::Limits) {
+            return Ok(Outcome::Done);
+        }
         let before = self.shown(command);
         let outcome = self.dispatch(command)?;
         if matches!(outcome, Outcome::EventsChanged { changed: 0, .. }) {
@@ -102,32 +104,27 @@ impl State {
         deed: Deed,
         [before, after]: [Option<String>; 2],
     ) {
-        let last = self.audit.last().map(|(_, row)| row);
-        let id = AuditId(last.map_or(1, |row| row.id.0 + 1));
-        let previous = last.map(AuditRecord::hash);
         let origin = Origin { who: shortened(origin.who.clone()), remote: shortened(origin.remote.clone()) };
-        let record = AuditRecord {
-            id,
-            at_ms: self.header.clock_ms,
+        self.add_audit_row(AuditRecord {
+            id: AuditId(0),
+            at_ms: 0,
             origin,
             operation: shortened(deed.operation),
             subject: shortened(deed.subject),
             before: before.map(shortened),
             after: after.map(shortened),
             credential: Some(shortened(credential.to_owned())),
-            previous,
+            previous: None,
+        });
+    }
+
+    /// Whether the command puts an SSH key that the account already has, with the same settings and from the same author.
+    fn repeats_key(&self, command: &Command) -> bool {
+        let Command::ChangeSshAccess { account, change: SshAccessChange::PutKey(key), .. } = command else {
+            return false;
         };
-        self.audit.insert(id, record);
-        if let Some(row) = self.audit.shared(&id).cloned() {
-            self.add_to_feed(crate::FeedFact::Audit(row));
-        }
-        // The newest stays in any case: numbers go on from it.
-        let limit = self.number(parameter_names::MAX_AUDIT_RECORDS, 100_000).max(1);
-        for _ in 0..REMOVED_MAX {
-            let oldest = self.audit.first().map(|(id, _)| *id).filter(|_| self.audit.len() as u64 > limit);
-            let Some(oldest) = oldest else { break };
-            self.audit.remove(&oldest);
-        }
+        let is_same = |old: &SshKey| *old == SshKey { added_ms: old.added_ms, used_ms: old.used_ms, ..key.clone() };
+        self.ssh_keys.get(&(account.clone(), key.fingerprint.clone())).is_some_and(is_same)
     }
 
     /// How the subject of a command stands now. Without secrets.

@@ -9,7 +9,7 @@
 //! | `routes`, `schedules`, `publish` | what starts events |
 //! | `work`, `route_runs`, `fetched`, `event_ends`, `delay` | work on events, and its ends |
 //! | `event_operations` | what people do with events |
-//! | `audit`, `activity`, `tracking` | logs |
+//! | `audit`, `audit_retention`, `activity`, `tracking` | logs |
 //! | `budget`, `backlog` | limits of an account; work that is spread over several commands |
 //! | `clock` | what becomes due with time |
 
@@ -17,6 +17,7 @@ mod access;
 mod acme;
 mod activity;
 mod audit;
+mod audit_retention;
 mod backlog;
 mod budget;
 mod carried;

@@ -4,6 +4,8 @@ use std::sync::Arc;
 
 use super::SnapshotError;
 use super::rows::Reader;
+use crate::activity::ActivityIndex;
+use crate::audit::AuditIndex;
 use crate::contents::{CarriedContent, Contents};
 use crate::event::{EventRecord, EventRow, EventState, Subject};
 use crate::ids::{BlobId, EventId};
@@ -189,6 +191,8 @@ impl State {
         self.transfer_of_blob = self.transfers.iter().map(|(id, transfer)| (transfer.blob, *id)).collect();
         let ended = |(id, row): (&_, &Transfer)| row.ended_ms.is_some().then_some(*id);
         self.ended_transfers = self.transfers.iter().filter_map(ended).collect();
+        self.audit_index = AuditIndex::of(self.audit.values());
+        self.activity_index = ActivityIndex::of(self.activity.iter());
         self.lane_ids = self.lanes.iter().map(|(id, lane)| (lane.name.clone(), *id)).collect();
         self.keys_by_age = self.idempotency_keys.iter().map(|(key, row)| (row.event, key.clone())).collect();
         for (id, lane) in self.lanes.iter() {

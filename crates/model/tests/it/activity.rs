@@ -1,5 +1,6 @@
 //! Partners' activity and its effects: a file that its receiver has not fetched is not replaced.
 
+use crate::audit::reloaded;
 use crate::common::*;
 use crate::folders::begin;
 use flotilla_model::*;
@@ -98,4 +99,43 @@ fn a_step_that_says_so_replaces_what_was_not_fetched() {
     assert_eq!((publish(&mut state, 1), publish(&mut state, 2)), (Outcome::Done, Outcome::Done));
     let files: Vec<_> = state.files_after(Some(&name("b")), None).map(|(_, path, file)| (path, file.blob.0)).collect();
     assert_eq!(files, [(path("in/x.csv"), 2)]);
+}
+
+fn with_room_for(records: u64) -> State {
+    let mut state = three_nodes();
+    state.apply(&begin()).unwrap();
+    state.apply(&set(parameter_names::MAX_ACTIVITY, records)).unwrap();
+    state
+}
+
+#[test]
+fn a_flood_displaces_only_its_own_rows() {
+    let mut state = with_room_for(100);
+    record(&mut state, vec![downloaded("b", "x", 1, CREATED_MS); 20], CREATED_MS);
+    let refused = Activity {
+        kind: ActivityKind::Login,
+        failure: Some("wrong password".to_owned()),
+        ..downloaded("b", "", 1, CREATED_MS)
+    };
+    for flood in [downloaded("a", "y", 2, CREATED_MS), refused] {
+        let mut copy = reloaded(&state);
+        for state in [&mut state, &mut copy] {
+            record(state, vec![flood.clone(); 500], CREATED_MS);
+        }
+        assert_eq!(state.digest(), copy.digest());
+        let own = state.activity.values().filter(|row| row.path == "x").count();
+        assert_eq!((own, state.activity.len(), state.activity.last().unwrap().1), (20, 100, &flood));
+    }
+}
+
+#[test]
+fn long_rows_are_cut_and_count_by_their_size() {
+    let mut state = with_room_for(100);
+    record(&mut state, vec![downloaded("a", "short", 1, CREATED_MS); 100], CREATED_MS);
+    let long = Activity { failure: Some("ä".repeat(9000)), ..downloaded("a", &"x".repeat(9000), 1, CREATED_MS) };
+    record(&mut state, vec![long; 30], CREATED_MS);
+    assert_eq!(state.activity.len(), 20);
+    for row in state.activity.values() {
+        assert!(row.path.len() == 4096 && row.path.ends_with('…') && row.failure.as_ref().unwrap().len() <= 512);
+    }
 }

@@ -1,6 +1,7 @@
 //! The audit log: what people did, with what was before and after.
 
 use crate::common::*;
+use crate::folders::begin;
 use flotilla_model::*;
 
 fn last(state: &State) -> &AuditRecord {
@@ -194,4 +195,130 @@ fn lanes_and_the_order_of_promotion_are_changed_only_as_they_were_seen() {
         );
     }
     state.check_invariants().unwrap();
+}
+
+fn by(who: &str, command: &Command) -> Command {
+    let origin = Origin { who: who.to_owned(), remote: "192.0.2.9".to_owned() };
+    Command::Attributed {
+        origin,
+        credential: "password".to_owned(),
+        command: EncodedCommand::new(command),
+        now_ms: CREATED_MS,
+    }
+}
+
+fn with_limits(rows_max: u64) -> State {
+    let mut state = three_nodes();
+    state.apply(&begin()).unwrap();
+    state.apply(&set("Audit.maxRecords", rows_max)).unwrap();
+    state
+}
+
+fn write_rows(state: &mut State, who: &str, count: usize) {
+    for _ in 0..count {
+        state.apply(&by(who, &account("a"))).unwrap();
+    }
+}
+
+fn rows_by(state: &State, who: &str) -> usize {
+    state.audit.values().filter(|row| row.origin.who == who).count()
+}
+
+fn verified<'a>(mut rows: impl Iterator<Item = &'a AuditRecord>) -> Result<ChainCheck, ChainError> {
+    let mut check = ChainCheck::default();
+    rows.try_for_each(|row| check.follow(row))?;
+    check.finish().map(|()| check)
+}
+
+pub(crate) fn reloaded(state: &State) -> State {
+    let mut bytes = Vec::new();
+    state.encode_snapshot(&mut bytes).unwrap();
+    State::decode_snapshot(&mut bytes.as_slice()).unwrap()
+}
+
+#[test]
+fn partners_and_failed_logins_displace_no_row_of_an_administrator() {
+    let mut state = with_limits(100);
+    state.apply(&administrator("ada", AdministratorRole::Administrator)).unwrap();
+    for who in ["partner a", "directory corp", "sign-on corp"] {
+        write_rows(&mut state, "ada", 2);
+        write_rows(&mut state, who, 300);
+        assert!(rows_by(&state, who) >= 45, "the newest rows of {who} stay");
+    }
+    for _ in 0..300 {
+        let failed = vec![FailedLogins { name: name("ada"), count: 10, remote: "192.0.2.9".to_owned() }];
+        state.apply(&Command::RecordFailedLogins { failed, now_ms: CREATED_MS }).unwrap();
+        state.apply(&Command::UnlockAdministrator { name: name("ada") }).unwrap();
+        assert!(state.audit.len() <= 100);
+    }
+    assert_eq!((rows_by(&state, "ada"), last(&state).operation.as_str()), (6, "administrator.lock"));
+    let check = verified(state.audit.values()).unwrap();
+    assert_eq!(check.rows() + check.removed_rows(), last(&state).id.0);
+}
+
+#[test]
+fn no_row_can_be_removed_or_altered_in_a_log_with_gaps() {
+    let mut state = with_limits(100);
+    for partners_rows in [1, 0, 200, 3, 200, 1, 2] {
+        write_rows(&mut state, "ada", 1);
+        write_rows(&mut state, "partner a", partners_rows);
+    }
+    let rows: Vec<AuditRecord> = state.audit.values().cloned().collect();
+    assert!(verified(rows.iter()).unwrap().removed_rows() > 300);
+    for first in 1..rows.len() - 1 {
+        for end in first + 1..rows.len().min(first + 30) {
+            assert!(verified(rows[..first].iter().chain(&rows[end..])).is_err(), "without {:?}", &rows[first..end]);
+        }
+        let mut altered = rows.clone();
+        altered[first].origin.remote.push('1');
+        assert!(verified(altered.iter()).is_err(), "{:?}", rows[first]);
+    }
+}
+
+#[test]
+fn every_mix_of_rows_stays_bounded_and_verifiable_across_an_upgrade_and_snapshots() {
+    for (limit, seed) in [(1, 1_u64), (4, 2), (20, 3), (20, 4), (150, 5)] {
+        let mut state = three_nodes();
+        state.apply(&set("Audit.maxRecords", limit)).unwrap();
+        write_rows(&mut state, "ada", 2);
+        write_rows(&mut state, "partner a", 120);
+        assert_eq!(state.audit.len() as u64, limit.min(122), "the former release's rule holds until the upgrade ends");
+        state.apply(&begin()).unwrap();
+        let (mut drawn, mut written) = (seed, rows_by(&state, "ada"));
+        for _ in 0..80 {
+            drawn = drawn.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
+            let counts = [(drawn >> 62) as usize, [0, 1, 2, 40][(drawn >> 60) as usize % 4]];
+            let mut copy = reloaded(&state);
+            for state in [&mut state, &mut copy] {
+                write_rows(state, "ada", counts[0]);
+                write_rows(state, "partner a", counts[1]);
+            }
+            written += counts[0];
+            assert_eq!(state.digest(), copy.digest());
+            assert_eq!(rows_by(&state, "ada"), written.min(limit as usize));
+            assert!(state.audit.len() as u64 <= 3 * limit + 3, "{} of {limit}", state.audit.len());
+            verified(state.audit.values()).unwrap();
+        }
+    }
+}
+
+#[test]
+fn an_unchanged_key_writes_no_row() {
+    let mut state = with_limits(100);
+    for (label, added_ms, rows) in [("one", 1, 1), ("one", 2, 1), ("two", 3, 2)] {
+        let key = SshKey {
+            fingerprint: "SHA256:a".to_owned(),
+            public: "ssh-ed25519 a".to_owned(),
+            label: label.to_owned(),
+            expires_ms: None,
+            networks: Vec::new(),
+            added_by: "ada".to_owned(),
+            added_ms,
+            used_ms: None,
+        };
+        let put =
+            Command::ChangeSshAccess { account: name("a"), change: SshAccessChange::PutKey(key), now_ms: CREATED_MS };
+        state.apply(&by("ada", &put)).unwrap();
+        assert_eq!(state.audit.len(), rows);
+    }
 }

@@ -1,0 +1,94 @@
+//! Rows enter and leave the audit log. The log is bounded, and no row of a partner takes the place of an administrator's row.
+//!
+//! Partners' rows leave in runs. Each run ends with a [`Link`], which keeps the chain of hashes whole without the run.
+
+use crate::audit::{AuditId, AuditRecord};
+use crate::audit_chain::Link;
+use crate::formats::Feature;
+use crate::state::{State, parameter_names};
+
+/// Most rows that one command removes, for each of the two reasons: a lowered bound is reached over several commands.
+const REMOVED_MAX: usize = 1000;
+/// Most rows of partners between two links.
+const RUN_ROWS_MAX: u64 = 100;
+
+impl State {
+    /// Gives the row its number, its time and its predecessor.
+    pub(super) fn add_audit_row(&mut self, row: AuditRecord) {
+        // The newest stays in any case: numbers go on from it.
+        let limit = self.number(parameter_names::MAX_AUDIT_RECORDS, 100_000).max(1);
+        let protects = self.formats().has(Feature::Limits);
+        let run_rows = (limit / 4).clamp(1, RUN_ROWS_MAX);
+        if protects && self.open_run_rows() >= if row.is_of_administrator() { 1 } else { run_rows } {
+            self.end_run(limit, run_rows);
+        }
+        self.append_audit_row(row);
+        for _ in 0..REMOVED_MAX {
+            let Some((&oldest, _)) = self.audit.first() else { break };
+            let protected = &self.audit_index.of_administrators;
+            let stays = protects && protected.contains(&oldest) && protected.len() as u64 <= limit;
+            if stays || self.audit.len() as u64 <= limit {
+                break;
+            }
+            self.remove_audit_row(oldest);
+        }
+    }
+
+    fn append_audit_row(&mut self, row: AuditRecord) {
+        let last = self.audit.last().map(|(_, row)| row);
+        let id = AuditId(last.map_or(1, |row| row.id.0 + 1));
+        let row = AuditRecord { id, at_ms: self.header.clock_ms, previous: last.map(AuditRecord::hash), ..row };
+        self.audit_index.add(&row);
+        self.audit.insert(id, row);
+        if let Some(row) = self.audit.shared(&id).cloned() {
+            self.add_to_feed(crate::FeedFact::Audit(row));
+        }
+    }
+
+    fn remove_audit_row(&mut self, id: AuditId) {
+        self.audit.remove(&id);
+        self.audit_index.remove(id);
+    }
+
+    /// The newest row that is a link or an administrator's.
+    fn row_before_open_run(&self) -> Option<&AuditRecord> {
+        let index = &self.audit_index;
+        self.audit.get(index.links.iter().next_back().max(index.of_administrators.iter().next_back())?)
+    }
+
+    /// The number of partners' rows at the end of the log.
+    fn open_run_rows(&self) -> u64 {
+        match (self.row_before_open_run(), self.audit.last()) {
+            (Some(before), Some((newest, _))) => newest.0 - before.id.0,
+            _ => self.audit.len() as u64,
+        }
+    }
+
+    /// Removes old runs, and writes the link that records their removal.
+    fn end_run(&mut self, limit: u64, run_rows: u64) {
+        let Some((_, newest)) = self.audit.last() else { return };
+        // An earlier release may have left a run that is too long to remove in one command. It leaves from the front of the log.
+        let before = self.row_before_open_run().filter(|_| self.open_run_rows() <= RUN_ROWS_MAX).unwrap_or(newest);
+        let anchor = before.link().map_or_else(|| (before.id, before.hash()), |link| link.anchor);
+        // The newer half of the log stays complete, and the next run finds room.
+        let removed_until =
+            self.remove_old_runs(newest.id.0.saturating_sub(limit / 2), limit.saturating_sub(run_rows + 1));
+        self.append_audit_row(Link { anchor, removed_until }.row());
+    }
+
+    /// Removes runs that end before `until`, oldest first, while the log has more than `rows_max` rows. Returns the end of the newest gap.
+    fn remove_old_runs(&mut self, until: u64, rows_max: u64) -> AuditId {
+        let link_at = |state: &Self, id: &AuditId| state.audit.get(id)?.link();
+        let newest_link = self.audit_index.links.iter().next_back().and_then(|id| link_at(self, id));
+        let (mut removed_until, mut removed) = (newest_link.map_or(0, |link| link.removed_until.0), 0);
+        while removed < REMOVED_MAX && self.audit.len() as u64 > rows_max {
+            let next = self.audit_index.links.range(AuditId(removed_until + 2)..).next().filter(|id| id.0 <= until);
+            let Some((end, link)) = next.and_then(|id| Some((*id, link_at(self, id)?))) else { break };
+            let run: Vec<_> = self.audit.range(AuditId(link.anchor.0.0 + 1)..end).map(|(id, _)| *id).collect();
+            removed += run.len().max(1);
+            run.into_iter().for_each(|id| self.remove_audit_row(id));
+            removed_until = end.0 - 1;
+        }
+        AuditId(removed_until)
+    }
+}
