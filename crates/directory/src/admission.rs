@@ -238,6 +238,14 @@ pub(crate) async fn record(log: &dyn ReplicatedLog, commands: Vec<Command>) -> R
         match log.propose(command).await {
             Ok(_) => {}
             Err(ProposalError::Rejected(Rejection::VersionConflict { .. })) => return Ok(false),
+            // Keys come last, and one that cannot be stored must not keep the person from logging in.
+            Err(ProposalError::Rejected(error @ Rejection::SshKeyTooLong { .. })) => {
+                tracing::warn!(%error, "an SSH key of the directory is left out");
+            }
+            Err(ProposalError::Rejected(error @ Rejection::TooManySshKeys { .. })) => {
+                tracing::warn!(%error, "further SSH keys of a person in the directory are left out");
+                break;
+            }
             Err(error) => {
                 tracing::warn!(%error, "what a directory or provider says was not recorded");
                 return Err(AdmissionError::NotRecorded);

@@ -2,11 +2,11 @@
 //!
 //! A crash may cost the last second. Transfers never wait for it.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use flotilla_log::ReplicatedLog;
+use flotilla_log::{ProposalError, ReplicatedLog};
 use flotilla_model::{AccountName, Activity, ActivityKind, BlobId, Command};
 use parking_lot::Mutex;
 use tokio::runtime::Handle;
@@ -15,9 +15,14 @@ use crate::login::Client;
 use crate::partners::now_ms;
 
 const GATHERED_FOR: Duration = Duration::from_secs(1);
-/// Rows of one proposal, and those that may wait while the cluster takes none: some 10 MB.
+/// Rows and bytes of one proposal. Uploads share the log's entries with it.
 const PROPOSED_MAX: usize = 500;
-const PENDING_MAX: usize = 50_000;
+const PROPOSED_BYTES_MAX: usize = Command::BYTES_MAX / 4;
+/// Rows that may wait while the cluster takes none. An account gets at most half of what the others leave free; its further rows are
+/// dropped, and counted in the server log.
+const PENDING_BYTES_MAX: usize = 32 << 20;
+/// A row without its texts takes less than this, in memory and in the log.
+const ROW_BYTES: usize = 200;
 /// Each request shows a password again. A client that goes on working logs in once an hour.
 const LOGIN_LASTS: Duration = Duration::from_secs(3600);
 const LOGINS_MAX: usize = 20_000;
@@ -34,8 +39,58 @@ type Login = (AccountName, Client, Option<String>);
 
 #[derive(Default)]
 struct Pending {
-    rows: Vec<Activity>,
+    rows: VecDeque<Activity>,
+    bytes: usize,
+    bytes_of: HashMap<AccountName, usize>,
+    /// Rows that found no room since the last report.
+    dropped: BTreeMap<AccountName, u64>,
     is_reporting: bool,
+}
+
+fn bytes_of(row: &Activity) -> usize {
+    ROW_BYTES + row.text_bytes()
+}
+
+impl Pending {
+    fn add(&mut self, row: Activity) {
+        let own_bytes = self.bytes_of.get(&row.account).copied().unwrap_or(0);
+        if self.bytes + own_bytes + bytes_of(&row) > PENDING_BYTES_MAX {
+            *self.dropped.entry(row.account).or_default() += 1;
+            return;
+        }
+        self.count(&row);
+        self.rows.push_back(row);
+    }
+
+    fn count(&mut self, row: &Activity) {
+        self.bytes += bytes_of(row);
+        *self.bytes_of.entry(row.account.clone()).or_default() += bytes_of(row);
+    }
+
+    /// The oldest rows that fit into one proposal.
+    fn take(&mut self) -> Vec<Activity> {
+        let (mut rows, mut bytes) = (Vec::new(), 0);
+        while rows.len() < PROPOSED_MAX
+            && bytes < PROPOSED_BYTES_MAX
+            && let Some(row) = self.rows.pop_front()
+        {
+            bytes += bytes_of(&row);
+            self.bytes_of.entry(row.account.clone()).and_modify(|own| *own -= bytes_of(&row));
+            rows.push(row);
+        }
+        self.bytes -= bytes;
+        if self.rows.is_empty() {
+            self.bytes_of.clear();
+        }
+        rows
+    }
+
+    fn put_back(&mut self, rows: Vec<Activity>) {
+        for row in rows.into_iter().rev() {
+            self.count(&row);
+            self.rows.push_front(row);
+        }
+    }
 }
 
 impl Recorder {
@@ -88,10 +143,7 @@ impl Recorder {
 
     fn note(self: &Arc<Self>, row: Activity) {
         let mut pending = self.pending.lock();
-        if pending.rows.len() >= PENDING_MAX {
-            return;
-        }
-        pending.rows.push(row);
+        pending.add(row.shortened());
         if !std::mem::replace(&mut pending.is_reporting, true) {
             // Ends when nothing is left to report.
             self.runtime.spawn(Arc::clone(self).report());
@@ -110,24 +162,33 @@ impl Recorder {
         }
     }
 
-    /// Proposes what was gathered. What the cluster does not take is kept for the next time.
+    /// Proposes what was gathered. While the cluster takes no changes, the rows are kept for the next time.
     pub async fn flush(&self) {
         loop {
-            let mut rows = std::mem::take(&mut self.pending.lock().rows);
-            if rows.is_empty() || !self.log.view().state.has_folders() {
-                // Until the upgrade is finished there is no place for them.
+            let (rows, dropped) = {
+                let mut pending = self.pending.lock();
+                (pending.take(), std::mem::take(&mut pending.dropped))
+            };
+            for (account, rows) in dropped {
+                tracing::warn!(%account, rows, "a partner's activity came too fast, and some of it is not recorded");
+            }
+            if rows.is_empty() {
                 return;
             }
-            let later = rows.split_off(rows.len().min(PROPOSED_MAX));
-            let command = Command::RecordActivity { rows: rows.clone(), now_ms: now_ms() };
-            let proposed = self.log.propose(command).await;
-            let is_lost = matches!(proposed, Err(flotilla_log::ProposalError::NotDone { .. }));
-            let mut pending = self.pending.lock();
-            let newer = std::mem::replace(&mut pending.rows, if is_lost { rows } else { Vec::new() });
-            pending.rows.extend(later.into_iter().chain(newer));
-            if let Err(error) = proposed {
-                tracing::warn!(%error, "partners' activity is not recorded yet");
-                return;
+            // Until the upgrade is finished there is no place for them.
+            if !self.log.view().state.has_folders() {
+                continue;
+            }
+            match self.log.propose(Command::RecordActivity { rows: rows.clone(), now_ms: now_ms() }).await {
+                Ok(_) => {}
+                Err(error @ ProposalError::NotDone { .. }) => {
+                    tracing::warn!(%error, "partners' activity is not recorded yet");
+                    return self.pending.lock().put_back(rows);
+                }
+                Err(error) => {
+                    tracing::warn!(%error, rows = rows.len(), "partners' activity may be missing from the record");
+                    return;
+                }
             }
         }
     }
@@ -189,5 +250,35 @@ impl Drop for Delivery {
             row.failure = Some(format!("it broke off with {} bytes to go", self.left_bytes));
         }
         self.recorder.note(row);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use flotilla_model::Protocol;
+
+    use super::*;
+
+    fn download(account: &str, path: &str) -> Activity {
+        let client = Client { protocol: Protocol::Https, address: [192, 0, 2, 7].into() };
+        activity(ActivityKind::Download, &AccountName::parse(account).unwrap(), client, path)
+    }
+
+    #[test]
+    fn a_flood_leaves_room_for_other_accounts_and_is_proposed_in_commands_that_fit() {
+        let (mut pending, long) = (Pending::default(), download("ann", &"x".repeat(4096)));
+        (0..10_000).for_each(|_| pending.add(long.clone()));
+        pending.add(download("bob", "probe.txt"));
+        let (waiting, refused) = (pending.rows.len(), pending.take());
+        pending.put_back(refused);
+        assert!(pending.bytes <= PENDING_BYTES_MAX);
+        assert_eq!(pending.dropped, [(long.account, 10_001 - waiting as u64)].into());
+        let mut taken = Vec::new();
+        while !pending.rows.is_empty() {
+            let rows = pending.take();
+            taken.extend(rows.iter().map(|row| row.path.len()));
+            assert!(Command::RecordActivity { rows, now_ms: u64::MAX }.encoded_bytes() <= Command::BYTES_MAX);
+        }
+        assert_eq!((taken.len(), taken.last(), pending.bytes), (waiting, Some(&"probe.txt".len()), 0));
     }
 }

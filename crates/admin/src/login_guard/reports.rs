@@ -12,6 +12,8 @@ use crate::server::now_ms;
 
 /// The first failure goes at once; those that follow wait for each other.
 const REPORT_EVERY: Duration = Duration::from_secs(1);
+/// Names of one command; the others follow with the next report.
+const NAMES_MAX: usize = 1000;
 
 pub(super) struct Reports {
     log: Arc<dyn ReplicatedLog>,
@@ -60,7 +62,7 @@ impl Reports {
 
     fn take(&self) -> Option<Vec<FailedLogins>> {
         let mut pending = self.pending.lock();
-        let failed = std::mem::take(&mut pending.failed);
+        let failed: Vec<_> = std::iter::from_fn(|| pending.failed.pop_first()).take(NAMES_MAX).collect();
         pending.is_reporting = !failed.is_empty();
         let rows = failed.into_iter().map(|(name, (count, remote))| FailedLogins { name, count, remote });
         pending.is_reporting.then(|| rows.collect())

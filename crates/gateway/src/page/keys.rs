@@ -1,11 +1,13 @@
 //! The partner's SSH keys, for SFTP.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use actix_web::HttpResponse;
 use actix_web::http::StatusCode;
 use actix_web::web::Payload;
 use askama::Template;
-use flotilla_model::{Command, EncodedCommand, Origin, SshAccessChange, SshKey, State};
-use flotilla_partners::commit::{Repeat, commit};
+use flotilla_model::{Command, EncodedCommand, Origin, Rejection, SshAccessChange, SshKey, State};
+use flotilla_partners::commit::{CommitError, Repeat, commit};
 use flotilla_partners::{Problem, codes};
 use flotilla_ssh_keys::NewKeys;
 use serde::Deserialize;
@@ -18,6 +20,8 @@ use crate::request::head::Head;
 use crate::request::time::date;
 
 const KEYS: &str = "/web/keys";
+/// Most different lines of one form: room for all keys that an account may have, and for comments.
+const LINES_MAX: usize = 500;
 
 #[derive(Template)]
 #[template(path = "keys.html")]
@@ -78,24 +82,68 @@ pub(super) async fn change(
 async fn carry_out(context: &Context, head: Head<'_>, session: &Session, fields: Change) -> Result<(), Problem> {
     let (account, now_ms) = (session.account.clone(), now_ms());
     let who = format!("partner {account}");
+    // Another node may have changed the keys a moment ago.
+    let state = context.log.latest().await.map_err(|error| CommitError::NotDone(error.to_string()))?.state;
     let changes = if fields.remove.is_empty() {
         let label = Some(fields.label.trim()).filter(|label| !label.is_empty());
-        let new = NewKeys { text: &fields.public_keys, label, added_by: &who, now_ms, ..NewKeys::default() };
+        let text = without_repeated_lines(&fields.public_keys)?;
+        let new = NewKeys { text: &text, label, added_by: &who, now_ms, ..NewKeys::default() };
         let keys = new.read().map_err(|error| Problem::new(&codes::BAD_FORM, error))?;
-        keys.into_iter().map(SshAccessChange::PutKey).collect()
+        let keys: BTreeMap<_, _> = keys.into_iter().map(|key| (key.fingerprint.clone(), key)).collect();
+        let is_new = |key: &SshKey| !state.ssh_keys_of(&account).any(|old| has_same_settings(old, key));
+        keys.into_values().filter(is_new).map(SshAccessChange::PutKey).collect()
     } else {
         vec![SshAccessChange::RemoveKey { fingerprint: fields.remove }]
     };
+    let command = |change| Command::ChangeSshAccess { account: account.clone(), change, now_ms };
+    let commands: Vec<Command> = changes.into_iter().map(command).collect();
+    // A refusal in the middle would leave some of the keys, so all are tried on a copy of the state.
+    let mut trial = State::clone(&state);
+    commands.iter().try_for_each(|command| trial.apply(command).map(drop)).map_err(refusal)?;
     let remote = head.peer.map(|peer| peer.to_string()).unwrap_or_default();
-    for change in changes {
-        let change = Command::ChangeSshAccess { account: account.clone(), change, now_ms };
+    for command in commands {
         let command = Command::Attributed {
             origin: Origin { who: who.clone(), remote: remote.clone() },
             credential: "password".to_owned(),
-            command: EncodedCommand::new(&change),
+            command: EncodedCommand::new(&command),
             now_ms,
         };
-        commit(context, command, Repeat::Never).await?;
+        commit(context, command, Repeat::Never).await.map_err(|error| match error {
+            CommitError::Rejected { rejection, .. } => refusal(rejection),
+            error => error.into(),
+        })?;
     }
     Ok(())
+}
+
+/// Repeated lines become empty, so that errors name the right line.
+fn without_repeated_lines(text: &str) -> Result<String, Problem> {
+    let (mut seen, mut kept) = (BTreeSet::new(), String::new());
+    for line in text.lines() {
+        if seen.insert(line) {
+            kept += line;
+        }
+        if seen.len() > LINES_MAX {
+            let detail = format!("the text has more than {LINES_MAX} lines: paste only the keys that you need");
+            return Err(Problem::new(&codes::BAD_FORM, detail));
+        }
+        kept.push('\n');
+    }
+    Ok(kept)
+}
+
+fn has_same_settings(old: &SshKey, new: &SshKey) -> bool {
+    (&old.public, &old.label, &old.networks, old.expires_ms) == (&new.public, &new.label, &new.networks, new.expires_ms)
+}
+
+fn refusal(rejection: Rejection) -> Problem {
+    match rejection {
+        Rejection::TooManySshKeys { limit } => Problem::new(
+            &codes::BAD_FORM,
+            format!("an account has at most {limit} keys: remove those that you do not need"),
+        ),
+        Rejection::SshKeyTooLong { .. } => Problem::new(&codes::BAD_FORM, rejection),
+        Rejection::NoSuchSshKey { .. } => Problem::new(&codes::NOT_FOUND, "the account has no such key"),
+        rejection => rejection.into(),
+    }
 }

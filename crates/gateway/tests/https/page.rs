@@ -375,3 +375,34 @@ async fn forms_are_limited() {
     assert_eq!(answer.status(), StatusCode::BAD_REQUEST);
     assert!(answer.text().await.unwrap().contains("more than 5000 fields"));
 }
+
+/// Different Ed25519 keys, a line each.
+fn public_keys(count: usize) -> String {
+    let line =
+        |number| format!("ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAILM+{number:04}+ot98qgEN796jTiQfZfG1KaT0PtFDJ/XFSqti\n");
+    let is_key = |text: &String| flotilla_ssh_keys::NewKeys { text, ..Default::default() }.read().is_ok();
+    (0..10_000).map(line).filter(is_key).take(count).collect()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_form_with_keys_changes_each_key_once_or_none() {
+    let rig = rig().await;
+    let visit = visit(&rig).await;
+    let comments: String = (0..501).map(|number| format!("# {number}\n")).collect();
+    for (form, status, keys) in [
+        ([("public_keys", public_keys(1).repeat(2000)), ("label", String::new())], StatusCode::SEE_OTHER, 1),
+        ([("public_keys", public_keys(1)), ("label", String::new())], StatusCode::SEE_OTHER, 1),
+        ([("public_keys", public_keys(101)), ("label", String::new())], StatusCode::BAD_REQUEST, 1),
+        ([("public_keys", public_keys(2) + &comments), ("label", String::new())], StatusCode::BAD_REQUEST, 1),
+        ([("public_keys", public_keys(2)), ("label", "x".repeat(9000))], StatusCode::BAD_REQUEST, 1),
+        ([("remove", "SHA256:unknown".to_owned()), ("label", String::new())], StatusCode::NOT_FOUND, 1),
+        ([("public_keys", public_keys(100)), ("label", String::new())], StatusCode::SEE_OTHER, 100),
+        ([("public_keys", public_keys(101)), ("label", String::new())], StatusCode::BAD_REQUEST, 100),
+    ] {
+        let form = form.each_ref().map(|(name, value)| (*name, value.as_str()));
+        let answer = visit.form(&rig, "/web/keys", &form).await;
+        let state = rig.log.state();
+        let rows = state.audit.values().filter(|row| row.origin.who == "partner ann").count();
+        assert_eq!((answer.status(), state.ssh_keys.len(), rows), (status, keys, keys));
+    }
+}
