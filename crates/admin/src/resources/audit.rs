@@ -89,11 +89,15 @@ async fn export(
     // With everything that was acknowledged before, on any node: what is missing at the end would not be noticed.
     let state = admin.fresh_view().await?.state;
     let first = AuditId(query.after.map_or(0, |after| after.saturating_add(1)));
-    let mut lines = Vec::new();
-    for (_, row) in state.audit.range(first..).take(limit) {
-        serde_json::to_writer(&mut lines, &describe(row)).map_err(|error| ApiError::internal(error.to_string()))?;
-        lines.push(b'\n');
-    }
+    let written = web::block(move || {
+        let mut lines = Vec::new();
+        for (_, row) in state.audit.range(first..).take(limit) {
+            serde_json::to_writer(&mut lines, &describe(row)).map_err(|error| ApiError::internal(error.to_string()))?;
+            lines.push(b'\n');
+        }
+        Ok::<_, ApiError>(lines)
+    });
+    let lines = written.await.map_err(|error| ApiError::internal(error.to_string()))??;
     Ok(HttpResponse::Ok().content_type("application/jsonl").body(lines))
 }
 

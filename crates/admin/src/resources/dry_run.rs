@@ -30,41 +30,43 @@ pub(crate) async fn dry_run(
 ) -> Result<web::Json<DryRun>, ApiError> {
     let account = name_in_path(&account)?;
     let state = admin.view().state;
-    let mut subject = Subject::find(&state, &account, &request)?;
+    let subject = Subject::find(&state, &account, &request)?;
     let (kind, route) = subject.route(&state);
     let former = route.as_ref().map_or(&[][..], |route| &route.steps);
     let own = request.steps.map(|given| steps::read_all(given, former, &admin.parts().secrets)).transpose()?;
-    let steps = match (&own, &route) {
+    let steps = match (own, &route) {
         (Some(steps), _) => steps,
-        (None, Some(route)) => &route.steps,
+        (None, Some(route)) => route.steps.clone(),
         (None, None) => {
             return Err(ApiError::not_found(format!("the account {account} has no route for {kind}"))
                 .mend("set one, or send the steps that it is to have"));
         }
     };
     let (path, size_bytes) = (subject.file.as_ref().map(|file| file.path.to_string()), subject.length());
-    let mut plan = Plan::new(&state, &account, subject.file.clone(), (subject.event, subject.received_ms));
+    let (lane, name) = (lane(route.as_deref(), &account), account.to_string());
+    // A `select` may walk through all files of the account.
+    let steps = web::block(move || rehearse_all(&state, &account, subject, &steps))
+        .await
+        .map_err(|error| ApiError::internal(error.to_string()))?;
+    Ok(web::Json(DryRun { account: name, path, size_bytes, lane, steps, kind }))
+}
+
+fn rehearse_all(state: &State, account: &AccountName, mut subject: Subject, steps: &[Step]) -> Vec<DryStep> {
+    let mut plan = Plan::new(state, account, subject.file.clone(), (subject.event, subject.received_ms));
     let rehearse = |(step, index): (&Step, u32)| {
         subject.file = plan.files.first().map(|one| one.file.clone());
         let (does, sends, problem) = match action_of(step) {
             Some(action) => {
                 let (does, files, problem) = plan.advance(&action);
-                let missing = steps::check_references(&state, step).err().map(|error| error.message);
-                (does, files, missing.or(problem).or_else(|| subject.mismatch(&state, step)))
+                let missing = steps::check_references(state, step).err().map(|error| error.message);
+                (does, files, missing.or(problem).or_else(|| subject.mismatch(state, step)))
             }
-            None => subject.rehearse(&state, step),
+            None => subject.rehearse(state, step),
         };
         let is_repeatable = step.is_idempotent() && step.kind() != "send";
         DryStep { step: index, kind: step.kind().to_owned(), does, sends, is_repeatable, problem }
     };
-    Ok(web::Json(DryRun {
-        account: account.to_string(),
-        path,
-        size_bytes,
-        lane: lane(route.as_deref(), &account),
-        steps: steps.iter().zip(0..).map(rehearse).collect(),
-        kind,
-    }))
+    steps.iter().zip(0..).map(rehearse).collect()
 }
 
 fn lane(route: Option<&Route>, account: &AccountName) -> String {

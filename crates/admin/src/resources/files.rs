@@ -12,6 +12,9 @@ use crate::listing::{Found, Part, SortKey, select};
 use crate::problems::Code;
 use crate::server::{OperateOf, ReadOf};
 
+/// The paths of a page end it early only if they are longer than a path may be today.
+const PAGE_BYTES_MAX: usize = 4 << 20;
+
 pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Accounts);
     routes.get("/files", list).named("listFiles", "Files of accounts, by account and path");
@@ -29,28 +32,31 @@ pub(crate) async fn list(
 ) -> Result<web::Json<FileList>, ApiError> {
     let limit = page_size(query.limit)?;
     let account = query.account.as_deref().map(name_in_path).transpose()?;
-    let after = query.cursor.as_deref().map(parse_cursor).transpose()?;
-    let state = admin.view().state;
-    // A cursor names a file, too: a delegate's is one of theirs.
-    let mut rows = state.files_after(account.as_ref(), after).filter(|(owner, ..)| scope.covers(owner));
-    let mut page = FileList::default();
-    for (owner, path, file) in rows.by_ref().take(SCANNED_ROWS_MAX) {
-        page.next_cursor = Some(format!("{owner}/{path}"));
-        let is_named = query.contains.as_deref().is_none_or(|part| path.as_str().contains(part));
-        if is_named {
-            let view = describe(&state, owner, &path, file);
-            if !(query.unavailable && view.is_available) {
-                page.items.push(view);
+    let cursor = query.cursor.as_deref().map(Cursor::parse).transpose()?.unwrap_or_default();
+    let (state, query) = (admin.view().state, query.into_inner());
+    let found = move || {
+        // A cursor names a file, too: a delegate's is one of theirs.
+        let rows = state.files_after(account.as_ref(), cursor.after.clone()).filter(|(owner, ..)| scope.covers(owner));
+        let mut rows = rows.skip(cursor.skipped);
+        let (mut page, mut cursor, mut bytes) = (FileList::default(), cursor, 0);
+        for (owner, path, file) in rows.by_ref().take(SCANNED_ROWS_MAX) {
+            cursor.pass(owner, &path);
+            let is_named = query.contains.as_deref().is_none_or(|part| path.as_str().contains(part));
+            if is_named {
+                let view = describe(&state, owner, &path, file);
+                if !(query.unavailable && view.is_available) {
+                    bytes += view.path.len();
+                    page.items.push(view);
+                }
+            }
+            if page.items.len() == limit || bytes > PAGE_BYTES_MAX {
+                break;
             }
         }
-        if page.items.len() == limit {
-            break;
-        }
-    }
-    if rows.next().is_none() {
-        page.next_cursor = None;
-    }
-    Ok(web::Json(page))
+        page.next_cursor = rows.next().map(|_| cursor.text());
+        page
+    };
+    web::block(found).await.map(web::Json).map_err(|error| ApiError::internal(error.to_string()))
 }
 
 /// For people: a part of an account's files, with the number of all that fit. Case does not matter.
@@ -90,11 +96,35 @@ pub(crate) async fn remove(
     Ok(done(&admin.change(&caller, command).await?))
 }
 
-/// Names of accounts have no slash.
-fn parse_cursor(text: &str) -> Result<(AccountName, FilePath), ApiError> {
-    let parse = |(owner, path)| Some((AccountName::parse(owner).ok()?, FilePath::parse(path).ok()?));
-    let cursor = text.split_once('/').and_then(parse);
-    cursor.ok_or_else(|| ApiError::invalid("cursor", "this is the next_cursor of no page"))
+/// The end of a page, as `account/path`. An earlier release may have left paths that are too long for a cursor: a backslash and their
+/// number follow the last valid path.
+#[derive(Debug, Default, PartialEq)]
+struct Cursor {
+    after: Option<(AccountName, FilePath)>,
+    skipped: usize,
+}
+
+impl Cursor {
+    fn parse(text: &str) -> Result<Self, ApiError> {
+        let invalid = || ApiError::invalid("cursor", "this is the next_cursor of no page");
+        let (file, skipped) = text.split_once('\\').unwrap_or((text, "0"));
+        // Names of accounts have no slash.
+        let parse = |(owner, path)| Some((AccountName::parse(owner).ok()?, FilePath::parse(path).ok()?));
+        let (after, skipped) = (file.split_once('/').and_then(parse), skipped.parse().map_err(|_| invalid())?);
+        if after.is_some() || (file.is_empty() && skipped > 0) { Ok(Self { after, skipped }) } else { Err(invalid()) }
+    }
+
+    fn pass(&mut self, owner: &AccountName, path: &FilePath) {
+        match FilePath::parse(path.as_str()) {
+            Ok(path) => *self = Self { after: Some((owner.clone(), path)), skipped: 0 },
+            Err(_) => self.skipped += 1,
+        }
+    }
+
+    fn text(&self) -> String {
+        let file = self.after.as_ref().map(|(owner, path)| format!("{owner}/{path}")).unwrap_or_default();
+        if self.skipped == 0 { file } else { format!("{file}\\{}", self.skipped) }
+    }
 }
 
 fn describe(state: &State, account: &AccountName, path: &FilePath, file: &FileRecord) -> FileView {
@@ -109,5 +139,23 @@ fn describe(state: &State, account: &AccountName, path: &FilePath, file: &FileRe
         modified_at: from_ms(file.modified_ms()),
         nodes,
         is_available,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_cursor_can_stand_behind_paths_that_are_too_long() {
+        for (text, path, skipped) in [("ann/in/x", Some("in/x"), 0), ("ann/in/x\\3", Some("in/x"), 3), ("\\1", None, 1)]
+        {
+            let cursor = Cursor::parse(text).unwrap();
+            assert_eq!((cursor.after.as_ref().map(|(_, path)| path.as_str()), cursor.skipped), (path, skipped));
+            assert_eq!(cursor.text(), text);
+        }
+        for wrong in ["", "ann", "ann/x\\y", "ann\\1", "\\0"] {
+            assert!(Cursor::parse(wrong).is_err(), "{wrong}");
+        }
     }
 }

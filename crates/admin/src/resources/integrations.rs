@@ -1,5 +1,7 @@
 //! `integrations`: services of the company that the cluster works with.
 
+use std::sync::Arc;
+
 use actix_web::web;
 use flotilla_client::api::{
     Done, IntegrationCheck, IntegrationProblem, IntegrationRequest, IntegrationView, Page, Password, Service,
@@ -50,7 +52,10 @@ pub(super) fn add(routes: &mut Routes) {
 pub(crate) async fn list(admin: web::Data<Admin>, _: Read) -> Result<web::Json<Page<IntegrationView>>, ApiError> {
     let state = admin.view().state;
     let problems = admin.parts().facts.status().integration_problems;
-    let items = state.integrations.iter().map(|(name, row)| describe(&state, &problems, name, row)).collect();
+    // The description of an object store counts its objects.
+    let describing =
+        move || state.integrations.iter().map(|(name, row)| describe(&state, &problems, name, row)).collect();
+    let items = web::block(describing).await.map_err(|error| ApiError::internal(error.to_string()))?;
     Ok(web::Json(Page { items, next_cursor: None }))
 }
 
@@ -64,9 +69,10 @@ pub(crate) async fn show(
     name: web::Path<String>,
 ) -> Result<Tagged<IntegrationView>, ApiError> {
     let (name, state) = (name_in_path(&name)?, admin.view().state);
-    let row = find(&state, &name)?;
+    let row = find(&state, &name)?.clone();
     let problems = admin.parts().facts.status().integration_problems;
-    Ok(Tagged { version: row.version, document: describe(&state, &problems, &name, row) })
+    let describing = move || Tagged { version: row.version, document: describe(&state, &problems, &name, &row) };
+    web::block(describing).await.map_err(|error| ApiError::internal(error.to_string()))
 }
 
 pub(crate) async fn change(
@@ -100,7 +106,7 @@ pub(crate) async fn change(
                 password.as_ref().map(Password::as_str),
                 former,
             )?;
-            check_endpoint(&state, &name, &service)?;
+            check_endpoint(&state, &name, &service).await?;
             (service.kind(), urls, serde_json::to_string(&flotilla_client::settings::without_defaults(&service)))
         }
         _ => {
@@ -252,14 +258,18 @@ pub(crate) async fn remove(
 }
 
 /// The endpoint is part of a bucket's address, which the state does not let change while the bucket has the only copy of a file.
-fn check_endpoint(state: &State, name: &AccountName, new: &Service) -> Result<(), ApiError> {
+async fn check_endpoint(state: &Arc<State>, name: &AccountName, new: &Service) -> Result<(), ApiError> {
     let (Some(Service::Site(former)), Service::Site(new)) = (state.integrations.get(name).and_then(Service::of), new)
     else {
         return Ok(());
     };
-    let is_only_copy = |blob| state.blobs.get(blob).is_some_and(|row| row.holders.is_empty());
+    let (state, site) = (Arc::clone(state), name.clone());
+    let has_only_copy = move || {
+        let is_only_copy = |blob| state.blobs.get(blob).is_some_and(|row| row.holders.is_empty());
+        state.objects.iter().any(|(blob, row)| row.site == site && is_only_copy(blob))
+    };
     if former.endpoint != new.endpoint
-        && state.objects.iter().any(|(blob, row)| row.site == *name && is_only_copy(blob))
+        && web::block(has_only_copy).await.map_err(|error| ApiError::internal(error.to_string()))?
     {
         let error =
             ApiError::new(Code::WrongState, format!("{name} has the only copy of files at its present endpoint"));

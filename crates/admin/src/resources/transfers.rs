@@ -138,15 +138,19 @@ pub(crate) async fn show(
         ApiError::not_found(format!("there is no transfer {id}"))
             .mend("old records go when TransferLog.maxRecords is reached")
     })?;
-    let deliveries =
-        state.activity.values().filter(|done| done.fetched == Some(row.blob) && scope.covers(&done.account));
-    let deliveries = deliveries.map(|done| DeliveryView {
-        at: from_ms(done.at_ms),
-        account: done.account.to_string(),
-        path: done.path.clone(),
-        remote: done.remote.clone(),
-    });
-    Ok(web::Json(TransferView { deliveries: deliveries.collect(), ..describe(row) }))
+    let (view, blob) = (describe(row), row.blob);
+    let found = move || {
+        let deliveries =
+            state.activity.values().filter(|done| done.fetched == Some(blob) && scope.covers(&done.account));
+        let deliveries = deliveries.map(|done| DeliveryView {
+            at: from_ms(done.at_ms),
+            account: done.account.to_string(),
+            path: done.path.clone(),
+            remote: done.remote.clone(),
+        });
+        TransferView { deliveries: deliveries.collect(), ..view }
+    };
+    web::block(found).await.map(web::Json).map_err(|error| ApiError::internal(error.to_string()))
 }
 
 /// The node that answers has the first go: it is the one that has no less to do than to answer.
