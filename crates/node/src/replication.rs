@@ -181,9 +181,13 @@ impl Replication {
         let needed = state.needed_replicas().min(keepers.len());
         let (mut lost, mut surplus, mut is_hopeless) = (Vec::new(), Vec::new(), false);
         let (mut unusable, mut unusable_for_good) = (0, 0);
-        // The loop `carried-contents` takes care of the contents that the state carries. Those without holders are in an object store.
-        let on_disks = state.blobs.iter().filter(|(_, record)| !record.holders.is_empty());
-        for (blob, record) in on_disks.filter(|(blob, _)| !state.blobs.carried().contains(blob)) {
+        for (blob, record) in state.blobs.iter() {
+            // Uploads share this thread, and there may be millions of contents.
+            tokio::task::consume_budget().await;
+            // The loop `carried-contents` takes care of the contents that the state carries. Those without holders are in an object store.
+            if record.holders.is_empty() || state.blobs.carried().contains(blob) {
+                continue;
+            }
             let helpers = helpers(*blob, record, &keepers, needed);
             let is_lacking = self.lacks(*blob, record);
             if helpers.is_empty() && !is_lacking {

@@ -20,4 +20,4 @@ pub use names::Naming;
 pub use placeholders::Placeholders;
 pub use plan::Plan;
 pub use schedule::{Times, repeats_files};
-pub use selection::{SELECTED_MAX, awaited, matches_any, selected};
+pub use selection::{SELECTED_MAX, Selection, awaited, matches_any, selected};

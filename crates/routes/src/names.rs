@@ -7,6 +7,17 @@ use crate::Placeholders;
 
 const SAME_FOLDER: &str = "{folder}";
 const PGP_EXTENSIONS: [&str; 3] = ["pgp", "gpg", "asc"];
+/// Bytes that a message shows of each end of a long path.
+const SHOWN_BYTES: usize = 100;
+
+/// A long path without its middle. Reports are cut, and the path must leave room for the reason.
+pub(crate) fn abridged(path: &str) -> String {
+    if path.len() <= 2 * SHOWN_BYTES {
+        return path.to_owned();
+    }
+    let (head, tail) = (path.floor_char_boundary(SHOWN_BYTES), path.floor_char_boundary(path.len() - SHOWN_BYTES));
+    format!("{}…{}", &path[..head], &path[tail..])
+}
 
 /// The patterns for folder and name of a step's results.
 #[derive(Clone, Copy, Debug)]
@@ -68,7 +79,7 @@ impl<'a> Naming<'a> {
         let path = |index| {
             let is_pgp = PGP_EXTENSIONS.contains(&values.fill("{ext}", index)?.to_ascii_lowercase().as_str());
             let name = self.name.unwrap_or(if is_pgp { "{stem}" } else { "{name}" });
-            self.path_of(&values.fill(name, index)?, values, index)
+            self.path_of(&values.fill_name(name, index)?, values, index)
         };
         (0..self.count(values.files.len())).map(path).collect()
     }
@@ -76,7 +87,7 @@ impl<'a> Naming<'a> {
     /// The path of a result whose name is known.
     pub fn path_of(&self, name: &str, values: &Placeholders<'_>, index: usize) -> Result<FilePath, String> {
         let path = format!("{}/{name}", values.folder(self.folder, index)?);
-        FilePath::parse(&path).map_err(|error| format!("{path:?} cannot be the name of a file: {error}"))
+        FilePath::parse(&path).map_err(|error| format!("{:?} cannot be the name of a file: {error}", abridged(&path)))
     }
 }
 
@@ -84,9 +95,9 @@ impl Placeholders<'_> {
     /// A folder without slashes at its ends; empty for the top.
     pub fn folder(&self, pattern: &str, index: usize) -> Result<String, String> {
         let folder =
-            self.fill(pattern, index)?.split('/').filter(|part| !part.is_empty()).collect::<Vec<_>>().join("/");
+            self.fill_name(pattern, index)?.split('/').filter(|part| !part.is_empty()).collect::<Vec<_>>().join("/");
         match FilePath::parse(&folder) {
-            Err(error) if !folder.is_empty() => Err(format!("{folder:?} cannot be a folder: {error}")),
+            Err(error) if !folder.is_empty() => Err(format!("{:?} cannot be a folder: {error}", abridged(&folder))),
             _ => Ok(folder),
         }
     }

@@ -1,12 +1,18 @@
 //! Placeholders in names and mails, such as `{stem}-{date:%Y%m%d}-{counter:4}.{ext}`. A value is never read as a pattern again.
 
-use flotilla_model::{EventKind, EventRecord, WorkFile};
+use flotilla_model::{EventKind, EventRecord, FilePath, WorkFile};
 use flotilla_timetable::Zone;
 use jiff::Timestamp;
+
+use crate::names::abridged;
 
 const KNOWN: &str = "name, stem, ext, part:N, folder, path, size, sha256, transfer, account, event, date, time, counter, count, files, reason";
 /// Names that `{files}` lists.
 const LISTED_MAX: usize = 100;
+/// Longest filled text of a mail.
+const TEXT_BYTES_MAX: usize = 1 << 20;
+/// Longest filled name, folder or pattern. No longer text can be a path.
+const NAME_BYTES_MAX: usize = FilePath::MAX_LENGTH;
 
 /// The values for one run.
 #[derive(Clone, Copy, Debug, Default)]
@@ -29,6 +35,19 @@ impl<'a> Placeholders<'a> {
 
     /// The text for the file at `index`. `{{` is a brace.
     pub fn fill(&self, pattern: &str, index: usize) -> Result<String, String> {
+        self.fill_up_to(pattern, index, TEXT_BYTES_MAX)
+    }
+
+    /// The same for a name, a folder or a pattern of names.
+    pub(crate) fn fill_name(&self, pattern: &str, index: usize) -> Result<String, String> {
+        self.fill_up_to(pattern, index, NAME_BYTES_MAX)
+    }
+
+    fn fill_up_to(&self, pattern: &str, index: usize, bytes_max: usize) -> Result<String, String> {
+        let fitting = |text: String| match text.len() {
+            length if length <= bytes_max => Ok(text),
+            _ => Err(format!("{:?} gives more than {bytes_max} bytes: use a shorter pattern", abridged(pattern))),
+        };
         let (mut text, mut rest) = (String::new(), pattern);
         while let Some((before, behind)) = rest.split_once('{') {
             text += before;
@@ -38,10 +57,10 @@ impl<'a> Placeholders<'a> {
                 continue;
             }
             let (placeholder, behind) = behind.split_once('}').ok_or("a placeholder is not closed with }")?;
-            text += &self.value(placeholder, index)?;
+            text = fitting(text + &self.value(placeholder, index)?)?;
             rest = behind;
         }
-        Ok(text + rest)
+        fitting(text + rest)
     }
 
     fn value(&self, placeholder: &str, index: usize) -> Result<String, String> {
@@ -115,5 +134,15 @@ mod tests {
         for wrong in ["{nmae}", "{name", "{part:0}", "{counter:999999}", "{date:%}", "{date@Mars}"] {
             assert!(values.fill(wrong, 0).is_err(), "{wrong}");
         }
+    }
+
+    #[test]
+    fn filled_texts_are_bounded() {
+        let files = vec![example(&["x".repeat(200).as_str(); 20].join("/")).unwrap(); 200];
+        let values = Placeholders { files: &files, ..Placeholders::default() };
+        assert!(values.fill("{files}", 0).is_ok() && values.fill_name("{path}", 0).is_ok());
+        assert!(values.fill(&"{files}".repeat(1000), 0).unwrap_err().contains("more than 1048576 bytes"));
+        assert!(values.folder("{path}/{path}", 0).unwrap_err().contains("more than 4096 bytes"));
+        assert!(values.patterns(&["{files}".to_owned()]).is_err());
     }
 }

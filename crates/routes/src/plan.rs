@@ -3,7 +3,7 @@
 use flotilla_client::api::Action;
 use flotilla_model::{AccountName, FileSubject, State, WorkFile};
 
-use crate::{Naming, Placeholders, awaited, selected};
+use crate::{Naming, Placeholders, Selection, awaited, selected};
 
 /// A run that changes nothing.
 pub struct Plan<'a> {
@@ -49,20 +49,22 @@ impl<'a> Plan<'a> {
             .map(|(one, path)| WorkFile { account: one.account.clone(), file: FileSubject { path, ..one.file } });
         let results: Vec<_> = results.collect();
         let of = |account: &Option<String>| account.as_ref().map(|name| format!(" of {name}")).unwrap_or_default();
+        let remark = |text: Option<String>| text.map(|text| format!("; {text}")).unwrap_or_default();
         let (does, shown, continues_with_them) = match action {
             Action::When(_) | Action::Schedule(_) => (action.in_words(), Vec::new(), false),
             Action::OnFailure(_) => {
                 ("ends the route; the steps below run only after a failure".to_owned(), Vec::new(), false)
             }
             Action::Select(step) => {
-                ("takes {files}".to_owned(), selected(self.state, self.account, step, &values, at_ms)?, true)
+                let Selection { files, left_out, .. } = selected(self.state, self.account, step, &values, at_ms)?;
+                (format!("takes {{files}}{}", remark(left_out)), files, true)
             }
             Action::WaitFor(step) => {
-                let (found, missing) = awaited(self.state, self.account, step, &values)?;
+                let Selection { files: found, missing, left_out } = awaited(self.state, self.account, step, &values)?;
                 self.files.extend(found.iter().filter(|one| step.include && !files.contains(one)).cloned());
                 let waits =
                     if missing.is_empty() { String::new() } else { format!(" and waits for {}", missing.join(", ")) };
-                (format!("finds {{files}}{waits}"), found, false)
+                (format!("finds {{files}}{waits}{}", remark(left_out)), found, false)
             }
             Action::Scan(step) => (format!("scans {{files}} with {}", step.scanner), files.clone(), false),
             Action::Copy(step) => (format!("copies to {{files}}{}", of(&step.account)), results, false),

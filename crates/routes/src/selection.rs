@@ -1,13 +1,29 @@
 //! The files that `select` takes, and those that `wait-for` waits for.
 
+use std::cell::LazyCell;
+use std::collections::{BTreeMap, BTreeSet};
+
 use flotilla_client::api::{SelectStep, WaitForStep};
-use flotilla_model::{AccountName, Entry, FilePath, FileRecord, State, WorkFile, matches_pattern};
+use flotilla_model::{AccountName, BlobId, Entry, FilePath, FileRecord, State, WorkFile, matches_pattern};
 
 use crate::Placeholders;
+use crate::names::abridged;
 
 /// Most files that one run selects, oldest first; the next run takes the rest. Their names must fit into one entry of the log.
 pub const SELECTED_MAX: usize = 2000;
 const NAMES_BYTES_MAX: usize = 200_000;
+/// All different patterns of a `wait-for`, filled for all files of the run.
+const PATTERNS_BYTES_MAX: usize = 4 << 20;
+
+/// The files that a step has found.
+#[derive(Debug, Default)]
+pub struct Selection {
+    pub files: Vec<WorkFile>,
+    /// The patterns of a `wait-for` that no file matches.
+    pub missing: Vec<String>,
+    /// A sentence about files that no step can take, because their paths are too long.
+    pub left_out: Option<String>,
+}
 
 /// Without patterns every name matches.
 pub fn matches_any(patterns: &[String], name: &str) -> bool {
@@ -16,53 +32,102 @@ pub fn matches_any(patterns: &[String], name: &str) -> bool {
 
 impl Placeholders<'_> {
     pub fn patterns(&self, patterns: &[String]) -> Result<Vec<String>, String> {
-        patterns.iter().map(|pattern| self.fill(pattern, 0)).collect()
+        patterns.iter().map(|pattern| self.fill_name(pattern, 0)).collect()
     }
 }
 
-/// Folders that others share with the account are entered only by name: a rule for the top folder must not delete their files.
-fn files_in<'a>(
-    state: &'a State,
-    account: &'a AccountName,
-    top: String,
-    recursive: bool,
-) -> Vec<(FilePath, &'a FileRecord)> {
-    let owner = state.owner_of(account, &top);
-    let (mut folders, mut files) = (vec![top], Vec::new());
-    while let Some(folder) = folders.pop() {
-        for (name, entry) in state.list_folder(account, &folder, None) {
-            let Ok(path) = FilePath::parse(&format!("{folder}/{name}")) else { continue };
+/// Collects the oldest files of a walk. Its memory does not grow with the number of files.
+#[derive(Default)]
+struct Collector<'a> {
+    oldest: BTreeMap<(u64, FilePath), &'a FileRecord>,
+    offered: usize,
+    /// Files without a valid path, and the first of them or its folder. Earlier releases let a moved folder make such paths.
+    left_out: Option<(u64, String)>,
+}
+
+impl<'a> Collector<'a> {
+    /// Offers each file of a folder that `is_wanted` accepts by its name and row, unless it is reserved.
+    ///
+    /// Folders that others share with the account are entered only by name: a rule for the top folder must not delete their files.
+    fn walk(
+        &mut self,
+        (state, account): (&'a State, &'a AccountName),
+        (top, recursive): (&str, bool),
+        reserved: &BTreeSet<(FilePath, BlobId)>,
+        mut is_wanted: impl FnMut(&str, &FileRecord) -> bool,
+    ) {
+        let owner = state.owner_of(account, top);
+        let mut path = if top.is_empty() { String::new() } else { format!("{top}/") };
+        // Each level has the length of its folder's path.
+        let entries = state.list_folder(account, top, None);
+        let mut levels: Vec<(usize, Box<dyn Iterator<Item = _>>)> = vec![(path.len(), Box::new(entries))];
+        while let Some((length, entries)) = levels.last_mut() {
+            let Some((name, entry)) = entries.next() else {
+                levels.pop();
+                continue;
+            };
+            path.truncate(*length);
+            path += name;
             match entry {
-                Entry::File(file) if !state.is_held(file.blob) => files.push((path, &**file)),
-                Entry::Folder(_) if recursive && state.owner_of(account, path.as_str()) == owner => {
-                    folders.push(path.to_string())
+                Entry::File(file) => {
+                    if !state.is_held(file.blob) && is_wanted(name.rsplit('/').next().unwrap_or(name), file) {
+                        self.offer(&path, file, reserved);
+                    }
                 }
-                _ => {}
+                Entry::Folder(_) if !recursive || state.owner_of(account, &path) != owner => {}
+                Entry::Folder(folder) if path.len() >= FilePath::MAX_LENGTH => {
+                    self.leave_out(&path, folder.usage().files)
+                }
+                Entry::Folder(folder) => {
+                    path.push('/');
+                    levels.push((path.len(), Box::new(folder.entries(None))));
+                }
             }
         }
     }
-    files
+
+    fn offer(&mut self, path: &str, file: &'a FileRecord, reserved: &BTreeSet<(FilePath, BlobId)>) {
+        let Ok(parsed) = FilePath::parse(path) else { return self.leave_out(path, 1) };
+        if !reserved.contains(&(parsed.clone(), file.blob)) {
+            self.offered += 1;
+            self.oldest.insert((file.arrived_ms, parsed), file);
+            if self.oldest.len() > SELECTED_MAX {
+                self.oldest.pop_last();
+            }
+        }
+    }
+
+    fn leave_out(&mut self, path: &str, files: u64) {
+        if files > 0 {
+            self.left_out.get_or_insert_with(|| (0, abridged(path))).0 += files;
+        }
+    }
+
+    fn into_selection(self, account: &AccountName) -> Selection {
+        let mut bytes = 0;
+        let fitting = self.oldest.into_iter().take_while(|((_, path), _)| {
+            bytes += path.as_str().len();
+            bytes <= NAMES_BYTES_MAX
+        });
+        let files = fitting.map(|((_, path), row)| WorkFile { account: account.clone(), file: row.subject(path) });
+        let left_out = self.left_out.map(|(count, path)| {
+            format!(
+                "files left out because their paths are too long: {count}, the first at {path}; move their folder up"
+            )
+        });
+        Selection { files: files.collect(), missing: Vec::new(), left_out }
+    }
 }
 
-fn bounded(account: &AccountName, mut files: Vec<(FilePath, &FileRecord)>) -> Vec<WorkFile> {
-    files.sort_by(|(a, of_a), (b, of_b)| (of_a.arrived_ms, a).cmp(&(of_b.arrived_ms, b)));
-    let mut bytes = 0;
-    let fitting = files.into_iter().take(SELECTED_MAX).take_while(|(path, _)| {
-        bytes += path.as_str().len();
-        bytes <= NAMES_BYTES_MAX
-    });
-    fitting.map(|(path, row)| WorkFile { account: account.clone(), file: row.subject(path) }).collect()
-}
-
-/// Leaves out files that are incomplete, and files that another run has not finished with.
+/// Leaves out files that are incomplete, and files that another run has not finished with. It may walk through all files of the account.
 pub fn selected(
     state: &State,
     account: &AccountName,
     step: &SelectStep,
     values: &Placeholders<'_>,
     now_ms: u64,
-) -> Result<Vec<WorkFile>, String> {
-    let (names, reserved) = (values.patterns(&step.names)?, state.reserved_files(account));
+) -> Result<Selection, String> {
+    let names = values.patterns(&step.names)?;
     let [arrived_until_ms, fetched_until_ms] = [&step.older_than, &step.fetched_before]
         .map(|age| age.as_ref().map(|age| now_ms.saturating_sub(age.milliseconds())));
     let temporary = state.temporary_names();
@@ -71,55 +136,90 @@ pub fn selected(
         |name: &str| names.iter().any(|pattern| temporary.contain(pattern) && matches_pattern(pattern, name));
     let folder = values.folder(step.folder.as_deref().unwrap_or_default(), 0)?;
     let owner = state.owner_of(account, &folder);
-    let mut files = files_in(state, account, folder, step.recursive);
-    if files.is_empty() {
-        return Ok(Vec::new());
-    }
     // A file in a shared folder has its event under the account that has sent it.
-    let others = state.events.values().filter(|event| event.id.0 != values.event).filter_map(|event| {
-        let file = event.file()?;
-        (event.account == *account || state.owner_of(&event.account, file.path.as_str()) == owner).then_some(file.blob)
+    let unfinished: LazyCell<BTreeSet<BlobId>, _> = LazyCell::new(|| {
+        let others = state.events.values().filter(|event| event.id.0 != values.event).filter_map(|event| {
+            let file = event.file()?;
+            (event.account == *account || state.owner_of(&event.account, file.path.as_str()) == owner)
+                .then_some(file.blob)
+        });
+        others.collect()
     });
-    let unfinished: std::collections::BTreeSet<_> = others.collect();
-    files.retain(|(path, row)| {
-        matches_any(&names, path.file_name())
-            && (!temporary.contain(path.file_name()) || takes_temporary(path.file_name()))
+    let mut collector = Collector::default();
+    collector.walk((state, account), (&folder, step.recursive), &state.reserved_files(account), |name, row| {
+        matches_any(&names, name)
+            && (!temporary.contain(name) || takes_temporary(name))
             && arrived_until_ms.is_none_or(|until| row.arrived_ms <= until)
             && fetched_until_ms.is_none_or(|until| row.fetched_ms.is_some_and(|fetched| fetched <= until))
             && !unfinished.contains(&row.blob)
-            && !reserved.contains(&(path.clone(), row.blob))
     });
-    Ok(bounded(account, files))
+    Ok(collector.into_selection(account))
 }
 
-/// The files that are there, and the patterns for which none is.
+/// The patterns for one folder, each with its position among all patterns.
+#[derive(Default)]
+struct Patterns {
+    /// In lower case. A run may wait for thousands of names in a folder of a million files, so these are looked up.
+    plain: BTreeMap<String, usize>,
+    with_wildcards: BTreeMap<String, usize>,
+}
+
+impl Patterns {
+    /// Whether the pattern is new.
+    fn add(&mut self, pattern: &str, position: usize) -> bool {
+        let known = if pattern.contains(['*', '?']) { &mut self.with_wildcards } else { &mut self.plain };
+        *known.entry(pattern.to_ascii_lowercase()).or_insert(position) == position
+    }
+
+    fn matching<'a>(&'a self, name: &'a str) -> impl Iterator<Item = usize> {
+        let others = self.with_wildcards.iter().filter(move |(pattern, _)| matches_pattern(pattern, name));
+        self.plain.get(&name.to_ascii_lowercase()).into_iter().chain(others.map(|(_, position)| position)).copied()
+    }
+}
+
+/// The files that are there, and the patterns for which none is. It walks through each folder once.
 pub fn awaited(
     state: &State,
     account: &AccountName,
     step: &WaitForStep,
     values: &Placeholders<'_>,
-) -> Result<(Vec<WorkFile>, Vec<String>), String> {
-    let (mut found, mut missing, mut seen) = (Vec::new(), Vec::new(), std::collections::BTreeSet::new());
-    let (mut folders, temporary) = (std::collections::BTreeMap::new(), state.temporary_names());
+) -> Result<Selection, String> {
+    let (mut folders, mut missing, mut bytes) = (BTreeMap::<String, Patterns>::new(), Vec::new(), 0);
     for index in 0..values.files.len().max(1) {
-        let folder = values.folder(step.folder.as_deref().unwrap_or("{folder}"), index)?;
-        let files = folders.entry(folder.clone()).or_insert_with(|| files_in(state, account, folder.clone(), false));
+        let patterns = folders.entry(values.folder(step.folder.as_deref().unwrap_or("{folder}"), index)?).or_default();
         for pattern in &step.names {
-            let (pattern, before) = (values.fill(pattern, index)?, found.len());
-            if !seen.insert((folder.clone(), pattern.clone())) {
-                continue;
+            let pattern = values.fill_name(pattern, index)?;
+            if patterns.add(&pattern, missing.len()) {
+                bytes += pattern.len();
+                missing.push(Some(pattern));
             }
-            let is_meant = |name: &str| matches_pattern(&pattern, name) && !temporary.contain(name);
-            found.extend(files.iter().filter(|(path, _)| is_meant(path.file_name())).cloned());
-            if found.len() == before {
-                missing.push(pattern);
+            if bytes > PATTERNS_BYTES_MAX {
+                return Err(format!("the names to wait for have more than {PATTERNS_BYTES_MAX} bytes: wait for fewer"));
             }
         }
     }
-    let count = found.len();
-    let found = bounded(account, found);
-    if step.include && found.len() < count {
-        return Err(format!("{count} files match, and one run takes at most {SELECTED_MAX}"));
+    let (mut collector, temporary) = (Collector::default(), state.temporary_names());
+    for (folder, patterns) in &folders {
+        collector.walk((state, account), (folder, false), &BTreeSet::new(), |name, _| {
+            let mut is_wanted = false;
+            // A file with too long a path cannot be taken, so it fulfils no pattern.
+            let is_usable = folder.len() + name.len() < FilePath::MAX_LENGTH;
+            for position in patterns.matching(name).filter(|_| !temporary.contain(name)) {
+                missing[position].take_if(|_| is_usable);
+                is_wanted = true;
+            }
+            is_wanted
+        });
     }
-    Ok((found, missing))
+    let count = collector.offered;
+    let found = Selection { missing: missing.into_iter().flatten().collect(), ..collector.into_selection(account) };
+    if step.include && found.files.len() < count {
+        return Err(format!(
+            "{count} files match, and one run takes at most {SELECTED_MAX} with {NAMES_BYTES_MAX} bytes of paths: narrow the patterns"
+        ));
+    }
+    Ok(found)
 }
+
+#[cfg(test)]
+mod tests;

@@ -119,3 +119,16 @@ async fn memory_does_not_grow_with_the_file() -> Result<()> {
     assert!(peaks_kib[1] < peaks_kib[0] + (48 << 10), "{peaks_kib:?}");
     Ok(())
 }
+
+#[tokio::test]
+async fn a_step_whose_change_fits_no_entry_of_the_log_fails_once() -> Result<()> {
+    let (folder, scene) = (tempfile::tempdir()?, Scene::automated(1, &[]).await?);
+    let long = vec!["x".repeat(199); 20].join("/");
+    scene.run(&format!("route set alice --step decompress --step 'move folder={long}'")).await?;
+    let archive = shell(folder.path(), "touch {1..140}; zip -q x.zip *; cat x.zip").await?;
+    let transfer = scene.upload(0, "alice", "x.zip", archive).await?;
+    let ended = scene.ended(0, transfer).await?;
+    assert!(ended.failure.unwrap_or_default().contains("use shorter names, or fewer files"));
+    assert_eq!((ended.steps.len(), scene.paths("alice").await?.len()), (2, 141));
+    Ok(())
+}

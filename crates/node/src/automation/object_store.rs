@@ -7,14 +7,14 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, anyhow, ensure};
 use async_trait::async_trait;
-use flotilla_actors::ports::ReplicatedLog;
+use flotilla_actors::ports::{ProposalError, ReplicatedLog};
 use flotilla_client::api::Service;
 use flotilla_clock::now_ms;
 use flotilla_config::StoreSettings;
 use flotilla_files::{ChunkStream, ObjectSource, StreamError};
-use flotilla_model::{AccountName, BlobId, Command, Integration, ObjectChange, State};
+use flotilla_model::{AccountName, BlobId, Command, Entry, FileRecord, Integration, ObjectChange, State};
 use flotilla_remote::{CommitError, Delivery, Session};
 use flotilla_services::Services;
 use futures::TryStreamExt;
@@ -31,6 +31,8 @@ const TASKS_MAX: usize = 1000;
 /// A round walks through all files; the pause keeps that to a hundredth of a processor.
 const PAUSE_FACTOR: u32 = 100;
 const FAILURE_PAUSE: Duration = Duration::from_secs(10);
+/// Longest version of an object. The store chooses it, and the state keeps it.
+const VERSION_BYTES_MAX: usize = 1024;
 
 /// Clusters may share a bucket.
 pub(crate) fn object_path(state: &State, blob: BlobId) -> String {
@@ -77,21 +79,40 @@ enum Task {
     Copy,
 }
 
-/// `orphans` remembers since when objects have had no file.
+/// What the loop remembers from one round to the next.
+#[derive(Default)]
+struct Rounds {
+    /// Since when objects have had no file.
+    orphans: BTreeMap<BlobId, u64>,
+    /// Contents whose task failed, by store. They wait until the others have had their turn.
+    failed: BTreeMap<AccountName, BTreeSet<BlobId>>,
+}
+
+/// All files, without their paths: an earlier release may have left folders of any depth.
+fn all_files(state: &State) -> impl Iterator<Item = &FileRecord> {
+    let tops = state.accounts.iter().filter_map(|(name, _)| state.folder(name, ""));
+    let mut levels: Vec<_> = tops.map(|top| top.entries(None)).collect();
+    std::iter::from_fn(move || {
+        loop {
+            match levels.last_mut()?.next() {
+                Some((_, Entry::File(file))) => return Some(&**file),
+                Some((_, Entry::Folder(folder))) => levels.push(folder.entries(None)),
+                None => drop(levels.pop()),
+            }
+        }
+    })
+}
+
 fn tasks(
     state: &State,
-    rule: &StoreSettings,
-    orphans: &mut BTreeMap<BlobId, u64>,
+    (name, rule): &(AccountName, StoreSettings),
+    Rounds { orphans, failed }: &mut Rounds,
     now_ms: u64,
 ) -> BTreeSet<(Task, BlobId)> {
     let keep_ms = rule.keep_local.as_ref().map_or(KEEP_LOCAL_MS, |time| time.milliseconds());
     let until_ms = now_ms.saturating_sub(rule.older_than.as_ref().map_or(0, |time| time.milliseconds()));
     let least_bytes = rule.larger_than.as_ref().map_or(0, |size| size.bytes()).max(1);
-    let files = state
-        .files
-        .iter()
-        .map(|(.., file)| file)
-        .filter(|file| file.arrived_ms <= until_ms && file.length >= least_bytes);
+    let files = all_files(state).filter(|file| file.arrived_ms <= until_ms && file.length >= least_bytes);
     let is_new =
         |blob: &BlobId| !state.objects.contains(blob) && !state.is_held(*blob) && !state.blobs.carried().contains(blob);
     let copies = files.map(|file| file.blob).filter(is_new).map(|blob| (Task::Copy, blob));
@@ -103,27 +124,34 @@ fn tasks(
         None => (*orphans.entry(*blob).or_insert(now_ms) + DELETION_DELAY_MS.min(keep_ms) <= now_ms)
             .then_some((Task::Delete, *blob)),
     });
-    others.take(TASKS_MAX).chain(copies.take(TASKS_MAX)).collect()
+    let failed = failed.entry(name.clone()).or_default();
+    let is_due = |(_, blob): &(Task, BlobId)| !failed.contains(blob);
+    let mut planned: Vec<_> = others.filter(is_due).take(TASKS_MAX).collect();
+    planned.extend(copies.filter(is_due).take(TASKS_MAX));
+    if planned.len() < TASKS_MAX {
+        failed.clear();
+    }
+    planned.into_iter().collect()
 }
 
 impl Automation {
     pub(super) async fn move_contents(self) {
-        let (mut orphans, mut pause) = (BTreeMap::new(), LOOK_EVERY);
+        let (mut rounds, mut pause) = (Rounds::default(), LOOK_EVERY);
         loop {
             tokio::time::sleep(std::mem::replace(&mut pause, LOOK_EVERY)).await;
             for (name, rule) in self.store_rules() {
-                let (state, own, started) = (self.log.view().state, rule.clone(), Instant::now());
+                let (state, own, started) = (self.log.view().state, (name.clone(), rule.clone()), Instant::now());
                 let planning =
-                    tokio::task::spawn_blocking(move || (tasks(&state, &own, &mut orphans, now_ms()), orphans));
+                    tokio::task::spawn_blocking(move || (tasks(&state, &own, &mut rounds, now_ms()), rounds));
                 let planned;
-                (planned, orphans) = planning.await.unwrap_or_default();
+                (planned, rounds) = planning.await.unwrap_or_default();
                 if planned.len() < TASKS_MAX {
                     pause += started.elapsed() * PAUSE_FACTOR;
                 }
                 if planned.is_empty() {
                     continue;
                 }
-                let done = self.carry_out(&rule.site, planned).await;
+                let done = self.carry_out(&rule.site, planned, rounds.failed.entry(name.clone()).or_default()).await;
                 self.services.note(name.as_str(), &done);
                 if let Err(error) = done {
                     tracing::warn!(store = %name, %error, "contents could not be moved; the nodes keep their copies");
@@ -142,7 +170,12 @@ impl Automation {
         .collect()
     }
 
-    async fn carry_out(&self, site: &str, planned: BTreeSet<(Task, BlobId)>) -> Result<()> {
+    async fn carry_out(
+        &self,
+        site: &str,
+        planned: BTreeSet<(Task, BlobId)>,
+        failed: &mut BTreeSet<BlobId>,
+    ) -> Result<()> {
         let (session, mut result) = (self.services.site(site)?.connect().await?, Ok(()));
         for (task, blob) in planned {
             if !self.is_primary() {
@@ -151,13 +184,19 @@ impl Automation {
             let path = object_path(&self.log.view().state, blob);
             // Fails the round if the store is away. One damaged file does not.
             session.stat(&path).await?;
-            match self.change_object(&session, site, (task, blob), path).await {
+            let error = match self.change_object(&session, site, (task, blob), path).await {
                 Ok(Some(change)) => {
-                    drop(self.log.propose(Command::ChangeObject { blob, change, now_ms: now_ms() }).await?)
+                    match self.log.propose(Command::ChangeObject { blob, change, now_ms: now_ms() }).await {
+                        Ok(_) => continue,
+                        Err(ProposalError::Rejected(rejection)) => rejection.into(),
+                        Err(error) => return Err(error.into()),
+                    }
                 }
-                Ok(None) => {}
-                Err(error) => result = Err(error),
-            }
+                Ok(None) => continue,
+                Err(error) => error,
+            };
+            failed.insert(blob);
+            result = Err(anyhow!("{error:#} (contents {blob})"));
         }
         result
     }
@@ -194,6 +233,7 @@ impl Automation {
 
 async fn intact_version(session: &Session, path: &str, sha256: [u8; 32]) -> Result<Option<String>> {
     let Some(object) = session.stat(path).await? else { return Ok(None) };
+    ensure!(object.version.len() <= VERSION_BYTES_MAX, "the version of {path} has more than {VERSION_BYTES_MAX} bytes");
     let (mut chunks, mut hash) = (session.read(&object, 0..object.length), digest::Context::new(&digest::SHA256));
     while let Some(chunk) = chunks.try_next().await? {
         hash.update(&chunk);

@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use flotilla_clock::now_ms;
-use flotilla_model::{Command, NodeId, State};
+use flotilla_model::{Command, Firing, NodeId, Outcome, Rejection, State};
 use flotilla_routes::Times;
+use tokio::task::JoinError;
 
 use super::Automation;
 
@@ -47,17 +48,87 @@ impl KnownTimes {
     }
 }
 
+/// The command that skips a firing whose refusal would be repeated every second, ahead of other schedules.
+fn skip_of(command: Command, answer: &Result<Outcome, Rejection>) -> Option<Command> {
+    let Command::FireSchedule { account, kind, firing: Firing::Due { after_ms, due_ms }, node, now_ms } = command
+    else {
+        return None;
+    };
+    match answer.as_ref().err()? {
+        // The state has changed since the firing was planned, and the next plan shows that.
+        Rejection::ConditionFailed
+        | Rejection::WrongEventState { .. }
+        | Rejection::NoRoute { .. }
+        | Rejection::NoSuchAccount { .. }
+        | Rejection::AccountDisabled { .. } => None,
+        // A full queue holds up all schedules alike, until it has room.
+        error if error.is_temporary() => None,
+        error => {
+            tracing::warn!(%account, %kind, due_ms, %error, "a run of a schedule cannot start and is skipped");
+            Some(Command::FireSchedule { account, kind, firing: Firing::Skipped { after_ms, due_ms }, node, now_ms })
+        }
+    }
+}
+
 impl Automation {
     pub(super) async fn fire_schedules(self) {
         let mut known = KnownTimes::default();
         loop {
             tokio::time::sleep(Duration::from_millis(1000 - now_ms() % 1000)).await;
-            let commands = if self.is_primary() { known.due(&self.log.view().state, now_ms()) } else { Vec::new() };
-            if !commands.is_empty()
-                && let Err(error) = self.log.propose_as_primary(&commands).await
-            {
-                tracing::debug!(%error, "schedules have not fired yet");
+            let state = self.log.view().state;
+            if !self.is_primary() || state.schedules.is_empty() {
+                continue;
             }
+            let planning = tokio::task::spawn_blocking(move || (known.due(&state, now_ms()), known));
+            let mut commands;
+            (commands, known) = match planning.await.map_err(JoinError::try_into_panic) {
+                Ok(planned) => planned,
+                Err(Ok(panic)) => std::panic::resume_unwind(panic),
+                // The node is stopping.
+                Err(Err(_)) => return,
+            };
+            // Ends at the second pass: a skip is never skipped.
+            while !commands.is_empty() {
+                commands = match self.log.propose_as_primary(&commands).await {
+                    Ok(applied) => {
+                        let answered = commands.into_iter().zip(&applied.answers);
+                        answered.filter_map(|(command, answer)| skip_of(command, answer)).collect()
+                    }
+                    Err(error) => {
+                        tracing::debug!(%error, "schedules have not fired yet");
+                        Vec::new()
+                    }
+                };
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use flotilla_model::{AccountName, KindPattern};
+
+    use super::*;
+
+    #[test]
+    fn only_a_lasting_refusal_skips_a_run() {
+        let (account, kind) = (AccountName::parse("ann").unwrap(), KindPattern::parse("schedule.night").unwrap());
+        let fire = |firing| Command::FireSchedule {
+            account: account.clone(),
+            kind: kind.clone(),
+            firing,
+            node: NodeId(1),
+            now_ms: 9,
+        };
+        let (due, skipped) = (Firing::Due { after_ms: 1, due_ms: 2 }, Firing::Skipped { after_ms: 1, due_ms: 2 });
+        for (firing, answer, expected) in [
+            (due, Ok(Outcome::Done), None),
+            (due, Err(Rejection::ConditionFailed), None),
+            (due, Err(Rejection::QueueFull { limit: 1 }), None),
+            (due, Err(Rejection::TooManyLanes { limit: 1 }), Some(fire(skipped))),
+            (skipped, Err(Rejection::TooManyLanes { limit: 1 }), None),
+        ] {
+            assert_eq!(skip_of(fire(firing), &answer), expected, "{answer:?}");
         }
     }
 }

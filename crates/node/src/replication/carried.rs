@@ -67,8 +67,12 @@ impl Replication {
         let present = present(state, now_ms());
         let mut due = Vec::new();
         for (blob, content) in state.blobs.carried().iter() {
-            if due.len() < ROUND_MAX && is_due(state, self.node, &present, *blob, content) {
+            tokio::task::consume_budget().await;
+            if is_due(state, self.node, &present, *blob, content) {
                 due.push(*blob);
+            }
+            if due.len() == ROUND_MAX {
+                break;
             }
         }
         let writes = due.into_iter().map(|blob| self.try_to_write(Arc::clone(state), blob));

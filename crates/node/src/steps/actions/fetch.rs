@@ -1,12 +1,13 @@
 //! The `fetch` step. The command that stores a file also records its version at the site, so no failure lets it come in twice.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 
 use flotilla_client::api::FetchStep;
 use flotilla_clock::now_ms;
 use flotilla_model::{
-    Command, EncodedCommand, FetchedFile, FileStored, Protocol, PutCondition, RemoteFate, RunChange, Sha256,
+    Command, EncodedCommand, FetchedFile, FileStored, Protocol, PutCondition, Rejection, RemoteFate, RunChange, Sha256,
 };
 use flotilla_remote::{RemoteFile, Session};
 use flotilla_routes::{Naming, matches_any};
@@ -33,6 +34,34 @@ fn is_of(row: &FetchedFile, file: &RemoteFile) -> bool {
     row.version == version_of(file) && row.fate != RemoteFate::Deleted
 }
 
+/// The rows of files that were fetched from a folder, by the hashes of their names.
+type Known = BTreeMap<Sha256, FetchedFile>;
+
+fn is_known(known: &Known, file: &RemoteFile) -> bool {
+    known.get(&hash(&file.path)).is_some_and(|row| is_of(row, file))
+}
+
+/// The changes of rows that follow from a listing, each small enough for one command.
+fn news(source: Sha256, known: &Known, files: &[RemoteFile]) -> Vec<RunChange> {
+    let (there, now_ms) = (files.iter().map(|file| hash(&file.path)).collect::<BTreeSet<_>>(), now_ms());
+    let new_fate = |name: &Sha256, row: &FetchedFile| match (there.contains(name), row.fate) {
+        (true, RemoteFate::Missing) => Some(RemoteFate::Present),
+        (false, fate) if fate == RemoteFate::Present || row.is_long_gone(now_ms) => Some(RemoteFate::Missing),
+        _ => None,
+    };
+    let mut changes = Vec::new();
+    for fate in [RemoteFate::Present, RemoteFate::Missing] {
+        let changed = known.iter().filter(|(name, row)| new_fate(name, row) == Some(fate));
+        let changed: Vec<_> = changed.map(|(name, row)| (*name, row.blob)).collect();
+        changes.extend(changed.chunks(NOTED_MAX).map(|files| RunChange::SeenAtSite {
+            source,
+            files: files.to_vec(),
+            fate,
+        }));
+    }
+    changes
+}
+
 struct Fetching<'a> {
     run: &'a StepRun<'a>,
     step: &'a FetchStep,
@@ -40,23 +69,24 @@ struct Fetching<'a> {
     folder: String,
     source: Sha256,
     /// Read before the listing, so that a file that another run fetches meanwhile is not taken for gone.
-    known: BTreeMap<Sha256, FetchedFile>,
+    known: Arc<Known>,
 }
 
 impl StepRun<'_> {
     pub(super) async fn fetch(&self, step: &FetchStep, naming: Naming<'_>) -> Report {
         let folder =
             self.values().folder(step.folder.as_deref().unwrap_or_default(), 0).map_err(StepFailure::permanent)?;
-        if self.state().objects.values().any(|object| object.site.as_str() == step.site) {
-            return Err(StepFailure::permanent(format!(
-                "{} is the bucket of an object store: fetch from another site",
-                step.site
-            )));
-        }
         let event = &self.work.event;
         let created_ms = self.state().accounts.get(&event.account).map_or(0, |row| row.created_ms);
         let source = hash(&format!("{} {created_ms} {} {} {folder}", event.account, step.site, step.recursive));
-        let known = self.state().fetched_from(source).collect();
+        let site = step.site.clone();
+        let reading = self.computed(move |state, _| {
+            if state.objects.values().any(|object| object.site.as_str() == site) {
+                return Err(format!("{site} is the bucket of an object store: fetch from another site"));
+            }
+            Ok(Arc::new(state.fetched_from(source).collect()))
+        });
+        let known = reading.await?;
         let fetched = Fetching { run: self, step, naming, folder, source, known }.all().await?;
         // Earlier attempts count too.
         if self.noted().done == 0 {
@@ -75,16 +105,15 @@ impl Fetching<'_> {
     async fn all(&self) -> Result<Vec<String>, StepFailure> {
         let mut session = self.run.connect(&self.step.site).await?;
         let files = self.run.answer_of(&self.step.site, session.list(&self.folder, self.step.recursive).await)?;
-        self.note_listing(&files).await?;
-        let files = self.wanted(files)?;
+        let (files, has_new) = self.note_listing(files).await?;
         let stable_for = self.step.stable_for.as_ref().map_or(STABLE_FOR, |time| time.duration());
-        if !stable_for.is_zero() && files.iter().any(|file| !self.is_known(file)) {
+        if !stable_for.is_zero() && has_new {
             // Other steps may use the connection's slot meanwhile.
             drop(session);
             tokio::time::sleep(stable_for).await;
             session = self.run.connect(&self.step.site).await?;
         }
-        let (mut fetched, mut failure) = (Vec::new(), None);
+        let (mut fetched, mut first_failure, mut failed, mut retryable) = (Vec::new(), None, 0, false);
         for file in files {
             if session.stat(&file.path).await?.is_none_or(|now| now.version != file.version) {
                 continue;
@@ -92,56 +121,41 @@ impl Fetching<'_> {
             match self.one(&session, &file).await {
                 Ok(()) => fetched.push(file.path),
                 // One unreadable file must not hold up the others.
-                Err(StepFailure::Failed { message, .. }) => {
-                    _ = failure.get_or_insert(format!("{:?}: {message}", file.path))
+                Err(StepFailure::Failed { message, retryable: may_pass }) => {
+                    first_failure.get_or_insert_with(|| format!("{:?}: {message}", file.path));
+                    (failed, retryable) = (failed + 1, retryable || may_pass);
                 }
                 Err(other) => return Err(other),
             }
         }
-        failure.map_or(Ok(fetched), |message| Err(StepFailure::retryable(message)))
+        let Some(first) = first_failure else { return Ok(fetched) };
+        let message = if failed > 1 { format!("{failed} files failed, the first is {first}") } else { first };
+        Err(StepFailure::Failed { message, retryable })
     }
 
-    fn is_known(&self, file: &RemoteFile) -> bool {
-        self.known.get(&hash(&file.path)).is_some_and(|row| is_of(row, file))
-    }
-
-    /// Files to fetch or still to delete, oldest first.
-    fn wanted(&self, mut files: Vec<RemoteFile>) -> Result<Vec<RemoteFile>, StepFailure> {
-        let (names, state) =
-            (self.run.values().patterns(&self.step.names).map_err(StepFailure::permanent)?, self.run.state());
-        files.retain(|file| {
-            let name = file.path.rsplit('/').next().unwrap_or_default();
-            matches_any(&names, name)
-                && !state.temporary_names().contain(name)
-                && (self.step.deletes || !self.is_known(file))
+    /// Records what the listing shows of known files. Returns the files to fetch or still to delete, oldest first, and whether any is new.
+    async fn note_listing(&self, mut files: Vec<RemoteFile>) -> Result<(Vec<RemoteFile>, bool), StepFailure> {
+        let (source, known, step) = (self.source, Arc::clone(&self.known), self.step.clone());
+        let comparing = self.run.computed(move |state, values| {
+            let (changes, names) = (news(source, &known, &files), values.patterns(&step.names)?);
+            let temporary = state.temporary_names();
+            files.retain(|file| {
+                let name = file.path.rsplit('/').next().unwrap_or_default();
+                matches_any(&names, name) && !temporary.contain(name) && (step.deletes || !is_known(&known, file))
+            });
+            files.sort_by(|a, b| (a.modified_ms, &a.path).cmp(&(b.modified_ms, &b.path)));
+            let has_new = files.iter().any(|file| !is_known(&known, file));
+            Ok((changes, files, has_new))
         });
-        files.sort_by(|a, b| (a.modified_ms, &a.path).cmp(&(b.modified_ms, &b.path)));
-        Ok(files)
-    }
-
-    async fn note_listing(&self, files: &[RemoteFile]) -> Result<(), StepFailure> {
-        let (there, now_ms) = (files.iter().map(|file| hash(&file.path)).collect::<BTreeSet<_>>(), now_ms());
-        let news = |name: &Sha256, row: &FetchedFile| match (there.contains(name), row.fate) {
-            (true, RemoteFate::Missing) => Some(RemoteFate::Present),
-            (false, fate) if fate == RemoteFate::Present || row.is_long_gone(now_ms) => Some(RemoteFate::Missing),
-            _ => None,
-        };
-        for fate in [RemoteFate::Present, RemoteFate::Missing] {
-            let changed: Vec<_> = self
-                .known
-                .iter()
-                .filter(|(name, row)| news(name, row) == Some(fate))
-                .map(|(name, row)| (*name, row.blob))
-                .collect();
-            for files in changed.chunks(NOTED_MAX) {
-                self.run.change(RunChange::SeenAtSite { source: self.source, files: files.to_vec(), fate }).await?;
-            }
+        let (changes, files, has_new) = comparing.await?;
+        for change in changes {
+            self.run.change(change).await?;
         }
-        Ok(())
+        Ok((files, has_new))
     }
 
     async fn one(&self, session: &Session, file: &RemoteFile) -> Result<(), StepFailure> {
-        if !self.is_known(file) {
+        if !is_known(&self.known, file) {
             self.download(session, file).await?;
         }
         let (source, name) = (self.source, hash(&file.path));
@@ -149,9 +163,13 @@ impl Fetching<'_> {
             self.run.state().fetched.get(&(source, name)).copied().filter(|row| self.step.deletes && is_of(row, file));
         // A newer file of the same name stays for the next run.
         if let Some(row) = stored
-            && session.stat(&file.path).await?.is_some_and(|now| now.version == file.version)
+            && session
+                .stat(&file.path)
+                .await
+                .map_err(StepFailure::retryable)?
+                .is_some_and(|now| now.version == file.version)
         {
-            session.remove(&file.path).await?;
+            session.remove(&file.path).await.map_err(StepFailure::retryable)?;
             self.run
                 .change(RunChange::SeenAtSite { source, files: vec![(name, row.blob)], fate: RemoteFate::Deleted })
                 .await?;
@@ -163,7 +181,13 @@ impl Fetching<'_> {
         let (run, started_ms, account) = (self.run, now_ms(), self.run.work.event.account.clone());
         let name = file.path.strip_prefix(&self.folder).unwrap_or(&file.path).trim_start_matches('/');
         let path = run.spelled(&account, self.naming.path_of(name, &run.values(), 0).map_err(StepFailure::permanent)?);
-        run.state().check_target(&account, &path, file.length).map_err(StepFailure::retryable)?;
+        run.state().check_target(&account, &path, file.length).map_err(|rejection| match rejection {
+            // The partner or an administrator may clear the way.
+            Rejection::PathIsFolder { .. } | Rejection::ParentIsFile { .. } | Rejection::AccountDisabled { .. } => {
+                StepFailure::retryable(rejection)
+            }
+            rejection => StepFailure::of_proposal(rejection.into(), &run.state()),
+        })?;
         let (blob, stored) = run.store(Some(file.length), u64::MAX, session.read(file, 0..file.length)).await?;
         let command = Command::FileStored(FileStored {
             account,

@@ -2,44 +2,53 @@
 
 use flotilla_client::api::{PlaceStep, SelectStep, WaitForStep};
 use flotilla_clock::now_ms;
-use flotilla_model::{AccountName, FilePath, RunChange, WorkFile};
-use flotilla_routes::{awaited, selected};
+use flotilla_model::{AccountName, FilePath, Rejection, RunChange, WorkFile};
+use flotilla_routes::{Selection, awaited, selected};
 
 use super::{Report, StepFailure, StepRun, listed};
 
 const WAIT_MS: u64 = 86_400_000;
-/// An entry of the log has at most 512 KiB.
-const NAMES_BYTES_MAX: usize = 450_000;
+
+/// The remark comes first: long reports are cut.
+fn with_remark(remark: Option<&str>, report: String) -> String {
+    remark.map(|remark| format!("{remark}; {report}")).unwrap_or(report)
+}
 
 impl StepRun<'_> {
     pub(super) async fn select(&self, step: &SelectStep) -> Report {
-        let files = selected(&self.state(), &self.work.event.account, step, &self.values(), now_ms());
-        let files = files.map_err(StepFailure::permanent)?;
+        let (account, own) = (self.work.event.account.clone(), step.clone());
+        let Selection { files, left_out, .. } =
+            self.computed(move |state, values| selected(state, &account, &own, values, now_ms())).await?;
         if files.is_empty() && step.required {
-            return Err(StepFailure::permanent("there is no file"));
+            return Err(StepFailure::permanent(with_remark(left_out.as_deref(), "there is no file".to_owned())));
         }
         self.take(files, false).await?;
-        Ok(format!("selected {}", self.names_now()))
+        Ok(with_remark(left_out.as_deref(), format!("selected {}", self.names_now())))
     }
 
     pub(super) async fn wait_for(&self, step: &WaitForStep) -> Report {
         let event = &self.work.event;
-        let (found, missing) =
-            awaited(&self.state(), &event.account, step, &self.values()).map_err(StepFailure::permanent)?;
+        let (account, own) = (event.account.clone(), step.clone());
+        let Selection { files: found, missing, left_out } =
+            self.computed(move |state, values| awaited(state, &account, &own, values)).await?;
+        let remarked = |report| with_remark(left_out.as_deref(), report);
         let wait = |names: String| {
             let timeout_ms = step.timeout.as_ref().map_or(WAIT_MS, |time| time.milliseconds());
             if now_ms() >= event.created_ms.saturating_add(timeout_ms) {
-                return Err(StepFailure::permanent(format!("{names} did not arrive in time")));
+                return Err(StepFailure::permanent(remarked(format!("{names} did not arrive in time"))));
             }
-            Err(self.waiting(format!("waiting for {names}")))
+            Err(self.waiting(remarked(format!("waiting for {names}"))))
         };
         if !missing.is_empty() {
             return wait(listed(missing.iter()));
         }
         let names = listed(found.iter().map(|one| &one.file.path));
         match if step.include { self.take(found, true).await } else { Ok(()) } {
-            Err(StepFailure::Failed { .. }) => wait(format!("a set of {names} that no other run has taken")),
-            taken => taken.map(|()| format!("found {names}")),
+            // Other refusals, such as too many files in the run, do not end by waiting.
+            Err(failure) if failure == StepFailure::permanent(Rejection::ConditionFailed) => {
+                wait(format!("a set of {names} that no other run has taken"))
+            }
+            taken => taken.map(|()| remarked(format!("found {names}"))),
         }
     }
 
@@ -49,11 +58,6 @@ impl StepRun<'_> {
     }
 
     pub(super) async fn place(&self, step: &PlaceStep, paths: Vec<FilePath>, moves: bool) -> Report {
-        if paths.iter().map(|path| path.as_str().len()).sum::<usize>() > NAMES_BYTES_MAX {
-            return Err(StepFailure::permanent(format!(
-                "the new names have more than {NAMES_BYTES_MAX} bytes together"
-            )));
-        }
         let account = step.account.as_deref().map(AccountName::parse).transpose().map_err(StepFailure::permanent)?;
         let (wanted, owner) =
             (listed(paths.iter()), account.as_ref().map(|name| format!(" of {name}")).unwrap_or_default());

@@ -102,21 +102,24 @@ impl<'a> StepRun<'a> {
             self.change(RunChange::TakeNumbers { pattern, count: naming.count(self.files.len()).max(1) as u32 })
                 .await?;
         }
-        let paths = || naming.paths(&self.values()).map_err(StepFailure::permanent);
+        let paths = || {
+            let action = action.clone();
+            self.computed(move |_, values| Naming::of(&action, values.files.len()).paths(values))
+        };
         match action {
             Action::When(_) | Action::Schedule(_) | Action::OnFailure(_) => Ok(action.in_words()),
             Action::Select(step) => self.select(step).await,
             Action::WaitFor(step) => self.wait_for(step).await,
-            Action::Copy(step) => self.place(step, paths()?, false).await,
-            Action::Move(step) | Action::Rename(step) => self.place(step, paths()?, true).await,
+            Action::Copy(step) => self.place(step, paths().await?, false).await,
+            Action::Move(step) | Action::Rename(step) => self.place(step, paths().await?, true).await,
             Action::Delete(_) => self.change(RunChange::Delete).await.map(|()| format!("deleted {}", self.names_now())),
-            Action::Compress(step) => self.compress(step, paths()?).await,
+            Action::Compress(step) => self.compress(step, paths().await?).await,
             Action::Decompress(step) => self.decompress(step, naming).await,
-            Action::Encrypt(step) => self.encrypt(step, paths()?).await,
-            Action::Decrypt(step) => self.decrypt(step, paths()?).await,
-            Action::Sign(step) => self.sign(step, paths()?).await,
-            Action::Verify(step) => self.verify(step, paths()?).await,
-            Action::Send(step) => self.send(step, paths()?).await,
+            Action::Encrypt(step) => self.encrypt(step, paths().await?).await,
+            Action::Decrypt(step) => self.decrypt(step, paths().await?).await,
+            Action::Sign(step) => self.sign(step, paths().await?).await,
+            Action::Verify(step) => self.verify(step, paths().await?).await,
+            Action::Send(step) => self.send(step, paths().await?).await,
             Action::Fetch(step) => self.fetch(step, naming).await,
             Action::Scan(step) => self.scan(&step.scanner).await,
             Action::Notify(step) => self.notify(step).await,
@@ -133,6 +136,8 @@ impl<'a> StepRun<'a> {
             let work = WorkItem { event: Arc::new(self.event_about(one)), lease: self.work.lease };
             details.push(self.steps.run_step(&work, self.index, step, self.progress, seen).await?);
             self.progress.advanced();
+            // Steps such as `log` never wait, and a run has thousands of files.
+            tokio::task::consume_budget().await;
         }
         Ok(listed(details.iter()))
     }
@@ -158,6 +163,19 @@ impl<'a> StepRun<'a> {
         }
     }
 
+    /// Runs work that grows with the files of the run or of the account on a blocking thread. An error fails the step permanently.
+    async fn computed<T: Send + 'static>(
+        &self,
+        compute: impl FnOnce(&State, &Placeholders<'_>) -> Result<T, String> + Send + 'static,
+    ) -> Result<T, StepFailure> {
+        let (state, event, files) = (self.state(), Arc::clone(&self.work.event), self.files.clone());
+        let first_number = self.values().first_number;
+        let thread = tokio::task::spawn_blocking(move || {
+            compute(&state, &Placeholders { first_number, ..Placeholders::of(&event, &files) })
+        });
+        thread.await.map_err(StepFailure::retryable)?.map_err(StepFailure::permanent)
+    }
+
     /// The run's files after this step's changes.
     fn names_now(&self) -> String {
         listed(self.state().work_files(&self.work.event).iter().map(|one| &one.file.path))
@@ -175,6 +193,14 @@ impl<'a> StepRun<'a> {
             change,
             now_ms: now_ms(),
         });
+        // The log would refuse it as it refuses changes during an election, and the step would be tried again.
+        let bytes = command.encoded_bytes();
+        if bytes > Command::BYTES_MAX {
+            return Err(StepFailure::permanent(format!(
+                "the step's change has {bytes} bytes, and at most {} are allowed: use shorter names, or fewer files in one run",
+                Command::BYTES_MAX
+            )));
+        }
         self.progress.advanced();
         loop {
             match self.steps.log.propose(command.clone()).await {
@@ -183,7 +209,7 @@ impl<'a> StepRun<'a> {
                 {
                     tokio::time::sleep(PROPOSAL_PAUSE).await;
                 }
-                answer => return answer.map(drop).map_err(StepFailure::from),
+                answer => return answer.map(drop).map_err(|error| StepFailure::of_proposal(error, &self.state())),
             }
         }
     }

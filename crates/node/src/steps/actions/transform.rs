@@ -1,7 +1,7 @@
 //! Steps that make files of files: archives, OpenPGP, and programs.
 
 use std::io::{self, Read, Write};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use flotilla_archives::{Format, Input, Limits};
@@ -38,22 +38,34 @@ fn with_signers(detail: String, mut signers: Vec<String>) -> String {
 
 /// Names within an archive: below the deepest folder that all files share.
 fn member_names(paths: &[&FilePath]) -> Vec<String> {
-    let is_common = |folder: &&str| paths.iter().all(|path| path.folders().any(|own| own == *folder));
-    let common = paths.first().and_then(|first| first.folders().take_while(is_common).last());
-    paths.iter().map(|path| path.as_str()[common.map_or(0, |folder| folder.len() + 1)..].to_owned()).collect()
+    let mut common = paths.first().map_or("", |first| first.as_str());
+    for path in paths {
+        let equal = common.bytes().zip(path.as_str().bytes()).take_while(|(one, other)| one == other).count();
+        common = &common[..common.as_bytes()[..equal].iter().rposition(|byte| *byte == b'/').map_or(0, |at| at + 1)];
+    }
+    paths.iter().map(|path| path.as_str()[common.len()..].to_owned()).collect()
 }
 
 /// Regular files only: a link could name a file of the node.
 fn write_folder(results: &Results, input: usize, directory: &Path, folder: &str) -> Made<()> {
-    let mut entries = std::fs::read_dir(directory)?.collect::<io::Result<Vec<_>>>()?;
-    entries.sort_by_key(std::fs::DirEntry::file_name);
-    for entry in entries {
-        let path = FilePath::parse(&format!("{folder}/{}", entry.file_name().to_string_lossy()))?;
-        match entry.file_type()? {
-            kind if kind.is_dir() => write_folder(results, input, &entry.path(), path.as_str())?,
+    // The last entry comes next.
+    let entries_of = |directory: &Path, folder: &str| -> Made<Vec<(FilePath, PathBuf)>> {
+        let mut entries = Vec::new();
+        for entry in std::fs::read_dir(directory)? {
+            let entry = entry?;
+            entries
+                .push((FilePath::parse(&format!("{folder}/{}", entry.file_name().to_string_lossy()))?, entry.path()));
+        }
+        entries.sort();
+        entries.reverse();
+        Ok(entries)
+    };
+    let mut waiting = entries_of(directory, folder)?;
+    while let Some((path, place)) = waiting.pop() {
+        match std::fs::symlink_metadata(&place)?.file_type() {
+            kind if kind.is_dir() => waiting.extend(entries_of(&place, path.as_str())?),
             kind if kind.is_file() => {
-                _ = results
-                    .write(input, path, |output| Ok(io::copy(&mut std::fs::File::open(entry.path())?, output)?))?
+                _ = results.write(input, path, |output| Ok(io::copy(&mut std::fs::File::open(place)?, output)?))?
             }
             _ => return Err(format!("the program has written {path}, which is not a regular file").into()),
         }
@@ -87,12 +99,12 @@ impl StepRun<'_> {
             CompressionFormat::Gzip => (Format::Gzip, 1),
             CompressionFormat::Zstd => (Format::Zstd, 1),
         };
-        let names = member_names(&self.files.iter().map(|one| &one.file.path).collect::<Vec<_>>());
-        let times = self
-            .files
-            .iter()
-            .map(|one| self.state().file(&one.account, &one.file.path).map_or_else(now_ms, |row| row.modified_ms()));
-        let members: Vec<_> = names.into_iter().zip(times).collect();
+        let describing = self.computed(|state, values| {
+            let names = member_names(&values.files.iter().map(|one| &one.file.path).collect::<Vec<_>>());
+            let rows = values.files.iter().map(|one| state.file(&one.account, &one.file.path));
+            Ok(names.into_iter().zip(rows.map(|row| row.map_or_else(now_ms, |row| row.modified_ms()))).collect())
+        });
+        let members: Vec<(String, u64)> = describing.await?;
         let making = self.make(move |files, results| {
             let mut inputs = files.into_iter().zip(members).map(|(input, (name, modified_ms))| Input {
                 name,
@@ -117,9 +129,10 @@ impl StepRun<'_> {
             bytes_max: step.max_size.as_ref().map_or(UNPACKED_BYTES_MAX, |size| size.bytes()).min(quota),
             ratio_max: step.max_ratio.unwrap_or(RATIO_MAX),
         };
-        let folders: Result<Vec<_>, _> =
-            (0..self.files.len()).map(|index| self.values().folder(naming.folder, index)).collect();
-        let folders = folders.map_err(StepFailure::permanent)?;
+        let pattern = naming.folder.to_owned();
+        let filling =
+            self.computed(move |_, values| (0..values.files.len()).map(|at| values.folder(&pattern, at)).collect());
+        let folders: Vec<String> = filling.await?;
         let making = self.make(move |files, results| {
             for (index, (mut input, folder)) in files.into_iter().zip(folders).enumerate() {
                 let mut each = |name: &str, contents: &mut dyn Read| {
@@ -243,7 +256,12 @@ mod tests {
 
     #[test]
     fn an_archive_keeps_the_folders_in_which_its_files_differ() {
-        for (paths, expected) in [("out/a/x out/b/x", "a/x b/x"), ("out/x", "x"), ("out/x outer/x", "out/x outer/x")] {
+        for (paths, expected) in [
+            ("out/a/x out/b/x", "a/x b/x"),
+            ("out/x", "x"),
+            ("out/x outer/x", "out/x outer/x"),
+            ("a/ä/x a/ö/x a/y", "ä/x ö/x y"),
+        ] {
             let paths: Vec<_> = paths.split(' ').map(|path| FilePath::parse(path).unwrap()).collect();
             assert_eq!(member_names(&paths.iter().collect::<Vec<_>>()).join(" "), expected);
         }

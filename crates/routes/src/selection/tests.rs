@@ -1,0 +1,105 @@
+//! Selection in a state whose formats are those of 0.8, where a move can make paths of any length.
+
+use flotilla_model::{
+    AdmitMember, Authority, Command, FileStored, MemberRole, MoveEntry, NodeId, Protocol, PutAccount, PutCondition,
+    Replaces, Sha256, parameter_names,
+};
+use serde_json::json;
+
+use super::*;
+
+fn ann() -> AccountName {
+    AccountName::parse("ann").unwrap()
+}
+
+/// The files arrive in the given order.
+fn with_files(paths: impl IntoIterator<Item = String>) -> State {
+    let (mut state, text) = (State::default(), || "node".to_owned());
+    let parameters = vec![(parameter_names::FORMATS.to_owned(), "0.8".to_owned())];
+    state.apply(&Command::CreateCluster { id: 7, name: text(), parameters, now_ms: 1 }).unwrap();
+    let member = AdmitMember {
+        token: None,
+        name: text(),
+        role: MemberRole::Full,
+        mesh_address: text(),
+        admin_url: text(),
+        transfer_url: text(),
+        authority: Authority { fingerprint: text(), certificate_pem: text(), node: None, added_ms: 1 },
+        now_ms: 1,
+    };
+    state.apply(&Command::AdmitMember(member)).unwrap();
+    let account = PutAccount {
+        name: ann(),
+        password_hash: Some(text()),
+        enabled: None,
+        quota_bytes: None,
+        quota_files: None,
+        expected_version: None,
+        now_ms: 1,
+    };
+    state.apply(&Command::PutAccount(account)).unwrap();
+    for (path, now_ms) in paths.into_iter().zip(1..) {
+        let file = FileStored {
+            account: ann(),
+            path: FilePath::parse(&path).unwrap(),
+            blob: BlobId(now_ms.into()),
+            length: 1,
+            sha256: Sha256([0; 32]),
+            holders: vec![NodeId(1)],
+            node: NodeId(1),
+            protocol: Protocol::Https,
+            remote: text(),
+            condition: PutCondition::Any,
+            started_ms: now_ms,
+            now_ms,
+        };
+        state.apply(&Command::FileStored(file)).unwrap();
+    }
+    state
+}
+
+fn select_all(state: &State) -> Selection {
+    let step = serde_json::from_value(json!({"recursive": true})).unwrap();
+    selected(state, &ann(), &step, &Placeholders::default(), u64::MAX).unwrap()
+}
+
+fn paths(selection: &Selection) -> Vec<&str> {
+    selection.files.iter().map(|one| one.file.path.as_str()).collect()
+}
+
+#[test]
+fn the_oldest_files_of_all_folders_are_selected() {
+    let all: Vec<String> = (0..SELECTED_MAX + 50).rev().map(|number| format!("{}/in/{number}", number % 7)).collect();
+    let selection = select_all(&with_files(all.clone()));
+    assert_eq!(paths(&selection), all[..SELECTED_MAX]);
+    assert_eq!(selection.left_out, None);
+}
+
+#[test]
+fn files_with_too_long_a_path_are_left_out_and_named() {
+    let long = vec!["x".repeat(199); 20].join("/");
+    let inner =
+        [format!("b/{long}/one"), format!("b/{long}/two"), format!("b/{}", "y".repeat(200)), "b/near".to_owned()];
+    let mut state = with_files(inner.into_iter().chain([format!("a/{long}/fits")]));
+    let (from, to) = (FilePath::parse("b").unwrap(), FilePath::parse(&format!("a/{long}/b")).unwrap());
+    let moved = MoveEntry { account: ann(), from, to, replaces: Replaces::File, now_ms: 9 };
+    state.apply(&Command::MoveEntry(moved)).unwrap();
+    let selection = select_all(&state);
+    assert_eq!(paths(&selection), [format!("a/{long}/b/near"), format!("a/{long}/fits")]);
+    let remark = selection.left_out.unwrap();
+    assert!(remark.contains("too long: 3, the first at a/xxx") && remark.len() < 400, "{remark}");
+
+    let step = serde_json::from_value(json!({"folder": format!("a/{long}/b"), "names": ["y*"]})).unwrap();
+    let found = awaited(&state, &ann(), &step, &Placeholders::default()).unwrap();
+    assert!(found.files.is_empty() && found.missing == ["y*"] && found.left_out.is_some(), "{found:?}");
+}
+
+#[test]
+fn each_awaited_file_is_found_once_and_missing_names_keep_their_order() {
+    let state = with_files(["in/A.ok", "in/b.idx", "in/c.ok", "in/sub/b.ok"].map(str::to_owned));
+    let files = ["in/b.dat", "in/a.dat"].map(|path| crate::check::example(path).unwrap());
+    let step = serde_json::from_value(json!({"names": ["{stem}.ok", "{stem}.idx", "*.idx"], "include": true})).unwrap();
+    let found = awaited(&state, &ann(), &step, &Placeholders { files: &files, ..Placeholders::default() }).unwrap();
+    assert_eq!(paths(&found), ["in/A.ok", "in/b.idx"]);
+    assert_eq!(found.missing, ["b.ok", "a.idx"]);
+}
