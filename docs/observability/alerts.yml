@@ -158,6 +158,44 @@ groups:
           description: A disk that syncs slowly or stalls, a slow network, or full processors. Uploads and events wait as long.
           runbook_url: docs/runbooks/commits-slow.md
 
+      # The node tries again after 10 s and after 30 s, so a single fault of a disk ends by itself.
+      - alert: FlotillaSnapshotFailing
+        expr: flotilla_snapshot_failing == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} of {{ $labels.job }} cannot make a snapshot"
+          description: It keeps its former snapshot and its log. The log grows, and a restart takes longer.
+          runbook_url: docs/runbooks/snapshot-failing.md
+      # If all nodes fail, the cause is probably in the state, and backups fail too.
+      - alert: FlotillaSnapshotFailing
+        expr: min by (job) (flotilla_snapshot_failing) == 1
+        for: 15m
+        labels: {severity: critical}
+        annotations:
+          summary: No node of {{ $labels.job }} can make a snapshot
+          description: The logs of all nodes grow until the disks are full. Backups may fail as well.
+          runbook_url: docs/runbooks/snapshot-failing.md
+
+      # Every node holds the whole state in memory. 70 % leaves time to add memory; uploads cause shorter peaks.
+      - alert: FlotillaMemoryFilling
+        expr: flotilla_memory_resident_bytes / flotilla_memory_limit_bytes >= 0.7
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} of {{ $labels.job }} uses {{ $value | humanizePercentage }} of its memory"
+          description: The state grows with files, folders and waiting events, on all nodes alike.
+          runbook_url: docs/runbooks/memory-filling.md
+      # From 90 % on, `flotilla doctor` fails: a burst of uploads takes the rest.
+      - alert: FlotillaMemoryFilling
+        expr: flotilla_memory_resident_bytes / flotilla_memory_limit_bytes >= 0.9
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} of {{ $labels.job }} uses {{ $value | humanizePercentage }} of its memory"
+          description: At the limit the system kills the node. Nodes with the same limit follow, and none can start again.
+          runbook_url: docs/runbooks/memory-filling.md
+
   - name: flotilla-queue
     rules:
       # Workers take an event within milliseconds; a burst is over in seconds. A minute is a backlog.

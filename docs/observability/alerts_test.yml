@@ -244,3 +244,35 @@ tests:
         expr: count by (job, alertname) (ALERTS{severity="critical", alertstate="firing"})
         exp_samples:
           - {labels: '{job="flotilla-a", alertname="FlotillaNodeDown"}', value: 1}
+
+  - name: snapshots fail on one node, on all nodes, and once
+    interval: 15s
+    input_series:
+      - {series: 'flotilla_snapshot_failing{job="flotilla-a", instance="1"}', values: '1x80'}
+      - {series: 'flotilla_snapshot_failing{job="flotilla-a", instance="2"}', values: '0x80'}
+      - {series: 'flotilla_snapshot_failing{job="flotilla-b", instance="1"}', values: '1x80'}
+      - {series: 'flotilla_snapshot_failing{job="flotilla-b", instance="2"}', values: '1x80'}
+      - {series: 'flotilla_snapshot_failing{job="flotilla-c", instance="1"}', values: '0x78 1 1'}
+    promql_expr_test:
+      - eval_time: 20m
+        expr: count by (job, severity) (ALERTS{alertname="FlotillaSnapshotFailing", alertstate="firing"})
+        exp_samples:
+          - {labels: '{job="flotilla-a", severity="warning"}', value: 1}
+          - {labels: '{job="flotilla-b", severity="warning"}', value: 2}
+          - {labels: '{job="flotilla-b", severity="critical"}', value: 1}
+
+  - name: memory that fills up, and a peak
+    interval: 15s
+    input_series:
+      - {series: 'flotilla_memory_resident_bytes{job="flotilla-a", instance="1"}', values: '750x80'}
+      - {series: 'flotilla_memory_limit_bytes{job="flotilla-a", instance="1"}', values: '1000x80'}
+      - {series: 'flotilla_memory_resident_bytes{job="flotilla-a", instance="2"}', values: '500x70 950x9'}
+      - {series: 'flotilla_memory_limit_bytes{job="flotilla-a", instance="2"}', values: '1000x80'}
+      - {series: 'flotilla_memory_resident_bytes{job="flotilla-a", instance="3"}', values: '500x60 800x19'}
+      - {series: 'flotilla_memory_limit_bytes{job="flotilla-a", instance="3"}', values: '1000x80'}
+    promql_expr_test:
+      - eval_time: 20m
+        expr: count by (instance, severity) (ALERTS{alertname="FlotillaMemoryFilling", alertstate="firing"})
+        exp_samples:
+          - {labels: '{instance="1", severity="warning"}', value: 1}
+          - {labels: '{instance="2", severity="critical"}', value: 1}

@@ -18,6 +18,7 @@ use anyhow::{Result, ensure};
 use flotilla_backup::{ArchiveWriter, ContentName, End, Meter, StateFile};
 use flotilla_client::api::from_ms;
 use flotilla_clock::now_ms;
+use flotilla_files::{MissingFiles, is_nowhere};
 use flotilla_model::{BlobId, State};
 
 pub(crate) use connection::Connection;
@@ -42,16 +43,17 @@ pub(crate) struct Rounds {
 }
 
 impl Rounds {
-    /// Writes all contents, and gives the state that names no others. Blocks.
-    pub(crate) fn run<W: Write>(&self, archive: &mut ArchiveWriter<W>) -> Result<(StateFile, End)> {
+    /// Writes all contents, and gives the state that names no others, and the files whose contents are left out. Blocks.
+    pub(crate) fn run<W: Write>(&self, archive: &mut ArchiveWriter<W>) -> Result<(StateFile, End, MissingFiles)> {
         let (mut former, mut missing) = (Vec::<State>::new(), BTreeSet::<BlobId>::new());
         let mut stuck_since: Option<Instant> = None;
         loop {
             let (log_index, file) = self.connection.state(&self.scratch)?;
             let (state, before) = (&file.state, std::mem::take(&mut missing));
             let is_new = |id: &BlobId| before.contains(id) || !former.iter().any(|state| state.blobs.contains(id));
-            let wanted: Vec<Wanted> =
-                state.blobs.iter().filter(|(id, _)| is_new(id)).map(|(id, row)| Wanted::of(*id, row)).collect();
+            let mut lost = self.lost_contents(state)?;
+            let rows = state.blobs.iter().filter(|(id, _)| is_new(id) && !lost.contains(id));
+            let wanted: Vec<Wanted> = rows.map(|(id, row)| Wanted::of(*id, row)).collect();
             let new_bytes: u64 = wanted.iter().map(|content| content.length).sum();
             self.total_bytes.store(self.meter.bytes.load(Ordering::Relaxed) + new_bytes, Ordering::Relaxed);
             for batch in wanted.chunks(BATCH) {
@@ -62,21 +64,37 @@ impl Rounds {
             stuck_since = stuck_since.or_else(|| Some(Instant::now())).filter(|_| is_stuck);
             let is_hopeless = stuck_since.is_some_and(|since| since.elapsed() > MISSING_PATIENCE);
             if missing.is_empty() || (is_hopeless && self.allows_missing && missing.is_subset(&before)) {
-                let end = end_of(log_index, state, &missing);
-                return Ok((file, end));
+                lost.append(&mut missing);
+                let (end, left_out) = (end_of(log_index, state, &lost), files_of(state, &lost));
+                return Ok((file, end, left_out));
             }
             ensure!(
                 !is_hopeless || self.allows_missing,
-                "no running node has the contents of {} files, such as {}: start the nodes that have them ('flotilla files list \
+                "no running node has the contents of {}; start the nodes that have them ('flotilla files list \
                  --unavailable'), or repeat with --allow-missing",
-                missing.len(),
-                first_file(state, &missing)
+                files_of(state, &missing)
             );
             former.push(state.clone());
             if is_stuck {
                 std::thread::park_timeout(PAUSE);
             }
         }
+    }
+
+    /// The contents for which the state knows no place. Waiting does not bring them back.
+    fn lost_contents(&self, state: &State) -> Result<BTreeSet<BlobId>> {
+        let mut lost = BTreeSet::new();
+        let files = MissingFiles::find(state, |blob| {
+            let is_lost = is_nowhere(state, blob);
+            lost.extend(is_lost.then_some(blob));
+            is_lost
+        });
+        ensure!(
+            files.is_empty() || self.allows_missing,
+            "no node has the contents of {files}; delete these files ('flotilla files list --unavailable'), or repeat with \
+             --allow-missing"
+        );
+        Ok(lost)
     }
 
     /// Writes a batch, and gives those that are not to be had.
@@ -118,7 +136,6 @@ fn end_of(log_index: u64, state: &State, missing: &BTreeSet<BlobId>) -> End {
     }
 }
 
-fn first_file(state: &State, missing: &BTreeSet<BlobId>) -> String {
-    let found = state.files.iter().find(|(.., file)| missing.contains(&file.blob));
-    found.map_or_else(|| "one of an event".to_owned(), |(account, path, _)| format!("{path} of {account}"))
+fn files_of(state: &State, contents: &BTreeSet<BlobId>) -> MissingFiles {
+    MissingFiles::find(state, |blob| contents.contains(&blob))
 }

@@ -11,6 +11,7 @@ use flotilla_backup::{ArchiveWriter, Beginning, FORMAT_VERSION, Meter, Password,
 use flotilla_client::api::{BackupPermission, from_ms};
 use flotilla_client::{Client, ClientError};
 use flotilla_clock::now_ms;
+use flotilla_files::MissingFiles;
 use flotilla_node::setup::{Verified, verify};
 use serde::Serialize;
 use tokio::runtime::Handle;
@@ -75,6 +76,9 @@ struct Made {
     contents: u64,
     content_bytes: u64,
     missing: Vec<String>,
+    files_without_contents: MissingFiles,
+    /// No contents are missing.
+    is_whole: bool,
     is_encrypted: bool,
     is_verified: bool,
 }
@@ -84,7 +88,9 @@ pub(super) async fn run(arguments: &BackupArguments, format: Format) -> Result<(
     if let Some(archive) = &arguments.verify {
         let verified = check(archive, password).await?;
         return answer(format, &verified, |verified| {
-            format!("{} can be restored\n\n{}", archive.display(), told(verified))
+            let is_whole = verified.missing.is_empty() && verified.files_without_contents.is_empty();
+            let but = if is_whole { "" } else { ", but it is INCOMPLETE" };
+            format!("{} can be restored{but}\n\n{}", archive.display(), told(verified))
         });
     }
     let out = arguments.out.as_deref().unwrap_or(Path::new("-"));
@@ -106,13 +112,21 @@ pub(super) async fn run(arguments: &BackupArguments, format: Format) -> Result<(
             "the archive is not encrypted: who reads it has the cluster secret, the hashes of all passwords and all files",
         );
     }
+    if !made.is_whole {
+        remark(&format!("the archive lacks the contents of {}", made.files_without_contents));
+    }
     let Some(archive) = made.archive.clone() else { return Ok(()) };
     if !arguments.no_verify {
         check(&archive, password).await.context("the archive was written, but it cannot be restored")?;
         made.is_verified = true;
     }
     answer(format, &made, |made| {
-        let proof = if made.is_verified { "read again and found whole" } else { "not read again" };
+        let proof = match (made.is_verified, made.is_whole) {
+            (true, true) => "read again and found whole",
+            (true, false) => "INCOMPLETE; the rest was read again and can be restored",
+            (false, true) => "not read again",
+            (false, false) => "INCOMPLETE, and not read again",
+        };
         format!("{}: {} files' contents, {}; {proof}", archive.display(), made.contents, bytes(made.content_bytes))
     })
 }
@@ -170,13 +184,15 @@ async fn back_up<W: Write + Send + 'static>(
     let is_encrypted = password.is_some();
     let work = tokio::task::spawn_blocking(move || {
         let mut archive = ArchiveWriter::begin(to, password, folder.as_deref(), &beginning)?;
-        let (state, end) = rounds.run(&mut archive)?;
+        let (state, end, files_without_contents) = rounds.run(&mut archive)?;
         let made = Made {
             archive: None,
             log_index: end.log_index,
             contents: end.contents,
             content_bytes: end.content_bytes,
             missing: end.missing.clone(),
+            files_without_contents,
+            is_whole: end.missing.is_empty(),
             is_encrypted,
             is_verified: false,
         };
@@ -225,6 +241,9 @@ pub(super) fn told(archive: &Verified) -> String {
     );
     if !archive.missing.is_empty() {
         text += &format!("\nwithout        {} contents that no node had", archive.missing.len());
+    }
+    if !archive.files_without_contents.is_empty() {
+        text += &format!("\nwarning        no contents for {}", archive.files_without_contents);
     }
     for unopened in &archive.unopened {
         text += &format!("\nwarning        {unopened} does not open: set it again");

@@ -141,12 +141,11 @@ fn rows(files: &FileList) -> String {
             file.path.clone(),
             bytes(file.size_bytes),
             file.modified_at.to_string(),
-            if file.nodes.is_empty() {
-                "object store".to_owned()
-            } else if file.is_available {
-                list(&file.nodes)
-            } else {
-                format!("none runs: {}", list(&file.nodes))
+            match (file.nodes.is_empty(), file.is_available) {
+                (true, true) => "object store".to_owned(),
+                (true, false) => "none: the contents are lost".to_owned(),
+                (false, true) => list(&file.nodes),
+                (false, false) => format!("none runs: {}", list(&file.nodes)),
             },
         ]
     };

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use anyhow::Result;
 use clap::Args;
 use flotilla_client::Client;
-use flotilla_client::api::{ClusterNode, ClusterStatus, NodeStatus};
+use flotilla_client::api::{ClusterNode, ClusterStatus, FindingLevel, NodeStatus};
 use serde::Serialize;
 
 use super::{call, queue};
@@ -88,7 +88,7 @@ fn text(status: &Status, with_actors: bool) -> String {
     let header = ["node", "name", "role", "term", "log", "lag", "round trip", "admin URL", "transfer URL"];
     let restarts: u64 = node.actors.iter().map(|actor| actor.restarts).sum();
     let mut text = format!(
-        "cluster {} ({}), mode {}, term {}, log {}\n{}{}{}\n\
+        "cluster {} ({}), mode {}, term {}, log {}\n{}{}{}{}\n\
          events  {} ready, {} waiting, {} in work, {} dead, {} outcome unknown\n{}\
          GMP     {} of {} workers busy on node {}, {} completed, {} failed\n\
          files   {} in the cluster; {} contents ({}) on node {}, {} with too few copies\n\
@@ -100,6 +100,7 @@ fn text(status: &Status, with_actors: bool) -> String {
         cluster.committed_index,
         quorum_warning(node),
         state_warning(cluster),
+        storage_warnings(node),
         table(header, cluster.nodes.iter().map(line)),
         cluster.queue.ready,
         cluster.queue.waiting,
@@ -161,6 +162,22 @@ fn state_warning(cluster: &ClusterStatus) -> String {
     }
     let (nodes, own) = (list(&differing), cluster.answered_by);
     format!("STATES DIFFER: node {nodes} and node {own} at the same index of the log; see 'flotilla sync verify'\n")
+}
+
+/// Nothing while the answering node makes its snapshots and has memory to spare.
+fn storage_warnings(node: &NodeStatus) -> String {
+    let mut text = String::new();
+    if let Some(reason) = &node.consensus.snapshot_failure {
+        text.push_str(&format!(
+            "SNAPSHOT FAILED: node {} keeps its former snapshot and its log: {reason}\n",
+            node.node
+        ));
+    }
+    let memory = node.process.and_then(|process| process.memory_use());
+    if let Some((_, used)) = memory.filter(|(level, _)| *level != FindingLevel::Ok) {
+        text.push_str(&format!("LOW MEMORY: node {} uses {used}\n", node.node));
+    }
+    text
 }
 
 /// Certificates of the answering node, and of public CAs, that need a look: a line each, none on a quiet day.

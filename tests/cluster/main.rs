@@ -10,7 +10,7 @@
 //! | `certificates`, `port_certificates`, `acme`, `secret` | keys and trust |
 //! | `access`, `client_certificates`, `delegates`, `directory`, `import` | logins, rights and accounts |
 //! | `administration`, `parameters`, `command_line`, `profiles`, `rest`, `console` | the interfaces for administrators |
-//! | `doctor`, `server_log`, `statistics`, `traces`, `top`, `watching` | monitoring |
+//! | `doctor`, `storage_reports`, `server_log`, `statistics`, `traces`, `top`, `watching` | monitoring |
 
 mod access;
 mod acme;
@@ -67,6 +67,7 @@ mod sftp;
 mod slow_client;
 mod small_files;
 mod statistics;
+mod storage_reports;
 mod synchronisation;
 mod terminal;
 mod top;

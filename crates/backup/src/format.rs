@@ -1,6 +1,6 @@
 //! Names and documents of the parts.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use flotilla_model::{BlobId, Sha256};
@@ -40,11 +40,17 @@ pub struct End {
     /// Contents that the state names, and their bytes together.
     pub contents: u64,
     pub content_bytes: u64,
-    /// Contents that no node could give, though the state names them: `account/path`, or the id.
+    /// Contents that no node could give, though the state names them, by id.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub missing: Vec<String>,
     /// The other parts but for contents, which carry their checksum in their name.
     pub parts: BTreeMap<String, PartSummary>,
+}
+
+impl End {
+    pub fn missing_contents(&self) -> BTreeSet<BlobId> {
+        self.missing.iter().filter_map(|id| id.parse().ok()).collect()
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -19,8 +19,10 @@ use crate::write::{Checked, Summed};
 use crate::{ArchiveError, StateFile};
 
 const BUFFER_BYTES: usize = 1 << 20;
-/// Far more than any of them has; the end may list contents that were missing.
+/// Far more than any of them has.
 const DOCUMENT_BYTES_MAX: u64 = 16 << 20;
+/// The end lists the contents that were missing: this is room for seven million.
+const END_BYTES_MAX: u64 = 256 << 20;
 
 /// Where an archive is read from.
 pub struct Source {
@@ -252,6 +254,7 @@ impl Reading<'_> {
         password: Option<&Password>,
     ) -> Result<(), ArchiveError> {
         let (mut missing, mut first) = (0, String::new());
+        let known_missing = end.missing_contents();
         for (id, row) in state.state.blobs.iter() {
             let name = ContentName { id: *id, sha256: row.sha256 };
             if self.seen.get(id) == Some(&row.sha256) {
@@ -260,7 +263,7 @@ impl Reading<'_> {
             let file = beside.map_or(Ok(None), |folder| folder.open(&name, password))?;
             match file {
                 Some(mut file) => self.content(&name, row.length, &mut file)?,
-                None if end.missing.contains(&id.to_string()) => {}
+                None if known_missing.contains(id) => {}
                 None => {
                     missing += 1;
                     first = if first.is_empty() { format!("{CONTENTS}/{name}") } else { first };
@@ -272,7 +275,8 @@ impl Reading<'_> {
 }
 
 fn document<T: DeserializeOwned>(part: &str, length: u64, bytes: &mut dyn Read) -> Result<T, ArchiveError> {
-    if length > DOCUMENT_BYTES_MAX {
+    let length_max = if part == END { END_BYTES_MAX } else { DOCUMENT_BYTES_MAX };
+    if length > length_max {
         return Err(ArchiveError::damaged(part, "it is longer than it can be"));
     }
     let mut text = Zeroizing::new(Vec::new());

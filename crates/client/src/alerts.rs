@@ -155,7 +155,16 @@ fn of_status(cluster: &ClusterStatus, status: &NodeStatus, now: Timestamp) -> Ve
         } else {
             (Warning, "Below 200 MB it refuses uploads.")
         };
-        alerts.push(alert(level, text, effect, page));
+        alerts.push(alert(level, text, effect, &page));
+    }
+    if let Some(reason) = &status.consensus.snapshot_failure {
+        let effect = "It keeps its former snapshot and tries again. Its log grows meanwhile.";
+        alerts.push(alert(Failed, format!("{name} has no new snapshot: {reason}."), effect, &page));
+    }
+    let memory = status.process.and_then(|process| process.memory_use());
+    if let Some((level, used)) = memory.filter(|(level, _)| *level != FindingLevel::Ok) {
+        let effect = "At the limit the system kills it. Add memory, or delete files.";
+        alerts.push(alert(level, format!("{name} uses {used}."), effect, page));
     }
     for warning in &status.certificate.warnings {
         let has_ended = warning.expires_at <= now;

@@ -9,7 +9,7 @@
 //! | `steps`, `content_source`, `automation` | steps of routes, and work that starts by itself |
 //! | `background`, `replication`, `rescue`, `directories`, `dead_letters` | loops beside the actors |
 //! | `operations`, `removal`, `upgrade`, `standby` | its part in the cluster |
-//! | `facts`, `metrics`, `history`, `fitness`, `usage` | what it reports of itself |
+//! | `facts`, `metrics`, `history`, `fitness`, `usage`, `memory_limit` | what it reports of itself |
 //! | `testing` | a cluster in one process |
 
 mod addresses;
@@ -26,6 +26,7 @@ mod directories;
 mod facts;
 mod fitness;
 mod history;
+mod memory_limit;
 mod metrics;
 mod operations;
 mod removal;

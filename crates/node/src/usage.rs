@@ -9,6 +9,8 @@ use flotilla_client::api::ProcessStatus;
 use parking_lot::Mutex;
 use rustix::time::{ClockId, clock_gettime};
 
+use crate::memory_limit::memory_limit_bytes;
+
 /// Over which time it is averaged: short enough that a pool sees what its last step of growth has done, long enough for
 /// the kernel's hundredths of a second.
 const WINDOW: Duration = Duration::from_millis(200);
@@ -67,7 +69,7 @@ pub(crate) fn process_usage() -> Option<ProcessStatus> {
     let time = clock_gettime(ClockId::ProcessCPUTime);
     let cpu_ms = u64::try_from(time.tv_sec).ok()? * 1000 + u64::try_from(time.tv_nsec).ok()? / 1_000_000;
     let resident_bytes = resident_bytes(&std::fs::read_to_string("/proc/self/status").ok()?)?;
-    Some(ProcessStatus { cpu_ms_total: cpu_ms, resident_bytes })
+    Some(ProcessStatus { cpu_ms_total: cpu_ms, resident_bytes, memory_limit_bytes: memory_limit_bytes() })
 }
 
 /// The line `VmRSS:    1234 kB` of `/proc/self/status` (proc(5)).
@@ -126,5 +128,6 @@ mod tests {
     fn this_process_takes_something() {
         let usage = process_usage().unwrap();
         assert!(usage.resident_bytes > 100_000, "{usage:?}");
+        assert!(usage.memory_limit_bytes > Some(usage.resident_bytes), "{usage:?}");
     }
 }

@@ -117,6 +117,7 @@ fn status(queue: QueueStatus) -> NodeStatus {
             committed_index: 1234,
             applied_index: 1234,
             snapshot_index: 0,
+            snapshot_failure: None,
             stored_event_bytes: 0,
             digest: String::new(),
             voters: Vec::new(),
@@ -139,7 +140,7 @@ fn status(queue: QueueStatus) -> NodeStatus {
             ports: Vec::new(),
         },
         actors: Vec::new(),
-        process: Some(ProcessStatus { cpu_ms_total: 1000, resident_bytes: 96_000_000 }),
+        process: Some(ProcessStatus { cpu_ms_total: 1000, resident_bytes: 96_000_000, memory_limit_bytes: None }),
     }
 }
 

@@ -3,6 +3,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `own`, `targets` | findings of one node: clock, disk, certificates, names and ports |
+//! | `storage` | findings of one node: memory, snapshots, files without contents |
 //! | `agreement`, `states`, `chains` | findings between nodes |
 //! | `public_certificates` | orders from public CAs |
 
@@ -11,6 +12,7 @@ mod chains;
 mod own;
 mod public_certificates;
 mod states;
+mod storage;
 mod targets;
 
 use flotilla_client::api::{Finding, FindingLevel};
@@ -36,6 +38,7 @@ pub(crate) fn diagnose(nodes: &[Examined]) -> Vec<Finding> {
         match &one.found {
             Ok(found) => {
                 own::judge(one, found, &mut findings);
+                storage::judge(one.node, found, &mut findings);
                 targets::judge(one.node, &found.targets, &mut findings);
             }
             Err(reason) => findings.push(failed(

@@ -1,11 +1,13 @@
 //! Cases: facts go in, findings come out.
 
 use flotilla_client::api::FindingLevel::{Failed, Warning};
-use flotilla_client::api::{Finding, FindingLevel};
+use flotilla_client::api::{Finding, FindingLevel, ProcessStatus};
 use flotilla_model::NodeId;
 
 use super::{Examined, diagnose};
-use crate::nodes::{CertificateFacts, DiskFacts, Examination, MemberCertificate, PortFacts, TargetFacts, TargetKind};
+use crate::nodes::{
+    CertificateFacts, ContentFacts, DiskFacts, Examination, MemberCertificate, PortFacts, TargetFacts, TargetKind,
+};
 
 const NOW_MS: u64 = 1_800_000_000_000;
 const DAY_MS: u64 = 86_400_000;
@@ -52,7 +54,20 @@ fn well() -> Examination {
         }],
         differing: Vec::new(),
         is_restored: false,
+        snapshot_failure: None,
+        process: using(699),
+        contents: Some(Ok(ContentFacts::default())),
     }
+}
+
+fn using(mib: u64) -> Option<ProcessStatus> {
+    Some(ProcessStatus { cpu_ms_total: 0, resident_bytes: mib << 20, memory_limit_bytes: Some(1000 << 20) })
+}
+
+fn lacking(found: &mut Examination, group: fn(&mut ContentFacts) -> &mut Option<String>) {
+    let mut contents = ContentFacts::default();
+    *group(&mut contents) = Some("1 file: alice/order".to_owned());
+    found.contents = Some(Ok(contents));
 }
 
 fn accepted(node: u64, refusal: Option<&str>) -> MemberCertificate {
@@ -93,7 +108,7 @@ fn a_cluster_that_is_well_is_told_so() {
     assert_eq!(with(|_| {}), []);
     let all = diagnose(&[examined(1, Ok(well()))]);
     let checks: Vec<_> = all.iter().map(|finding| finding.check.as_str()).collect();
-    assert_eq!(checks, ["clock", "disk", "certificates", "names", "ports", "names", "agreement"]);
+    assert_eq!(checks, ["clock", "disk", "certificates", "memory", "contents", "names", "ports", "names", "agreement"]);
 }
 
 type Change = fn(&mut Examination);
@@ -106,6 +121,13 @@ const FAULTS: &[(Change, &str, FindingLevel, &str)] = &[
     (|found| found.disk.free_bytes = 1 << 30, "disk", Warning, "1024 MiB free"),
     (|found| found.disk.free_bytes = 1 << 20, "disk", Failed, "1 MiB free"),
     (|found| found.disk = DiskFacts::default(), "disk", Failed, "takes no writes"),
+    (|found| found.process = using(700), "memory", Warning, "700 of 1000 MiB"),
+    (|found| found.process = using(900), "memory", Failed, "(90 %)"),
+    (|found| found.snapshot_failure = Some("bad checksum".to_owned()), "snapshot", Failed, "bad checksum"),
+    (|found| lacking(found, |facts| &mut facts.nowhere), "contents", Failed, "no node has the contents of 1 file"),
+    (|found| lacking(found, |facts| &mut facts.only_copy_lost), "contents", Failed, "alice/order"),
+    (|found| lacking(found, |facts| &mut facts.copy_lost), "contents", Warning, "alice/order"),
+    (|found| found.contents = Some(Err("too slow".to_owned())), "contents", Warning, "not checked: too slow"),
     (|found| found.certificate.not_after_ms = NOW_MS + 3 * DAY_MS, "certificates", Warning, "ends in 3 days"),
     (|found| found.certificate.not_after_ms = NOW_MS - 1, "certificates", Failed, "has ended"),
     (|found| found.authorities[0].not_after_ms = NOW_MS + DAY_MS, "certificates", Warning, "the CA CN=ft1 ends in 1"),

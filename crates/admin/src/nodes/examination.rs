@@ -1,5 +1,6 @@
 //! The facts that a node collects about itself and its surroundings. `crate::doctor` evaluates them.
 
+use flotilla_client::api::ProcessStatus;
 use flotilla_model::NodeId;
 use serde::{Deserialize, Serialize};
 
@@ -32,6 +33,25 @@ pub struct Examination {
     /// Whether the node started from a copy of its data and has no vote yet. Older versions do not report this.
     #[serde(default)]
     pub is_restored: bool,
+    /// Why its last snapshot failed. Older versions report neither this nor the next two.
+    #[serde(default)]
+    pub snapshot_failure: Option<String>,
+    #[serde(default)]
+    pub process: Option<ProcessStatus>,
+    /// The error says why the check did not finish.
+    #[serde(default)]
+    pub contents: Option<Result<ContentFacts, String>>,
+}
+
+/// Files that lack contents, each group as a count with the first names.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ContentFacts {
+    /// The state knows no place that has their contents.
+    pub nowhere: Option<String>,
+    /// The node should have the only copy, and has none or a damaged one.
+    pub only_copy_lost: Option<String>,
+    /// The same, but another node or an object store has a copy too.
+    pub copy_lost: Option<String>,
 }
 
 /// The certificate that a port shows to people.

@@ -13,7 +13,7 @@ use async_trait::async_trait;
 use flotilla_model::NodeId;
 
 pub use examination::{
-    CertificateFacts, DiskFacts, Examination, MemberCertificate, PortFacts, TargetFacts, TargetKind,
+    CertificateFacts, ContentFacts, DiskFacts, Examination, MemberCertificate, PortFacts, TargetFacts, TargetKind,
 };
 pub use log_lines::{LogLines, LogRequest, NodeLogLine};
 pub use pki::{PkiAnswer, PkiRequest};

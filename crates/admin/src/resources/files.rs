@@ -129,7 +129,7 @@ impl Cursor {
 
 fn describe(state: &State, account: &AccountName, path: &FilePath, file: &FileRecord) -> FileView {
     let nodes = state.blobs.get(&file.blob).map_or_else(Vec::new, |blob| blob.holders.clone());
-    let is_available = state.objects.contains(&file.blob)
+    let is_available = (state.objects.contains(&file.blob) && state.blobs.contains(&file.blob))
         || nodes.iter().any(|node| state.members.get(node).is_some_and(|member| member.is_up()));
     FileView {
         account: account.to_string(),

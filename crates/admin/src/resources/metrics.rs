@@ -103,6 +103,14 @@ fn node(registry: &mut Registry, status: &NodeStatus, is_ready: bool) {
     gauge(registry, "log_applied_index", "Last entry applied on this node", consensus.applied_index);
     let help = "Data of waiting events that this node keeps in files";
     gauge(registry, "queue_data_stored_bytes", help, consensus.stored_event_bytes);
+    let help = "1 while this node's last snapshot has failed";
+    gauge(registry, "snapshot_failing", help, u64::from(consensus.snapshot_failure.is_some()));
+    if let Some(process) = status.process {
+        gauge(registry, "memory_resident_bytes", "Resident memory of the process", process.resident_bytes);
+        if let Some(limit) = process.memory_limit_bytes {
+            gauge(registry, "memory_limit_bytes", "Memory that the process may use", limit);
+        }
+    }
     let expires_s = to_ms(status.certificate.expires_at) / 1000;
     gauge(registry, "certificate_expires_seconds", "End of the cluster certificate, Unix time", expires_s);
     certificates(registry, &status.certificate);

@@ -82,7 +82,11 @@ impl NodeFacts for FixedFacts {
             process_id: 42,
             started_at: api::from_ms(NOW_MS),
             uptime_ms: 5000,
-            process: Some(api::ProcessStatus { cpu_ms_total: 700, resident_bytes: 1 << 20 }),
+            process: Some(api::ProcessStatus {
+                cpu_ms_total: 700,
+                resident_bytes: 1 << 20,
+                memory_limit_bytes: Some(1 << 30),
+            }),
             is_stopping: false,
             consensus: api::ConsensusStatus {
                 role: NodeRole::Primary,
@@ -93,6 +97,7 @@ impl NodeFacts for FixedFacts {
                 committed_index: 118,
                 applied_index: 118,
                 snapshot_index: 0,
+                snapshot_failure: None,
                 stored_event_bytes: 0,
                 digest: "00ff".to_owned(),
                 voters: vec![NodeId(1), NodeId(2)],

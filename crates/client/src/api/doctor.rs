@@ -31,7 +31,7 @@ pub struct Finding {
     /// Seen from this node.
     #[schema(value_type = u64)]
     pub node: NodeId,
-    /// `names`, `ports`, `clock`, `disk`, `certificates`, `agreement`, `versions`, `reach`.
+    /// `names`, `ports`, `clock`, `disk`, `memory`, `snapshot`, `contents`, `certificates`, `agreement`, `versions`, `reach`.
     pub check: String,
     pub level: FindingLevel,
     pub detail: String,

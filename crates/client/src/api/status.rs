@@ -5,7 +5,7 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{NodeRole, QueueStatus};
+use super::{FindingLevel, NodeRole, QueueStatus};
 
 /// `GET status`: everything about the node that answers.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
@@ -39,6 +39,27 @@ pub struct ProcessStatus {
     /// Time on processors since it started, of all threads together.
     pub cpu_ms_total: u64,
     pub resident_bytes: u64,
+    /// The memory that the process may use: the limit of its control group, or else the machine's memory.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub memory_limit_bytes: Option<u64>,
+}
+
+/// Per cent of the memory limit. The first leaves time to add memory; the rules in `alerts.yml` use the same numbers.
+const MEMORY_WARNING_PERCENT: u64 = 70;
+const MEMORY_FAILED_PERCENT: u64 = 90;
+
+impl ProcessStatus {
+    /// How near the process is to its memory limit, and the figures in words. `None` if the limit is unknown.
+    pub fn memory_use(&self) -> Option<(FindingLevel, String)> {
+        let limit = self.memory_limit_bytes?;
+        let percent = self.resident_bytes.saturating_mul(100).checked_div(limit)?;
+        let level = match percent {
+            MEMORY_FAILED_PERCENT.. => FindingLevel::Failed,
+            MEMORY_WARNING_PERCENT.. => FindingLevel::Warning,
+            _ => FindingLevel::Ok,
+        };
+        Some((level, format!("{} of {} MiB of memory ({percent} %)", self.resident_bytes >> 20, limit >> 20)))
+    }
 }
 
 /// Where the node stands in the replicated log.
@@ -56,6 +77,9 @@ pub struct ConsensusStatus {
     pub committed_index: u64,
     pub applied_index: u64,
     pub snapshot_index: u64,
+    /// Why the node's last snapshot failed. The node keeps the former snapshot and the log, and tries again.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub snapshot_failure: Option<String>,
     /// Data of events that this node reads from files, since it is not in memory (`EventQueue.memoryBytes`).
     #[serde(default)]
     pub stored_event_bytes: u64,

@@ -80,7 +80,7 @@ mod tests {
             published_total: total,
             completed_total: total / 2,
             gateway: GatewayStatus { uploads_total: total, bytes_in_total: total * 1000, ..GatewayStatus::default() },
-            process: Some(ProcessStatus { cpu_ms_total: total * 10, resident_bytes: 77 }),
+            process: Some(ProcessStatus { cpu_ms_total: total * 10, resident_bytes: 77, memory_limit_bytes: None }),
             ..Reading::default()
         }
     }

@@ -1,6 +1,7 @@
 //! This node looks at itself and around. Everything at once, each with a deadline of a few seconds.
 
 mod certificates;
+mod contents;
 mod network;
 mod receivers;
 mod targets;
@@ -16,6 +17,7 @@ use rustls::pki_types::UnixTime;
 use tokio::time::timeout;
 
 use super::Operations;
+use crate::usage::process_usage;
 
 /// A disk that does not write within this holds up everything else too.
 const DISK_DEADLINE: Duration = Duration::from_secs(5);
@@ -29,7 +31,9 @@ impl Operations {
         let state = self.consensus.view().state.clone();
         let mut targets = targets::of(&state);
         targets.extend(targets::of_partners(&state, self.node, &self.partner_ports));
-        let (targets, disk) = tokio::join!(network::look_at(targets, &self.http), self.look_at_disk());
+        let contents = contents::look_at(self.node, self.consensus.clone(), self.facts.store.clone());
+        let (targets, disk, contents) =
+            tokio::join!(network::look_at(targets, &self.http), self.look_at_disk(), contents);
         let credentials = self.keys.ports.cluster.current();
         let on_port = |port: TlsPort| {
             let shown = self.keys.ports.of(port).current();
@@ -53,6 +57,9 @@ impl Operations {
             is_restored: self.consensus.status().is_restored,
             members: certificates::judge(&credentials, &state, self.node, UnixTime::now()),
             ports: [TlsPort::Administration, TlsPort::Partners].map(on_port).to_vec(),
+            snapshot_failure: self.consensus.snapshot_failure(),
+            process: process_usage(),
+            contents: Some(contents),
             // Last: the caller takes the middle of its own two looks at the clock for the moment of the answer.
             now_ms: machine_ms(),
         }

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use flotilla_backup::{ArchiveError, ContentName, Contents, Meter, Password, Restorable, Source, read};
+use flotilla_files::{MissingFiles, is_nowhere};
 use flotilla_pki::ClusterSecret;
 
 use super::RestoreError;
@@ -27,6 +28,8 @@ pub struct Verified {
     pub content_bytes: u64,
     /// Contents that no node could give when the backup was made.
     pub missing: Vec<String>,
+    /// Also found in archives of releases that did not list them.
+    pub files_without_contents: MissingFiles,
     /// Sealed values that the secrets of the archive do not open; they did not open in the cluster either.
     pub unopened: Vec<String>,
 }
@@ -39,6 +42,7 @@ impl Verified {
             return Err(RestoreError::NoSecret);
         }
         let (state, beginning, end) = (&archive.state.state, &archive.beginning, &archive.end);
+        let missing = end.missing_contents();
         Ok(Self {
             cluster_name: beginning.cluster_name.clone(),
             cluster_id: beginning.cluster_id.clone(),
@@ -51,6 +55,9 @@ impl Verified {
             contents: meter.contents.load(Ordering::Relaxed),
             content_bytes: meter.bytes.load(Ordering::Relaxed),
             missing: end.missing.clone(),
+            files_without_contents: MissingFiles::find(state, |blob| {
+                missing.contains(&blob) || is_nowhere(state, blob)
+            }),
             unopened: unopened(state, &secrets),
         })
     }

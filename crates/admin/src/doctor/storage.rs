@@ -1,0 +1,46 @@
+//! Findings about a node's memory, its snapshots, and files without contents.
+
+use flotilla_client::api::{Finding, FindingLevel};
+use flotilla_model::NodeId;
+
+use super::{failed, finding, fine, warning};
+use crate::nodes::{ContentFacts, Examination};
+
+pub(super) fn judge(node: NodeId, found: &Examination, findings: &mut Vec<Finding>) {
+    if let Some((level, used)) = found.process.and_then(|process| process.memory_use()) {
+        let mend = "add memory on all nodes, or delete files; see the runbook FlotillaMemoryFilling";
+        let mend = (level != FindingLevel::Ok).then_some(mend);
+        findings.push(finding(node, "memory", level, format!("uses {used}"), mend));
+    }
+    if let Some(reason) = &found.snapshot_failure {
+        let detail = format!("keeps its former snapshot and a growing log: {reason}");
+        findings.push(failed(node, "snapshot", detail, Some("see the runbook FlotillaSnapshotFailing")));
+    }
+    match &found.contents {
+        None => {}
+        Some(Ok(contents)) => judge_contents(node, contents, findings),
+        Some(Err(reason)) => {
+            let detail = format!("the contents of files were not checked: {reason}");
+            findings.push(warning(node, "contents", detail, Some("repeat the command when the node is less busy")));
+        }
+    }
+}
+
+fn judge_contents(node: NodeId, contents: &ContentFacts, findings: &mut Vec<Finding>) {
+    if *contents == ContentFacts::default() {
+        findings.push(fine(node, "contents", "no contents of files are missing".to_owned()));
+    }
+    if let Some(files) = &contents.nowhere {
+        let mend = "flotilla files list --unavailable; have the files sent again, or delete them";
+        findings.push(failed(node, "contents", format!("no node has the contents of {files}"), Some(mend)));
+    }
+    if let Some(files) = &contents.only_copy_lost {
+        let detail = format!("the only copy is missing or damaged for {files}");
+        findings.push(failed(node, "contents", detail, Some("have the files sent again, or take them from a backup")));
+    }
+    if let Some(files) = &contents.copy_lost {
+        let detail = format!("this node's copy is missing or damaged for {files}");
+        let mend = "new copies are made within minutes; if not, see the runbook FlotillaFilesUnderReplicated";
+        findings.push(warning(node, "contents", detail, Some(mend)));
+    }
+}

@@ -1,0 +1,57 @@
+//! Looks for files without contents: in the state, and in this node's store.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use flotilla_admin::nodes::ContentFacts;
+use flotilla_consensus::Consensus;
+use flotilla_files::{BlobStore, MissingFiles, is_nowhere};
+use flotilla_model::{BlobId, NodeId, State};
+use tokio::sync::Semaphore;
+use tokio::time::timeout;
+
+/// Less than a node's answer may take.
+const DEADLINE: Duration = Duration::from_secs(15);
+
+/// One walk at a time, however many people run the doctor. The others wait until their deadline.
+static TURN: Semaphore = Semaphore::const_new(1);
+
+pub(super) async fn look_at(node: NodeId, consensus: Consensus, store: BlobStore) -> Result<ContentFacts, String> {
+    let walk = async {
+        let turn = TURN.acquire().await.map_err(|error| error.to_string())?;
+        let walk = move || {
+            let _turn = turn;
+            find(node, &consensus, &store)
+        };
+        tokio::task::spawn_blocking(walk).await.map_err(|error| error.to_string())
+    };
+    timeout(DEADLINE, walk).await.map_err(|_| format!("the check took longer than {DEADLINE:?}"))?
+}
+
+/// Whether the node should have the content on its disk by now.
+fn is_held_by(state: &State, blob: BlobId, node: NodeId) -> bool {
+    state.blobs.get(&blob).is_some_and(|row| row.holders.contains(&node)) && !state.blobs.carried().contains(&blob)
+}
+
+fn find(node: NodeId, consensus: &Consensus, store: &BlobStore) -> ContentFacts {
+    let state = &consensus.view().state;
+    let (mut only_copies, mut copies) = (BTreeSet::new(), BTreeSet::new());
+    for (blob, row) in state.blobs.iter().filter(|(_, row)| row.holders.contains(&node)) {
+        let is_lacking = !store.contains(*blob) || store.is_damaged(*blob);
+        // The newest state is asked too: a file may have been deleted and swept during the walk.
+        if is_lacking && is_held_by(state, *blob, node) && is_held_by(&consensus.view().state, *blob, node) {
+            let is_only = row.holders.len() == 1 && !state.objects.contains(blob);
+            let group = if is_only { &mut only_copies } else { &mut copies };
+            group.insert(*blob);
+        }
+    }
+    let named = |files: MissingFiles| (!files.is_empty()).then(|| files.to_string());
+    let files_of = |blobs: BTreeSet<BlobId>| {
+        if blobs.is_empty() { None } else { named(MissingFiles::find(state, |blob| blobs.contains(&blob))) }
+    };
+    ContentFacts {
+        nowhere: named(MissingFiles::find(state, |blob| is_nowhere(state, blob))),
+        only_copy_lost: files_of(only_copies),
+        copy_lost: files_of(copies),
+    }
+}
