@@ -3,7 +3,7 @@
 //!
 //! New names are stored in the short form (NFC). What is there already is found however it was spelled.
 
-use flotilla_model::{AccountName, State};
+use flotilla_model::{AccountName, FilePath, State};
 use icu_normalizer::{ComposingNormalizerBorrowed, DecomposingNormalizerBorrowed};
 
 /// The path as the account has it, or as it is to be called.
@@ -24,5 +24,6 @@ pub fn spelled(state: &State, account: &AccountName, path: &str) -> String {
         let name = known.unwrap_or(&short);
         found.push_str(name);
     }
-    found
+    // A few characters are longer in NFC. A path at a limit then stays as the client has spelled it.
+    if FilePath::parse(&found).is_ok() { found } else { path.to_owned() }
 }

@@ -156,7 +156,16 @@ impl SnapshotFile {
     /// Reads and checks the whole snapshot. The data of events is read from it when it is needed.
     pub(crate) fn read(&self, payloads: &PayloadStore) -> Result<(SnapshotMeta, State), SnapshotError> {
         let data_file = payloads.file(&self.file).map_err(self.io("read"))?;
-        self.read_with(|reader, head_bytes| payloads.read_state_of(&data_file, reader, head_bytes))
+        let (meta, state) =
+            self.read_with(|reader, head_bytes| payloads.read_state_of(&data_file, reader, head_bytes))?;
+        if state.was_read_with_repairs() {
+            tracing::warn!(
+                file = self.name,
+                "the digest of this snapshot of an earlier release does not match, as happens after folders from below depth 500 \
+                 were moved; its checksum is right, so it is used. Run 'flotilla sync verify' and make a backup"
+            );
+        }
+        Ok((meta, state))
     }
 
     /// Proves that a starting node would find `meta` and a state with this digest in the file.

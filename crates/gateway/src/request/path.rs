@@ -99,7 +99,6 @@ impl Target {
         match self {
             Self::File(path) => {
                 let text = spelled(state, account, path.as_str());
-                // A short form is never longer, so the path stays one.
                 Self::File(FilePath::parse(&text).unwrap_or(path))
             }
             Self::Folder(folder) => Self::Folder(spelled(state, account, &folder)),

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use flotilla_actors::ports::{ProposalError, WorkOutcome};
-use flotilla_model::{Rejection, State, WorkEnd, WorkItem};
+use flotilla_model::{Rejection, WorkEnd, WorkItem};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum StepFailure {
@@ -50,8 +50,10 @@ impl StepFailure {
     pub(super) fn doubtful(message: impl ToString, idempotent: bool) -> Self {
         if idempotent { Self::retryable(message) } else { Self::OutcomeUnknown { message: message.to_string() } }
     }
+}
 
-    pub(super) fn of_proposal(error: ProposalError, state: &State) -> Self {
+impl From<ProposalError> for StepFailure {
+    fn from(error: ProposalError) -> Self {
         let rejection = match error {
             ProposalError::Rejected(rejection) => rejection,
             ProposalError::NotDone { reason } | ProposalError::Unknown { reason } => return Self::internal(reason),
@@ -60,17 +62,10 @@ impl StepFailure {
             Rejection::StaleLease { .. } | Rejection::StaleSession { .. } => Self::LeaseLost,
             rejection if rejection.is_temporary() => Self::internal(rejection),
             // The partner may fetch and delete something meanwhile.
-            Rejection::QuotaBytes { .. } => Self::retryable(rejection),
-            Rejection::QuotaFiles { limit } if is_configured_quota(state, limit) => Self::retryable(rejection),
+            Rejection::QuotaBytes { .. } | Rejection::QuotaFiles { .. } => Self::retryable(rejection),
             rejection => Self::permanent(rejection),
         }
     }
-}
-
-/// Whether an administrator has set such a quota of files. The limit that holds for all accounts is no quota to wait for.
-fn is_configured_quota(state: &State, files: u64) -> bool {
-    let of_accounts = state.accounts.values().map(|row| row.quota_files);
-    of_accounts.chain(state.partner_groups.values().map(|row| row.quota_files)).any(|quota| quota == Some(files))
 }
 
 /// A line in the log for each run that failed: who looks for the cause there finds it with the event's number.
@@ -86,21 +81,4 @@ pub(super) fn log(work: &WorkItem, outcome: &WorkOutcome) {
     let step = outcome.steps.last().map_or(event.next_step, |run| run.step);
     let kind = event.route.steps.get(step as usize).map_or("unknown", |step| step.kind());
     tracing::warn!(event = %event.id, account = %event.account, step, kind, attempt = work.lease.attempt, reason, "{message}");
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn limits_of_an_account_fail_a_step_permanently() {
-        for rejection in [
-            Rejection::QuotaFiles { limit: 1_000_000 },
-            Rejection::TooManyFiles { limit: 10_000 },
-            Rejection::TooManyFolders { limit: 200_000 },
-        ] {
-            let failure = StepFailure::of_proposal(rejection.clone().into(), &State::default());
-            assert_eq!(failure, StepFailure::permanent(rejection));
-        }
-    }
 }

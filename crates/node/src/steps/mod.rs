@@ -238,7 +238,6 @@ impl Steps {
 
     /// One command for a leased event.
     async fn propose(&self, command: Command) -> Result<Outcome, StepFailure> {
-        let answer = self.log.propose(command).await;
-        answer.map(|done| done.outcome).map_err(|error| StepFailure::of_proposal(error, &self.log.view().state))
+        Ok(self.log.propose(command).await?.outcome)
     }
 }

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use flotilla_actors::ports::ProposalError;
 use flotilla_client::api::FetchStep;
 use flotilla_clock::now_ms;
 use flotilla_model::{
@@ -186,7 +187,7 @@ impl Fetching<'_> {
             Rejection::PathIsFolder { .. } | Rejection::ParentIsFile { .. } | Rejection::AccountDisabled { .. } => {
                 StepFailure::retryable(rejection)
             }
-            rejection => StepFailure::of_proposal(rejection.into(), &run.state()),
+            rejection => ProposalError::Rejected(rejection).into(),
         })?;
         let (blob, stored) = run.store(Some(file.length), u64::MAX, session.read(file, 0..file.length)).await?;
         let command = Command::FileStored(FileStored {

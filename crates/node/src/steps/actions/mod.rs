@@ -209,7 +209,7 @@ impl<'a> StepRun<'a> {
                 {
                     tokio::time::sleep(PROPOSAL_PAUSE).await;
                 }
-                answer => return answer.map(drop).map_err(|error| StepFailure::of_proposal(error, &self.state())),
+                answer => return answer.map(drop).map_err(StepFailure::from),
             }
         }
     }
