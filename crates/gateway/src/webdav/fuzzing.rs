@@ -4,20 +4,22 @@ use actix_web::http::header::{self, HeaderMap, HeaderValue};
 use actix_web::http::{Method, Uri};
 use flotilla_model::{AccountName, LockToken, State};
 
-use super::body::{contents, name_of, parse};
+use super::body::{contents, names_of, parse};
 use super::condition::IfHeader;
 use super::property::element;
 use super::propfind::{FIRST, LAST};
 use crate::request::head::Head;
 use crate::request::path::{ROOT, Target, encode};
 
+const VALUE_BYTES_MAX: usize = 64 << 10;
+
 /// Reads a body, and writes the elements below its root as an answer shows stored properties. For tests.
 pub fn repeat_elements(body: &str) -> Option<String> {
     let document = ["propfind", "propertyupdate", "lockinfo"].into_iter().find_map(|root| parse(body, root).ok())?;
     let mut answer = FIRST.to_owned();
-    for node in document.root_element().children().filter(|node| node.is_element()) {
-        let (namespace, name) = name_of(node);
-        element(&mut answer, (&namespace, &name), &contents(node));
+    let nodes = || document.root_element().children().filter(|node| node.is_element());
+    for ((namespace, name), node) in names_of(nodes()).ok()?.iter().zip(nodes()) {
+        element(&mut answer, (namespace, name), &contents(node, VALUE_BYTES_MAX)?);
     }
     Some(answer + LAST)
 }
@@ -28,7 +30,7 @@ pub fn read_if_header(lines: &[&[u8]], state: &State, account: &AccountName) -> 
     for line in lines {
         headers.append(header::HeaderName::from_static("if"), HeaderValue::from_bytes(line).ok()?);
     }
-    let head = Head { method: &Method::PUT, uri: &Uri::from_static(ROOT), headers: &headers, peer: None };
+    let head = Head { method: &Method::PUT, uri: &Uri::from_static(ROOT), headers: &headers, peer: None, place: None };
     let header = IfHeader::parse(head).ok()?;
     Some((header.tokens().collect(), header.holds(state, account, "")))
 }

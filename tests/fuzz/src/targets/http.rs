@@ -8,6 +8,7 @@ use super::{account, assert_storable, texts};
 
 /// Two copies of a longer `If` header may have more conditions than the gateway accepts.
 const DOUBLED_BYTES_MAX: usize = 256;
+const DEPTH_MAX: usize = 32;
 
 pub(super) fn bodies() -> Vec<Vec<u8>> {
     texts(&[
@@ -23,6 +24,8 @@ pub(super) fn check_body(input: &[u8]) -> bool {
     let Ok(body) = str::from_utf8(input) else { return false };
     let Some(answer) = repeat_elements(body) else { return false };
     let sent = Document::parse(body).expect("an accepted body is XML");
+    let depth = |node: Node<'_, '_>| node.ancestors().filter(Node::is_element).count();
+    assert!(sent.descendants().all(|node| depth(node) <= DEPTH_MAX), "the limit on nesting was bypassed");
     let shown = Document::parse(&answer).unwrap_or_else(|error| panic!("the answer is not XML: {error}\n{answer}"));
     assert_eq!(meaning(&shown), meaning(&sent), "the answer differs from the request\n{answer}");
     true
