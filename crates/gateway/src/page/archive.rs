@@ -1,7 +1,6 @@
 //! Several files and folders as one ZIP archive, made while it is sent.
 
 use flotilla_partners::Client;
-use std::collections::BTreeSet;
 use std::io::{self, Write};
 use std::sync::Arc;
 
@@ -49,7 +48,7 @@ pub(super) async fn send(
     let fields: Vec<(String, String)> = read_signed(context, head, &session, payload).await?;
     let values = |wanted: &'static str| fields.iter().filter(move |(name, _)| name == wanted).map(|(_, value)| value);
     let folder = values("folder").next().cloned().unwrap_or_default();
-    let names: BTreeSet<String> = values("name").cloned().collect();
+    let names: Vec<String> = values("name").cloned().collect();
     let slot = context.archives.enter(&session.account, ARCHIVES_MAX).ok_or_else(busy)?;
     let (state, account, base) = (Arc::clone(&session.state), session.account.clone(), folder.clone());
     let members = context.large_requests.run(move || Members::gather(&state, &account, &base, &names)).await??;

@@ -33,10 +33,11 @@ impl Members {
         state: &State,
         account: &AccountName,
         folder: &str,
-        names: &BTreeSet<String>,
+        names: &[String],
     ) -> Result<Self, Problem> {
         let mut members = Self { list: Vec::new(), folder_bytes: folder.len(), paths_bytes: 0 };
-        for name in names {
+        let mut seen = BTreeSet::new();
+        for name in names.iter().filter(|name| seen.insert(*name)) {
             let path = below(folder, name);
             check_right_within(state, account, Right::Read, &path)?;
             let missing = || Problem::new(&codes::NOT_FOUND, format!("{path:?} does not exist any longer"));

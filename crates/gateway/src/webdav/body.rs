@@ -55,10 +55,6 @@ pub(super) fn parse<'a>(text: &'a str, root: &str) -> Result<Document<'a>, Probl
     if document.descendants().any(declares_nothing) {
         return Err(Problem::new(&codes::BAD_XML, "a prefix stands for no namespace"));
     }
-    // An answer would have to declare it as the default namespace, which XML forbids.
-    if document.descendants().any(|node| node.tag_name().namespace() == Some(NS_XML_URI)) {
-        return Err(Problem::new(&codes::BAD_XML, "the prefix xml is reserved for attributes"));
-    }
     if !document.root_element().has_tag_name((DAV, root)) {
         return Err(Problem::new(&codes::BAD_XML, format!("the element {root} of DAV: is expected")));
     }

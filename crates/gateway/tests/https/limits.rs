@@ -37,7 +37,6 @@ async fn xml_past_a_limit_is_refused_and_changes_nothing() {
         (&["PROPPATCH"], 1000, format!("<n:a>{}</n:a>", many(4000)), "the values have more"),
         (&["LOCK"], 1000, many(5), "the owner of a lock"),
         (&["LOCK"], 1, "o".repeat(4097), "the owner of a lock"),
-        (&all, 1, "<xml:a/>".to_owned(), "reserved"),
     ] {
         for method in methods {
             let answer = send(&rig, method, "/files/a", body(method, &"u".repeat(namespace_bytes), &inner)).await;

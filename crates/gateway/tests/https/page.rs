@@ -363,7 +363,7 @@ async fn long_paths_make_neither_huge_pages_nor_huge_archives() {
     assert!(found.contains("data-name=\"2099\"") && !found.contains("?after="));
     let answer = visit.form(&rig, "/web/archive", &[("folder", ""), ("name", &folder[..250])]).await;
     assert_eq!(answer.status(), StatusCode::BAD_REQUEST);
-    assert!(answer.text().await.unwrap().contains("the paths in an archive"));
+    assert!(answer.text().await.unwrap().contains("The paths in an archive"));
 }
 
 #[tokio::test(flavor = "multi_thread")]
