@@ -79,7 +79,7 @@ enum Task {
     Copy,
 }
 
-/// What the loop remembers from one round to the next.
+/// The state of the loop between two rounds.
 #[derive(Default)]
 struct Rounds {
     /// Since when objects have had no file.
