@@ -233,7 +233,7 @@ pub const CATALOGUE: &[Parameter] = &[
         (100, 10_000_000),
         "100000",
         Unit::None,
-        "Rows of partners' activity kept; the oldest go first.",
+        "Rows of partners' activity kept; the account with the most rows loses its oldest first.",
     ),
     integer(
         ACTIVITY_RETENTION,
@@ -248,7 +248,13 @@ pub const CATALOGUE: &[Parameter] = &[
         "",
         "The alias of the certificate on the admin port; empty: that of Cluster.Crypto.Alias.",
     )),
-    integer(AUDIT_RECORDS, (100, 10_000_000), "100000", Unit::None, "Rows of the audit log kept; the oldest go first."),
+    integer(
+        AUDIT_RECORDS,
+        (100, 10_000_000),
+        "100000",
+        Unit::None,
+        "Rows of the audit log kept; the oldest go first, but never an administrator's for a partner's.",
+    ),
     word(
         CLUSTER_CRYPTO_ALIAS,
         Kind::Name { length_max: 64 },

@@ -61,8 +61,7 @@ impl Consensus {
         let applied = Consensus::propose_many(self, &kept).await.map_err(proposal_error)?;
         let index = applied.last().map_or_else(|| Consensus::view(self).index, |last| last.index);
         let mut outcomes = applied.into_iter().map(|one| one.outcome);
-        let answer =
-            |is_kept: bool| is_kept.then(|| outcomes.next()).flatten().unwrap_or(Err(Rejection::NestedCommand));
+        let answer = |is_kept: bool| is_kept.then(|| outcomes.next()).flatten().unwrap_or(Err(Rejection::Unreadable));
         Ok(Applied { index, answers: verdicts.into_iter().map(answer).collect() })
     }
 }

@@ -327,6 +327,9 @@ pub enum Rejection {
         "the paths of a run have at most {names} names and {bytes} bytes together: use fewer files or shorter paths"
     )]
     RunPathsTooLong { names: u64, bytes: u64 },
+    /// Returned before the command reaches the log.
+    #[error("the change contains a name or value that nodes could not read again, so it was not recorded")]
+    Unreadable,
 }
 
 fn how_to_finish(older: &[String]) -> String {
