@@ -1,4 +1,4 @@
-//! What an account may keep in the state, and how long its paths may get. Only growth is refused, so that data above a limit stays usable.
+//! Limits on the state of an account and on the length of its paths. Only growth is refused, so that data above a limit stays usable.
 
 use crate::file::TIME_MAX_MS;
 use crate::folder::{Entry, Extent, Folder};
