@@ -1,6 +1,6 @@
 //! Frees the space of deleted records where they lie: punches holes into a sealed segment, and cuts off its dead end.
 //!
-//! The index is replaced first, so that no start finds a record whose bytes are gone. Record headers stay, because a scan needs them to
+//! The index is replaced or removed first, so that no start finds a record whose bytes are gone. Record headers stay, because a scan needs them to
 //! get from one record to the next; it leaves out a record whose contents do not match their checksum.
 
 use std::{
@@ -43,8 +43,7 @@ pub(super) fn punch(shared: &Shared, number: u32) -> io::Result<()> {
     }
     let end = live.iter().map(IndexRow::end).max().unwrap_or(SEGMENT_HEADER_BYTES as u64).next_multiple_of(BLOCK);
     let contents = SegmentContents { rows: live, written_bytes: end };
-    shared.config.gate.before(DiskOperation::Rename, 0)?;
-    replace_index(&shared.layout, number, &contents)?;
+    let is_indexed = replace_or_remove_index(shared, number, &contents)?;
 
     let file = File::options().write(true).open(shared.layout.segment(number))?;
     if file.metadata()?.len() > end {
@@ -60,8 +59,23 @@ pub(super) fn punch(shared: &Shared, number: u32) -> io::Result<()> {
     // Bytes that stay count as dead, so that compaction rewrites the segment on a file system without holes.
     shared.index.segment_measured(number, &before, dead_bytes(&contents.rows, &file.metadata()?));
     match punched {
-        Err(error) if error.kind() != io::ErrorKind::Unsupported => Err(error),
-        _ => file.sync_all(),
+        Err(error) if error.kind() != io::ErrorKind::Unsupported => return Err(error),
+        _ => file.sync_all()?,
+    }
+    if is_indexed { Ok(()) } else { replace_index(&shared.layout, number, &contents) }
+}
+
+/// Returns `false` if the disk has no room even for the new index. The segment then has none until the holes have made room, and a start
+/// meanwhile scans it.
+fn replace_or_remove_index(shared: &Shared, number: u32, contents: &SegmentContents) -> io::Result<bool> {
+    let allowed = shared.config.gate.before(DiskOperation::Rename, 0);
+    match allowed.and_then(|()| replace_index(&shared.layout, number, contents)) {
+        Err(error) if matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded) => {}
+        replaced => return replaced.map(|()| true),
+    }
+    match std::fs::remove_file(shared.layout.segment_index(number)) {
+        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
+        _ => File::open(shared.layout.segments())?.sync_all().map(|()| false),
     }
 }
 

@@ -89,6 +89,22 @@ async fn nothing_is_punched_before_the_index_is_replaced() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn holes_are_punched_on_a_disk_without_room_for_the_new_index() {
+    let (directory, disk) = (tempfile::tempdir().unwrap(), Arc::new(FaultyDisk::default()));
+    let store = open_with(directory.path(), disk.clone(), 0);
+    fill(&store, 20, 100_000).await;
+    let before = used_bytes(directory.path());
+    delete(&store, 3..5).await;
+    *disk.failing.lock() = Some((DiskOperation::Rename, io::ErrorKind::StorageFull));
+    store.compact(usize::MAX).await.unwrap();
+    assert!(before - used_bytes(directory.path()) > 170_000);
+    assert!(directory.path().join("segments/00000001.index").exists());
+    store.close().await;
+    drop(store);
+    assert_holds_exactly(&open(directory.path()), (0..3).chain(5..20), 100_000).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_segment_is_rewritten_where_holes_do_not_help() {
     for (length, has_holes) in [(2_000, true), (100_000, false)] {
         let (directory, disk) = (tempfile::tempdir().unwrap(), Arc::new(FaultyDisk::default()));
