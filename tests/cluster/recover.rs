@@ -105,6 +105,16 @@ const ABSENT_BYTES: usize = 300_001;
 const DAMAGED_BYTES: usize = 300_002;
 const PART_BYTES: usize = 300_003;
 
+/// The state has long dropped the bytes of `in/tiny`. `in/small` was too large for the log.
+fn finds_small_files_in_the_log(first: &Attempt) -> Result<()> {
+    fs::remove_dir_all(first.old.join("blobs/segments"))?;
+    let attempt =
+        Attempt { old: first.old.clone(), new: first.new.with_extension("again"), place: first.place.clone() };
+    let missing = missing(&attempt.findings(&["--dry-run"])?).to_string();
+    ensure!(missing.contains("in/small") && !missing.contains("in/tiny"), "{missing}");
+    Ok(())
+}
+
 #[tokio::test]
 async fn the_last_of_three_nodes_becomes_a_new_cluster() -> Result<()> {
     let mut scene = Scene::start(3).await?;
@@ -142,6 +152,7 @@ async fn the_last_of_three_nodes_becomes_a_new_cluster() -> Result<()> {
     assert_eq!(missing(&findings), json!([["absent", "file", "absent"], ["damaged", "file", "damaged"]]));
     assert_eq!(serde_json::from_slice::<Value>(&fs::read(attempt.new.join("recovery.json"))?)?, findings);
     assert_eq!(everything(&attempt.old)?, before);
+    finds_small_files_in_the_log(&attempt)?;
 
     attempt.start(&mut scene).await?;
     assert_eq!(scene.run("host-key list").await?, host_keys);

@@ -2,13 +2,16 @@
 //!
 //! The state's list of holders is ignored: a node may have a copy that was never recorded, or lack one that was.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
 use std::io::{self, Cursor, Read};
 use std::sync::atomic::Ordering;
 
+use bytes::Bytes;
 use flotilla_backup::{ContentName, Contents, Meter};
+use flotilla_consensus::Replayed;
 use flotilla_files::{BlobDigest, FoundCopy, ReadOnlyStore, StoreError, StoredCopy, VerifyingReader};
-use flotilla_model::{BlobId, BlobRecord, State};
+use flotilla_model::{BlobId, BlobRecord, Command, State};
+use ring::digest::{SHA256, digest};
 use serde::Serialize;
 use tokio::runtime::Handle;
 
@@ -36,6 +39,8 @@ enum Supply {
     Folder(StoredCopy),
     /// The state still carries the bytes.
     Log,
+    /// The bytes of a small file from the log entry that brought them.
+    Entry(Bytes),
     Object,
     None(Loss),
 }
@@ -64,14 +69,36 @@ fn carried(state: &State, blob: BlobId) -> io::Result<impl Read> {
     Ok(Cursor::new(state.blobs.carried().get(&blob).ok_or(io::ErrorKind::NotFound)?.bytes.read()?))
 }
 
+/// Small files leave the state as soon as their holders have written them, but their entries stay in the log much longer.
+fn supply_from_entries(replayed: &Replayed, supplies: &mut BTreeMap<BlobId, Supply>) {
+    let mut lacking: HashMap<&[u8], Vec<BlobId>> = HashMap::new();
+    for (blob, row) in replayed.state.blobs.iter() {
+        if matches!(supplies.get(blob), Some(Supply::None(_))) {
+            lacking.entry(&row.sha256.0).or_default().push(*blob);
+        }
+    }
+    for command in (1..=replayed.index).rev().map_while(|index| replayed.commands(index)).flatten() {
+        if lacking.is_empty() {
+            return;
+        }
+        let Command::WithContents { contents, .. } = command else { continue };
+        let Ok(bytes) = contents.read() else { continue };
+        for blob in lacking.remove(digest(&SHA256, &bytes).as_ref()).unwrap_or_default() {
+            // A copy, so that the rest of the entry is freed.
+            supplies.insert(blob, Supply::Entry(Bytes::copy_from_slice(&bytes)));
+        }
+    }
+}
+
 impl Inventory {
     /// Reads and verifies the copies in the folders and in the state. For the rest it asks `stores` whether the object exists. Blocks.
     pub(super) fn take<'a>(
-        state: &State,
+        replayed: &Replayed,
         folders: impl Iterator<Item = &'a OldFolder>,
         stores: Option<&ObjectStores>,
         meter: &Meter,
     ) -> Result<Self, RecoverError> {
+        let state = &replayed.state;
         let mut supplies: BTreeMap<_, _> =
             state.blobs.iter().map(|(blob, _)| (*blob, Supply::None(Loss::Absent))).collect();
         for folder in folders {
@@ -92,6 +119,7 @@ impl Inventory {
                 }
             }
         }
+        supply_from_entries(replayed, &mut supplies);
         let mut wanted = Vec::new();
         for (blob, row) in state.blobs.iter() {
             let Some(supply @ Supply::None(_)) = supplies.get_mut(blob) else { continue };
@@ -124,7 +152,7 @@ impl Inventory {
         for (blob, row) in state.blobs.iter() {
             match self.0.get(blob) {
                 Some(Supply::Folder(_)) => totals.from_folders += 1,
-                Some(Supply::Log) => totals.from_log += 1,
+                Some(Supply::Log | Supply::Entry(_)) => totals.from_log += 1,
                 Some(Supply::Object) => totals.from_object_stores += 1,
                 Some(Supply::None(_)) | None => continue,
             }
@@ -153,6 +181,7 @@ impl Inventory {
                     copy.open(digest_of(row)).map_err(Into::into).and_then(|mut bytes| put(&mut bytes))
                 }
                 Supply::Log => carried(state, *blob).map_err(Into::into).and_then(|mut bytes| put(&mut bytes)),
+                Supply::Entry(bytes) => put(&mut Cursor::new(bytes.clone())),
                 Supply::Object => {
                     let mut bytes = VerifyingReader::new(stores.read(*blob)?, digest_of(row));
                     let copied = put(&mut bytes);

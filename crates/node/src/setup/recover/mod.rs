@@ -153,7 +153,8 @@ impl Recovery {
         }
         let stores = ObjectStores::new(&state, &self.secrets, place, runtime)?;
         let folders = std::iter::once(&self.survivor).chain(&self.others);
-        let inventory = Inventory::take(&state, folders, self.options.reads_object_stores.then_some(&stores), meter)?;
+        let inventory =
+            Inventory::take(&replayed, folders, self.options.reads_object_stores.then_some(&stores), meter)?;
         // Snapshot and log together are an upper bound for the new snapshot.
         let data_bytes = inventory.totals(&state).bytes + bytes_below(&raft);
         let room = Room::at(&place.dir, data_bytes);
