@@ -89,7 +89,7 @@ pub(crate) struct AccountArguments {
     /// Most bytes that its files may have together, such as 10GB; 0 lifts the quota.
     #[arg(long, value_parser = units::bytes)]
     pub(crate) quota_bytes: Option<u64>,
-    /// Most files that it may have; 0 lifts the quota.
+    /// Most files that it may have; with 0, Files.maxPerAccount applies.
     #[arg(long)]
     pub(crate) quota_files: Option<u64>,
     /// The person to ask about the partner.
@@ -203,11 +203,14 @@ fn list(rows: &[AccountView]) -> String {
 }
 
 fn one(row: &AccountView) -> String {
+    let quota_files = row.in_force.quota_files.or(row.quota_files);
+    let files_max =
+        quota_files.map_or_else(|| "the parameter Files.maxPerAccount".to_owned(), |files| files.to_string());
     let mut lines = vec![
         ("account", row.name.clone()),
         ("state", if row.is_enabled { "enabled" } else { "disabled" }.to_owned()),
         ("made", row.created_at.to_string()),
-        ("files", format!("{} of {}", row.used_files, quota(row.in_force.quota_files.or(row.quota_files)))),
+        ("files", format!("{} of {files_max}", row.used_files)),
         (
             "bytes",
             format!("{} of {}", bytes(row.used_bytes), quota(row.in_force.quota_bytes.or(row.quota_bytes).map(bytes))),

@@ -44,7 +44,7 @@ pub(crate) struct GroupArguments {
     /// Most bytes that the files of one account may have together, such as 10GB; 0 lifts the quota.
     #[arg(long, value_parser = units::bytes)]
     quota_bytes: Option<u64>,
-    /// Most files that one account may have; 0 lifts the quota.
+    /// Most files that one account may have; with 0, Files.maxPerAccount applies.
     #[arg(long)]
     quota_files: Option<u64>,
     /// Folder of another account that the accounts in the group have among their own files: the name that they see, the account and

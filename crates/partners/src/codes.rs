@@ -24,7 +24,7 @@ macro_rules! codes {
 }
 
 codes! {
-    BAD_PATH = BAD_REQUEST, "bad-path", "The path is not allowed", "correct the path; percent-encode UTF-8";
+    BAD_PATH = BAD_REQUEST, "bad-path", "The path is not allowed", "correct or shorten the path; percent-encode UTF-8";
     BAD_HEADER = BAD_REQUEST, "bad-header", "A header is malformed", "correct the header";
     BAD_QUERY = BAD_REQUEST, "bad-query", "The query is malformed", "correct the query";
     BAD_FORM = BAD_REQUEST, "bad-form", "The form cannot be read", "reload the page and try again";
@@ -63,7 +63,7 @@ codes! {
     LENGTH_MISSING = LENGTH_REQUIRED, "length-missing", "The length of the body is missing", "send the file with curl -T, or with a Content-Length; nothing was changed";
     TUS_VERSION = PRECONDITION_FAILED, "tus-version", "The protocol version is not supported", "send Tus-Resumable: 1.0.0";
     PRECONDITION_FAILED = PRECONDITION_FAILED, "precondition-failed", "The file has changed", "read the file's current ETag, then repeat the request if it is still right";
-    TOO_LARGE = PAYLOAD_TOO_LARGE, "too-large", "The file is too large", "send a smaller file or ask the administrator to raise Files.maxSize";
+    TOO_LARGE = PAYLOAD_TOO_LARGE, "too-large", "The file is too large", "send less; for a file, the administrator can raise Files.maxSize";
     UPLOAD_LENGTH = PAYLOAD_TOO_LARGE, "upload-length", "The part goes beyond the end of the file", "send no more than Upload-Length says; nothing of the part was stored";
     EVENT_TOO_LARGE = PAYLOAD_TOO_LARGE, "event-too-large", "The data of an event is too large", "send at most 64 KiB; store more as a file and name it";
     LINE_TOO_LONG = PAYLOAD_TOO_LARGE, "line-too-long", "A line of the stream is too long", "end each event with a line feed and connect again";
