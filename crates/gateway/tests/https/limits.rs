@@ -80,6 +80,8 @@ async fn times_past_the_limit_are_refused_and_stored_ones_are_clamped() {
         let request = body("PROPPATCH", "u", &format!("<getlastmodified>{time}</getlastmodified>"));
         problem(send(&rig, "PROPPATCH", "/files/in/", request).await, 400, "bad-xml").await;
     }
+    // Only release 0.8 stores such times.
+    rig.log.set("Cluster.formats", "0.8");
     for path in ["in", "in/a"] {
         rig.log.apply(Command::ChangeProperties(ChangeProperties {
             account: name("ann"),
