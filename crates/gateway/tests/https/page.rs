@@ -379,9 +379,9 @@ async fn forms_are_limited() {
 /// Different Ed25519 keys, a line each.
 fn public_keys(count: usize) -> String {
     let line =
-        |number| format!("ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAILM+{number:04}+ot98qgEN796jTiQfZfG1KaT0PtFDJ/XFSqti\n");
+        |number| format!("ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAILM+{number:03}+ot98qgEN796jTiQfZfG1KaT0PtFDJ/XFSqti\n");
     let is_key = |text: &String| flotilla_ssh_keys::NewKeys { text, ..Default::default() }.read().is_ok();
-    (0..10_000).map(line).filter(is_key).take(count).collect()
+    (0..1000).map(line).filter(is_key).take(count).collect()
 }
 
 #[tokio::test(flavor = "multi_thread")]
