@@ -22,7 +22,7 @@ const LINK_REMOVED: &str = "partners' rows removed up to row ";
 pub(crate) struct Link {
     /// The newest earlier row that stays, and its hash.
     pub(crate) anchor: (AuditId, Sha256),
-    /// The newest row that had left a gap when the link was written; 0 if there is none. No gap is valid without such a statement.
+    /// The last row of the newest gap when the link was written, or 0. A gap is valid only if a later link records it.
     pub(crate) removed_until: AuditId,
 }
 

@@ -11,7 +11,7 @@ const KNOWN: &str = "name, stem, ext, part:N, folder, path, size, sha256, transf
 const LISTED_MAX: usize = 100;
 /// Longest filled text of a mail.
 const TEXT_BYTES_MAX: usize = 1 << 20;
-/// Longest filled name, folder or pattern. No longer text can be a path.
+/// The limit for a filled name, folder or pattern, which is that of a path.
 const NAME_BYTES_MAX: usize = FilePath::MAX_LENGTH;
 
 /// The values for one run.

@@ -8,9 +8,9 @@ use crate::nodes::{ContentFacts, Examination};
 
 pub(super) fn judge(node: NodeId, found: &Examination, findings: &mut Vec<Finding>) {
     if let Some((level, used)) = found.process.and_then(|process| process.memory_use()) {
-        let mend = "add memory on all nodes, or delete files; see the runbook FlotillaMemoryFilling";
-        let mend = (level != FindingLevel::Ok).then_some(mend);
-        findings.push(finding(node, "memory", level, format!("uses {used}"), mend));
+        let remedy = "add memory on all nodes, or delete files; see the runbook FlotillaMemoryFilling";
+        let remedy = (level != FindingLevel::Ok).then_some(remedy);
+        findings.push(finding(node, "memory", level, format!("uses {used}"), remedy));
     }
     if let Some(reason) = &found.snapshot_failure {
         let detail = format!("keeps its former snapshot and a growing log: {reason}");
@@ -31,8 +31,8 @@ fn judge_contents(node: NodeId, contents: &ContentFacts, findings: &mut Vec<Find
         findings.push(fine(node, "contents", "no contents of files are missing".to_owned()));
     }
     if let Some(files) = &contents.nowhere {
-        let mend = "flotilla files list --unavailable; have the files sent again, or delete them";
-        findings.push(failed(node, "contents", format!("no node has the contents of {files}"), Some(mend)));
+        let remedy = "flotilla files list --unavailable; have the files sent again, or delete them";
+        findings.push(failed(node, "contents", format!("no node has the contents of {files}"), Some(remedy)));
     }
     if let Some(files) = &contents.only_copy_lost {
         let detail = format!("the only copy is missing or damaged for {files}");
@@ -40,7 +40,7 @@ fn judge_contents(node: NodeId, contents: &ContentFacts, findings: &mut Vec<Find
     }
     if let Some(files) = &contents.copy_lost {
         let detail = format!("this node's copy is missing or damaged for {files}");
-        let mend = "new copies are made within minutes; if not, see the runbook FlotillaFilesUnderReplicated";
-        findings.push(warning(node, "contents", detail, Some(mend)));
+        let remedy = "new copies are made within minutes; if not, see the runbook FlotillaFilesUnderReplicated";
+        findings.push(warning(node, "contents", detail, Some(remedy)));
     }
 }
