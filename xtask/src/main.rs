@@ -14,11 +14,13 @@
 
 mod api_test;
 mod build;
+mod cargo_tools;
 mod demo;
 mod deny;
 mod distribution;
 mod docs;
 mod fuzz;
+mod left_out;
 mod packages;
 mod parts;
 mod simulation;

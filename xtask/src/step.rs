@@ -16,6 +16,12 @@ pub(crate) fn enter_repository() -> Result<()> {
 pub(crate) fn cargo(arguments: &[&str]) -> Command {
     let mut command = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
     command.args(arguments);
+    // `cargo run` describes xtask's own package in these variables. Some build scripts watch them, and would run again.
+    for (name, _) in std::env::vars_os() {
+        if ["CARGO_PKG_", "CARGO_MANIFEST_", "OUT_DIR"].iter().any(|start| name.to_string_lossy().starts_with(start)) {
+            command.env_remove(name);
+        }
+    }
     command
 }
 
@@ -35,6 +41,18 @@ pub(crate) fn run_last(name: &str, mut command: Command) -> Result<()> {
     if !status.success() {
         bail!("{name} ended with {status}\nrepeat it with: {line}");
     }
+    Ok(())
+}
+
+/// Like [`run`], for a step that runs beside others: its output is shown only if it fails.
+pub(crate) fn run_quietly(name: &str, mut command: Command) -> Result<()> {
+    let (line, started) = (describe(&command), Instant::now());
+    let output = command.output().with_context(|| format!("{name}: cannot start {line}"))?;
+    if !output.status.success() {
+        let (out, errors) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
+        bail!("{name} ended with {}\n{out}{errors}repeat it with: {line}", output.status);
+    }
+    println!("==> {name}: passed in {:.1} s", started.elapsed().as_secs_f64());
     Ok(())
 }
 

@@ -1,0 +1,22 @@
+//! Checks that cannot run on this machine, for lack of a program or of the rights of root.
+
+use std::fmt;
+
+/// A step returns this as its error. `cargo xtask test` continues and lists it at the end; any other chore fails with it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct LeftOut {
+    /// The checks that did not run, such as "the tests with Chromium".
+    pub(crate) checks: String,
+    /// What they lack, such as "chromium is not installed".
+    pub(crate) cause: String,
+    /// A shell command that supplies it.
+    pub(crate) remedy: String,
+}
+
+impl fmt::Display for LeftOut {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(formatter, "{}: {}\n    {}", self.checks, self.cause, self.remedy)
+    }
+}
+
+impl std::error::Error for LeftOut {}
