@@ -15,10 +15,10 @@ use russh::{MethodKind, MethodSet, Preferred, SshId, cipher, compression, kex, m
 /// Largest packet. Clients cut their writes by it, and some send a few bytes more than it allows: below the 256 KiB at which the library
 /// ends the session.
 pub(crate) const PACKET_BYTES_MAX: u32 = 255 << 10;
-/// Bytes that a client may send ahead: at 100 ms to the client, 160 MB/s.
+/// Bytes that a client may send ahead: at 100 ms to the client, 160 MB/s. They wait in memory while the disk is behind.
 const WINDOW_BYTES: u32 = 16 << 20;
-/// Packets of a channel that wait for it. Beyond it the connection is not read.
-const WAITING_PACKETS_MAX: usize = 64;
+/// Messages that wait for a channel; beyond it the connection is not read. Consecutive data counts once, as the window bounds it.
+const WAITING_MESSAGES_MAX: usize = 64;
 /// A client with a full key ring tries one key after the other.
 const ATTEMPTS_MAX: usize = 20;
 
@@ -66,29 +66,28 @@ pub(crate) fn config(mut keys: Vec<PrivateKey>, with_nist_curves: bool, idle_tim
         // A server without a host key would let nobody in.
         keys.retain(|key| is_only_nist || !is_on_nist_curve(&key.algorithm()));
     }
-    Config {
-        // Clients know servers by this name, and treat some of them in their own way.
-        server_id: SshId::Standard(Cow::Borrowed(concat!("SSH-2.0-Flotilla_", env!("CARGO_PKG_VERSION")))),
-        methods: methods(),
-        // Wrong log-ins are limited for all protocols together, and cost the same whatever is wrong.
-        auth_rejection_time: Duration::ZERO,
-        auth_rejection_time_initial: None,
-        keys,
-        window_size: WINDOW_BYTES,
-        maximum_packet_size: PACKET_BYTES_MAX,
-        channel_buffer_size: WAITING_PACKETS_MAX,
-        event_buffer_size: 16,
-        preferred: Preferred {
-            kex: Cow::Owned(exchanges),
-            key: Cow::Borrowed(KEYS),
-            host_key_certificates: Cow::Borrowed(&[]),
-            cipher: Cow::Borrowed(CIPHERS),
-            mac: Cow::Borrowed(CHECKSUMS),
-            compression: Cow::Borrowed(&[compression::NONE]),
-        },
-        max_auth_attempts: ATTEMPTS_MAX,
-        inactivity_timeout: Some(idle_timeout),
-        nodelay: true,
-        ..Config::default()
-    }
+    let mut config = Config::default();
+    // Clients know servers by this name, and treat some of them in their own way.
+    config.server_id = SshId::Standard(Cow::Borrowed(concat!("SSH-2.0-Flotilla_", env!("CARGO_PKG_VERSION"))));
+    config.methods = methods();
+    // Wrong log-ins are limited for all protocols together, and cost the same whatever is wrong.
+    config.auth_rejection_time = Duration::ZERO;
+    config.auth_rejection_time_initial = None;
+    config.keys = keys;
+    config.window_size = WINDOW_BYTES;
+    config.maximum_packet_size = PACKET_BYTES_MAX;
+    config.channel_buffer_size = WAITING_MESSAGES_MAX;
+    config.event_buffer_size = 16;
+    config.preferred = Preferred {
+        kex: Cow::Owned(exchanges),
+        key: Cow::Borrowed(KEYS),
+        host_key_certificates: Cow::Borrowed(&[]),
+        cipher: Cow::Borrowed(CIPHERS),
+        mac: Cow::Borrowed(CHECKSUMS),
+        compression: Cow::Borrowed(&[compression::NONE]),
+    };
+    config.max_auth_attempts = ATTEMPTS_MAX;
+    config.inactivity_timeout = Some(idle_timeout);
+    config.nodelay = true;
+    config
 }

@@ -87,8 +87,9 @@ impl SshConnection {
             let (stream, socket) = dial(site, host, port).await?;
             let shown = Arc::new(Mutex::new(ShownKey::default()));
             let check = HostCheck { host: host.into(), trusted: trusted.clone(), shown: shown.clone() };
-            let config = Arc::new(client::Config { preferred: preferred.clone(), ..client::Config::default() });
-            let connected = within(site.timeout, client::connect_stream(config, stream, check)).await?;
+            let mut config = client::Config::default();
+            config.preferred = preferred.clone();
+            let connected = within(site.timeout, client::connect_stream(Arc::new(config), stream, check)).await?;
             let ShownKey { host_key, algorithm } = std::mem::take(&mut *shown.lock());
             match (connected, algorithm) {
                 (Ok(handle), _) => return Ok(Self { handle, host_key, _socket: socket }),
