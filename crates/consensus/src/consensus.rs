@@ -8,7 +8,7 @@ use bytes::Bytes;
 use flotilla_log::View;
 use flotilla_model::{Command, NodeId, State};
 use tokio::sync::watch;
-use tokio::time::{Instant, timeout, timeout_at};
+use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
@@ -92,8 +92,8 @@ impl Consensus {
     pub async fn linearizable_view(&self) -> Result<Arc<View>, ReadError> {
         let inner = &self.inner;
         let deadline = Instant::now() + inner.config.propose_timeout();
-        let index = read::read_index(&inner.raft, inner.config.node, inner.transport.as_ref(), deadline).await?;
-        timeout_at(deadline, inner.published.view_at(index)).await.map_err(|_| ReadError::NoPrimary)
+        read::linearizable_view(&inner.raft, inner.config.node, inner.transport.as_ref(), &inner.published, deadline)
+            .await
     }
 
     /// Digests of the state at some past indices, oldest first: equal on all nodes at equal indices.

@@ -1,9 +1,11 @@
 //! Linearizable reads by ReadIndex: the primary makes sure with a majority that it still is the primary, then the reader
 //! waits for what was committed by then. No leases are trusted, so clocks don't matter.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use flotilla_log::View;
 use flotilla_model::NodeId;
 use openraft::ReadPolicy;
 use openraft::async_runtime::WatchReceiver;
@@ -13,6 +15,7 @@ use tokio::time::{Instant, timeout_at};
 
 use crate::awaited::Awaited;
 use crate::election::succeeded;
+use crate::state_machine::Published;
 use crate::transport::{Lane, Transport};
 use crate::types::Raft;
 use crate::wire::{self, Kind, Refusal};
@@ -52,13 +55,30 @@ pub(crate) async fn handle(raft: &Raft, from: NodeId, awaited: &Awaited) -> Resu
     wire::answer(&ReadIndexReply(confirmed))
 }
 
-/// The index that a read begun now must wait for.
-pub(crate) async fn read_index(
+/// A view that holds everything that was acknowledged before the call.
+///
+/// A new primary names its own first entry, which may not be committed yet. If a successor with a shorter log replaces that entry,
+/// an idle cluster never reaches the index. So the read asks again whenever this node applies an entry of a newer term.
+pub(crate) async fn linearizable_view(
     raft: &Raft,
     node: NodeId,
     transport: &dyn Transport,
+    published: &Published,
     deadline: Instant,
-) -> Result<u64, ReadError> {
+) -> Result<Arc<View>, ReadError> {
+    loop {
+        let term = published.view().term;
+        let index = read_index(raft, node, transport, deadline).await?;
+        let moved = published.view_where(|view| view.index >= index || view.term > term);
+        let view = timeout_at(deadline, moved).await.map_err(|_| ReadError::NoPrimary)?;
+        if view.index >= index {
+            return Ok(view);
+        }
+    }
+}
+
+/// The index that a read begun now must wait for.
+async fn read_index(raft: &Raft, node: NodeId, transport: &dyn Transport, deadline: Instant) -> Result<u64, ReadError> {
     let mut metrics = raft.server_metrics();
     loop {
         let leader = metrics.borrow_and_update().current_leader.map(NodeId);

@@ -76,10 +76,15 @@ impl Published {
 
     /// Waits for a view that has reached `index`.
     pub(crate) async fn view_at(&self, index: u64) -> Arc<View> {
+        self.view_where(|view| view.index >= index).await
+    }
+
+    /// Waits for a view that meets a condition.
+    pub(crate) async fn view_where(&self, is_wanted: impl Fn(&View) -> bool) -> Arc<View> {
         loop {
             let moved = self.moved.notified();
             let view = self.view();
-            if view.index >= index {
+            if is_wanted(&view) {
                 return view;
             }
             moved.await;

@@ -11,14 +11,14 @@ use std::time::Duration;
 use flotilla_model::NodeId;
 use openraft::async_runtime::WatchReceiver;
 use openraft::raft::VoteRequest;
-use tokio::time::{Instant, sleep, timeout_at};
+use tokio::time::{Instant, sleep};
 
 use super::survey::{self, Situation, Verdict};
 use super::{VotingRight, record};
 use crate::disk::{Disk, run_blocking};
 use crate::election::Contact;
 use crate::log::LogReader;
-use crate::read::read_index;
+use crate::read::linearizable_view;
 use crate::state_machine::Published;
 use crate::transport::Transport;
 use crate::types::{LeaderId, Raft, Vote};
@@ -97,10 +97,8 @@ impl Rejoin {
     async fn is_caught_up(&self) -> bool {
         let deadline = Instant::now() + CONFIRM_TIMEOUT;
         let vote = self.raft.server_metrics().borrow_watched().vote;
-        let Ok(index) = read_index(&self.raft, self.node, self.transport.as_ref(), deadline).await else {
-            return false;
-        };
-        let Ok(view) = timeout_at(deadline, self.published.view_at(index)).await else { return false };
+        let read = linearizable_view(&self.raft, self.node, self.transport.as_ref(), &self.published, deadline);
+        let Ok(view) = read.await else { return false };
         // A state that is further than the primary's has not come from it: a new primary begins with an entry of its own term.
         vote.committed && view.term >= vote.leader_id.term
     }

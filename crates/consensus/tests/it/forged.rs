@@ -51,3 +51,11 @@ pub(crate) fn snapshot_piece(term: u64, leader: u64, length: usize, offset: usiz
     bytes.put_slice(piece);
     bytes.into()
 }
+
+/// A follower asks how far it must apply before it reads.
+pub(crate) const READ_INDEX_REQUEST: [u8; 2] = [1, 17];
+
+/// The primary's answer, for an index below 128.
+pub(crate) fn read_index_answer(index: u8) -> Bytes {
+    vec![1, 0, 1, index].into()
+}

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use flotilla_consensus::disk::Disk;
-use flotilla_consensus::sim::{LinkFaults, SimDisk, SimNetwork};
-use flotilla_consensus::{Config, Consensus, PeerAddress, Role, Status};
+use flotilla_consensus::sim::{LinkFaults, SimDisk, SimNetwork, SimTransport};
+use flotilla_consensus::{Config, Consensus, PeerAddress, Role, Status, Transport};
 use flotilla_model::{Command, NodeId};
 use tokio::time::{Instant, sleep, timeout};
 
@@ -68,14 +68,19 @@ impl Cluster {
     }
 
     pub(crate) async fn start(&mut self, node: NodeId) {
+        let transport = Arc::new(self.network.transport(node));
+        self.start_over(node, &transport, Arc::clone(&transport) as _).await;
+    }
+
+    /// The same for a node whose calls pass through `transport` before they reach its end of the network.
+    pub(crate) async fn start_over(&mut self, node: NodeId, end: &SimTransport, transport: Arc<dyn Transport>) {
         let mut config = Config::new(node);
         config.rank = node.0 as u32 - 1;
         config.segment_bytes = 32 << 10;
         (self.configure)(&mut config);
-        let transport = Arc::new(self.network.transport(node));
         let disk = Arc::clone(&self.disks[&node]) as Arc<dyn Disk>;
-        let consensus = Consensus::start(config, disk, Arc::clone(&transport) as _).await.unwrap();
-        self.network.attach(&transport, consensus.clone());
+        let consensus = Consensus::start(config, disk, transport).await.unwrap();
+        self.network.attach(end, consensus.clone());
         self.running.insert(node, consensus);
     }
 

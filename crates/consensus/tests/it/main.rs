@@ -5,6 +5,7 @@
 //! | `harness`, `forged` | clusters, and messages made by hand |
 //! | `durability`, `real_disk`, `group_commit`, `snapshots`, `long_queue` | the log |
 //! | `failover`, `membership`, `restored`, `replace` | nodes that die, join, or come back with other data |
+//! | `reads` | linearizable reads |
 //! | `hostile`, `unreadable` | bad messages and commands |
 
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
@@ -17,6 +18,7 @@ mod harness;
 mod hostile;
 mod long_queue;
 mod membership;
+mod reads;
 mod real_disk;
 mod replace;
 mod restored;
