@@ -75,6 +75,7 @@ pub(super) async fn send_a_file(cluster: &LocalCluster, progress: &Progress) -> 
             account_password: partner.password.clone(),
         },
         next: next_commands(cluster, &status, entry, exit, &file, &partner.password)?,
+        is_development_build: cfg!(debug_assertions),
     })
 }
 

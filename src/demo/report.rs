@@ -5,6 +5,9 @@ use serde::Serialize;
 
 use crate::output::{bytes, list, or_dash, table};
 
+const DEVELOPMENT_BUILD: &str =
+    "This is a development build, several times slower than the real program ('cargo build --release').\n\n";
+
 /// The demo's findings: one JSON document, or a page of text.
 #[derive(Debug, Serialize)]
 pub(crate) struct Report {
@@ -18,6 +21,7 @@ pub(crate) struct Report {
     pub(crate) transfer: TransferView,
     pub(crate) credentials: Credentials,
     pub(crate) next: Vec<String>,
+    pub(crate) is_development_build: bool,
 }
 
 #[derive(Debug, Serialize)]
@@ -71,8 +75,9 @@ pub(crate) fn text(report: &Report, goes_on: bool) -> String {
     let credentials = &report.credentials;
     let next = report.next.iter().map(|command| format!("  {command}\n"));
     let next = if goes_on { format!("\n\nTry next:\n{}", next.collect::<String>()) } else { String::new() };
+    let build = if report.is_development_build { DEVELOPMENT_BUILD } else { "" };
     format!(
-        "{nodes}\n\n\
+        "{build}{nodes}\n\n\
          {} ({}) was taken by node {}, is held by nodes {}, was processed by worker {} on node {},\n\
          and fetched again from node {}, byte by byte the same.\n\n\
          transfer {}: {} as {}, SHA-256 {}\n{steps}\n\n\

@@ -96,6 +96,8 @@ async fn it_resumes_stops_at_ctrl_c_and_is_what_its_folder_says() -> Result<()> 
 
     let made = demo(dir.path(), &["--once", "--nodes", "1", "--base-port", &port]).output()?;
     assert!(made.status.success(), "{}", stderr(&made));
+    let notices = String::from_utf8_lossy(&made.stdout).matches("This is a development build").count();
+    assert_eq!(notices, usize::from(cfg!(debug_assertions)));
     for (arguments, said) in [(["--nodes", "3"], "has 1 nodes"), (["--base-port", "40000"], "has base port")] {
         let refused = demo(dir.path(), &arguments).output()?;
         assert!(!refused.status.success() && stderr(&refused).contains(said), "{}", stderr(&refused));
