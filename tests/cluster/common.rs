@@ -9,6 +9,7 @@ use anyhow::{Context, Result, ensure};
 use flotilla_client::api::{ClusterStatus, EventStatistics, NodeRole, NodeStatus, Page, TransferView};
 use flotilla_local::{LocalCluster, Namespaces, Place, free_base_port, wait_until};
 use reqwest::{Response, StatusCode};
+use serde::de::DeserializeOwned;
 use tempfile::TempDir;
 
 pub(crate) const PASSWORD: &str = "a-partner-password";
@@ -20,6 +21,8 @@ pub(crate) const DEADLINE: Duration = Duration::from_secs(60);
 /// A cluster in a folder that goes with it.
 pub(crate) struct Scene {
     pub(crate) cluster: LocalCluster,
+    /// Whether the nodes have a network of their own, whose cables can be pulled.
+    is_apart: bool,
     _dir: TempDir,
 }
 
@@ -62,9 +65,10 @@ impl Scene {
     async fn start_at(place: Place, nodes: u16, environment: &[(String, String)]) -> Result<Self> {
         let dir = tempfile::tempdir()?;
         let base_port = free_base_port(nodes)?;
+        let is_apart = matches!(place, Place::Namespaces(_));
         let cluster =
             LocalCluster::start_at(place, binary(), dir.path(), nodes, base_port, environment, |_| {}).await?;
-        let scene = Self { cluster, _dir: dir };
+        let scene = Self { cluster, is_apart, _dir: dir };
         scene.settled().await?;
         Ok(scene)
     }
@@ -100,7 +104,18 @@ impl Scene {
     }
 
     pub(crate) async fn status_of(&self, index: usize) -> Result<ClusterStatus> {
-        Ok(serde_json::from_value(self.cluster.command(index, &["status"]).await?)?)
+        self.look_up(index, "cluster", &["status"]).await
+    }
+
+    /// Reads a resource of REST on a kept connection: waiting tests ask often, and a start of the program takes much longer.
+    /// The equivalent command is used for a node that this process cannot reach, or whose CA has changed.
+    async fn look_up<T: DeserializeOwned>(&self, index: usize, resource: &str, command: &[&str]) -> Result<T> {
+        if !self.is_apart
+            && let Ok(answer) = self.ask_admin(index, &format!("/api/v2.0/{resource}")).await
+        {
+            return Ok(answer.json().await?);
+        }
+        Ok(serde_json::from_value(self.cluster.command(index, command).await?)?)
     }
 
     /// Everything that one node says of itself.
@@ -172,8 +187,7 @@ impl Scene {
     }
 
     pub(crate) async fn transfer(&self, index: usize, id: u64) -> Result<TransferView> {
-        let answer = self.cluster.command(index, &["transfers", "show", &id.to_string()]).await?;
-        Ok(serde_json::from_value(answer)?)
+        self.look_up(index, &format!("logs/transfers/{id}"), &["transfers", "show", &id.to_string()]).await
     }
 
     /// Waits until a transfer has ended, and gives its row.
@@ -205,7 +219,7 @@ impl Scene {
     }
 
     pub(crate) async fn event_statistics(&self, index: usize) -> Result<EventStatistics> {
-        Ok(serde_json::from_value(self.cluster.command(index, &["queue", "stats"]).await?)?)
+        self.look_up(index, "events/statistics", &["queue", "stats"]).await
     }
 
     /// Waits until no event is ready, waiting, blocked or leased.

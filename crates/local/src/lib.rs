@@ -29,4 +29,4 @@ pub use namespaces::{NameServers, Namespaces};
 pub use network_turn::NetworkTurn;
 pub use node::LocalNode;
 pub use place::Place;
-pub use wait::wait_until;
+pub use wait::{wait_closely, wait_until};

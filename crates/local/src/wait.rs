@@ -4,14 +4,28 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Result, bail};
 
+const PAUSE_MIN: Duration = Duration::from_millis(20);
+const PAUSE_MAX: Duration = Duration::from_millis(200);
+
 /// Asks again and again until the answer is `Some`. `what` names the condition in the error when `deadline` has passed.
-pub async fn wait_until<T>(
+pub async fn wait_until<T>(what: &str, deadline: Duration, ask: impl AsyncFnMut() -> Result<Option<T>>) -> Result<T> {
+    poll(what, deadline, pause, ask).await
+}
+
+/// The same for a wait whose duration is measured: its pauses do not grow.
+pub async fn wait_closely<T>(what: &str, deadline: Duration, ask: impl AsyncFnMut() -> Result<Option<T>>) -> Result<T> {
+    poll(what, deadline, |_, _| PAUSE_MIN, ask).await
+}
+
+async fn poll<T>(
     what: &str,
     deadline: Duration,
+    pause: fn(Duration, Duration) -> Duration,
     mut ask: impl AsyncFnMut() -> Result<Option<T>>,
 ) -> Result<T> {
     let start = Instant::now();
     loop {
+        let asked = Instant::now();
         let problem = match ask().await {
             Ok(Some(value)) => return Ok(value),
             Ok(None) => None,
@@ -23,7 +37,24 @@ pub async fn wait_until<T>(
                 None => bail!("{what}: not within {deadline:?}"),
             }
         }
-        // Polling an outside process: the pause bounds the load of asking, the condition decides.
-        tokio::time::sleep(Duration::from_millis(20)).await;
+        tokio::time::sleep(pause(start.elapsed(), asked.elapsed())).await;
+    }
+}
+
+/// Long waits and slow questions pause longer, which leaves the processors to the nodes.
+fn pause(waited: Duration, question: Duration) -> Duration {
+    (waited / 10).max(question).clamp(PAUSE_MIN, PAUSE_MAX)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_pause_grows_with_the_wait_and_with_the_cost_of_asking() {
+        for (waited_ms, question_ms, pause_ms) in [(0, 1, 20), (900, 1, 90), (100, 70, 70), (60_000, 1, 200)] {
+            let pause = pause(Duration::from_millis(waited_ms), Duration::from_millis(question_ms));
+            assert_eq!(pause.as_millis(), pause_ms);
+        }
     }
 }

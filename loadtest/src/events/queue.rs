@@ -7,7 +7,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use flotilla_client::Client;
 use flotilla_client::api::EventStatistics;
-use flotilla_local::wait_until;
+use flotilla_local::{wait_closely, wait_until};
 
 use crate::bed::{ACCOUNT, Bed};
 use crate::statistics::Figure;
@@ -90,7 +90,7 @@ impl<'a> Queue<'a> {
     /// Waits until this many events were completed since the cluster was made; every one of them must have ended well.
     pub(crate) async fn wait_completed(&self, goal: u64, deadline: Duration) -> Result<()> {
         let what = format!("{goal} events are completed");
-        let after = wait_until(&what, deadline, async || {
+        let after = wait_closely(&what, deadline, async || {
             let now = self.statistics().await?;
             Ok((now.completed_total >= goal || now.queue.dead + now.queue.outcome_unknown > 0).then_some(now))
         })
