@@ -1,6 +1,7 @@
-//! OpenSSH's server. Its user exists only in a mount namespace of its own, which needs root.
+//! OpenSSH's server. Its user exists only in a mount namespace of its own.
 
 use std::net::UdpSocket;
+use std::os::unix::fs::MetadataExt;
 use std::path::PathBuf;
 use std::process::Command;
 
@@ -10,16 +11,17 @@ use tempfile::TempDir;
 use crate::process::{Daemon, reserve_port};
 
 const PREPARE: &str = r#"set -e
-mkdir -p /run/sshd home pam.d
+[ "$(id -u)" != 0 ] || mkdir -p /run/sshd
+mkdir -p home pam.d
 chmod 755 .; chmod 777 home
-for name in host ca client; do ssh-keygen -q -t ed25519 -N '' -f $name; done
-ssh-keygen -q -t ecdsa -N '' -f second
-ssh-keygen -q -s ca -h -I host -n 127.0.0.1 -V -1h:+1d host.pub
-ssh-keygen -l -f host.pub | cut -d' ' -f2 > fingerprint
 { grep -E '^(root|sshd):' /etc/passwd; echo "partner:$1:54321:54321::$PWD/home:/bin/sh"; } > passwd
 printf 'auth required pam_unix.so nodelay\naccount required pam_permit.so\nsession required pam_permit.so\n' > pam.d/sshd
 mount --bind passwd /etc/passwd
 mount --bind pam.d /etc/pam.d
+for name in host ca client; do ssh-keygen -q -t ed25519 -N '' -f $name; done
+ssh-keygen -q -t ecdsa -N '' -f second
+ssh-keygen -q -s ca -h -I host -n 127.0.0.1 -V -1h:+1d host.pub
+ssh-keygen -l -f host.pub | cut -d' ' -f2 > fingerprint
 exec /usr/sbin/sshd -D -e -f "$PWD/config"
 "#;
 const PASSWORD_HASH: &str = "$5$flotilla$1rPhsp4XAwLZX3iz1WFYiFM2eONqRWaNhPMBavLiVU0";
@@ -50,6 +52,10 @@ impl Sshd {
         );
         std::fs::write(path.join("config"), config)?;
         let mut command = Command::new("unshare");
+        if path.metadata()?.uid() != 0 {
+            // An ordinary user may mount only in a user namespace, and sshd can then log in only the user that it runs as.
+            command.args(["--map-user=54321", "--map-group=54321", "--keep-caps"]);
+        }
         command.args(["--mount", "sh", "-c", PREPARE, "sh", PASSWORD_HASH]).current_dir(path);
         let _process = Daemon::on_port(&mut command, port, &path.join("log")).await?;
         let fingerprint = std::fs::read_to_string(path.join("fingerprint"))?.trim().to_owned();
