@@ -67,7 +67,7 @@ async fn haproxy_names_the_client_by_the_proxy_protocol() -> Result<()> {
              listen partners\n bind 127.0.0.1:{port}\n server n1 127.0.0.1:{node} {option} source {HAPROXY}\n"
         );
         std::fs::write(&config, text)?;
-        let _balancer = started("haproxy", &["-db", "-f"], &config, port).await?;
+        let _balancer = started("/usr/sbin/haproxy", &["-db", "-f"], &config, port).await?;
         let url = scene.file_url(0, version).replace(&format!(":{node}/"), &format!(":{port}/"));
         let sent = scene.cluster.client().put(url).basic_auth("alice", Some(PASSWORD)).body("x").send().await?;
         ensure!(sent.status() == StatusCode::CREATED, "{version}: {}", sent.status());
@@ -99,7 +99,7 @@ async fn nginx_names_the_client_in_a_header() -> Result<()> {
          proxy_set_header X-Forwarded-For $proxy_add_x_forwarded_for; }} }} }}\n"
     );
     std::fs::write(&config, text)?;
-    let _balancer = started("nginx", &["-e", "stderr", "-c"], &config, port).await?;
+    let _balancer = started("/usr/sbin/nginx", &["-e", "stderr", "-c"], &config, port).await?;
     // The one provider of cryptography; fails only when it is set already.
     let _ = rustls::crypto::ring::default_provider().install_default();
     let client = reqwest::Client::builder().tls_danger_accept_invalid_certs(true).no_proxy().build()?;

@@ -145,7 +145,7 @@ async fn a_load_balancer_names_the_client_of_sftp() -> Result<()> {
          listen partners\n bind 127.0.0.1:{port}\n server n1 127.0.0.1:{node} send-proxy-v2 source {HAPROXY}\n"
     );
     std::fs::write(&config, text)?;
-    let _balancer = started("haproxy", &["-db", "-f"], &config, port).await?;
+    let _balancer = started("/usr/sbin/haproxy", &["-db", "-f"], &config, port).await?;
     let known = std::fs::read_to_string(desk.path("known_hosts"))?;
     std::fs::write(desk.path("known_hosts"), known.replace(&format!(":{node} "), &format!(":{port} ")))?;
     std::fs::write(desk.path("x"), "x")?;
