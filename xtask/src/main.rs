@@ -6,7 +6,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `suite`, `build`, `tidy`, `deny`, `demo`, `parts` | `cargo xtask test` and its steps |
-//! | `packages`, `test_tools` | programs that tests need |
+//! | `needs` | programs and rights that tests need |
 //! | `simulation`, `fuzz`, `api_test`, `upgrade_test` | long checks |
 //! | `docs`, `distribution` | generated pages; packages |
 //! | `step` | one command of a chore |
@@ -21,12 +21,11 @@ mod distribution;
 mod docs;
 mod fuzz;
 mod left_out;
-mod packages;
+mod needs;
 mod parts;
 mod simulation;
 mod step;
 mod suite;
-mod test_tools;
 mod tidy;
 mod upgrade_test;
 

@@ -7,7 +7,7 @@ use anyhow::{Context, Result};
 use serde_json::Value;
 
 use super::node::Node;
-use crate::packages;
+use crate::needs;
 use crate::step::{run, works};
 
 /// Pinned, so that a new release cannot fail an old commit.
@@ -28,7 +28,7 @@ pub(super) fn install_missing() -> Result<PathBuf> {
     if works(probe()) {
         return Ok(program);
     }
-    packages::install_python()?;
+    needs::python()?;
     let mut venv = Command::new("python3");
     venv.args(["-m", "venv", "--clear"]).arg(folder());
     run("a folder for schemathesis", venv)?;

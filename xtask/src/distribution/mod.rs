@@ -25,7 +25,7 @@ use anyhow::{Context, Result, ensure};
 use clap::Args;
 
 use crate::build::{build, built};
-use crate::packages;
+use crate::needs;
 use crate::step::{cargo, run};
 use contents::Place;
 
@@ -54,7 +54,7 @@ pub(crate) fn package(options: &Options) -> Result<()> {
     if options.check_source {
         return source::check();
     }
-    packages::install_packagers()?;
+    needs::packagers()?;
     let program = match &options.binary {
         Some(binary) => stripped(binary)?,
         None => {
@@ -76,7 +76,7 @@ pub(crate) fn package(options: &Options) -> Result<()> {
 
 /// The same with the program that the tests use.
 pub(crate) fn check_quickly() -> Result<()> {
-    packages::install_packagers()?;
+    needs::packagers()?;
     build()?;
     make_all(&stripped(&built("flotilla")?)?, true)?;
     check::check(Path::new(FOLDER))

@@ -4,7 +4,7 @@ use anyhow::Result;
 
 use crate::build::{build, checked_cargo};
 use crate::step::{add_component, cargo, run, run_last, works};
-use crate::{demo, deny, distribution, docs, packages, parts, test_tools, tidy};
+use crate::{demo, deny, distribution, docs, needs, parts, tidy};
 
 /// The clients of the rivals that Flotilla is compared with.
 const PEERS: &str = "loadtest/peers/Cargo.toml";
@@ -21,10 +21,10 @@ pub(crate) enum Tests {
 pub(crate) fn test(tests: Tests) -> Result<()> {
     format(true)?;
     tidy::check()?;
-    packages::install_missing()?;
-    test_tools::install_servers()?;
+    for unmet in needs::supply(if tests == Tests::All { needs::Scope::All } else { needs::Scope::Quick }) {
+        println!("==> missing for {}", unmet.left_out);
+    }
     if tests == Tests::All {
-        test_tools::install_for_clusters()?;
         deny::check()?;
         docs::docs(true)?;
         demo::check()?;
@@ -59,7 +59,7 @@ pub(crate) fn bench(arguments: &[String]) -> Result<()> {
     // The daemon first: the harness measures the one in the same profile's folder.
     run("build", cargo(&["build", "--locked", "--profile", "dist", "--bin", "flotilla"]))?;
     if arguments.first().is_some_and(|command| command == "compare") {
-        packages::install_protoc()?;
+        needs::protoc()?;
         // Beside the harness, which looks for it there.
         let peers = ["build", "--locked", "--profile", "dist", "--manifest-path", PEERS, "--target-dir", "target"];
         run("the rivals' clients", cargo(&peers))?;

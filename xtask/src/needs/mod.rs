@@ -1,0 +1,254 @@
+//! Programs and rights that checks need. Missing programs are installed where that is possible; the rest is reported together with the
+//! tests that cannot run.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `table` | every need, and its tests |
+//! | `filter` | a choice of tests, as a filterset of nextest |
+//! | `debian` | Debian's packages: probes and apt |
+//! | `tools` | packages from PyPI and npm, in `target/tools` |
+//! | `rights` | namespaces, FUSE and the rights of root |
+
+mod debian;
+mod filter;
+mod rights;
+mod table;
+mod tools;
+
+use std::collections::BTreeSet;
+use std::process::Command;
+
+use anyhow::{Context, Result, ensure};
+
+use crate::left_out::LeftOut;
+use crate::step::describe;
+use debian::{Package, Probe};
+use filter::Tests;
+use rights::Right;
+use tools::{Installer, Tools};
+
+/// The checks that are about to run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Scope<'a> {
+    /// All tests, the packages and the linters.
+    All,
+    /// The tests that start no cluster of real nodes.
+    Quick,
+    /// The tests of one Cargo package.
+    Package(&'a str),
+}
+
+/// A need that this machine does not meet.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct Unmet {
+    pub(crate) left_out: LeftOut,
+    /// A filterset of the tests that cannot run. `None` if another step has the need: that step fails with an equal `left_out`.
+    pub(crate) tests: Option<String>,
+    /// Packages to install. Empty if the need is a right, or if pip or npm failed.
+    pub(crate) debian_packages: Vec<String>,
+}
+
+struct Need<'a> {
+    /// Completes "the tests with".
+    name: &'a str,
+    source: Source<'a>,
+    /// Empty for the need of a step other than the tests.
+    tests: &'a [Tests],
+}
+
+enum Source<'a> {
+    Debian(&'a [Package<'a>]),
+    Tools(Tools<'a>),
+    Right(Right),
+}
+
+/// The part of an [`Unmet`] that its source determines.
+#[derive(Debug)]
+struct Lack {
+    cause: String,
+    remedy: String,
+    debian_packages: Vec<String>,
+}
+
+/// Installs what `scope` needs, as far as this user can, and returns the needs that remain.
+pub(crate) fn supply(scope: Scope<'_>) -> Vec<Unmet> {
+    supply_all(&table::NEEDS.iter().filter(|need| need.is_in(scope)).collect::<Vec<_>>())
+}
+
+/// One command that installs the Debian packages of all these needs, if they lack any.
+pub(crate) fn install_command(unmet: &[Unmet]) -> Option<String> {
+    let packages: BTreeSet<&str> = unmet.iter().flat_map(|need| &need.debian_packages).map(String::as_str).collect();
+    (!packages.is_empty()).then(|| debian::install_command(packages))
+}
+
+/// Fails if the table names a test or a module that does not exist. `list` is `cargo nextest list` for the whole workspace.
+pub(crate) fn check_filters(mut list: Command) -> Result<()> {
+    let line = describe(list.args(["--message-format", "json"]));
+    let output = list.output().with_context(|| format!("cannot start {line}"))?;
+    ensure!(output.status.success(), "{line} failed:\n{}", String::from_utf8_lossy(&output.stderr));
+    let existing = filter::parse_list(&output.stdout).with_context(|| format!("unexpected output of {line}"))?;
+    let all = table::NEEDS.iter().flat_map(|need| need.tests);
+    let stale: BTreeSet<String> = all.flat_map(|tests| tests.stale_names(&existing)).collect();
+    ensure!(
+        stale.is_empty(),
+        "xtask/src/needs/table.rs names tests that do not exist; rename or remove them there:\n{}",
+        Vec::from_iter(stale).join("\n")
+    );
+    Ok(())
+}
+
+/// The tools that make and try Flotilla's own packages. Like the functions below, this fails with a [`LeftOut`].
+pub(crate) fn packagers() -> Result<()> {
+    require(&table::PACKAGERS)
+}
+
+/// Python with `venv`, which Debian packages separately.
+pub(crate) fn python() -> Result<()> {
+    require(&Need { name: "Python", source: Source::Debian(&[Installer::Pip.package()]), tests: &[] })
+}
+
+/// The compiler that the client of etcd is built with.
+pub(crate) fn protoc() -> Result<()> {
+    require(&table::PROTOC)
+}
+
+/// A program on the `PATH`, from the Debian package `package`.
+pub(crate) fn debian(program: &str, package: &str) -> Result<()> {
+    let packages = [Package { name: package, probe: Probe::Program(program) }];
+    require(&Need { name: program, source: Source::Debian(&packages), tests: &[] })
+}
+
+/// A virtual environment in `folder` with the `wanted` packages, such as `flask==3.1.3`.
+pub(crate) fn pip(folder: &str, wanted: &[&str]) -> Result<()> {
+    require_tools(Tools { installer: Installer::Pip, folder, wanted })
+}
+
+/// `folder/node_modules` with the `wanted` packages, such as `ssh2@1.17.0`.
+pub(crate) fn npm(folder: &str, wanted: &[&str]) -> Result<()> {
+    require_tools(Tools { installer: Installer::Npm, folder, wanted })
+}
+
+fn require_tools(tools: Tools<'_>) -> Result<()> {
+    require(&Need { name: &tools.wanted.join(", "), source: Source::Tools(tools), tests: &[] })
+}
+
+fn require(need: &Need<'_>) -> Result<()> {
+    supply_all(&[need]).pop().map_or(Ok(()), |unmet| Err(unmet.left_out.into()))
+}
+
+/// Debian's packages come first and in one call: pip, npm and the probes of rights depend on some of them.
+fn supply_all(needs: &[&Need<'_>]) -> Vec<Unmet> {
+    debian::install(needs.iter().flat_map(|need| need.missing_packages()).map(|package| package.name).collect());
+    needs.iter().filter_map(|need| need.complete().err().map(|lack| need.unmet(lack))).collect()
+}
+
+impl<'a> Need<'a> {
+    fn is_in(&self, scope: Scope<'_>) -> bool {
+        let mut packages = self.tests.iter().map(|tests| tests.package);
+        match scope {
+            Scope::All => true,
+            Scope::Quick => packages.any(|package| !table::WITH_CLUSTERS.contains(&package)),
+            Scope::Package(wanted) => packages.any(|package| package == wanted),
+        }
+    }
+
+    fn missing_packages(&self) -> Vec<Package<'a>> {
+        let packages = match &self.source {
+            Source::Debian(packages) => packages.to_vec(),
+            Source::Tools(tools) if !tools.are_installed() => vec![tools.installer.package()],
+            Source::Tools(_) | Source::Right(_) => Vec::new(),
+        };
+        packages.into_iter().filter(|package| !package.probe.succeeds()).collect()
+    }
+
+    /// Does what remains after apt.
+    fn complete(&self) -> Result<(), Lack> {
+        let missing = self.missing_packages();
+        if !missing.is_empty() {
+            return Err(debian::lack(&missing));
+        }
+        match &self.source {
+            Source::Debian(_) => Ok(()),
+            Source::Tools(tools) => tools.install(),
+            Source::Right(right) => right.check(),
+        }
+    }
+
+    fn unmet(&self, Lack { cause, remedy, debian_packages }: Lack) -> Unmet {
+        let tests = filter::filterset(self.tests);
+        let checks = format!("the {} with {}", if tests.is_some() { "tests" } else { "checks" }, self.name);
+        Unmet { left_out: LeftOut { checks, cause, remedy }, tests, debian_packages }
+    }
+}
+
+/// Prints the whole output of a failed installation, and returns the line that gives its reason.
+fn report_failure(error: &anyhow::Error) -> String {
+    let text = format!("{error:#}");
+    println!("==> {text}");
+    let is_error =
+        |line: &&str| ["E: ", "ERROR: ", "npm error ", "npm ERR! "].iter().any(|mark| line.starts_with(mark));
+    text.lines().find(is_error).or(text.lines().next()).unwrap_or_default().to_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use anyhow::anyhow;
+
+    use super::*;
+
+    fn names(scope: Scope<'_>) -> Vec<&'static str> {
+        table::NEEDS.iter().filter(|need| need.is_in(scope)).map(|need| need.name).collect()
+    }
+
+    /// The result for a need with these programs, each from a package of its name. Nothing is installed.
+    fn unmet(programs: &[&str], tests: &[Tests]) -> Option<Unmet> {
+        let packages: Vec<_> = programs.iter().map(|name| Package { name, probe: Probe::Program(name) }).collect();
+        let need = Need { name: "X", source: Source::Debian(&packages), tests };
+        need.complete().err().map(|lack| need.unmet(lack))
+    }
+
+    #[test]
+    fn a_scope_has_only_the_needs_of_its_checks() {
+        assert_eq!(names(Scope::Package("flotilla-model")), [""; 0]);
+        assert_eq!(names(Scope::Package("flotilla-tracking")), ["PostgreSQL", "rsyslog"]);
+        let (quick, all) = (names(Scope::Quick), names(Scope::All));
+        assert!(quick.contains(&"ClamAV"));
+        for name in ["Chromium", "network namespaces", "shellcheck", table::PACKAGERS.name] {
+            assert!(all.contains(&name) && !quick.contains(&name), "{name}");
+        }
+    }
+
+    #[test]
+    fn a_missing_program_names_its_tests_and_only_its_own_package() {
+        assert_eq!(unmet(&["sh"], &[]), None);
+        let found = unmet(&["sh", "absent-a"], &[Tests::of("p", &["m::"])]).unwrap();
+        assert_eq!(
+            found.left_out.to_string(),
+            "the tests with X: absent-a is missing\n    sudo apt-get install --no-install-recommends absent-a"
+        );
+        assert_eq!(found.tests.as_deref(), Some("(package(=p) & (test(/^m::/)))"));
+    }
+
+    #[test]
+    fn one_command_installs_each_missing_package_once() {
+        let all = [unmet(&["absent-b", "absent-a"], &[]).unwrap(), unmet(&["absent-b"], &[]).unwrap()];
+        assert_eq!(install_command(&all).unwrap(), "sudo apt-get install --no-install-recommends absent-a absent-b");
+        assert_eq!(install_command(&[]), None);
+    }
+
+    #[test]
+    fn the_reason_of_a_failure_is_the_first_error_of_the_installer() {
+        let apt = anyhow!("packages ended with 100\nReading lists\nE: Failed to fetch a\nE: Unable to fetch");
+        assert_eq!(report_failure(&apt), "E: Failed to fetch a");
+        assert_eq!(report_failure(&anyhow!("not found").context("cannot start")), "cannot start: not found");
+    }
+
+    #[test]
+    fn the_check_of_the_filters_names_missing_tests() {
+        let mut list = Command::new("sh");
+        let json = r#"{"rust-suites": {"a": {"package-name": "flotilla", "testcases": {"partner::a": {}}}}}"#;
+        list.args(["-c", &format!("echo '{json}'")]);
+        let error = check_filters(list).unwrap_err().to_string();
+        assert!(error.contains("\nflotilla console::\n") && !error.contains("\nflotilla partner::\n"), "{error}");
+    }
+}
