@@ -1,37 +1,19 @@
-//! `cargo deny` with the rules of `deny.toml`; built into the target folder where it is not installed.
+//! `cargo deny` with the rules of `deny.toml` that need no network: licences, sources, bans and duplicate versions.
 //!
-//! Advisories are left out on purpose: see `docs/design/state.md`.
+//! Advisories change without a commit, so `audit` checks them outside the build.
 
-use std::path::Path;
 use std::process::Command;
 
 use anyhow::Result;
 
-use crate::step::{cargo, run, works};
-
-/// Pinned, so that a new release cannot fail an old commit.
-const VERSION: &str = "0.20.2";
-const TOOLS: &str = "target/tools";
+use crate::cargo_tools::DENY;
+use crate::step::run;
 
 pub(crate) fn check() -> Result<()> {
-    let mut command = ready()?;
-    command.args(["--workspace", "--locked", "check", "--hide-inclusion-graph", "bans", "licenses", "sources"]);
+    let mut command = Command::new(DENY.program()?);
+    command.args(["--workspace", "--locked", "check", "--hide-inclusion-graph"]);
+    // An accepted duplicate that is gone must leave the list, or it could return unnoticed.
+    command.args(["--deny", "unmatched-skip", "--deny", "unnecessary-skip"]);
+    command.args(["bans", "licenses", "sources"]);
     run("dependencies", command)
-}
-
-fn ready() -> Result<Command> {
-    if works(cargo(&["deny", "--version"])) {
-        return Ok(cargo(&["deny"]));
-    }
-    let own = Path::new(TOOLS).join("bin/cargo-deny");
-    let probe = || {
-        let mut command = Command::new(&own);
-        command.arg("--version");
-        command
-    };
-    if !works(probe()) {
-        let arguments = ["install", "cargo-deny", "--version", VERSION, "--locked", "--debug", "--root", TOOLS];
-        run("install cargo-deny", cargo(&arguments))?;
-    }
-    Ok(Command::new(own))
 }
