@@ -9,6 +9,7 @@
 //! | `needs` | programs and rights that tests need |
 //! | `simulation`, `fuzz`, `api_test`, `upgrade_test` | long checks |
 //! | `docs`, `distribution` | generated pages; packages |
+//! | `licences` | licence notes |
 //! | `step` | one command of a chore |
 #![expect(clippy::print_stdout, clippy::print_stderr, reason = "a tool for a terminal")]
 
@@ -22,6 +23,8 @@ mod docs;
 mod fuzz;
 mod left_out;
 mod needs;
+mod licences;
+mod packages;
 mod parts;
 mod simulation;
 mod step;
@@ -60,6 +63,8 @@ enum Chore {
     Tidy,
     /// Licences, bans and sources of the dependencies
     Deny,
+    /// Write docs/reference/licences.md and target/THIRD-PARTY-LICENSES, without a build
+    Licences,
     /// Writes the parts of the book that the program knows itself (--check only compares)
     Docs {
         #[arg(long)]
@@ -109,6 +114,7 @@ fn main() -> ExitCode {
         Chore::Lint => suite::lint(),
         Chore::Tidy => tidy::check(),
         Chore::Deny => deny::check(),
+        Chore::Licences => licences::write(),
         Chore::Docs { check } => docs::docs(check),
         Chore::ApiTest { long, seed } => api_test::check(long, seed),
         Chore::Demo => demo::check(),

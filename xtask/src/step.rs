@@ -1,10 +1,10 @@
 //! One command of a chore: named, timed, and repeatable by hand when it fails.
 
 use std::path::Path;
-use std::process::Command;
+use std::process::{Command, Stdio};
 use std::time::Instant;
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, bail, ensure};
 
 /// Makes the root of the repository the current folder, from wherever cargo was called.
 pub(crate) fn enter_repository() -> Result<()> {
@@ -54,6 +54,13 @@ pub(crate) fn run_quietly(name: &str, mut command: Command) -> Result<()> {
     }
     println!("==> {name}: passed in {:.1} s", started.elapsed().as_secs_f64());
     Ok(())
+}
+
+/// The standard output of a command that must succeed.
+pub(crate) fn output_of(command: &mut Command) -> Result<Vec<u8>> {
+    let output = command.stderr(Stdio::inherit()).output().with_context(|| describe(command))?;
+    ensure!(output.status.success(), "{} ended with {}", describe(command), output.status);
+    Ok(output.stdout)
 }
 
 /// A minimal toolchain lacks rustfmt and clippy.

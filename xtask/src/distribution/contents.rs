@@ -3,11 +3,12 @@
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
-use std::process::{Command, Stdio};
+use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
 
-use crate::step::{describe, run};
+use crate::licences::{NOTICES, notices};
+use crate::step::{output_of, run};
 
 /// The unit of the book, for a program in `/usr/local/bin`.
 const UNIT: &str = "docs/examples/flotilla.service";
@@ -49,7 +50,7 @@ pub(super) fn lay_out(program: &Path, root: &Path, place: &Place) -> Result<()> 
         fs::read_to_string(UNIT)?.replace("ExecStart=/usr/local/bin/flotilla", &format!("ExecStart={}", place.program));
     ensure!(unit.contains(&format!("ExecStart={} run", place.program)), "{UNIT} starts another program");
     put(&root.join("lib/systemd/system/flotilla.service"), unit.as_bytes(), 0o644)?;
-    put(&root.join(place.licence), &fs::read("LICENSE")?, 0o644)?;
+    put_licences(&root.join(place.licence))?;
     for (shell, file) in [
         ("bash", "share/bash-completion/completions/flotilla".to_owned()),
         ("zsh", format!("{}/_flotilla", place.zsh_completions)),
@@ -70,16 +71,16 @@ pub(super) fn lay_out(program: &Path, root: &Path, place: &Place) -> Result<()> 
     })
 }
 
+/// Writes Flotilla's licence to this path, and the licences of the program's foreign parts beside it.
+pub(super) fn put_licences(licence: &Path) -> Result<()> {
+    put(licence, &fs::read("LICENSE")?, 0o644)?;
+    put(&licence.with_file_name(NOTICES), notices()?.as_bytes(), 0o644)
+}
+
 /// Makes the file and its folders, whatever mask the caller has.
 pub(super) fn put(file: &Path, bytes: &[u8], mode: u32) -> Result<()> {
     let folder = file.parent().context("a file has a folder")?;
     fs::create_dir_all(folder)?;
     fs::write(file, bytes).with_context(|| format!("cannot write {}", file.display()))?;
     Ok(fs::set_permissions(file, Permissions::from_mode(mode))?)
-}
-
-pub(super) fn output_of(command: &mut Command) -> Result<Vec<u8>> {
-    let output = command.stderr(Stdio::inherit()).output().with_context(|| describe(command))?;
-    ensure!(output.status.success(), "{} ended with {}", describe(command), output.status);
-    Ok(output.stdout)
 }

@@ -6,9 +6,9 @@ use std::process::Command;
 
 use anyhow::{Context, Result};
 
-use super::contents::{Place, lay_out, output_of, put};
+use super::contents::{Place, lay_out, put};
 use super::{FOLDER, VERSION, work_folder};
-use crate::step::run;
+use crate::step::{output_of, run};
 
 const SCRIPTS: [(&str, &str); 3] = [
     ("postinst", include_str!("debian/postinst.sh")),

@@ -25,6 +25,7 @@ cp -a %{contents}/. %{buildroot}/
 /usr/share/zsh/site-functions/_flotilla
 %doc /usr/share/man/man1/flotilla*.1.gz
 %license /usr/share/licenses/flotilla/LICENSE
+%license /usr/share/licenses/flotilla/THIRD-PARTY-LICENSES
 
 %pre
 getent passwd flotilla >/dev/null ||

@@ -1,5 +1,5 @@
-//! The container image: the program, the libraries that it loads, the system's CAs, and nothing else. `umoci` makes it without a daemon and
-//! without a registry.
+//! The container image: the program, the libraries that it loads, the system's CAs, their licences, and nothing else. `umoci` makes it
+//! without a daemon and without a registry.
 
 use std::fs;
 use std::os::unix::fs::chown;
@@ -8,15 +8,19 @@ use std::process::Command;
 
 use anyhow::{Context, Result};
 
-use super::contents::{output_of, put};
+use super::contents::{put, put_licences};
 use super::{FOLDER, VERSION, work_folder};
-use crate::step::run;
+use crate::step::{output_of, run};
 
 /// The user of the container, whom no host knows.
 const USER: u32 = 10_001;
 const DATA: &str = "var/lib/flotilla";
 /// For webhooks and public CAs.
 const AUTHORITIES: &str = "/etc/ssl/certs/ca-certificates.crt";
+/// The Debian packages that the libraries and the CAs are copied from.
+const SYSTEM_PACKAGES: [&str; 3] = ["libc6", "libgcc-s1", "ca-certificates"];
+/// The texts in `/usr/share/common-licenses` for the copied files. The notices of those packages only refer to them.
+const SYSTEM_LICENCES: [&str; 4] = ["GPL-2", "GPL-3", "LGPL-2.1", "MPL-2.0"];
 
 pub(super) fn make(program: &Path) -> Result<()> {
     let work = work_folder("image")?;
@@ -60,6 +64,8 @@ fn fill(program: &Path, root: &Path, is_root: bool) -> Result<()> {
     }
     let authorities = fs::read(AUTHORITIES).with_context(|| format!("{AUTHORITIES} (Debian: ca-certificates)"))?;
     put(&root.join(AUTHORITIES.trim_start_matches('/')), &authorities, 0o644)?;
+    put_licences(&root.join("usr/share/doc/flotilla/LICENSE"))?;
+    put_system_licences(root)?;
     let users = format!("root:x:0:0::/:/\nflotilla:x:{USER}:{USER}::/{DATA}:/\n");
     put(&root.join("etc/passwd"), users.as_bytes(), 0o644)?;
     put(&root.join("etc/group"), format!("root:x:0:\nflotilla:x:{USER}:\n").as_bytes(), 0o644)?;
@@ -72,6 +78,25 @@ fn fill(program: &Path, root: &Path, is_root: bool) -> Result<()> {
         fs::set_permissions(&folder, std::os::unix::fs::PermissionsExt::from_mode(mode))?;
     }
     Ok(())
+}
+
+/// Copies the notices of the system's files, and records where to get their sources.
+fn put_system_licences(root: &Path) -> Result<()> {
+    let notices = SYSTEM_PACKAGES.map(|package| format!("usr/share/doc/{package}/copyright"));
+    let texts = SYSTEM_LICENCES.map(|licence| format!("usr/share/common-licenses/{licence}"));
+    for file in notices.iter().chain(&texts) {
+        let text = fs::read(Path::new("/").join(file))
+            .with_context(|| format!("cannot read /{file}; make the image on Debian or Ubuntu"))?;
+        put(&root.join(file), &text, 0o644)?;
+    }
+    let mut query = Command::new("dpkg-query");
+    query.args(["--show", "--showformat", "${Package}: apt-get source ${source:Package}=${source:Version}\\n"]);
+    let sources = String::from_utf8(output_of(query.args(SYSTEM_PACKAGES))?)?;
+    let release = fs::read_to_string("/etc/os-release").context("cannot read /etc/os-release")?;
+    let system = release.lines().find_map(|line| line.strip_prefix("PRETTY_NAME="));
+    let system = system.context("/etc/os-release has no PRETTY_NAME")?;
+    let text = format!("This image contains unchanged files from these packages of {system}.\n\n{sources}");
+    put(&root.join("usr/share/doc/flotilla/SYSTEM-PACKAGES"), text.as_bytes(), 0o644)
 }
 
 /// `libc.so.6 => /lib/x86_64-linux-gnu/libc.so.6 (0x…)`, `/lib64/ld-linux-x86-64.so.2 (0x…)`; the kernel's own has no file.

@@ -21,6 +21,7 @@ use std::path::Path;
 use anyhow::{Context, Result, bail, ensure};
 
 use crate::build::build;
+use crate::licences;
 
 /// Stands at the head of each written page.
 const MARK: &str = "<!-- Written by `cargo xtask docs`: change the program, not this page. -->\n\n";
@@ -35,6 +36,7 @@ pub(crate) fn docs(check: bool) -> Result<()> {
         ("docs/reference/problems.md", marked(&rest::problems()?)),
         ("docs/reference/steps.md", marked(&settings::steps()?)),
         ("docs/reference/services.md", marked(&settings::services()?)),
+        (licences::PAGE, marked(&licences::page()?)),
         // JSON has no place for the mark.
         ("docs/reference/openapi.json", rest::openapi()?),
     ];
@@ -56,6 +58,6 @@ pub(crate) fn docs(check: bool) -> Result<()> {
     Ok(())
 }
 
-fn marked(page: &str) -> String {
+pub(crate) fn marked(page: &str) -> String {
     format!("{MARK}{page}")
 }

@@ -29,6 +29,21 @@ image)
     ;;
 esac
 
+case $1 in
+deb) licences=/usr/share/doc/flotilla ;;
+rpm) licences=/usr/share/licenses/flotilla ;;
+tar) licences=/usr/local/share/doc/flotilla ;;
+image)
+    licences=$root/usr/share/doc/flotilla
+    [ -s $root/usr/share/doc/libc6/copyright ] || fail "the image lacks the licence of its C library"
+    grep -q '^libc6: apt-get source glibc=' $licences/SYSTEM-PACKAGES || fail "the image does not name the source of its C library"
+    ;;
+esac
+# A crate, a licence text, and the notices of the toolchain.
+for line in '^rustls [0-9]' 'Permission is hereby granted' 'The Rust Project Developers (see'; do
+    grep -q "$line" "$licences/THIRD-PARTY-LICENSES" || fail "$licences/THIRD-PARTY-LICENSES lacks $line"
+done
+
 # Runs the program as the service does: without a right but that to open low ports.
 service() {
     if [ "$1" = image ]; then
