@@ -9,11 +9,12 @@
 //! | `needs` | programs and rights that tests need |
 //! | `simulation`, `fuzz`, `api_test`, `upgrade_test` | long checks |
 //! | `docs`, `distribution` | generated pages; packages |
-//! | `licences` | licence notes |
+//! | `audit`, `licences` | advisories about the dependencies; their licence notes |
 //! | `step` | one command of a chore |
 #![expect(clippy::print_stdout, clippy::print_stderr, reason = "a tool for a terminal")]
 
 mod api_test;
+mod audit;
 mod build;
 mod cargo_tools;
 mod demo;
@@ -63,6 +64,8 @@ enum Chore {
     Tidy,
     /// Licences, bans and sources of the dependencies
     Deny,
+    /// Check the dependencies against RustSec's advisories; needs the network or a clone of the database
+    Audit(audit::Options),
     /// Write docs/reference/licences.md and target/THIRD-PARTY-LICENSES, without a build
     Licences,
     /// Writes the parts of the book that the program knows itself (--check only compares)
@@ -114,6 +117,7 @@ fn main() -> ExitCode {
         Chore::Lint => suite::lint(),
         Chore::Tidy => tidy::check(),
         Chore::Deny => deny::check(),
+        Chore::Audit(options) => audit::check(&options),
         Chore::Licences => licences::write(),
         Chore::Docs { check } => docs::docs(check),
         Chore::ApiTest { long, seed } => api_test::check(long, seed),
