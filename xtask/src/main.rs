@@ -7,6 +7,8 @@
 //! |---|---|
 //! | `suite`, `build`, `tidy`, `deny`, `demo`, `parts` | `cargo xtask test` and its steps |
 //! | `needs` | programs and rights that tests need |
+//! | `scripts` | linters and type checkers for JavaScript, Python and shell |
+//! | `packages`, `test_tools` | programs that tests need |
 //! | `simulation`, `fuzz`, `api_test`, `upgrade_test` | long checks |
 //! | `docs`, `distribution` | generated pages; packages |
 //! | `audit`, `licences` | advisories about the dependencies; their licence notes |
@@ -27,6 +29,7 @@ mod needs;
 mod licences;
 mod packages;
 mod parts;
+mod scripts;
 mod simulation;
 mod step;
 mod suite;
@@ -62,6 +65,8 @@ enum Chore {
     Lint,
     /// Rules that clippy cannot check: long functions, public ones that only tests use, comments without a noun, folders without a table
     Tidy,
+    /// Linters and type checkers on new JavaScript, Python and shell files
+    Scripts,
     /// Licences, bans and sources of the dependencies
     Deny,
     /// Check the dependencies against RustSec's advisories; needs the network or a clone of the database
@@ -116,6 +121,7 @@ fn main() -> ExitCode {
         Chore::Fmt { check } => suite::format(check),
         Chore::Lint => suite::lint(),
         Chore::Tidy => tidy::check(),
+        Chore::Scripts => scripts::check(),
         Chore::Deny => deny::check(),
         Chore::Audit(options) => audit::check(&options),
         Chore::Licences => licences::write(),

@@ -1,0 +1,51 @@
+//! The releases of the linters and type checkers. ShellCheck is Debian's; the rest are pinned, so that a new release cannot fail an old commit.
+
+use std::process::Command;
+
+use anyhow::Result;
+
+use super::tools::Tool;
+use crate::left_out::LeftOut;
+use crate::{packages, test_tools};
+
+pub(super) const PYTHON_FOLDER: &str = "target/tools/linters/python";
+/// `xtask/linters/tsconfig.node.json` also names this folder.
+pub(super) const NODE_FOLDER: &str = "target/tools/linters/node";
+
+/// A package that a new source file imports belongs in one of these lists, or its types do.
+const PYTHON_PACKAGES: &[&str] = &["ruff==0.17.8", "mypy==2.5.0"];
+const NODE_PACKAGES: &[&str] =
+    &["eslint@10.17.0", "@eslint/js@10.0.1", "globals@17.15.1", "typescript@7.1.2", "@types/node@20.19.43"];
+
+/// ESLint's requirement, as major and minor version. Debian 12 has an older Node.js.
+const NODE_VERSION_MIN: (u32, u32) = (20, 19);
+
+/// Installs a tool if necessary. The error is [`LeftOut`] if this machine cannot have it.
+pub(super) fn provide(tool: Tool) -> Result<()> {
+    match tool {
+        Tool::Eslint => test_tools::npm(NODE_FOLDER, NODE_PACKAGES).and_then(|()| require_recent_node()),
+        Tool::Tsc => test_tools::npm(NODE_FOLDER, NODE_PACKAGES),
+        Tool::Ruff | Tool::Mypy => test_tools::pip(PYTHON_FOLDER, PYTHON_PACKAGES),
+        Tool::ShellCheck => packages::install_of(&[("shellcheck", "shellcheck")]),
+    }
+}
+
+fn require_recent_node() -> Result<()> {
+    let output = Command::new("node").arg("--version").output();
+    let version = output.ok().and_then(|output| parse_version(&String::from_utf8_lossy(&output.stdout)));
+    if version >= Some(NODE_VERSION_MIN) {
+        return Ok(());
+    }
+    let (major, minor) = NODE_VERSION_MIN;
+    Err(LeftOut {
+        checks: Tool::Eslint.to_string(),
+        cause: format!("Node.js {major}.{minor} or newer is not installed"),
+        remedy: "nvm install --lts".to_owned(),
+    }
+    .into())
+}
+
+fn parse_version(text: &str) -> Option<(u32, u32)> {
+    let mut numbers = text.strip_prefix('v')?.split('.').map(str::parse);
+    Some((numbers.next()?.ok()?, numbers.next()?.ok()?))
+}
