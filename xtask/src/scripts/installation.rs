@@ -20,14 +20,24 @@ const NODE_PACKAGES: &[&str] =
 /// ESLint's requirement, as major and minor version. Debian 12 has an older Node.js.
 const NODE_VERSION_MIN: (u32, u32) = (20, 19);
 
-/// Installs a tool if necessary. The error is [`LeftOut`] if this machine cannot have it.
-pub(super) fn provide(tool: Tool) -> Result<()> {
-    match tool {
-        Tool::Eslint => test_tools::npm(NODE_FOLDER, NODE_PACKAGES).and_then(|()| require_recent_node()),
-        Tool::Tsc => test_tools::npm(NODE_FOLDER, NODE_PACKAGES),
-        Tool::Ruff | Tool::Mypy => test_tools::pip(PYTHON_FOLDER, PYTHON_PACKAGES),
-        Tool::ShellCheck => packages::install_of(&[("shellcheck", "shellcheck")]),
+/// Installs what is missing. Returns the tools that can run, and the reasons why the rest cannot.
+pub(super) fn provide() -> Result<(Vec<Tool>, Vec<LeftOut>)> {
+    let attempts: [(&[Tool], _); 3] = [
+        (&[Tool::Eslint, Tool::Tsc], test_tools::npm(NODE_FOLDER, NODE_PACKAGES).and_then(|()| require_recent_node())),
+        (&[Tool::Ruff, Tool::Mypy], test_tools::pip(PYTHON_FOLDER, PYTHON_PACKAGES)),
+        (&[Tool::ShellCheck], packages::install_of(&[("shellcheck", "shellcheck")])),
+    ];
+    let (mut available, mut left_out) = (Vec::new(), Vec::new());
+    for (tools, attempt) in attempts {
+        match attempt {
+            Ok(()) => available.extend(tools),
+            Err(error) => {
+                let checks = tools.iter().map(Tool::to_string).collect::<Vec<_>>().join(", ");
+                left_out.push(LeftOut { checks, ..error.downcast()? });
+            }
+        }
     }
+    Ok((available, left_out))
 }
 
 fn require_recent_node() -> Result<()> {

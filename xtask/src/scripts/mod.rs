@@ -20,7 +20,6 @@ use std::time::Instant;
 use anyhow::{Context, Result, bail};
 
 use crate::left_out::LeftOut;
-use tools::Tool;
 
 const SETTINGS: &str = "xtask/linters";
 /// The folder for samples, generated settings and caches.
@@ -28,7 +27,7 @@ const SCRATCH: &str = "target/scripts";
 
 /// Installs the tools ahead of [`check`], which reports those that this machine cannot have.
 pub(crate) fn install() -> Result<()> {
-    available_tools().map(drop)
+    installation::provide().map(drop)
 }
 
 /// Runs every tool that is available. A finding takes precedence over [`LeftOut`].
@@ -40,7 +39,7 @@ pub(crate) fn check() -> Result<()> {
     let list = std::fs::read_to_string(&list).with_context(|| format!("cannot read {}", list.display()))?;
     let exempt = files::exempt(&list);
     let (scripts, mut findings) = files::select_new(files::find_scripts()?, &exempt);
-    let (tools, left_out) = available_tools()?;
+    let (tools, left_out) = installation::provide()?;
     for tool in tools {
         samples::check(tool)?;
         let count = scripts.iter().filter(|script| tool.reads(script)).count();
@@ -60,24 +59,8 @@ pub(crate) fn check() -> Result<()> {
     Ok(())
 }
 
-/// The tools that can run, installed if necessary, and the reasons why the rest cannot.
-fn available_tools() -> Result<(Vec<Tool>, Vec<LeftOut>)> {
-    let (mut available, mut left_out) = (Vec::new(), Vec::new());
-    for tool in Tool::ALL {
-        match installation::provide(tool) {
-            Ok(()) => available.push(tool),
-            Err(error) => left_out.push(LeftOut { checks: tool.to_string(), ..error.downcast()? }),
-        }
-    }
-    Ok((available, left_out))
-}
-
 fn combine(left_out: &[LeftOut]) -> Option<LeftOut> {
-    let joined = |part: fn(&LeftOut) -> &str, separator| {
-        let mut parts: Vec<_> = left_out.iter().map(part).collect();
-        parts.dedup();
-        parts.join(separator)
-    };
+    let joined = |part: fn(&LeftOut) -> &str, separator| left_out.iter().map(part).collect::<Vec<_>>().join(separator);
     (!left_out.is_empty()).then(|| LeftOut {
         checks: format!("the check of new scripts with {}", joined(|tool| &tool.checks, ", ")),
         cause: joined(|tool| &tool.cause, "; "),

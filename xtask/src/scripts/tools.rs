@@ -33,8 +33,6 @@ impl fmt::Display for Tool {
 }
 
 impl Tool {
-    pub(super) const ALL: [Self; 5] = [Self::Eslint, Self::Tsc, Self::Ruff, Self::Mypy, Self::ShellCheck];
-
     pub(super) fn reads(self, script: &Script) -> bool {
         match (self, script.language) {
             (Self::Eslint, Language::JavaScript(_))
@@ -155,13 +153,10 @@ mod tests {
             ("a.sh", &[Tool::ShellCheck]),
             ("tests/a.sh", &[Tool::ShellCheck]),
         ];
+        let all = [Tool::Eslint, Tool::Tsc, Tool::Ruff, Tool::Mypy, Tool::ShellCheck];
         for (path, expected) in cases {
             let script = Script::recognise(Path::new(path), "").unwrap();
-            assert_eq!(
-                Tool::ALL.into_iter().filter(|tool| tool.reads(&script)).collect::<Vec<_>>(),
-                expected,
-                "{path}"
-            );
+            assert_eq!(all.into_iter().filter(|tool| tool.reads(&script)).collect::<Vec<_>>(), expected, "{path}");
         }
     }
 
