@@ -47,14 +47,11 @@ fn free_port() -> Result<u16> {
 }
 
 fn wishes() -> Value {
-    let arguments = [
-        "--headless=new",
-        // Tests run as root in places, where Chromium wants no sandbox.
-        "--no-sandbox",
-        "--disable-gpu",
-        "--disable-dev-shm-usage",
-        "--window-size=1440,900",
-    ];
+    let mut arguments = vec!["--headless=new", "--disable-gpu", "--disable-dev-shm-usage", "--window-size=1440,900"];
+    // Chromium refuses to use its sandbox as root.
+    if rustix::process::geteuid().is_root() {
+        arguments.push("--no-sandbox");
+    }
     json!({
         // The certificates of a cluster are of its own CAs.
         "acceptInsecureCerts": true,
