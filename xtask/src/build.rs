@@ -1,19 +1,27 @@
 //! The one build that all steps share.
 //!
-//! Cargo gives a library the features that the chosen packages ask for, together. Tests ask for more than programs do, so that
-//! each other choice (one package, programs only) has most libraries compiled once more, and all of ours with them.
+//! Cargo gives a library the features that the chosen packages ask for. `crates/features` makes the program ask for all that any
+//! test needs, so every choice of packages that includes the program shares the compiled libraries.
 
+use std::io::{BufRead, BufReader};
 use std::path::PathBuf;
-use std::process::Command;
+use std::process::{Command, Stdio};
 
-use anyhow::Result;
+use anyhow::{Context, Result, bail, ensure};
+use serde_json::Value;
 
-use crate::step::{add_component, cargo, run};
+use crate::step::{add_component, cargo, describe, run};
 
-/// A cargo that compiles our crates with clippy, so that a build is a check as well: checking alone would read all libraries and our
-/// own code a second time. What clippy compiles is not optimised, as nothing is in this build.
+/// The package of the program.
+pub(crate) const PROGRAM: &str = "flotilla";
+
+/// A cargo that compiles our crates with clippy, so that a build is a check as well.
 pub(crate) fn checked_cargo(arguments: &[&str]) -> Command {
-    let mut command = cargo(arguments);
+    with_clippy(cargo(arguments))
+}
+
+/// Makes a command that calls cargo compile as [`checked_cargo`] does.
+pub(crate) fn with_clippy(mut command: Command) -> Command {
     // As `cargo clippy -- -D warnings` sets them.
     command
         .env("RUSTC_WORKSPACE_WRAPPER", "clippy-driver")
@@ -23,11 +31,69 @@ pub(crate) fn checked_cargo(arguments: &[&str]) -> Command {
 
 /// Programs and examples as the tests have them.
 pub(crate) fn build() -> Result<()> {
+    build_only(&["--workspace", "--bins", "--examples"])
+}
+
+/// The same with all tests and the benchmark. A single command keeps all processors busy to its end.
+pub(crate) fn build_with_tests() -> Result<()> {
+    build_only(&["--workspace", "--bins", "--examples", "--tests", "--bench", "parts"])
+}
+
+/// Builds the packages and targets that these arguments of cargo select.
+pub(crate) fn build_only(selection: &[&str]) -> Result<()> {
     add_component("clippy", "clippy")?;
-    run("build", checked_cargo(&["build", "--locked", "--workspace", "--bins", "--examples"]))
+    run("build", checked_cargo(&[&["build", "--locked"], selection].concat()))
 }
 
 /// A program that [`build`] has built: `flotilla`, `examples/reference`.
 pub(crate) fn built(name: &str) -> Result<PathBuf> {
     Ok(std::env::current_exe()?.with_file_name(name))
+}
+
+/// A program that `cargo build --release` has built.
+pub(crate) fn built_for_release(name: &str) -> Result<PathBuf> {
+    Ok(built("../release")?.join(name))
+}
+
+/// After [`build_with_tests`], fails if `cargo run` or `cargo xtask` would use other builds of the libraries than the tests.
+pub(crate) fn check_shared_libraries() -> Result<()> {
+    for package in [PROGRAM, "xtask"] {
+        let mut command = checked_cargo(&["build", "--locked", "--quiet", "--message-format=json", "-p", package]);
+        let mut cargo = command.stdout(Stdio::piped()).spawn().with_context(|| describe(&command))?;
+        let messages = BufReader::new(cargo.stdout.take().context("standard output was asked for")?);
+        if let Some(library) = first_compiled(messages.lines().map_while(Result::ok)) {
+            cargo.kill()?;
+            cargo.wait()?;
+            bail!(
+                "'cargo build -p {package}' does not share {library} with the tests\n\
+                 compare 'cargo tree -e features -i LIBRARY' with '-p {package}' and with '--workspace', \
+                 and add the missing features to crates/features/Cargo.toml"
+            );
+        }
+        ensure!(cargo.wait()?.success(), "{} failed", describe(&command));
+    }
+    Ok(())
+}
+
+/// The first package that cargo's messages report as compiled rather than reused.
+fn first_compiled(messages: impl Iterator<Item = String>) -> Option<String> {
+    let mut messages = messages.filter_map(|line| serde_json::from_str::<Value>(&line).ok());
+    let compiled = messages.find(|message| message["reason"] == "compiler-artifact" && message["fresh"] == false)?;
+    Some(compiled["package_id"].as_str()?.rsplit('#').next()?.to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_library_that_is_compiled_again_is_named() {
+        let artifact = |id: &str, fresh: bool| {
+            format!(r#"{{"reason":"compiler-artifact","package_id":"x#{id}","fresh":{fresh}}}"#)
+        };
+        let shared = [artifact("libc@0.2.1", true), r#"{"reason":"build-finished"}"#.to_owned()];
+        assert_eq!(first_compiled(shared.clone().into_iter()), None);
+        let more = shared.into_iter().chain([artifact("syn@2.0.1", false), artifact("serde@1.0.0", false)]);
+        assert_eq!(first_compiled(more).as_deref(), Some("syn@2.0.1"));
+    }
 }

@@ -14,7 +14,7 @@ pub(crate) struct CargoTool {
 }
 
 pub(crate) const DENY: CargoTool = CargoTool { name: "cargo-deny", version: "0.19.0" };
-pub(crate) const NEXTEST: CargoTool = CargoTool { name: "cargo-nextest", version: "0.9.143" };
+pub(crate) const NEXTEST: CargoTool = CargoTool { name: "cargo-nextest", version: "0.9.132" };
 
 impl CargoTool {
     /// The program, which is installed first if necessary: conda-forge's build where `micromamba` exists, otherwise from source.

@@ -9,7 +9,7 @@ use anyhow::{Context, Result, bail, ensure};
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 
-use crate::build::{build, built};
+use crate::build::built;
 use crate::step::describe;
 
 /// Three debug processes start and do their work in seconds; a loaded machine gets a lot more.
@@ -18,8 +18,8 @@ const DEADLINE: Duration = Duration::from_secs(300);
 const GRACE: Duration = Duration::from_secs(120);
 const NODES: usize = 3;
 
+/// Needs the programs of `build::build`.
 pub(crate) fn check() -> Result<()> {
-    build()?;
     let folder = std::env::temp_dir().join(format!("flotilla-demo-check-{}", std::process::id()));
     let folder_text = folder.to_str().context("the temporary folder's name is not UTF-8")?;
     let mut command = Command::new(built("flotilla")?);

@@ -7,7 +7,7 @@ use std::fmt;
 pub(crate) struct LeftOut {
     /// The checks that did not run, such as "the tests with Chromium".
     pub(crate) checks: String,
-    /// What they lack, such as "chromium is not installed".
+    /// The reason, such as "chromium is not installed".
     pub(crate) cause: String,
     /// A shell command that supplies it.
     pub(crate) remedy: String,

@@ -5,11 +5,9 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `suite`, `build`, `tidy`, `deny`, `demo`, `parts` | `cargo xtask test` and its steps |
-//! | `needs` | programs and rights that tests need |
-//! | `scripts` | linters and type checkers for JavaScript, Python and shell |
-//! | `packages`, `test_tools` | programs that tests need |
-//! | `simulation`, `fuzz`, `api_test`, `upgrade_test` | long checks |
+//! | `suite`, `build`, `format`, `tidy`, `scripts`, `deny`, `demo`, `parts` | `cargo xtask test` and its steps |
+//! | `needs`, `cargo_tools`, `left_out` | programs that checks need, and checks that lack them |
+//! | `simulation`, `fuzz`, `api_test`, `upgrade_test`, `bench` | checks and measurements outside CI |
 //! | `docs`, `distribution` | generated pages; packages |
 //! | `audit`, `licences` | advisories about the dependencies; their licence notes |
 //! | `step` | one command of a chore |
@@ -17,17 +15,18 @@
 
 mod api_test;
 mod audit;
+mod bench;
 mod build;
 mod cargo_tools;
 mod demo;
 mod deny;
 mod distribution;
 mod docs;
+mod format;
 mod fuzz;
 mod left_out;
-mod needs;
 mod licences;
-mod packages;
+mod needs;
 mod parts;
 mod scripts;
 mod simulation;
@@ -39,7 +38,6 @@ mod upgrade_test;
 use std::process::ExitCode;
 
 use clap::{Parser, Subcommand};
-use suite::Tests;
 
 #[derive(Parser)]
 #[command(name = "cargo xtask", about = "The chores of this repository")]
@@ -51,11 +49,7 @@ struct Arguments {
 #[derive(Subcommand)]
 enum Chore {
     /// Everything that must pass: format, lints, dependencies, documentation, demo, all tests
-    Test {
-        /// Only format, lints and the tests that start no cluster of real nodes
-        #[arg(long)]
-        quick: bool,
-    },
+    Test(suite::Options),
     /// Format all code (--check only looks)
     Fmt {
         #[arg(long)]
@@ -108,7 +102,7 @@ enum Chore {
         #[arg(long, requires = "short")]
         record: bool,
     },
-    /// The load harness and a program as in packages; arguments go to the harness: figures, events, compare, run SCENARIO
+    /// The load harness and the release build; arguments go to the harness: figures, events, compare, run SCENARIO
     Bench {
         #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
         arguments: Vec<String>,
@@ -117,9 +111,9 @@ enum Chore {
 
 fn main() -> ExitCode {
     let result = step::enter_repository().and_then(|()| match Arguments::parse().chore {
-        Chore::Test { quick } => suite::test(if quick { Tests::Quick } else { Tests::All }),
-        Chore::Fmt { check } => suite::format(check),
-        Chore::Lint => suite::lint(),
+        Chore::Test(options) => suite::test(&options),
+        Chore::Fmt { check } => format::format(check),
+        Chore::Lint => format::lint(),
         Chore::Tidy => tidy::check(),
         Chore::Scripts => scripts::check(),
         Chore::Deny => deny::check(),
@@ -127,16 +121,16 @@ fn main() -> ExitCode {
         Chore::Licences => licences::write(),
         Chore::Docs { check } => docs::docs(check),
         Chore::ApiTest { long, seed } => api_test::check(long, seed),
-        Chore::Demo => demo::check(),
+        Chore::Demo => build::build().and_then(|()| demo::check()),
         Chore::Package(options) => distribution::package(&options),
         Chore::UpgradeTest(arguments) => upgrade_test::check(&arguments),
         Chore::Sim(options) => simulation::run(&options),
         Chore::Fuzz(options) => fuzz::run(&options),
-        Chore::Sizing => suite::sizing(),
+        Chore::Sizing => bench::sizing(),
         Chore::Parts { short: false, .. } => parts::measure(parts::Run::Release),
         Chore::Parts { record: false, .. } => parts::measure(parts::Run::Short),
         Chore::Parts { .. } => parts::measure(parts::Run::ShortToRecord),
-        Chore::Bench { arguments } => suite::bench(&arguments),
+        Chore::Bench { arguments } => bench::bench(&arguments),
     });
     match result {
         Ok(()) => ExitCode::SUCCESS,

@@ -46,7 +46,7 @@ pub(crate) enum Run {
 
 pub(crate) fn measure(kind: Run) -> Result<()> {
     let short = kind != Run::Release;
-    let profile = if short { "dev" } else { "dist" };
+    let profile = if short { "dev" } else { "release" };
     let cargo = if short { checked_cargo } else { cargo };
     let mut command = cargo(&["bench", "--locked", "--workspace", "--bench", "parts", "--profile", profile, "--"]);
     if short {

@@ -7,8 +7,8 @@ use clap::Args;
 
 use crate::step::{cargo, run_last};
 
-/// Settings for our own crates, with which a seed takes a tenth of the time. Other builds keep what they have.
-const OPTIMISED: [&str; 4] = ["--config", "profile.dev.opt-level=2", "--config", "profile.dev.debug=false"];
+/// With this setting a seed takes a tenth of the time, and assertions stay on. Other builds keep their files.
+const OPTIMISED: [&str; 2] = ["--config", "profile.dev.opt-level=2"];
 
 /// The test that looks for bugs that were put in on purpose.
 const PLANTED: &str = "every_planted_bug_is_found";

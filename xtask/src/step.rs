@@ -1,5 +1,6 @@
 //! One command of a chore: named, timed, and repeatable by hand when it fails.
 
+use std::ffi::OsStr;
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Instant;
@@ -14,8 +15,14 @@ pub(crate) fn enter_repository() -> Result<()> {
 
 /// A cargo of the same toolchain as this one.
 pub(crate) fn cargo(arguments: &[&str]) -> Command {
-    let mut command = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
+    let mut command = like_cargo(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
     command.args(arguments);
+    command
+}
+
+/// A program that builds, with the environment of the user's shell.
+pub(crate) fn like_cargo(program: impl AsRef<OsStr>) -> Command {
+    let mut command = Command::new(program);
     // `cargo run` describes xtask's own package in these variables. Some build scripts watch them, and would run again.
     for (name, _) in std::env::vars_os() {
         if ["CARGO_PKG_", "CARGO_MANIFEST_", "OUT_DIR"].iter().any(|start| name.to_string_lossy().starts_with(start)) {
@@ -85,8 +92,13 @@ pub(crate) fn describe(command: &Command) -> String {
     let variables = command
         .get_envs()
         .filter_map(|(name, value)| Some(format!("{}={}", name.to_string_lossy(), value?.to_string_lossy())));
-    let arguments = command.get_args().map(|argument| argument.to_string_lossy().into_owned());
+    let arguments = command.get_args().map(|argument| quoted(&argument.to_string_lossy()));
     variables.chain([program.into_owned()]).chain(arguments).collect::<Vec<_>>().join(" ")
+}
+
+fn quoted(word: &str) -> String {
+    let is_plain = !word.is_empty() && word.chars().all(|c| c.is_alphanumeric() || "-_./:=,@+".contains(c));
+    if is_plain { word.to_owned() } else { format!("'{}'", word.replace('\'', r"'\''")) }
 }
 
 #[cfg(test)]
@@ -99,6 +111,7 @@ mod tests {
         command.args(["-c", "false"]).env("SIM_SEEDS", "7");
         let error = run("shell", command).unwrap_err().to_string();
         assert!(error.contains("repeat it with: SIM_SEEDS=7 sh -c false"), "{error}");
+        assert_eq!(describe(Command::new("echo").arg("not (it's)")), r"echo 'not (it'\''s)'");
         assert!(run("shell", Command::new("true")).is_ok());
         assert!(run("shell", Command::new("no-such-program-anywhere")).is_err());
     }

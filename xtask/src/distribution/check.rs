@@ -7,8 +7,9 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use anyhow::Result;
+use anyhow::{Result, bail};
 
+use crate::left_out::LeftOut;
 use crate::step::{run, works};
 
 const MACHINE: &str = include_str!("check/machine.sh");
@@ -16,10 +17,11 @@ const SCRIPT: &str = include_str!("check/use.sh");
 
 pub(super) fn check(packages: &Path) -> Result<()> {
     if !can_copy_the_system() {
-        println!(
-            "\n==> NOT RUN: the installation of the packages: no mounts can be made here, which takes the rights of root"
-        );
-        return Ok(());
+        bail!(LeftOut {
+            checks: "the installation of the packages".to_owned(),
+            cause: "only root can make the mounts for a copy of the system".to_owned(),
+            remedy: "run 'cargo xtask test' as root".to_owned(),
+        });
     }
     let packages = packages.canonicalize()?;
     fs::write(packages.join("use.sh"), SCRIPT)?;

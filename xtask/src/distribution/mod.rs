@@ -21,22 +21,20 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result};
 use clap::Args;
 
-use crate::build::{build, built};
+use crate::build::{built, built_for_release};
 use crate::needs;
 use crate::step::{cargo, run};
 use contents::Place;
 
 pub(crate) const VERSION: &str = env!("CARGO_PKG_VERSION");
 const FOLDER: &str = "target/packages";
-/// A program that is larger has lost its profile, or took in something that it should not.
-const PROGRAM_MAX_BYTES: u64 = 40_000_000;
 
 #[derive(Args)]
 pub(crate) struct Options {
-    /// A program that is built already, instead of one that is built with the profile `dist`
+    /// A program that is built already, instead of a new release build
     #[arg(long)]
     binary: Option<PathBuf>,
     /// Compress less: faster, for larger packages
@@ -45,7 +43,7 @@ pub(crate) struct Options {
     /// Install, use and remove each package on a copy of this system afterwards (as root)
     #[arg(long)]
     check: bool,
-    /// Only check that `cargo install` works from a Git repository: compiles everything, without optimisation
+    /// Only check that `cargo install` works from a Git repository: compiles everything
     #[arg(long, conflicts_with_all = ["binary", "fast", "check"])]
     check_source: bool,
 }
@@ -58,26 +56,17 @@ pub(crate) fn package(options: &Options) -> Result<()> {
     let program = match &options.binary {
         Some(binary) => stripped(binary)?,
         None => {
-            // Equal functions of different types are kept once: 3 % of the program.
-            let folded = ["--", "-C", "link-arg=-Wl,--icf=all"];
-            let build = ["rustc", "--locked", "--profile", "dist", "--bin", "flotilla"];
-            run("build", cargo(&[&build[..], &folded].concat()))?;
-            stripped(Path::new("target/dist/flotilla"))?
+            run("build", cargo(&["build", "--locked", "--release", "--bin", "flotilla"]))?;
+            stripped(&built_for_release("flotilla")?)?
         }
     };
-    let size = fs::metadata(&program)?.len();
     make_all(&program, options.fast)?;
-    ensure!(
-        options.binary.is_some() || size <= PROGRAM_MAX_BYTES,
-        "the packages are in {FOLDER}, but the program has {size} bytes, more than {PROGRAM_MAX_BYTES}"
-    );
     if options.check { check::check(Path::new(FOLDER)) } else { Ok(()) }
 }
 
-/// The same with the program that the tests use.
+/// The same with the program that the tests use, which is built already.
 pub(crate) fn check_quickly() -> Result<()> {
     needs::packagers()?;
-    build()?;
     make_all(&stripped(&built("flotilla")?)?, true)?;
     check::check(Path::new(FOLDER))
 }

@@ -7,12 +7,12 @@ use anyhow::{Context, Result};
 
 use crate::step::{cargo, run};
 
-/// Without optimisation: what can fail here is a file or a changed library that is not found.
+/// Builds the real program, as a user's command does. It reuses the libraries of an earlier release build.
 pub(super) fn check() -> Result<()> {
     let repository = std::env::current_dir()?;
     let root = repository.join("target/installed");
     let url = format!("file://{}", repository.display());
-    let mut install = cargo(&["install", "--locked", "--debug", "--force", "--git", &url, "--root"]);
+    let mut install = cargo(&["install", "--locked", "--force", "--git", &url, "--root"]);
     install.arg(&root).arg("flotilla").env("CARGO_TARGET_DIR", repository.join("target"));
     run("cargo install", install)?;
     let mut demo = Command::new(root.join("bin/flotilla"));

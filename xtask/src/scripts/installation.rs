@@ -6,7 +6,7 @@ use anyhow::Result;
 
 use super::tools::Tool;
 use crate::left_out::LeftOut;
-use crate::{packages, test_tools};
+use crate::needs;
 
 pub(super) const PYTHON_FOLDER: &str = "target/tools/linters/python";
 /// `xtask/linters/tsconfig.node.json` also names this folder.
@@ -23,9 +23,9 @@ const NODE_VERSION_MIN: (u32, u32) = (20, 19);
 /// Installs what is missing. Returns the tools that can run, and the reasons why the rest cannot.
 pub(super) fn provide() -> Result<(Vec<Tool>, Vec<LeftOut>)> {
     let attempts: [(&[Tool], _); 3] = [
-        (&[Tool::Eslint, Tool::Tsc], test_tools::npm(NODE_FOLDER, NODE_PACKAGES).and_then(|()| require_recent_node())),
-        (&[Tool::Ruff, Tool::Mypy], test_tools::pip(PYTHON_FOLDER, PYTHON_PACKAGES)),
-        (&[Tool::ShellCheck], packages::install_of(&[("shellcheck", "shellcheck")])),
+        (&[Tool::Eslint, Tool::Tsc], needs::npm(NODE_FOLDER, NODE_PACKAGES).and_then(|()| require_recent_node())),
+        (&[Tool::Ruff, Tool::Mypy], needs::pip(PYTHON_FOLDER, PYTHON_PACKAGES)),
+        (&[Tool::ShellCheck], needs::debian("shellcheck", "shellcheck")),
     ];
     let (mut available, mut left_out) = (Vec::new(), Vec::new());
     for (tools, attempt) in attempts {

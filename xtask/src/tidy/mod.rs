@@ -3,6 +3,7 @@
 mod comments;
 mod folders;
 mod functions;
+mod profiles;
 mod source;
 
 use std::ops::Range;
@@ -56,6 +57,7 @@ pub(crate) fn check() -> Result<()> {
         folders::without_table(&files),
         functions::too_long(&files),
         functions::only_tested(&files, &templates),
+        profiles::too_many_exceptions(&std::fs::read_to_string("Cargo.toml")?)?,
     ];
     let lines: Vec<_> =
         findings.iter().flatten().map(|Finding { path, line, text }| format!("{path}:{line}: {text}")).collect();
@@ -91,13 +93,13 @@ fn mark_test_modules(files: &mut [File<'_>]) {
     }
 }
 
-/// All Rust files and templates below a folder, but for those of others and those that are built.
+/// All Rust files and templates below a folder, except those that are built.
 fn collect(folder: &Path, found: &mut Vec<(String, String)>) -> Result<()> {
     for entry in std::fs::read_dir(folder).with_context(|| format!("cannot read {}", folder.display()))? {
         let path = entry?.path();
         let name = path.file_name().unwrap_or_default().to_string_lossy();
         if path.is_dir() {
-            if !name.starts_with('.') && name != "target" && name != "vendor" {
+            if !name.starts_with('.') && name != "target" {
                 collect(&path, found)?;
             }
         } else if name.ends_with(".rs") || (name.ends_with(".html") && folder.iter().any(|part| part == "templates")) {
