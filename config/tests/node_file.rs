@@ -1,6 +1,6 @@
 //! Node files against golden texts of what they mean or of what is wrong with them.
 //!
-//! After a wanted change: `UPDATE_GOLDEN=1 cargo test -p flotilla-config`, then read the difference.
+//! After a wanted change: `UPDATE_GOLDEN=1 cargo xtask test -p flotilla-config`, then read the difference.
 
 #![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
 

@@ -20,7 +20,7 @@ fn run(target: &FuzzTarget, input: &[u8]) -> Result<bool, String> {
         let file = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("fuzz-{name}-{:08x}", crc32fast::hash(input)));
         std::fs::write(&file, input).expect("the input can be saved");
         format!(
-            "{name} failed; repeat it with: FUZZ_TARGET={name} cargo test -p flotilla-fuzz\n\
+            "{name} failed; repeat it with: FUZZ_TARGET={name} cargo xtask test -p flotilla-fuzz\n\
              the input is {}; keep it in {REGRESSIONS}/{name}/",
             file.display()
         )

@@ -1,6 +1,6 @@
 //! The memory of a million files in a thousand folders, and how long each large operation keeps all other commands waiting.
 //!
-//! `cargo run --profile dist -p flotilla-model --example large_tree -- 200000`: so many transfers are kept in the log.
+//! `cargo run --release -p flotilla-model --example large_tree -- 200000`: so many transfers are kept in the log.
 
 #![expect(clippy::print_stdout, reason = "a measurement for a terminal")]
 
