@@ -1,4 +1,4 @@
-//! A real browser: Debian's Chromium, led through WebDriver (W3C).
+//! A real browser: Chromium's headless shell, led through WebDriver (W3C).
 
 mod keyboard;
 
@@ -46,8 +46,15 @@ fn free_port() -> Result<u16> {
     Ok(std::net::TcpListener::bind("127.0.0.1:0")?.local_addr()?.port())
 }
 
-fn wishes() -> Value {
-    let mut arguments = vec!["--headless=new", "--disable-gpu", "--disable-dev-shm-usage", "--window-size=1440,900"];
+/// Chromium without its own windows and menus. Pages behave the same, and the tests need half the processor time.
+fn headless_shell() -> Result<PathBuf> {
+    let path = std::env::var_os("PATH").unwrap_or_default();
+    let mut files = std::env::split_paths(&path).map(|folder| folder.join("chromium-headless-shell"));
+    files.find(|file| file.exists()).context("chromium-headless-shell is not installed")
+}
+
+fn wishes(program: &Path) -> Value {
+    let mut arguments = vec!["--headless", "--disable-gpu", "--disable-dev-shm-usage", "--window-size=1440,900"];
     // Chromium refuses to use its sandbox as root.
     if rustix::process::geteuid().is_root() {
         arguments.push("--no-sandbox");
@@ -57,7 +64,7 @@ fn wishes() -> Value {
         "acceptInsecureCerts": true,
         // On a busy machine, axe-core can need more than the default of 30 seconds for a page.
         "timeouts": {"script": 120_000},
-        "goog:chromeOptions": {"args": arguments},
+        "goog:chromeOptions": {"binary": program, "args": arguments},
         "goog:loggingPrefs": {"browser": "ALL"},
     })
 }
@@ -74,7 +81,7 @@ impl Browser {
         command.arg(format!("--port={port}")).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
         command.process_group(0);
         let driver = Driver(command.spawn().context("cannot start chromedriver (Debian: chromium-driver)")?);
-        let Value::Object(wishes) = wishes() else { unreachable!("an object was written") };
+        let Value::Object(wishes) = wishes(&headless_shell()?) else { unreachable!("an object was written") };
         let address = format!("http://{host}:{port}");
         let client = wait_until("chromedriver takes a session", DEADLINE, async || {
             let mut builder = ClientBuilder::new(HttpConnector::new());

@@ -399,7 +399,10 @@ pub(super) const NEEDS: &[Need<'static>] = &[
     // The browser.
     Need {
         name: "Chromium",
-        source: Source::Debian(&[program("chromium", "chromium"), program("chromedriver", "chromium-driver")]),
+        source: Source::Debian(&[
+            program("chromium-headless-shell", "chromium-headless-shell"),
+            program("chromedriver", "chromium-driver"),
+        ]),
         tests: &[cluster(&[
             "console::",
             "directory::sign_on::",
