@@ -27,6 +27,9 @@ pub(crate) struct Options {
 pub(crate) fn check(options: &Options) -> Result<()> {
     let deny = DENY.program()?;
     let local = options.database.as_ref().map(std::path::absolute).transpose()?;
+    if let Some(local) = &local {
+        ensure!(local.is_dir(), "nothing was checked: {} is not a folder", local.display());
+    }
     let clone = fetch(&deny, local.as_deref())?;
     let date =
         output_of(Command::new("git").arg("-C").arg(clone).args(["log", "-1", "--format=%cs (%cr, commit %h)"]))?;

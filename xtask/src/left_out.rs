@@ -1,6 +1,9 @@
 //! Checks that cannot run on this machine, for lack of a program or of the rights of root.
 
 use std::fmt;
+use std::process::Command;
+
+use crate::step::describe;
 
 /// A step returns this as its error. `cargo xtask test` continues and lists it at the end; any other chore fails with it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -11,6 +14,13 @@ pub(crate) struct LeftOut {
     pub(crate) cause: String,
     /// A shell command that supplies it.
     pub(crate) remedy: String,
+}
+
+/// The remedy for a lack of rights: the command that is running, as root.
+pub(crate) fn repeat_as_root() -> String {
+    let mut command = Command::new("cargo");
+    command.arg("xtask").args(std::env::args_os().skip(1));
+    format!(r#"sudo -E env PATH="$PATH" {}"#, describe(&command))
 }
 
 impl fmt::Display for LeftOut {

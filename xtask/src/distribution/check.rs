@@ -9,7 +9,7 @@ use std::process::Command;
 
 use anyhow::{Result, bail};
 
-use crate::left_out::LeftOut;
+use crate::left_out::{LeftOut, repeat_as_root};
 use crate::step::{run, works};
 
 const MACHINE: &str = include_str!("check/machine.sh");
@@ -20,7 +20,7 @@ pub(super) fn check(packages: &Path) -> Result<()> {
         bail!(LeftOut {
             checks: "the installation of the packages".to_owned(),
             cause: "only root can make the mounts for a copy of the system".to_owned(),
-            remedy: "run 'cargo xtask test' as root".to_owned(),
+            remedy: repeat_as_root(),
         });
     }
     let packages = packages.canonicalize()?;

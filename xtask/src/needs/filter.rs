@@ -6,6 +6,7 @@ use serde::Deserialize;
 use serde::de::IgnoredAny;
 
 /// Tests of one Cargo package. A name that ends in `::` is a module with all its tests; any other is the full name of one test.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Tests {
     pub(super) package: &'static str,
     names: &'static [&'static str],
@@ -13,7 +14,7 @@ pub(super) struct Tests {
 }
 
 /// The names of all tests, by package.
-type Existing = BTreeMap<String, Vec<String>>;
+pub(crate) type Existing = BTreeMap<String, Vec<String>>;
 
 impl Tests {
     pub(super) const fn of(package: &'static str, names: &'static [&'static str]) -> Self {
@@ -28,6 +29,12 @@ impl Tests {
         let exceptions =
             if self.exceptions.is_empty() { String::new() } else { format!(" & not {}", any_of(self.exceptions)) };
         format!("(package(={}) & {}{exceptions})", self.package, any_of(self.names))
+    }
+
+    /// Whether the test with this full name is among these.
+    pub(super) fn contains(&self, test: &str) -> bool {
+        let is_named = |names: &[&str]| names.iter().any(|name| selects(name, test));
+        is_named(self.names) && !is_named(self.exceptions)
     }
 
     /// The names that select no test, each after its package.

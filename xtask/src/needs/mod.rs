@@ -21,9 +21,9 @@ use std::process::Command;
 use anyhow::{Context, Result, ensure};
 
 use crate::left_out::LeftOut;
-use crate::step::describe;
+use crate::step::{describe, output_of};
 use debian::{Package, Probe};
-use filter::Tests;
+use filter::{Existing, Tests};
 use rights::Right;
 use tools::{Installer, Tools};
 
@@ -34,8 +34,8 @@ pub(crate) enum Scope<'a> {
     All,
     /// The tests that start no cluster of real nodes.
     Quick,
-    /// The tests of one Cargo package.
-    Package(&'a str),
+    /// Tests of one Cargo package, by their full names.
+    Tests { package: &'a str, names: &'a [String] },
 }
 
 /// A need that this machine does not meet.
@@ -46,6 +46,14 @@ pub(crate) struct Unmet {
     pub(crate) tests: Option<String>,
     /// Packages to install. Empty if the need is a right, or if pip or npm failed.
     pub(crate) debian_packages: Vec<String>,
+    affected: Vec<Tests>,
+}
+
+impl Unmet {
+    /// Whether this need keeps a test from running.
+    pub(crate) fn leaves_out(&self, package: &str, test: &str) -> bool {
+        self.affected.iter().any(|tests| tests.package == package && tests.contains(test))
+    }
 }
 
 struct Need<'a> {
@@ -81,12 +89,15 @@ pub(crate) fn install_command(unmet: &[Unmet]) -> Option<String> {
     (!packages.is_empty()).then(|| debian::install_command(packages))
 }
 
+/// Runs `cargo nextest list`, which compiles the tests if necessary. Cargo's messages go to the terminal.
+pub(crate) fn list_tests(mut list: Command) -> Result<Existing> {
+    let json = output_of(list.args(["--message-format", "json"]))?;
+    filter::parse_list(&json).with_context(|| format!("unexpected output of {}", describe(&list)))
+}
+
 /// Fails if the table names a test or a module that does not exist. `list` is `cargo nextest list` for the whole workspace.
-pub(crate) fn check_filters(mut list: Command) -> Result<()> {
-    let line = describe(list.args(["--message-format", "json"]));
-    let output = list.output().with_context(|| format!("cannot start {line}"))?;
-    ensure!(output.status.success(), "{line} failed:\n{}", String::from_utf8_lossy(&output.stderr));
-    let existing = filter::parse_list(&output.stdout).with_context(|| format!("unexpected output of {line}"))?;
+pub(crate) fn check_filters(list: Command) -> Result<()> {
+    let existing = list_tests(list)?;
     let all = table::NEEDS.iter().flat_map(|need| need.tests);
     let stale: BTreeSet<String> = all.flat_map(|tests| tests.stale_names(&existing)).collect();
     ensure!(
@@ -144,11 +155,13 @@ fn supply_all(needs: &[&Need<'_>]) -> Vec<Unmet> {
 
 impl<'a> Need<'a> {
     fn is_in(&self, scope: Scope<'_>) -> bool {
-        let mut packages = self.tests.iter().map(|tests| tests.package);
+        let mut all = self.tests.iter();
         match scope {
             Scope::All => true,
-            Scope::Quick => packages.any(|package| !table::WITH_CLUSTERS.contains(&package)),
-            Scope::Package(wanted) => packages.any(|package| package == wanted),
+            Scope::Quick => all.any(|tests| !table::WITH_CLUSTERS.contains(&tests.package)),
+            Scope::Tests { package, names } => {
+                all.any(|tests| tests.package == package && names.iter().any(|name| tests.contains(name)))
+            }
         }
     }
 
@@ -177,7 +190,7 @@ impl<'a> Need<'a> {
     fn unmet(&self, Lack { cause, remedy, debian_packages }: Lack) -> Unmet {
         let tests = filter::filterset(self.tests);
         let checks = format!("the {} with {}", if tests.is_some() { "tests" } else { "checks" }, self.name);
-        Unmet { left_out: LeftOut { checks, cause, remedy }, tests, debian_packages }
+        Unmet { left_out: LeftOut { checks, cause, remedy }, tests, debian_packages, affected: self.tests.to_vec() }
     }
 }
 
@@ -209,8 +222,11 @@ mod tests {
 
     #[test]
     fn a_scope_has_only_the_needs_of_its_checks() {
-        assert_eq!(names(Scope::Package("flotilla-model")), [""; 0]);
-        assert_eq!(names(Scope::Package("flotilla-tracking")), ["PostgreSQL", "rsyslog"]);
+        let of = |package, test: &str| names(Scope::Tests { package, names: &[test.to_owned()] });
+        assert_eq!(of("flotilla-tracking", "database::any_test"), ["PostgreSQL"]);
+        assert_eq!(of("flotilla-model", "database::any_test"), [""; 0]);
+        assert_eq!(of("flotilla", "console::the_next_test"), ["Chromium"]);
+        assert_eq!(of("flotilla", "console::pages_are_closed_to_strangers_and_to_other_sites"), [""; 0]);
         let (quick, all) = (names(Scope::Quick), names(Scope::All));
         assert!(quick.contains(&"ClamAV"));
         for name in ["Chromium", "network namespaces", "shellcheck", table::PACKAGERS.name] {
@@ -227,6 +243,7 @@ mod tests {
             "the tests with X: absent-a is missing\n    sudo apt-get install --no-install-recommends absent-a"
         );
         assert_eq!(found.tests.as_deref(), Some("(package(=p) & (test(/^m::/)))"));
+        assert!(found.leaves_out("p", "m::a") && !found.leaves_out("p", "n::a") && !found.leaves_out("q", "m::a"));
     }
 
     #[test]

@@ -6,9 +6,8 @@ use std::process::Command;
 
 use super::Lack;
 use super::debian::Probe;
+use crate::left_out::repeat_as_root;
 use crate::step::works;
-
-const AS_ROOT: &str = r#"sudo -E env PATH="$PATH" cargo xtask test"#;
 
 #[derive(Clone, Copy)]
 pub(super) enum Right {
@@ -23,17 +22,20 @@ pub(super) enum Right {
 
 impl Right {
     pub(super) fn check(self) -> Result<(), Lack> {
+        let as_root = repeat_as_root();
         let (is_granted, cause, remedy) = match self {
             Self::Networks => {
-                (can_make_networks(), "only root can create them (a container must be privileged)", AS_ROOT)
+                (can_make_networks(), "only root can create them (a container must be privileged)", as_root.as_str())
             }
-            Self::Mounts => (can_mount(), "this user may not create one (a container must be privileged)", AS_ROOT),
+            Self::Mounts => {
+                (can_mount(), "this user may not create one (a container must be privileged)", as_root.as_str())
+            }
             Self::Fuse => (
                 File::options().read(true).write(true).open("/dev/fuse").is_ok(),
                 "this user cannot open /dev/fuse",
                 "sudo modprobe fuse; sudo chmod 666 /dev/fuse",
             ),
-            Self::Ownership => (is_root(), "only root can change the owner of a file", AS_ROOT),
+            Self::Ownership => (is_root(), "only root can change the owner of a file", as_root.as_str()),
         };
         if is_granted {
             return Ok(());

@@ -67,6 +67,7 @@ impl Tools<'_> {
         fs::create_dir_all(self.folder).with_context(|| format!("cannot create {}", self.folder))?;
         // An interrupted installation must not count as the previous one.
         record("")?;
+        println!("==> installing {}", self.wanted.join(" "));
         for (name, command) in self.steps() {
             run_quietly(&name, command)?;
         }

@@ -35,8 +35,16 @@ pub(super) fn test(record: &mut Record, package: &str, filter: Option<&str>) -> 
     let metadata = cargo(&["metadata", "--no-deps", "--format-version", "1"]).output().context("cannot start cargo")?;
     ensure!(metadata.status.success(), "{}", String::from_utf8_lossy(&metadata.stderr));
     let runner = Runner::new(selection(&serde_json::from_slice(&metadata.stdout)?, package)?)?;
-    let unmet = needs::supply(Scope::Package(package));
+    let mut names = needs::list_tests(runner.command("list"))?.remove(package).unwrap_or_default();
+    ensure!(!names.is_empty(), "the crate '{package}' has no tests");
+    if let Some(filter) = filter {
+        names.retain(|name| name.contains(filter));
+        ensure!(!names.is_empty(), "no test of '{package}' has '{filter}' in its name");
+    }
+    let unmet = needs::supply(Scope::Tests { package, names: &names });
     record.add_unmet(&unmet);
+    let can_run = |name: &String| !unmet.iter().any(|need| need.leaves_out(package, name));
+    ensure!(names.iter().any(can_run), "no test ran: all that match were left out");
     if package == LOAD_HARNESS {
         build_only(&["-p", PROGRAM])?;
     }

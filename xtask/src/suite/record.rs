@@ -60,7 +60,7 @@ impl Record {
         for left_out in &self.left_out {
             println!("- {left_out}");
         }
-        if let Some(command) = &self.install_all {
+        if let Some(command) = self.install_all.as_ref().filter(|_| self.left_out.len() > 1) {
             println!("\nThis command installs all missing packages:\n    {command}");
         }
         result?;
