@@ -27,10 +27,16 @@ pub struct SiteSettings {
     pub max_rate: Option<Size>,
     /// Longest time without progress. Default: 30s.
     pub timeout: Option<TimeSpan>,
-    /// Do not read a sent file back to compare its checksum. For servers that allow no downloads.
+    /// Do not read a sent file back to compare its checksum. For servers that allow no downloads, or hand each file out once.
     pub skip_checksum: bool,
-    /// Write files under their final name. For servers that allow no renaming.
+    /// Write files under their final name. For servers that allow no renaming, or collect every file immediately.
     pub skip_temporary_name: bool,
+    /// With `skip_temporary_name`: read a sent file back to compare its checksum. Not for mailboxes that hand each file out once.
+    pub read_back: bool,
+    /// Do not compare the size of a sent file that is not read back. For servers that report wrong sizes or none.
+    pub skip_size: bool,
+    /// Recognise fetched files by their contents. For servers that report the current time for every file.
+    pub ignore_times: bool,
 }
 
 /// A virus scanner that speaks ICAP or the protocol of clamd.

@@ -90,6 +90,7 @@ const COMMANDS: &[(&str, &str)] = &[
     ("PUT /integrations/{name}", "integration set-directory"),
     ("DELETE /integrations/{name}", "integration remove"),
     ("POST /integrations/{name}/test", "integration test"),
+    ("POST /integrations/{name}/probe", "integration test"),
     ("GET /groups", "group list"),
     ("GET /groups/{name}", "group show"),
     ("PUT /groups/{name}", "group set"),

@@ -5,7 +5,7 @@ use std::str::FromStr;
 
 use anyhow::{Result, bail};
 use clap::{Args, Subcommand, ValueEnum};
-use flotilla_client::api::{IntegrationCheck, IntegrationRequest, IntegrationView, Password};
+use flotilla_client::api::{IntegrationCheck, IntegrationRequest, IntegrationView, Password, SiteHabits, SiteProbe};
 use flotilla_config::{DirectoryKind, DirectorySettings, Mismatch, SignOnSettings};
 
 use super::{call, service, settings};
@@ -45,6 +45,12 @@ pub(crate) enum IntegrationCommand {
         #[command(flatten)]
         connection: ConnectionArguments,
         name: String,
+        /// For a site: send a small file to learn the server's habits, and print the settings that fit. The partner may see and collect it.
+        #[arg(long)]
+        probe: bool,
+        /// The folder at the site for that file. Default: the site's own folder.
+        #[arg(long, requires = "probe")]
+        folder: Option<String>,
     },
     /// Remove an integration. Its people can no longer log in.
     Remove {
@@ -219,7 +225,12 @@ pub(super) async fn run(command: IntegrationCommand, format: Format) -> Result<(
             let name = &arguments.name;
             answer(format, &done, |_| format!("{name} is set; check it with 'flotilla integration test {name}'"))
         }
-        IntegrationCommand::Test { connection, name } => {
+        IntegrationCommand::Test { connection, name, probe: true, folder } => {
+            let probe = SiteProbe { folder: folder.unwrap_or_default() };
+            let found = call(connect(&connection)?.probe_site(&name, &probe).await)?;
+            answer(format, &found, |found| habits(&name, found))
+        }
+        IntegrationCommand::Test { connection, name, .. } => {
             let rows = call(connect(&connection)?.test_integration(&name).await)?;
             answer(format, &rows, |rows| checks(rows))?;
             let failed: Vec<_> = rows.iter().filter(|row| !row.succeeded).collect();
@@ -239,6 +250,14 @@ fn list(rows: &[IntegrationView]) -> String {
         [row.name.clone(), row.kind.clone(), row.urls.join(" "), state]
     };
     table(["integration", "kind", "servers", "state"], rows.iter().map(line))
+}
+
+fn habits(name: &str, found: &SiteHabits) -> String {
+    let advice = match found.settings.join(" ") {
+        settings if settings.is_empty() => "the present settings fit".to_owned(),
+        settings => format!("these settings fit:\n    flotilla integration change {name} {settings}"),
+    };
+    format!("{}\n\n{advice}", found.observations.join("\n"))
 }
 
 fn checks(rows: &[IntegrationCheck]) -> String {

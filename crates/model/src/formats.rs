@@ -11,11 +11,12 @@ use std::fmt;
 
 use crate::account_option::AccountOption;
 use crate::activity::ActivityKind;
-use crate::command::{Command, EventAction, OpenUpload, PutCondition, PutPartnerGroup};
+use crate::command::{ChangeRun, Command, EventAction, OpenUpload, PutCondition, PutPartnerGroup};
 use crate::integration::Integration;
 use crate::member::Member;
 use crate::outcome::Rejection;
 use crate::party::Step;
+use crate::route_run::RunChange;
 use crate::state::{State, parameter_names};
 use crate::upload::LENGTH_UNKNOWN;
 use crate::work::WorkEnd;
@@ -69,6 +70,8 @@ pub enum Feature {
     AccountImports,
     /// Settings of integrations and steps that nodes of the former release cannot read.
     ServiceSettings,
+    /// [`Command::NoteSite`], [`RunChange::Downloading`], and their tables.
+    SiteStates,
 }
 
 /// A feature, the release that brought it, and its name for people.
@@ -92,6 +95,7 @@ const FEATURES: &[(Feature, Release, &str)] = &[
     (Feature::KeysOnly, Release::new(0, 9), "accounts that are limited to keys"),
     (Feature::AccountImports, Release::new(0, 9), "imports that create all accounts or none"),
     (Feature::ServiceSettings, Release::new(0, 9), "further settings of sites, mail servers and steps"),
+    (Feature::SiteStates, Release::new(0, 9), "holding a site back after a rejected login"),
 ];
 
 /// The form of snapshots from each release on.
@@ -104,7 +108,7 @@ const SNAPSHOTS: &[(Release, u32)] = &[
     (Release::new(0, 6), 14),
     (Release::new(0, 7), 15),
     (Release::new(0, 8), 16),
-    (Release::new(0, 9), 17),
+    (Release::new(0, 9), 18),
 ];
 
 impl Release {
@@ -239,6 +243,9 @@ impl Command {
         let replaces = |steps: &[Step]| steps.iter().any(|step| matches!(step, Step::PublishWith { .. }));
         let reads_again = |steps: &[Step]| steps.contains(&Step::ChecksumOfFile);
         match self {
+            Self::NoteSite { .. } | Self::ChangeRun(ChangeRun { change: RunChange::Downloading { .. }, .. }) => {
+                Some(Feature::SiteStates)
+            }
             Self::StageAccounts { .. } | Self::ImportAccounts { .. } => Some(Feature::AccountImports),
             Self::PutAccountWith { options, .. } | Self::PutPartnerGroup(PutPartnerGroup { options, .. })
                 if options.iter().any(|option| option.feature() == Feature::KeysOnly) =>

@@ -148,7 +148,9 @@ impl State {
             feed,
             feed_readers,
             objects,
-            jobs
+            jobs,
+            site_states,
+            downloads
         );
         let passes = self.queue.lines.passes();
         ensure(passes.digest() == passes.recomputed_digest(), || {

@@ -8,7 +8,7 @@
 //! | `command`, `outcome`, `apply` | commands, their answers, and what they do |
 //! | `state`, `table`, `ordered_map`, `shared`, `snapshot`, `formats`, `limits`, `invariants` | the state, its bytes and its rules |
 //! | `member`, `trust`, `acme`, `former_cluster` | members and their certificates |
-//! | `party`, `account_option`, `ssh`, `partner_session`, `integration` | accounts, routes, parameters, and the company's systems |
+//! | `party`, `account_option`, `ssh`, `partner_session`, `integration`, `site_state` | accounts, routes, parameters, and the company's systems |
 //! | `login`, `access`, `request` | logins and requests of administrators |
 //! | `file`, `folder`, `file_tree`, `shared_folder`, `lock`, `temporary_names`, `upload`, `attempt` | the name space |
 //! | `contents`, `recount` | contents and their copies |
@@ -62,6 +62,7 @@ mod route_run;
 mod selector;
 mod shared;
 mod shared_folder;
+mod site_state;
 mod snapshot;
 mod ssh;
 mod state;
@@ -126,6 +127,7 @@ pub use request::RememberedRequest;
 pub use route_run::{FetchedFile, Inputs, RUN_FILES_MAX, RemoteFate, RunChange, RunFailure, StepProgress, WorkFile};
 pub use selector::{Arrival, Selector, TimeWindow, matches_pattern};
 pub use shared_folder::SharedFolder;
+pub use site_state::{SiteFailure, SiteNews, SiteState};
 pub use snapshot::{PlacePayload, SnapshotError};
 pub use ssh::{PartnerFactor, SshAccessChange, SshHostKey, SshHostKeyChange, SshKey};
 pub use state::{State, parameter_names};

@@ -85,6 +85,8 @@ pub enum RunChange {
     Fetched { source: Sha256, name: Sha256, version: Sha256, modified_ms: Option<u64>, file: EncodedCommand },
     /// News of fetched files. Each is named with the contents that it became, so that a newer row stays as it is.
     SeenAtSite { source: Sha256, files: Vec<(Sha256, BlobId)>, fate: RemoteFate },
+    /// A download begins, or has failed. A mailbox hands a file out once, so the next attempt must know which one may be lost.
+    Downloading { path: Option<String> },
 }
 
 /// The state of a fetched file at its site.

@@ -228,6 +228,9 @@ pub struct State {
     pub(crate) recounts: Table<u64, Recount>,
     /// Other work that later commands finish.
     pub(crate) jobs: Table<u64, Job>,
+    pub site_states: Table<AccountName, crate::SiteState>,
+    /// The path at its site of the file that a `fetch` step is reading.
+    pub downloads: Table<EventId, String>,
     /// Counted during a command, empty between two.
     pub(crate) tally: Vec<(LaneId, LaneTotals)>,
     // Derived: rebuilt from the tables, never persisted, not in the digest (but for the lanes' turns in the queue).
@@ -372,6 +375,8 @@ impl State {
             self.objects.digest(),
             self.blobs.held.digest(),
             self.jobs.digest(),
+            self.site_states.digest(),
+            self.downloads.digest(),
         ];
         for table in newer.into_iter().filter(|digest| *digest != 0) {
             hasher.write_u64(table);

@@ -1,13 +1,12 @@
 //! Staging, committing, and finding out what happened.
 
-use futures::TryStreamExt;
-use ring::digest::{Context, SHA256};
-
+use crate::comparison::Proof;
 use crate::error::{CommitError, Result, SiteError};
 use crate::flow::{contents, reporting, signalling};
-use crate::names::{check_path, temporary};
+use crate::names::{check_path, split, temporary};
 use crate::protocol::{FileTree, SiteLink, WriteMode};
 use crate::s3::MultipartUpload;
+use crate::session::{Sight, make_folders};
 use crate::{Session, Source};
 
 /// A file that is to appear on a site.
@@ -26,37 +25,47 @@ pub struct Delivery {
 pub struct Staged {
     delivery: Delivery,
     upload: Option<MultipartUpload>,
+    /// How the temporary file was compared.
+    proof: Proof,
 }
 
 /// The outcome of a commit whose answer was lost.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Finding {
     Delivered,
-    /// The temporary file is still there.
+    /// The temporary file is still there, or only another commit can show that it is not. Continue with [`Session::stage_again`].
     NotDelivered,
     /// The partner may have taken the file away.
     Unknown,
 }
 
 impl Session {
-    /// Does all that the partner cannot see, resuming an earlier try where possible.
+    /// Does all that the partner cannot see, resuming an earlier try where possible. After `Vanished` the outcome is unknown.
     pub async fn stage(&self, delivery: &Delivery, source: &dyn Source) -> Result<Staged> {
         check_path(&delivery.path)?;
         self.check_free(delivery).await?;
         source.advanced();
-        let upload = match self.link().await? {
-            SiteLink::Bucket(bucket) => bucket.stage(delivery, source).await?,
+        let mut staged = Staged { delivery: delivery.clone(), upload: None, proof: Proof::Nothing };
+        match self.link().await? {
+            SiteLink::Bucket(bucket) => staged.upload = bucket.stage(delivery, source).await?,
             SiteLink::Tree(tree) => {
-                for (end, _) in delivery.path.match_indices('/') {
-                    tree.make_folder(&delivery.path[..end]).await?;
-                }
+                make_folders(&*tree, &delivery.path).await?;
                 if !self.site.config.settings.skip_temporary_name {
-                    self.write_temporary(&*tree, delivery, source).await?;
+                    staged.proof = self.write_temporary(&*tree, delivery, source).await?;
                 }
-                None
             }
-        };
-        Ok(Staged { delivery: delivery.clone(), upload })
+        }
+        Ok(staged)
+    }
+
+    /// Prepares another commit while the first is in doubt. The temporary file is never written again: the first renaming may still end.
+    pub async fn stage_again(&self, delivery: &Delivery, source: &dyn Source) -> Result<Staged> {
+        let settings = &self.site.config.settings;
+        if settings.skip_temporary_name || matches!(self.link().await?, SiteLink::Bucket(_)) {
+            return self.stage(delivery, source).await;
+        }
+        let proof = if settings.skip_checksum { Proof::Name } else { Proof::Checksum };
+        Ok(Staged { delivery: delivery.clone(), upload: None, proof })
     }
 
     /// Makes the file visible, and returns how it was verified.
@@ -64,24 +73,23 @@ impl Session {
         let (delivery, settings) = (&staged.delivery, &self.site.config.settings);
         // Some servers replace a file although the request forbids it.
         self.check_free(delivery).await.map_err(CommitError::NotDone)?;
-        let verified = if settings.skip_checksum { "size compared" } else { "size and SHA-256 compared" };
-        match self.link().await.map_err(CommitError::NotDone)? {
+        let link = self.link().await.map_err(CommitError::NotDone)?;
+        match &link {
             SiteLink::Bucket(bucket) => bucket.commit(delivery, staged.upload, source).await.map_err(of_atomic_act)?,
             SiteLink::Tree(tree) if settings.skip_temporary_name => {
                 let mode = if delivery.replaces { WriteMode::Replace } else { WriteMode::Create };
-                self.write(&*tree, &delivery.path, mode, delivery, source).await.map_err(of_visible_write)?;
+                self.write(&**tree, &delivery.path, mode, delivery, source).await.map_err(of_visible_write)?;
             }
             SiteLink::Tree(tree) => {
-                let renamed = tree.rename(&temporary(delivery), &delivery.path, delivery.replaces).await;
-                let advice = "if the site allows no renaming, set `skip_temporary_name`";
-                renamed.map_err(|error| of_atomic_act(error.advising(advice)))?;
-                return Ok(verified.into());
+                self.rename(&**tree, delivery).await?;
+                return Ok(staged.proof.in_words().into());
             }
         }
-        match self.verify(&delivery.path, delivery, Some(source)).await {
-            Ok(()) => Ok(verified.into()),
-            Err(error @ SiteError::Damaged(_)) => Err(CommitError::Unknown(error)),
+        match self.compare(&delivery.path, delivery, self.reads_final_name(&link), Some(source)).await {
+            Ok(proof) => Ok(proof.in_words().into()),
+            Err(error @ (SiteError::Damaged(_) | SiteError::WrongSize { .. })) => Err(CommitError::Unknown(error)),
             // The partner may collect a visible file immediately.
+            Err(SiteError::Missing(_)) => Ok("confirmed by the server, but no longer there to be compared".into()),
             Err(error) => Ok(format!("confirmed by the server, but not compared: {error}")),
         }
     }
@@ -89,56 +97,115 @@ impl Session {
     /// Finds the outcome after a crash or a lost answer between a successful `stage` and the end of `commit`.
     pub async fn find_out(&self, delivery: &Delivery) -> Result<Finding> {
         check_path(&delivery.path)?;
-        let settings = &self.site.config.settings;
-        let mut is_staged = false;
-        let may_be_ours = match self.link().await? {
-            SiteLink::Bucket(bucket) => bucket.holds(delivery).await?,
-            // The size alone cannot tell a file from the one that it was to replace.
-            SiteLink::Tree(_) if settings.skip_temporary_name => !(delivery.replaces && settings.skip_checksum),
-            SiteLink::Tree(_) => {
-                is_staged = self.stat(&temporary(delivery)).await?.is_some();
-                !(is_staged && delivery.replaces)
+        let link = self.link().await?;
+        let reads = self.reads_final_name(&link);
+        let proof = async || match self.compare(&delivery.path, delivery, reads, None).await {
+            Err(error) if error.is_mismatch() || matches!(error, SiteError::Missing(_) | SiteError::Refused(_)) => {
+                Ok(Proof::Nothing)
+            }
+            compared => compared,
+        };
+        let is_delivered = match &link {
+            SiteLink::Bucket(bucket) => bucket.holds(delivery).await? && proof().await? != Proof::Nothing,
+            // The size alone cannot tell a file from the one that it was to replace, nor a name from a part of the file.
+            SiteLink::Tree(_) if self.site.config.settings.skip_temporary_name => match proof().await? {
+                Proof::Checksum => true,
+                Proof::Size => !delivery.replaces,
+                Proof::Name | Proof::Nothing => false,
+            },
+            SiteLink::Tree(tree) => {
+                let path = temporary(delivery, tree.temporary_suffix());
+                match self.look(&path).await? {
+                    Sight::Absent => proof().await? != Proof::Nothing,
+                    Sight::File(_) if !delivery.replaces && proof().await? != Proof::Nothing => {
+                        // Both names stay if a server that renames by link and unlink stopped halfway.
+                        matches!(self.look(&path).await?, Sight::Absent)
+                    }
+                    Sight::File(_) | Sight::Hidden => return Ok(Finding::NotDelivered),
+                }
             }
         };
-        let is_there = may_be_ours && passes(self.verify(&delivery.path, delivery, None).await)?;
-        Ok(match (is_staged, is_there) {
-            (false, true) => Finding::Delivered,
-            (true, false) => Finding::NotDelivered,
-            // Both names exist if a server that renames by link and unlink stopped halfway.
-            _ => Finding::Unknown,
-        })
+        Ok(if is_delivered { Finding::Delivered } else { Finding::Unknown })
     }
 
+    /// A mailbox hands each file out once, so a file that the partner can see is read only where that is known to be harmless.
+    fn reads_final_name(&self, link: &SiteLink) -> bool {
+        let settings = &self.site.config.settings;
+        let is_harmless = matches!(link, SiteLink::Bucket(_)) || !settings.skip_temporary_name || settings.read_back;
+        is_harmless && !settings.skip_checksum
+    }
+
+    /// Where the server does not tell, the request that creates the name guards it.
     async fn check_free(&self, delivery: &Delivery) -> Result<()> {
-        if !delivery.replaces && self.stat(&delivery.path).await?.is_some() {
+        if !delivery.replaces && matches!(self.look(&delivery.path).await?, Sight::File(_)) {
             return Err(SiteError::Exists(delivery.path.clone()));
         }
         Ok(())
     }
 
-    async fn write_temporary(&self, tree: &dyn FileTree, delivery: &Delivery, source: &dyn Source) -> Result<()> {
-        let path = temporary(delivery);
+    pub(crate) async fn rename(&self, tree: &dyn FileTree, delivery: &Delivery) -> Result<(), CommitError> {
+        let path = temporary(delivery, tree.temporary_suffix());
+        let Err(error) = tree.rename(&path, &delivery.path, delivery.replaces).await else { return Ok(()) };
+        let error = match of_atomic_act(error.advising("if the site allows no renaming, set `skip_temporary_name`")) {
+            CommitError::NotDone(error) => error,
+            unknown @ CommitError::Unknown(_) => return Err(unknown),
+        };
+        // A general failure is also the answer for a file that the partner has taken.
+        Err(match self.look(&path).await {
+            Ok(Sight::File(_)) => CommitError::NotDone(error),
+            Ok(Sight::Absent) => CommitError::Unknown(SiteError::Missing(path)),
+            _ if error.is_retryable() => CommitError::Unknown(error),
+            _ => CommitError::NotDone(error),
+        })
+    }
+
+    async fn write_temporary(&self, tree: &dyn FileTree, delivery: &Delivery, source: &dyn Source) -> Result<Proof> {
+        let path = temporary(delivery, tree.temporary_suffix());
         // Only the checksum can show that an earlier try left the right bytes.
         if !self.site.config.settings.skip_checksum
-            && let Some(left) = self.stat(&path).await?
+            && let Sight::File(left) = self.look(&path).await?
         {
             if left.length < delivery.length && tree.can_resume() {
                 match self.write(tree, &path, WriteMode::ResumeAt(left.length), delivery, source).await {
                     // Some servers cannot append; the comparison then fails.
-                    Err(SiteError::Refused(_) | SiteError::Failed(_) | SiteError::Missing(_)) => {}
+                    Err(SiteError::Refused(_) | SiteError::Failed(_) | SiteError::NotOpened(_)) => {}
+                    Err(SiteError::NotClosed(_)) => {}
                     result => result?,
                 }
             }
-            if passes(self.verify(&path, delivery, Some(source)).await)? {
-                return Ok(());
+            match self.compare_temporary(&path, delivery, source).await {
+                // Where deleting is forbidden, the upload replaces the file.
+                Err(error) if error.is_mismatch() => drop(self.remove(&path).await),
+                compared => return compared,
             }
-            self.remove(&path).await?;
         }
-        self.write(tree, &path, WriteMode::Replace, delivery, source).await?;
-        self.verify(&path, delivery, Some(source)).await
+        let advice = "if the site refuses the temporary name, set `skip_temporary_name`";
+        // A comparison may have restored the connection.
+        let SiteLink::Tree(tree) = self.link().await? else { return Err(SiteError::Missing(path)) };
+        match self.write(&*tree, &path, WriteMode::Replace, delivery, source).await {
+            Ok(()) | Err(SiteError::NotClosed(_)) => self.compare_temporary(&path, delivery, source).await,
+            Err(error) => Err(error.advising(advice)),
+        }
     }
 
-    async fn write(
+    async fn compare_temporary(&self, path: &str, delivery: &Delivery, source: &dyn Source) -> Result<Proof> {
+        let reads = !self.site.config.settings.skip_checksum;
+        let compared = self.compare(path, delivery, reads, Some(source)).await;
+        let is_gone = match &compared {
+            Err(SiteError::Missing(_)) => true,
+            Err(error) if error.concerns_site() => false,
+            // Reading may have used the file up.
+            _ if reads => match self.look(path).await? {
+                Sight::Absent => true,
+                Sight::Hidden => matches!(compared, Err(SiteError::Failed(_) | SiteError::NotOpened(_))),
+                Sight::File(_) => false,
+            },
+            _ => false,
+        };
+        if is_gone { Err(SiteError::Vanished(path.into())) } else { compared }
+    }
+
+    pub(crate) async fn write(
         &self,
         tree: &dyn FileTree,
         path: &str,
@@ -148,35 +215,14 @@ impl Session {
     ) -> Result<()> {
         let offset = if let WriteMode::ResumeAt(offset) = mode { offset } else { 0 };
         let (pieces, signal) = signalling(self.site.pacer.pace(contents(source, delivery, offset).await?));
-        reporting(source, &signal, tree.write(path, mode, delivery.length, pieces)).await
-    }
-
-    async fn verify(&self, path: &str, delivery: &Delivery, source: Option<&dyn Source>) -> Result<()> {
-        let file = self.stat(path).await?.ok_or_else(|| SiteError::Missing(path.into()))?;
-        if file.length != delivery.length {
-            return Err(SiteError::Damaged(path.into()));
+        match reporting(source, &signal, tree.write(path, mode, delivery.length, pieces)).await {
+            Err(SiteError::Missing(_)) if mode == WriteMode::ResumeAt(offset) => Err(SiteError::Vanished(path.into())),
+            Err(SiteError::Missing(_)) if path.contains('/') => Err(SiteError::Invalid(format!(
+                "the folder {:?} does not exist on the site, and cannot be created",
+                split(path).0
+            ))),
+            written => written,
         }
-        if self.site.config.settings.skip_checksum {
-            return Ok(());
-        }
-        let advice = "if the site allows no downloads, set `skip_checksum`";
-        let mut pieces = self.pieces(&file, 0..file.length).map_err(|error| error.advising(advice));
-        let mut hash = Context::new(&SHA256);
-        while let Some(piece) = pieces.try_next().await? {
-            hash.update(&piece);
-            if let Some(source) = source {
-                source.advanced();
-            }
-        }
-        if hash.finish().as_ref() == delivery.sha256 { Ok(()) } else { Err(SiteError::Damaged(path.into())) }
-    }
-}
-
-/// Separates the verdict of a comparison from a failure to compare.
-fn passes(comparison: Result<()>) -> Result<bool> {
-    match comparison {
-        Err(SiteError::Damaged(_) | SiteError::Missing(_) | SiteError::Changed(_)) => Ok(false),
-        other => other.map(|()| true),
     }
 }
 
@@ -190,9 +236,13 @@ fn of_atomic_act(error: SiteError) -> CommitError {
 
 fn of_visible_write(error: SiteError) -> CommitError {
     match error {
-        SiteError::Refused(_) | SiteError::Missing(_) | SiteError::Exists(_) | SiteError::Unreachable(_) => {
-            CommitError::NotDone(error)
-        }
+        SiteError::Invalid(_)
+        | SiteError::LoginRejected(_)
+        | SiteError::Refused(_)
+        | SiteError::NotOpened(_)
+        | SiteError::Missing(_)
+        | SiteError::Exists(_)
+        | SiteError::Unreachable(_) => CommitError::NotDone(error),
         _ => CommitError::Unknown(error),
     }
 }

@@ -1,4 +1,4 @@
-//! Reading that resumes and notices changes.
+//! Reading a range of a file whose size is certain, such as an object that Flotilla has stored. It resumes and notices changes.
 
 use std::io;
 use std::ops::Range;
@@ -20,6 +20,35 @@ const RETRIES_MAX: u32 = 3;
 const RECOVERY_BYTES: u64 = 1024 * 1024;
 const RETRY_PAUSE: Duration = Duration::from_millis(250);
 
+/// Counts the failures of one download.
+pub(crate) struct Retries {
+    failures: u32,
+    failed_at: u64,
+}
+
+impl Retries {
+    pub(crate) fn at(offset: u64) -> Self {
+        Self { failures: 0, failed_at: offset }
+    }
+
+    /// Returns the error unless another try is due.
+    pub(crate) async fn pause_or_give_up(&mut self, error: SiteError, offset: u64) -> Result<()> {
+        if offset - self.failed_at >= RECOVERY_BYTES {
+            self.failures = 0;
+        }
+        let may_pass = matches!(
+            error,
+            SiteError::Interrupted(_) | SiteError::Unreachable(_) | SiteError::Failed(_) | SiteError::NotOpened(_)
+        );
+        if !may_pass || self.failures == RETRIES_MAX {
+            return Err(error);
+        }
+        tokio::time::sleep(RETRY_PAUSE * self.failures.pow(2)).await;
+        (self.failures, self.failed_at) = (self.failures + 1, offset);
+        Ok(())
+    }
+}
+
 impl Session {
     /// Reads a range, resuming after lost connections. Each error wraps a [`SiteError`].
     ///
@@ -28,16 +57,15 @@ impl Session {
         self.pieces(file, range).map_err(io::Error::other).boxed()
     }
 
-    pub(crate) fn pieces(&self, file: &RemoteFile, range: Range<u64>) -> Pieces {
+    fn pieces(&self, file: &RemoteFile, range: Range<u64>) -> Pieces {
         let reader = ResumingReader {
             session: self.clone(),
             file: file.clone(),
-            failed_at: range.start,
+            retries: Retries::at(range.start),
             left: range,
             pieces: None,
             checksum: None,
             last: Bytes::new(),
-            failures: 0,
         };
         let pieces = stream::try_unfold(Some(reader), |reader| async {
             let Some(mut reader) = reader else { return Ok(None) };
@@ -57,27 +85,16 @@ struct ResumingReader {
     checksum: Option<([u8; 32], Context)>,
     /// The last piece, while the final checks run.
     last: Bytes,
-    failures: u32,
-    failed_at: u64,
+    retries: Retries,
 }
 
 impl ResumingReader {
     async fn next(&mut self) -> Result<Bytes> {
         loop {
-            let error = match self.advance().await {
-                Err(error @ (SiteError::Interrupted(_) | SiteError::Unreachable(_) | SiteError::Failed(_))) => error,
-                result => return result,
-            };
-            if self.left.start - self.failed_at >= RECOVERY_BYTES {
-                self.failures = 0;
+            match self.advance().await {
+                Err(error) => self.retries.pause_or_give_up(error, self.left.start).await?,
+                piece => return piece,
             }
-            if self.failures == RETRIES_MAX {
-                return Err(error);
-            }
-            self.pieces = None;
-            tokio::time::sleep(RETRY_PAUSE * self.failures.pow(2)).await;
-            self.failures += 1;
-            self.failed_at = self.left.start;
         }
     }
 

@@ -17,6 +17,12 @@ pub enum SiteError {
     /// The site reported a failure that may pass, such as a full disk.
     #[error("{0}")]
     Failed(String),
+    /// The same when a file was to be opened, so nothing was written.
+    #[error("{0}")]
+    NotOpened(String),
+    /// All bytes of a file were written, but its closing has no answer.
+    #[error("the site did not confirm the end of the file: {0}")]
+    NotClosed(String),
     /// The site or the proxy rejected the credentials. Repeating them may lock the account.
     #[error("{0}")]
     LoginRejected(String),
@@ -31,6 +37,16 @@ pub enum SiteError {
     Changed(String),
     #[error("{0:?} on the site does not have the expected size or checksum")]
     Damaged(String),
+    #[error(
+        "the site reports {reported} bytes for {path:?}, but {sent} were sent; if it reports wrong sizes, set `skip_size`"
+    )]
+    WrongSize { path: String, reported: u64, sent: u64 },
+    /// A complete temporary file is gone, so the partner may have it.
+    #[error(
+        "the temporary file {0:?} disappeared after it was written, so the partner may have taken it: ask them. \
+         If the site collects every file, set `skip_temporary_name`; if it hands each file out once, set `skip_checksum`"
+    )]
+    Vanished(String),
     #[error("cannot read the file to send: {0}")]
     Source(String),
 }
@@ -40,8 +56,23 @@ impl SiteError {
     pub fn is_retryable(&self) -> bool {
         !matches!(
             self,
-            Self::Invalid(_) | Self::LoginRejected(_) | Self::Refused(_) | Self::Missing(_) | Self::Exists(_)
+            Self::Invalid(_)
+                | Self::LoginRejected(_)
+                | Self::Refused(_)
+                | Self::Missing(_)
+                | Self::Exists(_)
+                | Self::Vanished(_)
         )
+    }
+
+    /// Tells whether other files and folders would fail in the same way.
+    pub fn concerns_site(&self) -> bool {
+        matches!(self, Self::Unreachable(_) | Self::LoginRejected(_))
+    }
+
+    /// Tells whether a comparison has found another file than the expected one.
+    pub(crate) fn is_mismatch(&self) -> bool {
+        matches!(self, Self::Damaged(_) | Self::WrongSize { .. } | Self::Changed(_))
     }
 
     /// Keeps a failure in the middle of a file from being taken for a refusal that wrote nothing.
@@ -51,7 +82,11 @@ impl SiteError {
 
     /// Adds advice to a refusal.
     pub(crate) fn advising(self, advice: &str) -> Self {
-        if let Self::Refused(why) = self { Self::Refused(format!("{why}; {advice}")) } else { self }
+        match self {
+            Self::Refused(why) => Self::Refused(format!("{why}; {advice}")),
+            Self::NotOpened(why) => Self::NotOpened(format!("{why}; {advice}")),
+            other => other,
+        }
     }
 
     pub(crate) fn malformed(protocol: &str) -> Self {

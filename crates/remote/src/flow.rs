@@ -78,6 +78,21 @@ pub(crate) async fn within<T>(limit: Duration, work: impl Future<Output = T>) ->
     })
 }
 
+/// Makes a stream fail if it ends before so many bytes.
+pub(crate) fn at_least(pieces: Pieces, bytes: u64) -> Pieces {
+    stream::try_unfold((pieces, bytes), |(mut pieces, missing)| async move {
+        match pieces.try_next().await? {
+            Some(piece) => {
+                let missing = missing.saturating_sub(piece.len() as u64);
+                Ok(Some((piece, (pieces, missing))))
+            }
+            None if missing > 0 => Err(SiteError::Interrupted("the connection ended before the file".into())),
+            None => Ok(None),
+        }
+    })
+    .boxed()
+}
+
 /// Makes a stream signal each piece that is taken from it.
 pub(crate) fn signalling(pieces: Pieces) -> (Pieces, Arc<Notify>) {
     let signal = Arc::new(Notify::new());

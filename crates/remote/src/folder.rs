@@ -1,12 +1,14 @@
 //! Folders on the node. Each name below the root is opened relative to its parent, and symbolic links are never followed.
 
+use std::ffi::OsString;
 use std::fs::File;
 use std::io::{self, ErrorKind};
 use std::ops::Range;
 use std::os::fd::OwnedFd;
+use std::os::unix::ffi::OsStringExt;
 use std::os::unix::fs::FileExt;
-use std::path::Path;
-use std::sync::Arc;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -18,7 +20,7 @@ use rustix::io::Errno;
 use crate::RemoteFile;
 use crate::error::{Result, SiteError};
 use crate::flow::{PIECE_BYTES_MAX, Pieces, within};
-use crate::names::split;
+use crate::names::{from_bytes, split, to_bytes};
 use crate::protocol::{FileTree, FolderEntries, Incoming, SiteProtocol, WriteMode, check_count};
 use crate::site::SiteContext;
 
@@ -49,12 +51,12 @@ impl NodeFolder {
     async fn at<T: Send + 'static>(
         &self,
         path: &str,
-        work: impl FnOnce(&OwnedFd, &str) -> io::Result<T> + Send + 'static,
+        work: impl FnOnce(&OwnedFd, &Path) -> io::Result<T> + Send + 'static,
     ) -> Result<T> {
         let (base, owned) = (self.base.clone(), path.to_owned());
         blocking(self.timeout, path, move || {
             let (folder, name) = split(&owned);
-            work(&descend(&base, Path::new(folder))?, name)
+            work(&descend(&base, &on_disk(folder))?, &on_disk(name))
         })
         .await
     }
@@ -81,6 +83,10 @@ impl NodeFolder {
         }
         self.at(path, move |parent, _| file.sync_all().and_then(|()| Ok(fs::fsync(parent)?))).await
     }
+}
+
+fn on_disk(path: &str) -> PathBuf {
+    OsString::from_vec(to_bytes(path)).into()
 }
 
 fn descend(start: &OwnedFd, path: &Path) -> io::Result<OwnedFd> {
@@ -126,26 +132,37 @@ fn describe(path: &str, stat: &Stat) -> Option<RemoteFile> {
 impl SiteProtocol for NodeFolder {
     async fn probe(&self) -> Result<String> {
         let may_write =
-            |base: &OwnedFd, _: &str| Ok(fs::accessat(base, ".", fs::Access::WRITE_OK, AtFlags::empty()).is_ok());
+            |base: &OwnedFd, _: &Path| Ok(fs::accessat(base, ".", fs::Access::WRITE_OK, AtFlags::empty()).is_ok());
         let rights = if self.at("", may_write).await? { "read and write" } else { "only read" };
         Ok(format!("the folder exists, and the node may {rights} it"))
     }
 
     async fn entries(&self, folder: &str) -> Result<FolderEntries> {
         self.at(folder, |parent, name| {
-            let folder = descend(parent, Path::new(name))?;
+            let folder = descend(parent, name)?;
             let mut entries = FolderEntries::default();
             for (count, entry) in Dir::read_from(&folder)?.enumerate() {
                 if let Err(error) = check_count(count) {
                     return Ok(Err(error));
                 }
                 let entry = entry?;
-                let Ok(name) = entry.file_name().to_str() else { continue };
-                match fs::statat(&folder, name, AtFlags::SYMLINK_NOFOLLOW) {
-                    Err(Errno::NOENT) => {}
-                    Ok(stat) if FileType::from_raw_mode(stat.st_mode).is_dir() => entries.folders.push(name.into()),
-                    stat => entries.files.extend(describe(name, &stat?)),
-                }
+                let name = from_bytes(entry.file_name().to_bytes());
+                let why = match fs::statat(&folder, entry.file_name(), AtFlags::SYMLINK_NOFOLLOW) {
+                    Err(Errno::NOENT) => continue,
+                    Err(error) => format!("the node cannot examine it: {error}"),
+                    Ok(stat) if FileType::from_raw_mode(stat.st_mode).is_dir() => {
+                        entries.folders.push(name);
+                        continue;
+                    }
+                    Ok(stat) => match describe(&name, &stat) {
+                        Some(file) => {
+                            entries.files.push(file);
+                            continue;
+                        }
+                        None => "it is a link or another special file, which a node does not follow".to_owned(),
+                    },
+                };
+                entries.unusable.push((name, false, why));
             }
             Ok(Ok(entries))
         })
@@ -158,20 +175,32 @@ impl SiteProtocol for NodeFolder {
     }
 
     async fn open(&self, file: &RemoteFile, range: Range<u64>) -> Result<Incoming> {
-        let (limit, end) = (self.timeout, range.end);
+        let (limit, end, last_version) = (self.timeout, range.end, Arc::new(OnceLock::new()));
         let start = (self.open_file(&file.path, OFlags::RDONLY).await?, file.path.clone(), range.start);
-        let pieces = stream::try_unfold(start, move |(file, path, offset)| async move {
-            let reader = file.clone();
-            let piece = blocking(limit, &path, move || {
+        let noted = Arc::clone(&last_version);
+        let pieces = stream::try_unfold(start, move |(file, path, offset)| {
+            let (reader, noted) = (file.clone(), noted.clone());
+            let read = move || {
                 let mut buffer = vec![0; (end - offset).min(PIECE_BYTES_MAX) as usize];
                 let count = reader.read_at(&mut buffer, offset)?;
+                if count == 0
+                    && let Some(now) = describe("", &fs::fstat(&*reader)?)
+                {
+                    noted.get_or_init(|| now.version);
+                }
                 Ok(Bytes::from(buffer).slice(..count))
-            })
-            .await?;
-            let next = offset + piece.len() as u64;
-            Ok((next > offset).then_some((piece, (file, path, next))))
+            };
+            async move {
+                let piece = blocking(limit, &path, read).await?;
+                let next = offset + piece.len() as u64;
+                Ok((next > offset).then_some((piece, (file, path, next))))
+            }
         });
-        Ok(Incoming { pieces: pieces.boxed(), sha256: None })
+        Ok(Incoming { pieces: pieces.boxed(), sha256: None, last_version })
+    }
+
+    async fn open_to_end(&self, file: &RemoteFile, offset: u64) -> Result<Incoming> {
+        self.open(file, offset..u64::MAX).await
     }
 
     async fn remove(&self, path: &str) -> Result<()> {
@@ -201,12 +230,13 @@ impl FileTree for NodeFolder {
     }
 
     async fn rename(&self, from: &str, to: &str, replaces: bool) -> Result<()> {
-        let from = split(from).1.to_owned();
+        let (base, folder, from) = (self.base.clone(), on_disk(split(from).0), on_disk(split(from).1));
         self.at(to, move |parent, to| {
             let flags = if replaces { RenameFlags::empty() } else { RenameFlags::NOREPLACE };
-            match fs::renameat_with(parent, &from, parent, to, flags) {
+            let folder = descend(&base, &folder)?;
+            match fs::renameat_with(&folder, &from, parent, to, flags) {
                 // NFS has no flags for renaming; the caller has just seen that the name is free.
-                Err(Errno::INVAL | Errno::NOSYS) => fs::renameat(parent, &from, parent, to)?,
+                Err(Errno::INVAL | Errno::NOSYS) => fs::renameat(&folder, &from, parent, to)?,
                 renamed => renamed?,
             }
             // The file is visible now, so a failure must not look like a refusal.

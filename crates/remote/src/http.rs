@@ -87,7 +87,7 @@ impl Http {
             let skipped = surplus.min(chunk.len() as u64);
             Ok(Some((chunk.slice(skipped as usize..), (response, surplus - skipped))))
         });
-        Ok(Incoming { pieces: pieces.boxed(), sha256 })
+        Ok(Incoming::new(pieces.boxed(), sha256))
     }
 }
 
@@ -154,6 +154,10 @@ pub(crate) fn with_range(request: RequestBuilder, file: &RemoteFile, range: &Ran
     } else {
         request.header("range", format!("bytes={}-{}", range.start, range.end - 1))
     }
+}
+
+pub(crate) fn from_offset(request: RequestBuilder, offset: u64) -> RequestBuilder {
+    if offset == 0 { request } else { request.header("range", format!("bytes={offset}-")) }
 }
 
 pub(crate) fn encode(text: &str) -> String {

@@ -7,9 +7,13 @@
 //! |---|---|
 //! | `site` | a site, its slots and its connection test |
 //! | `address` | URLs and settings, checked without I/O |
-//! | `session` | listing, examining and removing files |
-//! | `download` | reading that resumes and notices changes |
+//! | `session` | examining, moving and removing files |
+//! | `listing` | listings, and what they leave out |
+//! | `download` | reading a range of a file whose size is certain |
+//! | `whole_file` | reading a file to its end |
 //! | `delivery` | staging, committing, and finding out what happened |
+//! | `comparison` | comparing a sent file with its original |
+//! | `habits` | learning a server's habits with a probe file |
 //! | `flow` | the rate limit, progress, and the bytes of a source |
 //! | `names` | acceptable paths and temporary names |
 //! | `error` | failures, and which are worth another try |
@@ -23,12 +27,15 @@
 //! | `pinning` | certificates accepted by fingerprint |
 
 mod address;
+mod comparison;
 mod delivery;
 mod download;
 mod error;
 mod flow;
 mod folder;
+mod habits;
 mod http;
+mod listing;
 mod names;
 mod pinning;
 mod protocol;
@@ -37,12 +44,16 @@ mod session;
 mod sftp;
 mod site;
 mod webdav;
+mod whole_file;
 mod xml;
 
 pub use address::check_site;
 pub use delivery::{Delivery, Finding, Staged};
 pub use error::{CommitError, SiteError};
 pub use flow::{Chunks, Source};
+pub use habits::Habits;
+pub use listing::{LeftOut, Listing, Presence};
+pub use names::readable;
 pub use session::{RemoteFile, Session};
 pub use sftp::fuzzing;
-pub use site::{Site, SiteConfig};
+pub use site::{Site, SiteConfig, Slot};

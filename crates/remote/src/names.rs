@@ -7,7 +7,10 @@ use crate::error::{Result, SiteError};
 
 pub(crate) const PATH_BYTES_MAX: usize = 1024;
 const TEMPORARY_PREFIX: &str = ".flotilla-";
-const TEMPORARY_SUFFIX: &str = ".part";
+/// Nextcloud and ownCloud forbid the first, so WebDAV uses the second.
+pub(crate) const TEMPORARY_SUFFIXES: [&str; 2] = [".part", ".tmp"];
+/// In a name that is not UTF-8, a byte above 127 is kept as the character with this offset, in the last plane for private use.
+const BYTE_OFFSET: u32 = 0x10_fe00;
 
 /// Tells whether a name stays inside its folder on every kind of server.
 pub(crate) fn is_plain(name: &str) -> bool {
@@ -42,10 +45,42 @@ pub(crate) fn tag(delivery: &Delivery) -> String {
 }
 
 /// Returns a path beside the final one. The final name is no part of it, so a partner's patterns do not match.
-pub(crate) fn temporary(delivery: &Delivery) -> String {
-    join(split(&delivery.path).0, &format!("{TEMPORARY_PREFIX}{}{TEMPORARY_SUFFIX}", tag(delivery)))
+pub(crate) fn temporary(delivery: &Delivery, suffix: &str) -> String {
+    join(split(&delivery.path).0, &format!("{TEMPORARY_PREFIX}{}{suffix}", tag(delivery)))
 }
 
 pub(crate) fn is_temporary(name: &str) -> bool {
-    name.starts_with(TEMPORARY_PREFIX) && name.ends_with(TEMPORARY_SUFFIX)
+    name.starts_with(TEMPORARY_PREFIX) && TEMPORARY_SUFFIXES.iter().any(|suffix| name.ends_with(suffix))
+}
+
+/// Returns a name as text from which [`to_bytes`] gets the same bytes back.
+pub(crate) fn from_bytes(name: &[u8]) -> String {
+    let character = |byte: &u8| match byte.is_ascii() {
+        true => char::from(*byte),
+        false => char::from_u32(BYTE_OFFSET + u32::from(*byte)).unwrap_or(char::REPLACEMENT_CHARACTER),
+    };
+    match str::from_utf8(name) {
+        Ok(text) if !text.contains(|character| kept_byte(character).is_some()) => text.to_owned(),
+        _ => name.iter().map(character).collect(),
+    }
+}
+
+fn kept_byte(character: char) -> Option<u8> {
+    u8::try_from(u32::from(character).checked_sub(BYTE_OFFSET)?).ok().filter(|byte| !byte.is_ascii())
+}
+
+pub(crate) fn to_bytes(path: &str) -> Vec<u8> {
+    let mut bytes = Vec::with_capacity(path.len());
+    for character in path.chars() {
+        match kept_byte(character) {
+            Some(byte) => bytes.push(byte),
+            None => bytes.extend_from_slice(character.encode_utf8(&mut [0; 4]).as_bytes()),
+        }
+    }
+    bytes
+}
+
+/// Returns a path of a listing for people and for the file space. Names that are not UTF-8 are read as Latin-1.
+pub fn readable(path: &str) -> String {
+    path.chars().map(|character| kept_byte(character).map_or(character, char::from)).collect()
 }

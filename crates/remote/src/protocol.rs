@@ -1,13 +1,14 @@
 //! The operations that each kind of site provides. Callers have checked the paths; implementations apply the timeout.
 
 use std::ops::Range;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use async_trait::async_trait;
 
 use crate::RemoteFile;
 use crate::error::{Result, SiteError};
 use crate::flow::Pieces;
+use crate::names::TEMPORARY_SUFFIXES;
 use crate::s3::S3Client;
 
 /// Most entries of one listing. A longer one fails, since a part of it would hide files for ever.
@@ -18,6 +19,14 @@ const ENTRIES_MAX: usize = 100_000;
 pub(crate) struct FolderEntries {
     pub files: Vec<RemoteFile>,
     pub folders: Vec<String>,
+    /// Name, whether it stands for a folder, and why it cannot be read.
+    pub unusable: Vec<(String, bool, String)>,
+}
+
+impl FolderEntries {
+    pub(crate) fn count(&self) -> usize {
+        self.files.len() + self.folders.len() + self.unusable.len()
+    }
 }
 
 pub(crate) fn check_count(entries: usize) -> Result<()> {
@@ -31,6 +40,14 @@ pub(crate) struct Incoming {
     pub pieces: Pieces,
     /// Checksum of the whole file, if the server offers one.
     pub sha256: Option<[u8; 32]>,
+    /// The version of the open file after its last byte, if the server tells it.
+    pub last_version: Arc<OnceLock<String>>,
+}
+
+impl Incoming {
+    pub(crate) fn new(pieces: Pieces, sha256: Option<[u8; 32]>) -> Self {
+        Self { pieces, sha256, last_version: Arc::default() }
+    }
 }
 
 #[derive(Clone, Copy, PartialEq)]
@@ -45,10 +62,12 @@ pub(crate) trait SiteProtocol: Send + Sync {
     /// Examines the base and describes the result.
     async fn probe(&self) -> Result<String>;
     async fn entries(&self, folder: &str) -> Result<FolderEntries>;
-    /// Returns `None` unless the path is a regular file.
+    /// Returns `None` unless the path is a regular file. `Refused` means that the server does not tell.
     async fn stat(&self, path: &str) -> Result<Option<RemoteFile>>;
     /// Starts to read a range that is not empty.
     async fn open(&self, file: &RemoteFile, range: Range<u64>) -> Result<Incoming>;
+    /// Starts to read from the offset until the server reports the end. The file's length is only a hint.
+    async fn open_to_end(&self, file: &RemoteFile, offset: u64) -> Result<Incoming>;
     async fn remove(&self, path: &str) -> Result<()>;
     fn is_closed(&self) -> bool {
         false
@@ -60,11 +79,14 @@ pub(crate) trait SiteProtocol: Send + Sync {
 pub(crate) trait FileTree: SiteProtocol {
     /// Creates one folder unless it exists.
     async fn make_folder(&self, path: &str) -> Result<()>;
-    /// Writes a file. `Refused`, `Missing`, `Exists` and `Unreachable` mean that nothing was written.
+    /// Writes a file. `Refused`, `Missing`, `Exists`, `NotOpened`, `LoginRejected` and `Unreachable` mean that nothing was written.
     async fn write(&self, path: &str, mode: WriteMode, length: u64, pieces: Pieces) -> Result<()>;
     async fn rename(&self, from: &str, to: &str, replaces: bool) -> Result<()>;
     fn can_resume(&self) -> bool {
         true
+    }
+    fn temporary_suffix(&self) -> &'static str {
+        TEMPORARY_SUFFIXES[0]
     }
 }
 

@@ -1,26 +1,34 @@
-//! Listing, examining and removing files.
+//! Examining, moving and removing files.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use tokio::sync::{Mutex, OwnedSemaphorePermit};
 
 use crate::address::SiteAddress;
 use crate::error::{Result, SiteError, found};
-use crate::names::{PATH_BYTES_MAX, check_path, is_plain, is_temporary, join};
-use crate::protocol::{SiteLink, check_count};
+use crate::names::check_path;
+use crate::protocol::{FileTree, SiteLink};
 use crate::site::SiteContext;
-
-/// The length at which an invalid path is cut for a message.
-const SHOWN_CHARACTERS_MAX: usize = 200;
 
 /// A regular file on a site.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RemoteFile {
     pub path: String,
+    /// As the server reports it; 0 if it reports none.
     pub length: u64,
     pub modified_ms: Option<u64>,
-    /// A text that changes when the file does, as far as the protocol shows; equal in `list` and `stat`.
+    /// A text that changes when the file does, as far as the server shows.
     pub version: String,
+}
+
+/// A server's answer to the question whether a file exists.
+#[derive(Debug)]
+pub(crate) enum Sight {
+    File(RemoteFile),
+    Absent,
+    /// The server refuses to tell.
+    Hidden,
 }
 
 /// One connection to a site, restored when it is lost. Clones and open reads share the connection and its slot.
@@ -29,6 +37,8 @@ pub struct Session {
     pub(crate) site: Arc<SiteContext>,
     address: Arc<SiteAddress>,
     link: Arc<Mutex<SiteLink>>,
+    /// Some servers deny every file, so a denial counts only after `stat` has shown one.
+    has_seen_a_file: Arc<AtomicBool>,
     _slot: Arc<OwnedSemaphorePermit>,
 }
 
@@ -39,7 +49,13 @@ impl Session {
         link: SiteLink,
         slot: OwnedSemaphorePermit,
     ) -> Self {
-        Self { site, address: Arc::new(address), link: Arc::new(Mutex::new(link)), _slot: Arc::new(slot) }
+        Self {
+            site,
+            address: Arc::new(address),
+            link: Arc::new(Mutex::new(link)),
+            has_seen_a_file: Arc::default(),
+            _slot: Arc::new(slot),
+        }
     }
 
     pub(crate) async fn link(&self) -> Result<SiteLink> {
@@ -50,45 +66,54 @@ impl Session {
         Ok(link.clone())
     }
 
-    /// Lists regular files, sorted by path. Links, temporary files and names that are no valid path are left out.
-    pub async fn list(&self, folder: &str, recursive: bool) -> Result<Vec<RemoteFile>> {
-        self.list_with_rest(folder, recursive).await.map(|(files, _)| files)
+    /// Fails if the server does not accept the login. Over HTTP only a request shows that.
+    pub async fn check_login(&self) -> Result<()> {
+        if !matches!(*self.address, SiteAddress::WebDav(_)) {
+            return Ok(());
+        }
+        match self.link().await?.protocol().probe().await {
+            Err(error) if error.concerns_site() => Err(error),
+            _ => Ok(()),
+        }
     }
 
-    /// The same, and the sorted paths that were left out because they are not valid.
-    pub async fn list_with_rest(&self, folder: &str, recursive: bool) -> Result<(Vec<RemoteFile>, Vec<String>)> {
-        if !folder.is_empty() {
-            check_path(folder)?;
+    pub(crate) async fn look(&self, path: &str) -> Result<Sight> {
+        match self.stat(path).await {
+            Ok(Some(mut file)) => {
+                self.has_seen_a_file.store(true, Ordering::Relaxed);
+                self.drop_ignored_time(&mut file);
+                Ok(Sight::File(file))
+            }
+            Ok(None) => Ok(Sight::Absent),
+            Err(SiteError::Refused(_)) if self.link().await.is_ok() => Ok(Sight::Hidden),
+            Err(error) => Err(error),
         }
-        let link = self.link().await?;
-        let (mut files, mut waiting, mut seen) = (Vec::new(), vec![folder.to_owned()], 0);
-        let mut invalid = Vec::new();
-        while let Some(current) = waiting.pop() {
-            let entries = match link.protocol().entries(&current).await {
-                Err(SiteError::Missing(_)) if current != folder => continue,
-                entries => entries?,
-            };
-            seen += entries.files.len() + entries.folders.len();
-            check_count(seen)?;
-            let mut path_of = |name: &str| {
-                let path = join(&current, name);
-                let is_valid = is_plain(name) && path.len() <= PATH_BYTES_MAX;
-                if !is_valid && !matches!(name, "." | "..") {
-                    invalid.push(path.chars().take(SHOWN_CHARACTERS_MAX).collect::<String>());
-                }
-                (is_valid && !is_temporary(name)).then_some(path)
-            };
-            files.extend(
-                entries.files.into_iter().filter_map(|file| Some(RemoteFile { path: path_of(&file.path)?, ..file })),
-            );
-            if recursive {
-                waiting.extend(entries.folders.iter().filter_map(|name| path_of(name)));
+    }
+
+    pub(crate) fn has_seen_a_file(&self) -> bool {
+        self.has_seen_a_file.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn drop_ignored_time(&self, file: &mut RemoteFile) {
+        // The version of an object is its ETag, which a download compares.
+        if self.site.config.settings.ignore_times && !matches!(*self.address, SiteAddress::S3 { .. }) {
+            (file.modified_ms, file.version) = (None, format!("{}-0", file.length));
+        }
+    }
+
+    /// Moves a file, and creates the folders for it. It replaces no file.
+    pub async fn move_file(&self, from: &str, to: &str) -> Result<()> {
+        check_path(from).and(check_path(to))?;
+        if matches!(self.look(to).await?, Sight::File(_)) {
+            return Err(SiteError::Exists(to.into()));
+        }
+        match self.link().await? {
+            SiteLink::Bucket(bucket) => bucket.move_object(from, to).await,
+            SiteLink::Tree(tree) => {
+                make_folders(&*tree, to).await?;
+                tree.rename(from, to, false).await
             }
         }
-        files.sort_unstable_by(|left, right| left.path.cmp(&right.path));
-        files.dedup_by(|left, right| left.path == right.path);
-        invalid.sort_unstable();
-        Ok((files, invalid))
     }
 
     /// Returns `None` unless the path is a regular file.
@@ -102,4 +127,12 @@ impl Session {
         check_path(path)?;
         found(self.link().await?.protocol().remove(path).await).map(drop)
     }
+}
+
+/// Creates the folders in which a file is to lie.
+pub(crate) async fn make_folders(tree: &dyn FileTree, path: &str) -> Result<()> {
+    for (end, _) in path.match_indices('/') {
+        tree.make_folder(&path[..end]).await?;
+    }
+    Ok(())
 }

@@ -41,6 +41,9 @@ pub struct Site {
     slots: Arc<Semaphore>,
 }
 
+/// The right to one of a site's connections.
+pub struct Slot(OwnedSemaphorePermit);
+
 pub(crate) struct SiteContext {
     pub config: SiteConfig,
     pub timeout: Duration,
@@ -72,9 +75,13 @@ impl Site {
         Ok(Self { context: Arc::new(context), slots: Arc::new(Semaphore::new(connections)) })
     }
 
-    /// Waits for a free slot and connects. The next address is tried after a retryable failure, never after a refusal.
+    /// Waits for a free slot and connects.
     pub async fn connect(&self) -> Result<Session> {
-        let slot = self.slot().await?;
+        self.connect_in(self.slot().await?).await
+    }
+
+    /// The next address is tried after a retryable failure, never after a refusal.
+    pub async fn connect_in(&self, Slot(slot): Slot) -> Result<Session> {
         let mut urls = self.context.config.urls.iter().peekable();
         while let Some(url) = urls.next() {
             let address = SiteAddress::parse(url).map_err(SiteError::Invalid)?;
@@ -104,8 +111,9 @@ impl Site {
         self.context.open(&address).await?.protocol().probe().await
     }
 
-    async fn slot(&self) -> Result<OwnedSemaphorePermit> {
-        self.slots.clone().acquire_owned().await.map_err(|error| SiteError::Unreachable(error.to_string()))
+    /// Waits until a connection is free.
+    pub async fn slot(&self) -> Result<Slot> {
+        self.slots.clone().acquire_owned().await.map(Slot).map_err(|error| SiteError::Unreachable(error.to_string()))
     }
 }
 

@@ -10,9 +10,9 @@ use roxmltree::Node;
 
 use crate::RemoteFile;
 use crate::error::{Result, SiteError, found, printable};
-use crate::flow::Pieces;
-use crate::http::{date_ms, encode_path, header, status_error, with_range};
-use crate::names::split;
+use crate::flow::{Pieces, at_least};
+use crate::http::{date_ms, encode_path, from_offset, header, status_error, with_range};
+use crate::names::{TEMPORARY_SUFFIXES, split};
 use crate::protocol::{FileTree, FolderEntries, Incoming, SiteProtocol, WriteMode, check_count};
 use crate::site::SiteContext;
 use crate::xml::{children, elements, text_of};
@@ -70,12 +70,12 @@ fn accepted(response: Response, path: &str) -> Result<Response> {
     }
 }
 
-fn describe(path: &str, length: &str, modified: &str, etag: &str) -> Option<RemoteFile> {
-    let (length, modified_ms) = (length.trim().parse().ok()?, date_ms(modified));
+fn describe(path: &str, length: &str, modified: &str, etag: &str) -> RemoteFile {
+    let (length, modified_ms) = (length.trim().parse().unwrap_or(0), date_ms(modified).filter(|time_ms| *time_ms > 0));
     // Apache marks the tag of a file as weak during its first second.
     let etag = printable(etag.trim_start_matches("W/").trim_matches('"'));
     let version = format!("{length}-{}-{etag}", modified_ms.unwrap_or_default());
-    Some(RemoteFile { path: path.into(), length, modified_ms, version })
+    RemoteFile { path: path.into(), length, modified_ms, version }
 }
 
 /// Returns the decoded path of a URL or an absolute path, without outer slashes.
@@ -87,14 +87,19 @@ fn path_on_server(href: &str) -> Option<String> {
 fn read_entries(root: Node<'_, '_>) -> Result<FolderEntries> {
     let mut entries = FolderEntries::default();
     for node in children(root, "response") {
-        check_count(entries.files.len() + entries.folders.len())?;
-        let Some(path) = path_on_server(text_of(node, "href").trim()) else { continue };
-        if elements(node, "collection").next().is_some() {
+        check_count(entries.count())?;
+        let (href, is_folder) = (text_of(node, "href").trim(), elements(node, "collection").next().is_some());
+        let Some(path) = path_on_server(href) else {
+            let name = printable(split(href.trim_end_matches('/')).1);
+            entries.unusable.push((name, is_folder, "the name is not UTF-8; ask the partner to rename it".into()));
+            continue;
+        };
+        if is_folder {
             entries.folders.push(path);
         } else {
             let [length, modified, etag] =
                 ["getcontentlength", "getlastmodified", "getetag"].map(|name| text_of(node, name));
-            entries.files.extend(describe(&path, length, modified, etag));
+            entries.files.push(describe(&path, length, modified, etag));
         }
     }
     Ok(entries)
@@ -128,6 +133,7 @@ impl SiteProtocol for WebDavClient {
                 .filter_map(|file| Some(RemoteFile { path: name_of(&file.path)?, ..file }))
                 .collect(),
             folders: all.folders.iter().filter_map(|path| name_of(path)).collect(),
+            unusable: all.unusable,
         })
     }
 
@@ -138,8 +144,7 @@ impl SiteProtocol for WebDavClient {
         }
         let response = self.send(self.request("HEAD", path), path).await?;
         let [length, modified, etag] = ["content-length", "last-modified", "etag"].map(|name| header(&response, name));
-        let unknown = || SiteError::Refused(format!("the server does not report the size of {path:?}"));
-        describe(path, length, modified, etag).ok_or_else(unknown).map(Some)
+        Ok(Some(describe(path, length, modified, etag)))
     }
 
     async fn open(&self, file: &RemoteFile, range: Range<u64>) -> Result<Incoming> {
@@ -150,6 +155,18 @@ impl SiteProtocol for WebDavClient {
             return Err(SiteError::Changed(file.path.clone()));
         }
         self.site.http.incoming(response, range.start)
+    }
+
+    async fn open_to_end(&self, file: &RemoteFile, offset: u64) -> Result<Incoming> {
+        let request = self.request("GET", &file.path).header("accept-encoding", "identity");
+        let request = from_offset(request.header("want-repr-digest", "sha-256=1"), offset);
+        let response = self.send(request, &file.path).await?;
+        // Such a body ends with its connection, so only the listed size can show that it is complete.
+        if response.content_length().is_none() && !header(&response, "transfer-encoding").contains("chunked") {
+            let incoming = self.site.http.incoming(response, offset)?;
+            return Ok(Incoming { pieces: at_least(incoming.pieces, file.length.saturating_sub(offset)), ..incoming });
+        }
+        self.site.http.incoming(response, offset)
     }
 
     async fn remove(&self, path: &str) -> Result<()> {
@@ -190,5 +207,9 @@ impl FileTree for WebDavClient {
 
     fn can_resume(&self) -> bool {
         false
+    }
+
+    fn temporary_suffix(&self) -> &'static str {
+        TEMPORARY_SUFFIXES[1]
     }
 }

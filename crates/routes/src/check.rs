@@ -92,6 +92,7 @@ fn check_values(action: &Action) -> Result<(), SettingError> {
         Action::Fetch(step) if step.stable_for.as_ref().is_some_and(|time| time.milliseconds() > STABLE_MS_MAX) => {
             ("stable_for", "at most 10m are possible")
         }
+        Action::Fetch(step) => return crate::fetching::check_fetch(step),
         _ => return Ok(()),
     };
     Err(SettingError::new(field, message))
@@ -114,7 +115,7 @@ fn check_patterns(action: &Action) -> Result<(), SettingError> {
                 Err("a pattern is for names; set the folder apart".to_owned())
             }
             _ if matches!(action, Action::When(_)) => continue,
-            "folder" | "into" => values.folder(&pattern, 0),
+            "folder" | "into" | "move_to" => values.folder(&pattern, 0),
             "name" | "names" | "signature" | "subject" | "body" => values.fill(&pattern, 0),
             _ => continue,
         };

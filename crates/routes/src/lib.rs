@@ -5,10 +5,12 @@
 //! | `check` | settings, order and references of steps |
 //! | `placeholders`, `names` | the names of results |
 //! | `selection` | the files of `select` and `wait-for` |
+//! | `fetching` | markers, and the folder for fetched files |
 //! | `schedule` | times, and missed runs |
 //! | `plan` | the dry run |
 
 mod check;
+mod fetching;
 mod names;
 mod placeholders;
 mod plan;
@@ -16,6 +18,7 @@ mod schedule;
 mod selection;
 
 pub use check::{Reference, action_of, check_order, references, step_of};
+pub use fetching::{Marker, archive_of};
 pub use names::Naming;
 pub use placeholders::Placeholders;
 pub use plan::Plan;

@@ -10,7 +10,7 @@ use flotilla_client::api::Service;
 use flotilla_directory::{HealthOfAll, secret_context};
 use flotilla_log::ReplicatedLog;
 use flotilla_mail::Mailer;
-use flotilla_model::{AccountName, Integration};
+use flotilla_model::{AccountName, Integration, NodeId};
 use flotilla_openpgp::{PrivateKey, PublicKey};
 use flotilla_pki::{Purpose, ReceiverAuthorities, ReceiverTrust, SecretHandle};
 use flotilla_remote::{Site, SiteConfig};
@@ -37,6 +37,7 @@ enum ServiceClient {
 }
 
 pub struct Services {
+    pub(crate) node: NodeId,
     pub(crate) log: Arc<dyn ReplicatedLog>,
     secrets: SecretHandle,
     trust: ReceiverTrust,
@@ -66,12 +67,14 @@ macro_rules! client_of_kind {
 
 impl Services {
     pub fn new(
+        node: NodeId,
         log: Arc<dyn ReplicatedLog>,
         secrets: SecretHandle,
         trust: ReceiverTrust,
         sites_dir: Option<PathBuf>,
     ) -> Self {
         Self {
+            node,
             log,
             secrets,
             trust,

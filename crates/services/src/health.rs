@@ -1,4 +1,4 @@
-//! Whether the services answer this node: noted at each use, probed in the background, and tested on request.
+//! Whether the services answer this node: noted at each use, probed in the background, and tested on request. A site's state is the cluster's.
 
 use std::collections::BTreeMap;
 use std::error::Error;
@@ -8,15 +8,16 @@ use std::time::{Duration, Instant};
 use flotilla_client::api::{Service, from_ms};
 use flotilla_clock::now_ms;
 use flotilla_directory::{Check, Health};
-use flotilla_model::{AccountName, Integration};
+use flotilla_model::{AccountName, Feature, Integration};
 use futures::future::join_all;
 
+use crate::sites::{Caller, trouble};
 use crate::{Services, detail};
 
 const PROBE_EVERY: Duration = Duration::from_secs(60);
 /// Reading a key checks its signatures, and there may be thousands of keys.
 const KEYS_EVERY: Duration = Duration::from_secs(3600);
-/// Sites are never probed: partners lock accounts after failed logins. So their last failure counts only for this time.
+/// Sites are never probed: partners lock accounts after failed logins. A node's own record of one lasts this long.
 const SITE_FAILURE_LIFE: Duration = Duration::from_secs(15 * 60);
 /// Time to exchange a new key with a partner.
 const KEY_WARNING_MS: u64 = 30 * 86_400_000;
@@ -43,7 +44,16 @@ impl Services {
             state.integrations.get(name).is_some_and(|row| row.version == *version && is_recent(row))
         });
         self.health.keep(|name| used.contains_key(name));
-        self.health.all()
+        let mut all = self.health.all();
+        if state.formats().has(Feature::SiteStates) {
+            let is_site =
+                |name: &AccountName| state.integrations.get(name).is_some_and(|row| row.kind == Integration::SITE);
+            all.iter_mut().filter(|(name, _)| is_site(name)).for_each(|(_, health)| health.failure = None);
+            for (name, row) in state.site_states.iter() {
+                all.entry(name.clone()).or_default().failure = trouble(name, row);
+            }
+        }
+        all
     }
 
     /// Asks the services that have not been used for a while.
@@ -93,7 +103,12 @@ impl Services {
     async fn test_server(&self, key: &AccountName, row: &Integration, url: &str) -> Tested {
         let name = key.as_str();
         match Service::of(row).ok_or("its settings cannot be read")? {
-            Service::Site(_) => return Ok(self.site(name)?.test(url).await?),
+            Service::Site(_) => {
+                let (site, login) = (self.site(name)?, self.begin_login(key.clone(), row, Caller::Operator).await?);
+                let tested = site.test(url).await;
+                login.end(tested.as_ref().err()).await;
+                return Ok(tested?);
+            }
             Service::Scanner(_) => return Ok(self.scanner(name)?.test(url).await?),
             Service::Mail(_) => return Ok(self.mailer(name)?.test(url).await?),
             Service::Tracking(_) => return Ok(self.tracker(name)?.test(url).await?),

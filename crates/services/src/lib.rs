@@ -5,7 +5,9 @@
 mod clients;
 mod health;
 mod settings;
+mod sites;
 
 pub use clients::{ServiceError, Services};
 pub use flotilla_mail::check_address;
 pub use settings::{check_service, detail, hosts};
+pub use sites::ConnectError;

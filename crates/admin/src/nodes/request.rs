@@ -1,6 +1,6 @@
 //! The requests and their answers. Both are only added to.
 
-use flotilla_client::api::{IntegrationCheck, NodeStatus, Sample};
+use flotilla_client::api::{IntegrationCheck, NodeStatus, Sample, SiteHabits};
 use flotilla_model::{AccountName, NodeId};
 use serde::{Deserialize, Serialize};
 
@@ -34,6 +34,8 @@ pub enum NodeRequest {
     Status,
     /// To log in at every server of an integration.
     TestIntegration { name: AccountName },
+    /// To send a probe file to a folder of a site.
+    ProbeSite { name: AccountName, folder: String },
 }
 
 /// Answer of the node.
@@ -73,4 +75,5 @@ pub enum NodeAnswer {
     IntegrationTested {
         checks: Vec<IntegrationCheck>,
     },
+    SiteProbed(Result<SiteHabits, String>),
 }

@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `accounts`, `account_import`, `groups`, `partner_access`, `ssh_keys`, `partner_factor`, `new_password`, `login_state` | partners and their logins |
 //! | `files`, `account_sessions`, `account_uploads`, `quarantine` | their files, sessions and unfinished uploads |
-//! | `routes`, `steps`, `dry_run`, `schedules`, `integrations`, `mappings` | what is done with files |
+//! | `routes`, `steps`, `dry_run`, `schedules`, `integrations`, `site_probe`, `mappings` | what is done with files |
 //! | `events`, `event_filter`, `event_view`, `event_operations`, `causes`, `queue`, `lanes`, `transaction_manager` | the event queue |
 //! | `transfers`, `activity`, `audit`, `tracking`, `server_log`, `changes` | logs and feeds |
 //! | `administrators`, `sessions`, `second_factor`, `api_tokens`, `administrator_certificates` | who may use this interface |
@@ -63,6 +63,7 @@ pub(crate) mod server_log;
 pub(crate) mod servers;
 pub(crate) mod sessions;
 mod shared_certificate;
+mod site_probe;
 pub(crate) mod ssh_host_keys;
 pub(crate) mod ssh_keys;
 pub(crate) mod statistics;
@@ -110,6 +111,7 @@ pub(crate) fn add(routes: &mut Routes) {
     partner_factor::add(routes);
     files::add(routes);
     integrations::add(routes);
+    site_probe::add(routes);
     routes::add(routes);
     schedules::add(routes);
     quarantine::add(routes);

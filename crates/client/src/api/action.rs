@@ -273,6 +273,10 @@ pub struct FetchStep {
     pub stable_for: Option<TimeSpan>,
     /// Delete each file at the site when the cluster has it.
     pub deletes: bool,
+    /// Move each file to this folder of the site instead, with placeholders.
+    pub move_to: Option<String>,
+    /// Fetch a file only when its marker lies beside it, such as `{name}.done`, `{stem}.ok` or `READY`. Markers are not fetched, but deleted or moved with their files.
+    pub marker: Option<String>,
     /// Fail if there is no new file.
     pub required: bool,
 }

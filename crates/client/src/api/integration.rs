@@ -89,6 +89,23 @@ pub struct IntegrationCheck {
     pub took_ms: u64,
 }
 
+/// Body of `POST integrations/NAME/probe`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct SiteProbe {
+    /// The folder for the probe file. Default: the site's own folder.
+    pub folder: String,
+}
+
+/// The habits of a site's server, as a probe file has shown them.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct SiteHabits {
+    /// Sentences for people.
+    pub observations: Vec<String>,
+    /// Settings that the site needs and lacks, each as `NAME=VALUE`.
+    pub settings: Vec<String>,
+}
+
 impl IntegrationCheck {
     /// The test of a scanner sends files of the largest size.
     pub const DEADLINE: std::time::Duration = std::time::Duration::from_secs(600);

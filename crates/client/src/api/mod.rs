@@ -99,7 +99,9 @@ pub use event::{
 pub use file::{FileList, FileName, FileQuery, FileView};
 pub use group::{GroupChange, GroupView};
 pub use history::{History, HistoryQuery, MachineSample, NodeHistory, ProcessSample, SAMPLE_EVERY_MS, Sample};
-pub use integration::{IntegrationCheck, IntegrationProblem, IntegrationRequest, IntegrationView, Service};
+pub use integration::{
+    IntegrationCheck, IntegrationProblem, IntegrationRequest, IntegrationView, Service, SiteHabits, SiteProbe,
+};
 pub use join::{JoinAnswer, JoinMember, JoinRequest, JoinTokenAnswer, JoinTokenRequest};
 pub use login_state::{LoginSource, LoginState, SourceKind};
 pub use page::Page;

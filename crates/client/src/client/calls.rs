@@ -203,6 +203,17 @@ impl Client {
         self.read(self.request(Method::DELETE, &format!("integrations/{}", segment(name)))).await
     }
 
+    /// One node sends a probe file to a site.
+    pub async fn probe_site(
+        &self,
+        name: &str,
+        probe: &crate::api::SiteProbe,
+    ) -> Result<crate::api::SiteHabits, ClientError> {
+        let path = format!("integrations/{}/probe", segment(name));
+        self.read(self.request(Method::POST, &path).json(probe).timeout(IntegrationCheck::DEADLINE + self.patience))
+            .await
+    }
+
     /// Every node logs in at every server.
     pub async fn test_integration(&self, name: &str) -> Result<Vec<IntegrationCheck>, ClientError> {
         let path = format!("integrations/{}/test", segment(name));

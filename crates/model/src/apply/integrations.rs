@@ -1,12 +1,17 @@
-//! Integrations, and wrong passwords of people in directories.
+//! Integrations, the state of sites, and wrong passwords of people in directories.
 
+use crate::audit::shortened_to;
+use crate::ids::NodeId;
 use crate::integration::{DirectoryRefusals, INTEGRATION_MAX_BYTES, INTEGRATIONS_MAX, Integration, OF_PARTNERS_MAX};
 use crate::names::AccountName;
 use crate::outcome::{Outcome, Rejection};
 use crate::party::Sealed;
+use crate::site_state::{SiteFailure, SiteNews, SiteState};
 use crate::state::State;
 
 use super::parties::check_version;
+
+const REASON_BYTES_MAX: usize = 1024;
 
 impl State {
     pub(super) fn put_integration(
@@ -37,6 +42,7 @@ impl State {
         }
         self.advance_clock(now_ms);
         let version = self.next_version();
+        self.site_states.remove(name);
         self.integrations.insert(name.clone(), Integration { version, ..integration.clone() });
         Ok(Outcome::Version(version))
     }
@@ -51,6 +57,7 @@ impl State {
         check_version(expected_version, version)?;
         self.retire_integration(name)?;
         self.integrations.remove(name);
+        self.site_states.remove(name);
         Ok(Outcome::Done)
     }
 
@@ -78,6 +85,41 @@ impl State {
         let no_such = || Rejection::NoSuchIntegration { name: name.clone() };
         self.integrations.get(name).filter(|row| row.secret.as_ref() == Some(former)).ok_or_else(no_such)?;
         self.integrations.update(name, |row| row.secret = Some(secret.clone()));
+        Ok(Outcome::Done)
+    }
+
+    pub(super) fn note_site(
+        &mut self,
+        name: &AccountName,
+        version: u64,
+        node: NodeId,
+        news: &SiteNews,
+        now_ms: u64,
+    ) -> Result<Outcome, Rejection> {
+        if !self.integrations.get(name).is_some_and(|row| row.kind == Integration::SITE && row.version == version) {
+            return Ok(Outcome::Done);
+        }
+        let mut row = self.site_states.get(name).cloned().unwrap_or_default();
+        if let SiteNews::LoginBegins { rejected_logins } = news
+            && (row.turn_until_ms > self.header.clock_ms.max(now_ms) || *rejected_logins != row.rejected_logins)
+        {
+            return Err(Rejection::ConditionFailed);
+        }
+        self.advance_clock(now_ms);
+        let at_ms = self.header.clock_ms;
+        let failure =
+            |reason: &str| Some(SiteFailure { node, at_ms, reason: shortened_to(reason.to_owned(), REASON_BYTES_MAX) });
+        row.turn_until_ms = 0;
+        match news {
+            SiteNews::LoginBegins { .. } => row.turn_until_ms = at_ms.saturating_add(SiteState::TURN_MS),
+            SiteNews::Answered => row = SiteState { answered_ms: at_ms, ..SiteState::default() },
+            SiteNews::Failed { reason } => row.failure = failure(reason),
+            SiteNews::LoginRejected { reason } => {
+                (row.failure, row.rejected_ms) = (failure(reason), at_ms);
+                row.rejected_logins = row.rejected_logins.saturating_add(1);
+            }
+        }
+        self.site_states.insert(name.clone(), row);
         Ok(Outcome::Done)
     }
 

@@ -101,6 +101,7 @@ impl State {
                 | C::RemoveIntegration { .. }
                 | C::SealIntegration { .. }
                 | C::DirectoryAnswered { .. }
+                | C::NoteSite { .. }
         );
         if command.needs_folders() || command.needs_automation() || command.needs_attempts() || makes_new_rows {
             self.check_formats(command)?;
@@ -136,6 +137,7 @@ impl State {
             C::RemoveIntegration { name, expected_version } => self.remove_integration(name, *expected_version),
             C::SealIntegration { name, former, secret } => self.seal_integration(name, former, secret),
             C::DirectoryAnswered { name, was_right, now_ms } => self.directory_answered(name, *was_right, *now_ms),
+            C::NoteSite { name, version, node, news, now_ms } => self.note_site(name, *version, *node, news, *now_ms),
             C::PutAdministrator { name, password_hash, role, must_change_password, now_ms } => {
                 self.put_administrator(name, password_hash.as_deref(), *role, *must_change_password, *now_ms)
             }

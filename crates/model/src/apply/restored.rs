@@ -57,6 +57,8 @@ impl State {
         self.login_sessions = Table::default();
         self.partner_sessions = PartnerSessions::default();
         self.login_failures = Table::default();
+        // The former cluster has finished these downloads, or reported them.
+        self.downloads = Table::default();
         self.header.skip_ids(home.now_ms);
         self.header.cluster.id = home.cluster_id;
         self.note_former_cluster(&former);

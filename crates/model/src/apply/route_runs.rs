@@ -18,6 +18,9 @@ use crate::state::State;
 
 use super::numbering::Numbering;
 
+/// More than any path at a site has.
+const DOWNLOAD_PATH_BYTES_MAX: usize = 2048;
+
 /// The files that one command names.
 #[derive(Default)]
 pub(super) struct Naming {
@@ -98,12 +101,17 @@ impl State {
             RunChange::Fetched { source, name, version, modified_ms, file } => {
                 self.store_fetched(event, (*source, *name), *version, *modified_ms, file)?;
                 progress.done = 1;
+                self.downloads.remove(&event.id);
                 // An earlier step has found nothing; this one has.
                 if self.run_files.get(&event.id).is_some_and(Vec::is_empty) {
                     self.drop_work_files(event.id);
                 }
             }
             RunChange::SeenAtSite { source, files, fate } => self.seen_at_site(*source, files, *fate),
+            RunChange::Downloading { path: Some(path) } => {
+                self.downloads.insert(event.id, crate::audit::shortened_to(path.clone(), DOWNLOAD_PATH_BYTES_MAX));
+            }
+            RunChange::Downloading { path: None } => drop(self.downloads.remove(&event.id)),
         }
         self.set_progress(event.id, progress);
         Ok(())
@@ -342,6 +350,7 @@ impl State {
         if self.runs.remove(&event).is_some() {
             self.drop_results(event);
             self.drop_work_files(event);
+            self.downloads.remove(&event);
         }
     }
 

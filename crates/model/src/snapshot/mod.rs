@@ -15,7 +15,7 @@ use crate::state::State;
 use rows::{Reader, Writer};
 
 /// Raised when the form changes; the forms from the oldest version on stay readable.
-const VERSION: u32 = 17;
+const VERSION: u32 = 18;
 const OLDEST_VERSION: u32 = 9;
 /// Programs that write versions 11 to 16 cannot read deeper trees.
 const FORMER_DEPTH_MAX: u32 = 501;

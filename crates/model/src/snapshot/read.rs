@@ -107,6 +107,10 @@ impl Reader<'_, '_> {
             self.bulks(state)?;
             state.jobs = self.table()?;
         }
+        if self.version >= 18 {
+            state.site_states = self.table()?;
+            state.downloads = self.table()?;
+        }
         Ok(())
     }
 

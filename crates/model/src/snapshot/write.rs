@@ -95,6 +95,10 @@ impl Writer<'_, '_> {
             self.bulks(state)?;
             self.table(&state.jobs)?;
         }
+        if self.version >= 18 {
+            self.table(&state.site_states)?;
+            self.table(&state.downloads)?;
+        }
         Ok(())
     }
 

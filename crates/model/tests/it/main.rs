@@ -8,7 +8,7 @@
 //! | `files`, `folders`, `shared_folders`, `uploads`, `attempts`, `copies`, `carried` | files and contents |
 //! | `queue`, `lanes`, `ordering`, `times`, `publishing`, `deduplication`, `journal`, `listing` | the event queue |
 //! | `operators`, `resubmission`, `automation` | what people and routes do with events |
-//! | `account_options`, `account_import`, `ssh`, `partner_sessions`, `activity`, `integrations` | partners |
+//! | `account_options`, `account_import`, `ssh`, `partner_sessions`, `activity`, `integrations`, `sites` | partners |
 //! | `login`, `api_tokens`, `disabling`, `people_of_accounts`, `audit` | administrators |
 //! | `setup`, `acme` | members, parameters and certificates |
 
@@ -52,6 +52,7 @@ mod restored;
 mod resubmission;
 mod setup;
 mod shared_folders;
+mod sites;
 mod snapshots;
 mod ssh;
 mod times;

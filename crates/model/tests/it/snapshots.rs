@@ -207,6 +207,7 @@ fn rows(state: &State) -> [(&'static str, usize); 31] {
 fn snapshots_from_version_9_on_open_completely_and_the_state_works() {
     let mut newest = filled_with_folders();
     crate::automation::fill(&mut newest);
+    crate::sites::fill(&mut newest);
     crate::backlog::fill(&mut newest);
     let newest = encoded(&newest);
     let current = version_of(&newest);
@@ -238,6 +239,8 @@ fn snapshots_from_version_9_on_open_completely_and_the_state_works() {
             state.objects.len(),
         ];
         assert_eq!(since_16, [usize::from(version >= 16); 6], "version {version}");
+        let since_18 = [state.site_states.len(), state.downloads.len()];
+        assert_eq!(since_18, [usize::from(version >= 18); 2], "version {version}");
         assert_eq!(State::check_snapshot(&mut sample.as_slice()).ok(), Some(state.digest()), "version {version}");
         assert!(!state.was_read_with_repairs() && (state.has_backlog() || version < 17));
         let options = state.options_of(&name("b"));
@@ -249,8 +252,11 @@ fn snapshots_from_version_9_on_open_completely_and_the_state_works() {
             if version >= 15 { (Some(4), Some(5), &[Protocol::Https][..]) } else { (None, None, &[][..]) }
         );
         assert_eq!(state.entry(&name("b"), "ours").is_some(), version >= 15, "version {version}");
-        // A node writes the form of the former release during an upgrade, which that release must be able to read.
-        assert!(encoded(&state) == sample, "version {version} is written in another form than its release wrote it");
+        // A node writes the form of the former release during an upgrade, which that release must be able to read. No release writes 17.
+        assert!(
+            version == 17 || encoded(&state) == sample,
+            "version {version} is written in another form than its release wrote it"
+        );
         let states: Vec<_> = state.events.values().map(|event| event.state.name()).collect();
         assert_eq!(states, ["dead", "leased", "ready", "ready", "blocked"], "version {version}");
         assert_eq!(&*state.events.get(&EventId(4)).unwrap().data().unwrap().read().unwrap(), b"7");

@@ -101,7 +101,8 @@ impl Core {
         let http = Arc::new(HttpClients::new(ground.receivers.clone()));
         let (secrets, trust, sites_dir) =
             (ground.secrets.clone(), ground.receivers.clone(), ground.config.node.sites_dir.clone());
-        let services = Arc::new(flotilla_services::Services::new(log.clone(), secrets, trust, sites_dir));
+        let services =
+            Arc::new(flotilla_services::Services::new(ground.identity.node, log.clone(), secrets, trust, sites_dir));
         Ok(Self { handler, mesh, consensus, log, http, services })
     }
 }

@@ -82,6 +82,10 @@ impl Operations {
             NodeRequest::Status => Ok(NodeAnswer::Status(Box::new(self.facts.status()))),
             NodeRequest::Pki(request) => self.pki(request).await.map(NodeAnswer::Pki),
             NodeRequest::TestIntegration { name } => Ok(self.test_integration(&name).await),
+            NodeRequest::ProbeSite { name, folder } => {
+                let habits = Box::pin(self.services.probe_site(name.as_str(), &folder)).await;
+                Ok(NodeAnswer::SiteProbed(habits.map_err(|error| error.to_string())))
+            }
         }
     }
 

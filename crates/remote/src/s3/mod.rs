@@ -19,7 +19,7 @@ use zeroize::Zeroize;
 pub(crate) use self::upload::{MultipartUpload, UnfinishedUploads};
 use crate::RemoteFile;
 use crate::error::{Result, SiteError, printable};
-use crate::http::{date_ms, encode, encode_path, explain, header, status_error, with_range};
+use crate::http::{date_ms, encode, encode_path, explain, from_offset, header, status_error, with_range};
 use crate::names::PATH_BYTES_MAX;
 use crate::protocol::{FolderEntries, Incoming, SiteProtocol, check_count};
 use crate::site::SiteContext;
@@ -31,6 +31,7 @@ const PAGES_MAX: usize = 2000;
 
 pub(crate) struct S3Client {
     site: Arc<SiteContext>,
+    bucket: String,
     bucket_url: String,
     /// Empty, or with a slash at its end.
     prefix: String,
@@ -59,7 +60,7 @@ impl S3Client {
         };
         let credential = AwsCredential { key_id: site.user().into(), secret_key: secret.into(), token: None };
         let prefix = if prefix.is_empty() { String::new() } else { format!("{prefix}/") };
-        Ok(Self { site, bucket_url, prefix, region, credential })
+        Ok(Self { site, bucket: bucket.into(), bucket_url, prefix, region, credential })
     }
 
     fn request(&self, method: Method, path: &str, query: &str) -> RequestBuilder {
@@ -100,6 +101,25 @@ impl S3Client {
             code @ ("SlowDown" | "RequestTimeout") => SiteError::Failed(format!("the store answered {code}")),
             code => status_error(status, path, &format!(" ({code})")),
         })
+    }
+
+    /// Starts a download of the version that the file names, if it names one.
+    async fn get(&self, request: RequestBuilder, file: &RemoteFile, offset: u64) -> Result<Incoming> {
+        let response = self.send(request.header("x-amz-checksum-mode", "ENABLED"), &file.path).await?;
+        if !file.version.is_empty() && version(header(&response, "etag")) != file.version {
+            return Err(SiteError::Changed(file.path.clone()));
+        }
+        self.site.http.incoming(response, offset)
+    }
+
+    /// Copies an object within the store, which allows that up to 5 GiB, and removes the original.
+    pub(crate) async fn move_object(&self, from: &str, to: &str) -> Result<()> {
+        let source = encode_path(&format!("/{}/{}{from}", self.bucket, self.prefix));
+        let request = self.request(Method::PUT, to, "").header("x-amz-copy-source", source);
+        let response = self.send(request.header("content-length", 0), from).await?;
+        // The status is sent before the work is done; only the body shows success.
+        self.site.http.xml(response, "CopyObjectResult", |_| Ok(())).await?;
+        self.remove(from).await
     }
 
     /// Adds one page of a listing, and returns the token of the next.
@@ -185,12 +205,11 @@ impl SiteProtocol for S3Client {
     }
 
     async fn open(&self, file: &RemoteFile, range: Range<u64>) -> Result<Incoming> {
-        let request = self.request(Method::GET, &file.path, "").header("x-amz-checksum-mode", "ENABLED");
-        let response = self.send(with_range(request, file, &range), &file.path).await?;
-        if version(header(&response, "etag")) != file.version {
-            return Err(SiteError::Changed(file.path.clone()));
-        }
-        self.site.http.incoming(response, range.start)
+        self.get(with_range(self.request(Method::GET, &file.path, ""), file, &range), file, range.start).await
+    }
+
+    async fn open_to_end(&self, file: &RemoteFile, offset: u64) -> Result<Incoming> {
+        self.get(from_offset(self.request(Method::GET, &file.path, ""), offset), file, offset).await
     }
 
     async fn remove(&self, path: &str) -> Result<()> {

@@ -2,11 +2,12 @@
 
 use std::collections::VecDeque;
 use std::ops::Range;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
 use futures::{StreamExt, TryStreamExt, stream};
 
+use super::entries::version_of;
 use super::packets::{AwaitedAnswer, SftpChannel, SftpRequest, kind};
 use crate::error::{Result, SiteError};
 use crate::flow::Pieces;
@@ -47,29 +48,16 @@ impl SftpHandle {
         (block, self.channel.send(request))
     }
 
+    /// Reads a range, or less if the server reports the end before.
     pub(super) fn read(self, range: Range<u64>) -> Pieces {
-        stream::try_unfold((self, range, VecDeque::new()), |(file, mut left, mut open)| async move {
-            while open.len() < DEPTH_MAX && !left.is_empty() {
-                let end = left.end.min(left.start.saturating_add(BLOCK_BYTES as u64));
-                open.push_back(file.ask_for(left.start..end));
-                left.start = end;
-            }
-            let Some((block, awaited)) = open.pop_front() else { return Ok(None) };
-            let answer = file.channel.receive(awaited).await?;
-            if answer.is_end() {
-                return Ok(None);
-            }
-            let data = answer.require(kind::DATA, &file.path)?.string()?;
-            let end = block.start.saturating_add(data.len() as u64);
-            if data.is_empty() || end > block.end {
-                return Err(SiteError::malformed("SFTP"));
-            }
-            if end < block.end {
-                open.push_front(file.ask_for(end..block.end));
-            }
-            Ok(Some((data, (file, left, open))))
-        })
-        .boxed()
+        let expected_end = range.end;
+        Reading { file: self, left: range, expected_end, open: VecDeque::new(), last_version: None }.pieces()
+    }
+
+    /// Reads until the server reports the end, then notes the file's version and closes it.
+    pub(super) fn read_to_end(self, offset: u64, expected_end: u64, last_version: Arc<OnceLock<String>>) -> Pieces {
+        let (left, last_version) = (offset..u64::MAX, Some(last_version));
+        Reading { file: self, left, expected_end, open: VecDeque::new(), last_version }.pieces()
     }
 
     /// Writes, syncs where the server can, and closes the file.
@@ -96,10 +84,79 @@ impl SftpHandle {
             }
         }
         self.is_open = false;
-        self.confirm(self.channel.send(self.request(kind::CLOSE))).await
+        let closed = self.channel.receive(self.channel.send(self.request(kind::CLOSE))).await;
+        closed.map_err(|error| SiteError::NotClosed(error.to_string()))?.require(kind::STATUS, &self.path).map(drop)
     }
 
     async fn confirm(&self, awaited: AwaitedAnswer) -> Result<()> {
         self.channel.receive(awaited).await?.require(kind::STATUS, &self.path).map(drop)
+    }
+}
+
+struct Reading {
+    file: SftpHandle,
+    /// The bytes that were not asked for yet.
+    left: Range<u64>,
+    expected_end: u64,
+    open: VecDeque<(Range<u64>, AwaitedAnswer)>,
+    last_version: Option<Arc<OnceLock<String>>>,
+}
+
+impl Reading {
+    fn pieces(self) -> Pieces {
+        stream::try_unfold(self, |mut reading| async move { Ok(reading.next().await?.map(|data| (data, reading))) })
+            .boxed()
+    }
+
+    /// Asks for the expected bytes and one block more. Further requests follow as the file proves longer: some servers mind reads far behind the end.
+    fn ask(&mut self) {
+        let reached = self.open.front().map_or(self.left.start, |(block, _)| block.start);
+        let horizon = self.expected_end.saturating_add(reached.saturating_sub(self.expected_end).saturating_mul(2));
+        while self.open.len() < DEPTH_MAX && !self.left.is_empty() && self.left.start <= horizon {
+            let limit = if self.left.start < self.expected_end { self.expected_end } else { self.left.end };
+            let end = limit.min(self.left.start.saturating_add(BLOCK_BYTES as u64));
+            self.open.push_back(self.file.ask_for(self.left.start..end));
+            self.left.start = end;
+        }
+    }
+
+    async fn next(&mut self) -> Result<Option<Bytes>> {
+        self.ask();
+        let Some((block, awaited)) = self.open.pop_front() else { return Ok(None) };
+        let answer = self.file.channel.receive(awaited).await?;
+        if answer.is_end() {
+            return self.finish().await;
+        }
+        let data = answer.require(kind::DATA, &self.file.path).and_then(|mut answer| answer.string());
+        let is_at_expected_end = block.start == self.expected_end;
+        let data = match data {
+            // Some servers answer a read behind the last byte with a failure or with no data, and mailboxes have dropped the file by then.
+            Err(SiteError::Failed(_) | SiteError::Missing(_)) if is_at_expected_end && block.start > 0 => {
+                return self.finish().await;
+            }
+            Ok(data) if data.is_empty() && is_at_expected_end => return self.finish().await,
+            data => data?,
+        };
+        let end = block.start.saturating_add(data.len() as u64);
+        if data.is_empty() || end > block.end {
+            return Err(SiteError::malformed("SFTP"));
+        }
+        if end < block.end {
+            self.open.push_front(self.file.ask_for(end..block.end));
+        }
+        Ok(Some(data))
+    }
+
+    /// All bytes have come, so no failure counts any more.
+    async fn finish(&mut self) -> Result<Option<Bytes>> {
+        let Some(last_version) = &self.last_version else { return Ok(None) };
+        let (channel, file) = (Arc::clone(&self.file.channel), &mut self.file);
+        let examined = channel.call(file.request(kind::FSTAT), kind::ATTRS, &file.path).await;
+        if let Ok(attributes) = examined.and_then(|mut answer| answer.attributes()) {
+            last_version.get_or_init(|| version_of(&attributes));
+        }
+        file.is_open = false;
+        let _ = file.confirm(channel.send(file.request(kind::CLOSE))).await;
+        Ok(None)
     }
 }

@@ -1,5 +1,6 @@
 //! SFTP. The client of `russh-sftp` is not used, since it alters handles and names that are not UTF-8.
 
+mod entries;
 mod handle;
 mod host_keys;
 mod packets;
@@ -10,6 +11,7 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 
+use self::entries::{EntryType, describe};
 use self::handle::SftpHandle;
 pub(crate) use self::host_keys::TrustedHostKeys;
 pub use self::packets::fuzzing;
@@ -18,8 +20,8 @@ use self::ssh::SshConnection;
 use crate::RemoteFile;
 use crate::error::{Result, SiteError, found};
 use crate::flow::{Pieces, within};
-use crate::names::{PATH_BYTES_MAX, join};
-use crate::protocol::{FileTree, FolderEntries, Incoming, SiteProtocol, WriteMode, check_count};
+use crate::names::{join, readable, to_bytes};
+use crate::protocol::{FileTree, FolderEntries, Incoming, SiteProtocol, WriteMode};
 use crate::site::SiteContext;
 
 const OPEN_READ: u32 = 0x01;
@@ -28,9 +30,6 @@ const OPEN_CREATE: u32 = 0x08;
 const OPEN_TRUNCATE: u32 = 0x10;
 const OPEN_EXCLUSIVE: u32 = 0x20;
 const NO_ATTRIBUTES: u32 = 0;
-const TYPE_MASK: u32 = 0o170_000;
-const TYPE_FILE: u32 = 0o100_000;
-const TYPE_FOLDER: u32 = 0o040_000;
 const POSIX_RENAME: &str = "posix-rename@openssh.com";
 
 pub(crate) struct SftpClient {
@@ -49,83 +48,86 @@ impl SftpClient {
         Ok(Self { channel, base: base.into(), host_key })
     }
 
-    fn full(&self, path: &str) -> String {
+    /// The path on the server, for messages.
+    fn shown(&self, path: &str) -> String {
+        readable(&self.joined(path))
+    }
+
+    /// The path on the server, for requests.
+    fn full(&self, path: &str) -> Vec<u8> {
+        to_bytes(&self.joined(path))
+    }
+
+    fn joined(&self, path: &str) -> String {
         if self.base.is_empty() && path.is_empty() { ".".into() } else { join(&self.base, path) }
     }
 
-    async fn attributes(&self, kind: u8, path: &str) -> Result<SftpAttributes> {
-        let path = self.full(path);
-        self.channel.call(SftpRequest::new(kind, &path), kind::ATTRS, &path).await?.attributes()
+    /// Follows links. A general failure counts as a refusal: some servers give it for every missing name.
+    async fn attributes(&self, path: &str) -> Result<SftpAttributes> {
+        let ask = async |kind| {
+            let request = SftpRequest::new(kind, self.full(path));
+            self.channel.call(request, kind::ATTRS, &self.shown(path)).await?.attributes()
+        };
+        let answer = match ask(kind::STAT).await {
+            Err(SiteError::Refused(_) | SiteError::Failed(_)) => ask(kind::LSTAT).await,
+            answer => answer,
+        };
+        answer.map_err(|error| if let SiteError::Failed(why) = error { SiteError::Refused(why) } else { error })
     }
 
     async fn change(&self, request: SftpRequest, path: &str) -> Result<()> {
-        self.channel.call(request, kind::STATUS, &self.full(path)).await.map(drop)
+        self.channel.call(request, kind::STATUS, &self.shown(path)).await.map(drop)
     }
 
     async fn open_file(&self, path: &str, flags: u32) -> Result<SftpHandle> {
-        let path = self.full(path);
-        SftpHandle::open(&self.channel, SftpRequest::new(kind::OPEN, &path).u32(flags).u32(NO_ATTRIBUTES), &path).await
+        let request = SftpRequest::new(kind::OPEN, self.full(path)).u32(flags).u32(NO_ATTRIBUTES);
+        let opened = SftpHandle::open(&self.channel, request, &self.shown(path)).await;
+        opened.map_err(|error| if let SiteError::Failed(why) = error { SiteError::NotOpened(why) } else { error })
     }
 
-    async fn exists(&self, path: &str) -> Result<bool> {
-        Ok(found(self.attributes(kind::LSTAT, path).await)?.is_some())
+    async fn open_folder(&self, path: &str) -> Result<SftpHandle> {
+        SftpHandle::open(&self.channel, SftpRequest::new(kind::OPENDIR, self.full(path)), &self.shown(path)).await
     }
-}
 
-/// Returns the type, or 0 if the server reports none.
-fn file_type(attributes: &SftpAttributes) -> u32 {
-    attributes.mode.unwrap_or_default() & TYPE_MASK
-}
-
-fn describe(path: &str, attributes: &SftpAttributes) -> Option<RemoteFile> {
-    let length = attributes.length.filter(|_| matches!(file_type(attributes), TYPE_FILE | 0))?;
-    let modified_ms = attributes.modified_seconds.map(|seconds| u64::from(seconds) * 1000);
-    let version = format!("{length}-{}", modified_ms.unwrap_or_default());
-    Some(RemoteFile { path: path.into(), length, modified_ms, version })
+    /// `None`: the server does not tell.
+    async fn exists(&self, path: &str) -> Result<Option<bool>> {
+        match found(self.attributes(path).await) {
+            Err(SiteError::Refused(_)) => Ok(None),
+            answer => Ok(Some(answer?.is_some())),
+        }
+    }
 }
 
 #[async_trait]
 impl SiteProtocol for SftpClient {
     async fn probe(&self) -> Result<String> {
-        if file_type(&self.attributes(kind::STAT, "").await?) == TYPE_FILE {
-            return Err(SiteError::Refused(format!("{:?} is a file; the address must name a folder", self.base)));
-        }
-        Ok(format!("logged in, and the folder exists; the host key is {}", self.host_key))
+        let folder = match self.attributes("").await {
+            Ok(attributes) if EntryType::of(&attributes) == Some(EntryType::File) => {
+                return Err(SiteError::Refused(format!("{:?} is a file; the address must name a folder", self.base)));
+            }
+            Err(SiteError::Refused(_)) => "but the server does not tell whether the folder exists",
+            examined => examined.map(|_| "and the folder exists")?,
+        };
+        Ok(format!("logged in, {folder}; the host key is {}", self.host_key))
     }
 
     async fn entries(&self, folder: &str) -> Result<FolderEntries> {
-        let path = self.full(folder);
-        let handle = SftpHandle::open(&self.channel, SftpRequest::new(kind::OPENDIR, &path), &path).await?;
-        let (mut entries, mut seen) = (FolderEntries::default(), 0);
-        loop {
-            let answer = self.channel.receive(self.channel.send(handle.request(kind::READDIR))).await?;
-            if answer.is_end() {
-                return Ok(entries);
-            }
-            let mut answer = answer.require(kind::NAME, &path)?;
-            let count = answer.u32()? as usize;
-            if count == 0 {
-                return Ok(entries);
-            }
-            seen += count;
-            check_count(seen)?;
-            for _ in 0..count {
-                let (name, _long_name, attributes) = (answer.string()?, answer.string()?, answer.attributes()?);
-                match str::from_utf8(&name).ok().filter(|name| name.len() <= PATH_BYTES_MAX) {
-                    Some(name) if file_type(&attributes) == TYPE_FOLDER => entries.folders.push(name.into()),
-                    Some(name) => entries.files.extend(describe(name, &attributes)),
-                    None => {}
-                }
-            }
-        }
+        self.read_folder(folder).await
     }
 
     async fn stat(&self, path: &str) -> Result<Option<RemoteFile>> {
-        Ok(describe(path, &self.attributes(kind::LSTAT, path).await?))
+        let attributes = self.attributes(path).await?;
+        Ok(matches!(EntryType::of(&attributes), Some(EntryType::File) | None).then(|| describe(path, &attributes)))
     }
 
     async fn open(&self, file: &RemoteFile, range: Range<u64>) -> Result<Incoming> {
-        Ok(Incoming { pieces: self.open_file(&file.path, OPEN_READ).await?.read(range), sha256: None })
+        Ok(Incoming::new(self.open_file(&file.path, OPEN_READ).await?.read(range), None))
+    }
+
+    async fn open_to_end(&self, file: &RemoteFile, offset: u64) -> Result<Incoming> {
+        let (handle, last_version) = (self.open_file(&file.path, OPEN_READ).await?, Arc::default());
+        let pieces = handle.read_to_end(offset, file.length, Arc::clone(&last_version));
+        Ok(Incoming { pieces, sha256: None, last_version })
     }
 
     async fn remove(&self, path: &str) -> Result<()> {
@@ -140,12 +142,14 @@ impl SiteProtocol for SftpClient {
 #[async_trait]
 impl FileTree for SftpClient {
     async fn make_folder(&self, path: &str) -> Result<()> {
-        if self.exists(path).await? {
+        if self.exists(path).await? == Some(true) {
             return Ok(());
         }
-        let made = self.change(SftpRequest::new(kind::MKDIR, self.full(path)).u32(NO_ATTRIBUTES), path).await;
-        // Another delivery may have been faster.
-        if made.is_err() && self.exists(path).await? { Ok(()) } else { made }
+        match self.change(SftpRequest::new(kind::MKDIR, self.full(path)).u32(NO_ATTRIBUTES), path).await {
+            // The folder may exist unseen, or another delivery was faster. The upload shows that.
+            Err(SiteError::Refused(_) | SiteError::Failed(_) | SiteError::Missing(_)) => Ok(()),
+            made => made,
+        }
     }
 
     async fn write(&self, path: &str, mode: WriteMode, _: u64, pieces: Pieces) -> Result<()> {
@@ -165,9 +169,11 @@ impl FileTree for SftpClient {
         let rename = || self.change(SftpRequest::new(kind::RENAME, self.full(from)).string(self.full(to)), to);
         match rename().await {
             // Version 3 has no status for a name that is taken, and no way to replace in one step.
-            Err(SiteError::Failed(_)) if self.exists(to).await? => {
-                if !self.exists(from).await? {
-                    return Err(SiteError::Missing(from.into()));
+            Err(error @ SiteError::Failed(_)) if self.exists(to).await? == Some(true) => {
+                match self.exists(from).await? {
+                    Some(true) => {}
+                    Some(false) => return Err(SiteError::Missing(from.into())),
+                    None => return Err(error),
                 }
                 if !replaces {
                     return Err(SiteError::Exists(to.into()));

@@ -23,6 +23,7 @@ pub(super) mod kind {
     pub(crate) const READ: u8 = 5;
     pub(crate) const WRITE: u8 = 6;
     pub(crate) const LSTAT: u8 = 7;
+    pub(crate) const FSTAT: u8 = 8;
     pub(crate) const OPENDIR: u8 = 11;
     pub(crate) const READDIR: u8 = 12;
     pub(crate) const REMOVE: u8 = 13;
@@ -90,6 +91,7 @@ pub(super) struct SftpAnswer {
     rest: Bytes,
 }
 
+#[derive(Clone, Copy)]
 pub(super) struct SftpAttributes {
     pub length: Option<u64>,
     pub mode: Option<u32>,

@@ -3,7 +3,8 @@
 use std::sync::atomic::Ordering::SeqCst;
 
 use anyhow::Result;
-use flotilla_remote::{CommitError, Finding, Session, SiteError};
+use flotilla_remote::{CommitError, Finding, RemoteFile, Session, SiteError};
+use futures::TryStreamExt;
 
 use crate::support::{CuttingRelay, TestFile, fails, read};
 
@@ -21,6 +22,13 @@ pub(crate) async fn check(session: &Session, when_staged: Finding) -> Result<()>
         assert!(
             read(session, &remote, remote.length / 3..remote.length / 2).await? == file.bytes[length / 3..length / 2]
         );
+        for listed in [0, remote.length / 2, remote.length, remote.length * 2] {
+            let whole = session.download(&RemoteFile { length: listed, ..remote.clone() }, None);
+            assert!(
+                whole.try_collect::<Vec<_>>().await?.concat() == file.bytes,
+                "{path} is listed with {listed} bytes"
+            );
+        }
         assert!(file.advances.load(SeqCst) > remote.length / 300_000);
         fails(read(session, &remote, 0..remote.length + 1).await, "shorter");
         fails(session.stage(&file.delivery, &file).await, "already exists");
@@ -39,6 +47,10 @@ pub(crate) async fn check(session: &Session, when_staged: Finding) -> Result<()>
     session.remove("plain").await?;
     session.remove("plain").await?;
     assert_eq!(session.find_out(&newer.delivery).await?, Finding::Unknown);
+
+    session.move_file("empty", "done/today/empty").await?;
+    assert_eq!((session.stat("empty").await?, session.list("done", true).await?.len()), (None, 1));
+    fails(session.move_file(&sent[0].path, "done/today/empty").await, "already exists");
 
     let late = TestFile::new("contested", 5);
     let staged = session.stage(&late.delivery, &late).await?;
@@ -62,6 +74,10 @@ pub(crate) async fn check_cuts(session: &Session, relay: &CuttingRelay, resumes:
 
     relay.down.cut_after(7_000_000);
     assert!(read(session, &remote, 0..remote.length).await? == file.bytes);
+    assert!(relay.down.has_cut() && relay.down.bytes.load(SeqCst) < 15_000_000);
+
+    relay.down.cut_after(7_000_000);
+    assert!(session.download(&remote, Some(remote.clone())).try_collect::<Vec<_>>().await?.concat() == file.bytes);
     assert!(relay.down.has_cut() && relay.down.bytes.load(SeqCst) < 15_000_000);
 
     // The cut moves through the answers of a commit until it hits the last one.

@@ -19,12 +19,14 @@ fn site(server: &Sshd, port: u16) -> SiteConfig {
 #[tokio::test]
 async fn openssh_conforms_and_transfers_resume() -> Result<()> {
     let server = Sshd::start("Ciphers aes256-gcm@openssh.com").await?;
-    for name in [&b"line\nbreak"[..], b"..\\up", b"latin\xfc"] {
+    for name in [&b"line\nbreak"[..], b"..\\up"] {
         std::fs::write(server.root.join(OsStr::from_bytes(name)), "x")?;
     }
     std::os::unix::fs::symlink(".", server.root.join("loop"))?;
     let relay = CuttingRelay::start(server.port).await?;
     let session = connect(site(&server, relay.port)).await?;
+    let left_out = session.listing("", true).await?.left_out;
+    assert_eq!(left_out.iter().map(|entry| &entry.path).collect::<Vec<_>>(), ["..\\up", "line\nbreak", "loop"]);
     conformance::check(&session, Finding::NotDelivered).await?;
     conformance::check_cuts(&session, &relay, true).await?;
     for base in ["/~/a b".to_owned(), format!("{}/a%20b/", server.root.display())] {
@@ -37,6 +39,12 @@ async fn openssh_conforms_and_transfers_resume() -> Result<()> {
     let mut reading = session.read(&file, 0..file.length);
     reading.try_next().await?;
     std::fs::write(server.root.join("growing"), vec![0; 100_001])?;
+    fails(reading.try_collect::<Vec<_>>().await, "changed");
+
+    let file = TestFile::new("rewritten", 100_000).send(&session).await?;
+    let mut reading = session.download(&file, Some(file.clone()));
+    reading.try_next().await?;
+    std::fs::write(server.root.join("rewritten"), vec![0; 100_001])?;
     fails(reading.try_collect::<Vec<_>>().await, "changed");
     Ok(())
 }

@@ -41,7 +41,11 @@ impl ObjectStores {
         let trust = trust.map_err(|error| RecoverError::Failed { reason: format!("{error:#}") })?;
         let state = Arc::new(state.clone());
         let log = Arc::new(MemoryLog::new(View { state: Arc::clone(&state), ..View::default() }));
-        Ok(Self { state, services: Services::new(log, SecretHandle::new(secrets.clone()), trust, None), runtime })
+        Ok(Self {
+            state,
+            services: Services::new(flotilla_model::NodeId(0), log, SecretHandle::new(secrets.clone()), trust, None),
+            runtime,
+        })
     }
 
     /// Whether the object of each content exists with the right length.

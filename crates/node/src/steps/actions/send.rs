@@ -5,10 +5,15 @@
 use std::collections::BTreeSet;
 
 use flotilla_client::api::SendStep;
+use flotilla_clock::now_ms;
 use flotilla_model::{FilePath, RunChange};
 use flotilla_remote::{CommitError, Delivery, Finding, Session, SiteError, Source};
+use flotilla_services::ConnectError;
 
 use super::{Report, StepFailure, StepRun, listed};
+
+/// A run waits this long for a site that is held back. Then it fails, so that the steps for failures tell somebody.
+const HELD_BACK_MS_MAX: u64 = 3_600_000;
 
 impl From<SiteError> for StepFailure {
     fn from(error: SiteError) -> Self {
@@ -18,22 +23,17 @@ impl From<SiteError> for StepFailure {
 
 impl StepRun<'_> {
     pub(super) async fn connect(&self, site: &str) -> Result<Session, StepFailure> {
-        let session = self.steps.services.site(site).map_err(StepFailure::permanent)?.connect().await;
-        self.answer_of(site, session)
+        let has_waited_enough = now_ms().saturating_sub(self.work.event.created_ms) > HELD_BACK_MS_MAX;
+        Box::pin(self.steps.services.connect(site)).await.map_err(|error| match error {
+            ConnectError::HeldBack(reason) if !has_waited_enough => self.waiting(reason),
+            ConnectError::Site(error) => error.into(),
+            other => StepFailure::permanent(other),
+        })
     }
 
-    /// Notes whether the site has let this node in. Over HTTPS only the first request shows that.
-    pub(super) fn answer_of<T>(&self, site: &str, answer: Result<T, SiteError>) -> Result<T, StepFailure> {
-        if matches!(
-            answer,
-            Ok(_)
-                | Err(SiteError::Unreachable { .. }
-                    | SiteError::Interrupted { .. }
-                    | SiteError::Refused { .. }
-                    | SiteError::Invalid { .. })
-        ) {
-            self.steps.services.note(site, &answer);
-        }
+    /// Records for the cluster whether the site has answered. Over HTTPS only a request shows that.
+    pub(super) async fn answer_of<T>(&self, site: &str, answer: Result<T, SiteError>) -> Result<T, StepFailure> {
+        Box::pin(self.steps.services.note_site(site, answer.as_ref().err())).await;
         Ok(answer?)
     }
 
@@ -53,19 +53,11 @@ impl StepRun<'_> {
         for (position, (one, path)) in (0..).zip(self.files.iter().zip(&paths)).skip(noted.done as usize) {
             let (length, sha256, id) = (one.file.length, one.file.sha256.0, format!("{key}-{position}"));
             let delivery = Delivery { path: path.to_string(), id, length, sha256, replaces: step.replaces };
-            let is_in_doubt = noted.is_in_doubt && position == noted.done;
-            proof = match if is_in_doubt { session.find_out(&delivery).await? } else { Finding::NotDelivered } {
-                Finding::Delivered => "found at the site after an interruption".to_owned(),
-                Finding::NotDelivered => {
-                    self.deliver(&step.site, &session, &delivery, &self.source(&one.file), position).await?
-                }
-                Finding::Unknown => {
-                    let message = format!(
-                        "the delivery of {path} to {} was interrupted, and the file is not there: ask the partner whether they have taken it",
-                        step.site
-                    );
-                    return Err(StepFailure::OutcomeUnknown { message });
-                }
+            let source = self.source(&one.file);
+            proof = if noted.is_in_doubt && position == noted.done {
+                Box::pin(self.settle(&step.site, &session, &delivery, &source)).await?
+            } else {
+                Box::pin(self.deliver(&step.site, &session, &delivery, &source, position)).await?
             };
             self.change(RunChange::Progress { done: position + 1, is_in_doubt: false }).await?;
         }
@@ -80,13 +72,24 @@ impl StepRun<'_> {
         source: &dyn Source,
         position: u32,
     ) -> Report {
-        let staged = self.answer_of(site, session.stage(delivery, source).await)?;
-        self.change(RunChange::Progress { done: position, is_in_doubt: true }).await?;
+        let doubt = RunChange::Progress { done: position, is_in_doubt: true };
+        let staged = match session.stage(delivery, source).await {
+            Err(error @ SiteError::Vanished(_)) => {
+                self.change(doubt).await?;
+                return Err(unknown(delivery, site, &error));
+            }
+            staged => self.answer_of(site, staged).await?,
+        };
+        self.change(doubt).await?;
         match session.commit(staged, source).await {
             Ok(proof) => Ok(proof),
             Err(CommitError::NotDone(error)) => {
                 self.change(RunChange::NotDelivered).await?;
-                Err(error.into())
+                self.answer_of(site, Err(error)).await
+            }
+            // The partner has a file, and asking again cannot show whether it is the right one.
+            Err(CommitError::Unknown(error @ (SiteError::Damaged(_) | SiteError::WrongSize { .. }))) => {
+                Err(unknown(delivery, site, &error))
             }
             // The doubt stays for the next attempt.
             Err(CommitError::Unknown(error)) => {
@@ -94,4 +97,36 @@ impl StepRun<'_> {
             }
         }
     }
+
+    /// Ends a delivery that is in doubt. No failure takes the doubt away: the earlier attempt's request may still be carried out.
+    async fn settle(&self, site: &str, session: &Session, delivery: &Delivery, source: &dyn Source) -> Report {
+        let mut finding = self.answer_of(site, session.find_out(delivery).await).await?;
+        if finding == Finding::NotDelivered {
+            let error = match session.stage_again(delivery, source).await {
+                Ok(staged) => match session.commit(staged, source).await {
+                    Ok(proof) => return Ok(proof),
+                    Err(CommitError::NotDone(error) | CommitError::Unknown(error)) => error,
+                },
+                Err(error) => error,
+            };
+            finding = self.answer_of(site, session.find_out(delivery).await).await?;
+            match finding {
+                Finding::Delivered => {}
+                _ if !error.is_retryable() => return Err(unknown(delivery, site, &error)),
+                _ => return Err(StepFailure::retryable(format!("{} may have been delivered: {error}", delivery.path))),
+            }
+        }
+        match finding {
+            Finding::Delivered => Ok("found at the site after an interruption".to_owned()),
+            _ => Err(unknown(
+                delivery,
+                site,
+                &"it was interrupted, and the file is not there: ask the partner whether they have taken it",
+            )),
+        }
+    }
+}
+
+fn unknown(delivery: &Delivery, site: &str, cause: &dyn std::fmt::Display) -> StepFailure {
+    StepFailure::OutcomeUnknown { message: format!("the delivery of {} to {site} is in doubt: {cause}", delivery.path) }
 }

@@ -1,0 +1,44 @@
+//! `integrations/NAME/probe`: a probe file shows the habits of a site's server.
+
+use actix_web::web;
+use flotilla_client::api::{SiteHabits, SiteProbe};
+use flotilla_model::{Command, Integration};
+
+use super::name_in_path;
+use crate::Admin;
+use crate::error::ApiError;
+use crate::interface::Routes;
+use crate::nodes::{NodeAnswer, NodeRequest};
+use crate::problems::Code;
+use crate::server::{Body, Operate};
+
+pub(super) fn add(routes: &mut Routes) {
+    routes
+        .post("/integrations/{name}/probe", probe)
+        .named("probeSite", "Learns the habits of a site's server with a probe file")
+        .refuses(&[Code::WrongState])
+        .explained("The node uploads, reads, renames and deletes a small file. The partner may see and collect it. No setting is changed.");
+}
+
+pub(crate) async fn probe(
+    admin: web::Data<Admin>,
+    Operate(caller): Operate,
+    name: web::Path<String>,
+    Body(request): Body<SiteProbe>,
+) -> Result<web::Json<SiteHabits>, ApiError> {
+    let (name, state) = (name_in_path(&name)?, admin.fresh_view().await?.state);
+    if state.integrations.get(&name).is_none_or(|row| row.kind != Integration::SITE) {
+        return Err(ApiError::not_found(format!("there is no site {name}")));
+    }
+    let (operation, subject) = ("integration.probe".to_owned(), name.to_string());
+    admin.change(&caller, Command::RecordOperation { operation, subject, before: None, after: None }).await?;
+    let (node, folder) = (admin.parts().facts.status().node, request.folder.trim_matches('/').to_owned());
+    match admin.parts().nodes.ask(node, NodeRequest::ProbeSite { name, folder }).await {
+        Ok(NodeAnswer::SiteProbed(Ok(habits))) => Ok(web::Json(habits)),
+        Ok(NodeAnswer::SiteProbed(Err(reason))) => {
+            Err(ApiError::new(Code::WrongState, format!("the probe failed: {reason}")).mend("try another folder"))
+        }
+        Ok(other) => Err(ApiError::internal(format!("the node answered something else: {other:?}"))),
+        Err(problem) => Err(ApiError::internal(problem.to_string())),
+    }
+}

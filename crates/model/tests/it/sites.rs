@@ -1,0 +1,79 @@
+//! The state of sites: turns for logins, and the pause after a rejected one.
+
+use flotilla_model::*;
+
+use crate::automation::{apply, arrives, change, cluster, fetched, service};
+use crate::common::{CREATED_MS, name};
+
+fn news(state: &State, news: SiteNews, after_ms: u64) -> Command {
+    let version = state.integrations.get(&name("site")).map_or(0, |row| row.version);
+    Command::NoteSite { name: name("site"), version, node: NodeId(2), news, now_ms: CREATED_MS + after_ms }
+}
+
+fn tell(state: &mut State, what: SiteNews, after_ms: u64) -> Result<SiteState, Rejection> {
+    state.apply(&news(state, what, after_ms))?;
+    Ok(state.site_states.get(&name("site")).cloned().unwrap_or_default())
+}
+
+fn rejected() -> SiteNews {
+    SiteNews::LoginRejected { reason: "no".to_owned() }
+}
+
+pub(crate) fn samples() -> [Command; 1] {
+    [Command::NoteSite { name: name("site"), version: 7, node: NodeId(2), news: rejected(), now_ms: CREATED_MS }]
+}
+
+/// Puts a row into each table of snapshot 18. Event 2 is leased.
+pub(crate) fn fill(state: &mut State) {
+    tell(state, rejected(), 0).unwrap();
+    change(state, EventId(2), RunChange::Downloading { path: Some("out/a.csv".to_owned()) });
+}
+
+#[test]
+fn one_login_has_the_turn_until_its_result_or_its_time_is_over() {
+    let mut state = cluster(vec![Step::Checksum]);
+    apply(&mut state, [service("site")]);
+    let begins = |rejected_logins| SiteNews::LoginBegins { rejected_logins };
+    tell(&mut state, begins(0), 0).unwrap();
+    assert_eq!(tell(&mut state, begins(0), SiteState::TURN_MS - 1), Err(Rejection::ConditionFailed));
+    tell(&mut state, begins(0), SiteState::TURN_MS).unwrap();
+    tell(&mut state, rejected(), SiteState::TURN_MS).unwrap();
+    let unaware = tell(&mut state, begins(0), SiteState::TURN_MS);
+    assert_eq!(unaware, Err(Rejection::ConditionFailed), "this node has not seen the rejection yet");
+    tell(&mut state, begins(1), SiteState::TURN_MS).unwrap();
+}
+
+#[test]
+fn a_rejected_login_holds_the_site_back_until_a_success_or_new_settings() {
+    let mut state = cluster(vec![Step::Checksum]);
+    apply(&mut state, [service("site")]);
+    let pause_minutes = |row: SiteState| row.held_until_ms().map(|until_ms| (until_ms - row.rejected_ms) / 60_000);
+    let down = || SiteNews::Failed { reason: "down".to_owned() };
+    for (what, minutes) in [
+        (down(), None),
+        (rejected(), Some(30)),
+        (down(), Some(30)),
+        (rejected(), Some(24 * 60)),
+        (SiteNews::Answered, None),
+        (rejected(), Some(30)),
+    ] {
+        assert_eq!(pause_minutes(tell(&mut state, what.clone(), 0).unwrap()), minutes, "{what:?}");
+    }
+    let late = news(&state, rejected(), 0);
+    apply(&mut state, [service("site"), late]);
+    assert!(state.site_states.is_empty(), "a login with the former secret says nothing about the new one");
+}
+
+#[test]
+fn a_download_is_noted_until_its_file_is_stored_or_its_event_ends() {
+    let mut state = cluster(vec![Step::Checksum]);
+    let event = arrives(&mut state, "x", 1);
+    let begins = || RunChange::Downloading { path: Some("a".to_owned()) };
+    change(&mut state, event, begins());
+    assert_eq!(state.downloads.get(&event).map(String::as_str), Some("a"));
+    change(&mut state, event, fetched(1, 2));
+    assert!(state.downloads.is_empty());
+    change(&mut state, event, begins());
+    crate::common::ended(&mut state, event, WorkEnd::Done);
+    assert!(state.downloads.is_empty());
+}

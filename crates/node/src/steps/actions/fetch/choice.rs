@@ -1,0 +1,94 @@
+//! The files of a listing that a run takes, and in which order.
+
+use std::collections::BTreeMap;
+
+use flotilla_client::api::FetchStep;
+use flotilla_model::TemporaryNames;
+use flotilla_remote::{Listing, RemoteFile, SiteError, readable};
+use flotilla_routes::{Marker, matches_any};
+
+use super::known::Known;
+use super::tally::Tally;
+
+/// A file to download, or one that is stored and still to be deleted or moved.
+pub(super) struct Chosen {
+    pub file: RemoteFile,
+    pub marker: Option<String>,
+    /// The site lists several files of this name, so deleting it could take one that was not read.
+    pub is_repeated: bool,
+}
+
+pub(super) struct Choice<'a> {
+    pub step: &'a FetchStep,
+    pub names: Vec<String>,
+    pub temporary: TemporaryNames<'a>,
+    pub known: &'a Known,
+    /// The folder that holds the files that were moved at the site.
+    pub archive: Option<&'a str>,
+}
+
+fn split(path: &str) -> (&str, &str) {
+    path.split_at(path.rfind('/').map_or(0, |slash| slash + 1))
+}
+
+impl Choice<'_> {
+    fn is_wanted(&self, path: &str, is_folder: bool) -> bool {
+        let is_archived = self.archive.is_some_and(|archive| format!("{path}/").starts_with(&format!("{archive}/")));
+        let name = readable(split(path).1);
+        let is_marker = self.step.marker.as_deref().is_some_and(|pattern| Marker(pattern).matches(&name));
+        !is_archived && (is_folder || (matches_any(&self.names, &name) && !is_marker))
+    }
+
+    /// Returns the files oldest first, and adds all that it leaves out to the tally.
+    pub(super) fn among(&self, listing: &Listing, tally: &mut Tally) -> Vec<Chosen> {
+        for entry in listing.left_out.iter().filter(|entry| self.is_wanted(&entry.path, entry.is_folder)) {
+            match &entry.cause {
+                SiteError::Missing(_) => tally.note(&entry.path, "it has disappeared"),
+                _ if !entry.is_folder && self.temporary.contain(split(&entry.path).1) => {
+                    tally.note(&entry.path, "a temporary name");
+                }
+                cause => tally.fail(&entry.path, cause, cause.is_retryable()),
+            }
+        }
+        let (mut chosen, disposes) = (Vec::new(), self.step.deletes || self.step.move_to.is_some());
+        for file in listing.files.iter().filter(|file| self.is_wanted(&file.path, false)) {
+            let ((folder, name), is_stored) = (split(&file.path), self.known.stored(file).is_some());
+            let marker = self.step.marker.as_deref().map(|pattern| format!("{folder}{}", Marker(pattern).of(name)));
+            let present = marker.clone().filter(|marker| listing.find(marker).is_some());
+            if self.temporary.contain(name) {
+                tally.note(&file.path, "a temporary name");
+            } else if marker.is_some() && present.is_none() && !is_stored {
+                tally.note(&file.path, "its marker is not there yet");
+            } else if disposes || !is_stored {
+                let is_repeated = listing.repeated.contains(&file.path);
+                chosen.push(Chosen { file: file.clone(), marker: present, is_repeated });
+            }
+        }
+        chosen.sort_by(|a, b| (a.file.modified_ms, &a.file.path).cmp(&(b.file.modified_ms, &b.file.path)));
+        chosen
+    }
+}
+
+/// How many files each marker stands for.
+pub(super) fn count_by_marker(chosen: &[Chosen]) -> BTreeMap<String, usize> {
+    let mut counts = BTreeMap::new();
+    chosen.iter().filter_map(|one| one.marker.clone()).for_each(|marker| *counts.entry(marker).or_default() += 1);
+    counts
+}
+
+/// Keeps the files that a later listing shows unchanged.
+pub(super) fn keep_stable(chosen: &mut Vec<Chosen>, later: &Listing, tally: &mut Tally) {
+    chosen.retain(|Chosen { file, .. }| {
+        match later.find(&file.path) {
+            Some(now) if now.version == file.version => return true,
+            Some(now) if now.length == file.length && now.modified_ms != file.modified_ms => {
+                let why = "its time changes, but not its size: either it is being written in place, \
+                           or the server reports the current time and the site needs `ignore_times`";
+                tally.fail(&file.path, why, true);
+            }
+            Some(_) => tally.note(&file.path, "it is still being written"),
+            None => tally.note(&file.path, "it has disappeared"),
+        }
+        false
+    });
+}

@@ -1,0 +1,72 @@
+//! The cluster's memory of the files that it has fetched from one folder.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use flotilla_clock::now_ms;
+use flotilla_model::{FetchedFile, RemoteFate, RunChange, Sha256, State};
+use flotilla_remote::{Listing, RemoteFile};
+use ring::digest::{SHA256, digest};
+
+/// Rows that one command changes.
+const NOTED_MAX: usize = 2000;
+
+pub(super) fn hash(text: &str) -> Sha256 {
+    let mut hash = Sha256([0; 32]);
+    hash.0.copy_from_slice(digest(&SHA256, text.as_bytes()).as_ref());
+    hash
+}
+
+/// The ETag of S3 stays the same when equal contents are uploaded again.
+fn listed_version(file: &RemoteFile) -> Sha256 {
+    hash(&format!("{} {}", file.version, file.modified_ms.unwrap_or(0)))
+}
+
+/// Without a time, only the contents tell today's file from yesterday's.
+pub(super) fn version_of(file: &RemoteFile, contents: Sha256) -> Sha256 {
+    if file.modified_ms.is_some() { listed_version(file) } else { contents }
+}
+
+pub(super) struct Known {
+    pub source: Sha256,
+    /// By the hashes of their paths.
+    rows: BTreeMap<Sha256, FetchedFile>,
+}
+
+impl Known {
+    pub(super) fn read(state: &State, source: Sha256) -> Self {
+        Self { source, rows: state.fetched_from(source).collect() }
+    }
+
+    /// The row of a file that is stored and needs no further download.
+    pub(super) fn stored(&self, file: &RemoteFile) -> Option<FetchedFile> {
+        let row = self.rows.get(&hash(&file.path)).copied();
+        row.filter(|row| row.version == listed_version(file) && row.fate != RemoteFate::Deleted)
+    }
+
+    /// Whether a file of this name is stored and has stayed at the site, but has another time or size now.
+    pub(super) fn is_renewed(&self, file: &RemoteFile) -> bool {
+        let is_present = self.rows.get(&hash(&file.path)).is_some_and(|row| row.fate == RemoteFate::Present);
+        is_present && file.modified_ms.is_some() && self.stored(file).is_none()
+    }
+
+    /// The changes of rows that follow from a listing, each small enough for one command.
+    pub(super) fn news(&self, listing: &Listing) -> Vec<RunChange> {
+        let (there, now_ms) = (listing.files.iter().map(|file| hash(&file.path)).collect::<BTreeSet<_>>(), now_ms());
+        // Files in a folder that cannot be listed are not gone, and must not come in again later.
+        let is_complete = !listing.left_out.iter().any(|entry| entry.is_folder);
+        let new_fate = |name: &Sha256, row: &FetchedFile| match (there.contains(name), row.fate) {
+            (true, RemoteFate::Missing) => Some(RemoteFate::Present),
+            (false, RemoteFate::Present | RemoteFate::Missing) if !is_complete => None,
+            (false, fate) if fate == RemoteFate::Present || row.is_long_gone(now_ms) => Some(RemoteFate::Missing),
+            _ => None,
+        };
+        let mut changes = Vec::new();
+        for fate in [RemoteFate::Present, RemoteFate::Missing] {
+            let changed = self.rows.iter().filter(|(name, row)| new_fate(name, row) == Some(fate));
+            let changed: Vec<_> = changed.map(|(name, row)| (*name, row.blob)).collect();
+            let change = |files: &[_]| RunChange::SeenAtSite { source: self.source, files: files.to_vec(), fate };
+            changes.extend(changed.chunks(NOTED_MAX).map(change));
+        }
+        changes
+    }
+}

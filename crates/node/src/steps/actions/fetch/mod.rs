@@ -1,0 +1,215 @@
+//! The `fetch` step. The command that stores a file also records its version at the site, so no failure lets it come in twice.
+//!
+//! A file that fails does not hold up the others: the step names it in its failure at the end.
+
+mod choice;
+mod known;
+mod one_file;
+mod tally;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use flotilla_client::api::FetchStep;
+use flotilla_clock::now_ms;
+use flotilla_model::{EventId, EventKind, EventRecord, EventState};
+use flotilla_remote::{Listing, Session, readable};
+use flotilla_routes::{Naming, Times, archive_of};
+
+use self::choice::{Choice, Chosen, count_by_marker, keep_stable};
+use self::known::{Known, hash};
+use self::one_file::Setback;
+use self::tally::Tally;
+use super::{Report, StepFailure, StepRun};
+
+const STABLE_FOR: Duration = Duration::from_secs(5);
+/// Long enough to notice a server that reports the current time, which would make each run fetch a file again.
+const RENEWED_STABLE_FOR: Duration = Duration::from_millis(1100);
+/// A schedule that fires again so soon needs no retries for single files: they would only keep it from firing.
+const MONITOR_MS_MAX: u64 = 15 * 60_000;
+
+struct Fetching<'a> {
+    run: &'a StepRun<'a>,
+    step: &'a FetchStep,
+    naming: Naming<'a>,
+    folder: String,
+    move_to: Option<String>,
+    /// Read before the listing, so that a file that another run fetches meanwhile is not taken for gone.
+    known: Arc<Known>,
+}
+
+impl StepRun<'_> {
+    pub(super) async fn fetch(&self, step: &FetchStep, naming: Naming<'_>) -> Report {
+        let at_site = |pattern: &str| self.values().folder(pattern, 0).map_err(StepFailure::permanent);
+        let folder = at_site(step.folder.as_deref().unwrap_or_default())?;
+        let move_to = step.move_to.as_deref().map(at_site).transpose()?;
+        let event = &self.work.event;
+        let created_ms = self.state().accounts.get(&event.account).map_or(0, |row| row.created_ms);
+        let source = hash(&format!("{} {created_ms} {} {} {folder}", event.account, step.site, step.recursive));
+        let site = step.site.clone();
+        let reading = self.computed(move |state, _| {
+            if state.objects.values().any(|object| object.site.as_str() == site) {
+                return Err(format!("{site} is the bucket of an object store: fetch from another site"));
+            }
+            Ok(Arc::new(Known::read(state, source)))
+        });
+        let fetching = Fetching { run: self, step, naming, folder, move_to, known: reading.await? };
+        let mut tally = Tally::default();
+        let ended = fetching.all(&mut tally).await;
+        let earlier = fetching.report_failures(&tally, ended).await?;
+        // Earlier attempts count too.
+        if self.noted().done == 0 {
+            if step.required {
+                return Err(StepFailure::permanent(format!(
+                    "{} has no new file{earlier}{}",
+                    step.site,
+                    tally.remarks()
+                )));
+            }
+            if self.files.is_empty() && event.route.steps.len() > self.index as usize + 1 {
+                self.take(Vec::new(), false).await?;
+            }
+        }
+        Ok(tally.result(&step.site) + &earlier)
+    }
+}
+
+impl Fetching<'_> {
+    /// An error ends the attempt before all files were tried.
+    async fn all(&self, tally: &mut Tally) -> Result<(), StepFailure> {
+        let (mut session, listing) = self.list().await?;
+        if let Some(path) = self.run.state().downloads.get(&self.run.work.event.id)
+            && listing.find(path).is_none()
+        {
+            tally.lose(path, "an earlier attempt was interrupted");
+        }
+        let mut chosen = self.choose(listing, tally).await?;
+        let mut waiting = count_by_marker(&chosen);
+        let is_new = |one: &Chosen| self.known.stored(&one.file).is_none();
+        let mut stable_for = self.step.stable_for.as_ref().map_or(STABLE_FOR, |time| time.duration());
+        if chosen.iter().any(|one| self.known.is_renewed(&one.file)) {
+            stable_for = stable_for.max(RENEWED_STABLE_FOR);
+        }
+        if !stable_for.is_zero() && chosen.iter().any(is_new) {
+            // Other steps may use the connection's slot meanwhile.
+            drop(session);
+            tokio::time::sleep(stable_for).await;
+            let later;
+            (session, later) = self.list().await?;
+            keep_stable(&mut chosen, &later, tally);
+        }
+        for one in &chosen {
+            let blob = match self.take(&session, &one.file, tally).await {
+                Ok(Some(blob)) => blob,
+                Ok(None) => continue,
+                Err(setback) => {
+                    self.count(setback, &one.file.path, "", tally).await?;
+                    continue;
+                }
+            };
+            if one.is_repeated {
+                tally.note(&one.file.path, "further files have the same name; each run takes one, and deletes none");
+            } else if self.step.deletes || self.move_to.is_some() {
+                // The marker goes first: left behind, it would vouch for the next file of that name.
+                if let Some((marker, count)) = one.marker.as_ref().and_then(|path| Some((path, waiting.get_mut(path)?)))
+                {
+                    *count -= 1;
+                    if *count == 0
+                        && let Err(error) = self.clear_away(&session, marker).await
+                    {
+                        self.count(error.into(), marker, "the marker stays at the site: ", tally).await?;
+                    }
+                }
+                if let Err(setback) = self.dispose(&session, &one.file, blob).await {
+                    self.count(setback, &one.file.path, "fetched, but it stays at the site: ", tally).await?;
+                }
+            }
+        }
+        self.note_download(None).await
+    }
+
+    async fn list(&self) -> Result<(Session, Listing), StepFailure> {
+        let session = self.run.connect(&self.step.site).await?;
+        let listing = session.listing(&self.folder, self.step.recursive).await;
+        Ok((session, self.run.answer_of(&self.step.site, listing).await?))
+    }
+
+    /// Also records what the listing shows of known files.
+    async fn choose(&self, listing: Listing, tally: &mut Tally) -> Result<Vec<Chosen>, StepFailure> {
+        let (known, step, mut counted) = (Arc::clone(&self.known), self.step.clone(), std::mem::take(tally));
+        let choosing = self.run.computed(move |state, values| {
+            let chosen = values.patterns(&step.names).map(|names| {
+                let archive = step.move_to.as_deref().map(archive_of).filter(|_| step.recursive);
+                let choice = Choice { step: &step, names, temporary: state.temporary_names(), known: &known, archive };
+                choice.among(&listing, &mut counted)
+            });
+            Ok((known.news(&listing), chosen, counted))
+        });
+        let (changes, chosen);
+        (changes, chosen, *tally) = choosing.await?;
+        for change in changes {
+            self.run.change(change).await?;
+        }
+        chosen.map_err(StepFailure::permanent)
+    }
+
+    /// A failure reaches as far as its cause: that of one file joins the tally, and any other ends the attempt.
+    async fn count(&self, setback: Setback, path: &str, prefix: &str, tally: &mut Tally) -> Result<(), StepFailure> {
+        match setback {
+            Setback::Site(error) if error.concerns_site() => {
+                return self.run.answer_of(&self.step.site, Err(error)).await;
+            }
+            Setback::Site(error) => tally.fail(path, format!("{prefix}{error}"), error.is_retryable()),
+            Setback::Step(StepFailure::Failed { message, retryable }) => tally.fail(path, message, retryable),
+            Setback::Unsettled(error) => {
+                let message = format!("the download of {:?} was interrupted: {error}", readable(path));
+                let retryable = error.is_retryable();
+                Box::pin(self.run.steps.services.note_site(&self.step.site, Some(&error))).await;
+                return Err(StepFailure::Failed { message, retryable });
+            }
+            Setback::Step(other) => return Err(other),
+        }
+        Ok(())
+    }
+
+    /// Fails the step if files need a person. If a dead letter of the schedule names the same ones, it returns a remark instead.
+    async fn report_failures(&self, tally: &Tally, ended: Result<(), StepFailure>) -> Report {
+        let (site, failure) = (&self.step.site, tally.failure());
+        let failure = match (ended, failure) {
+            (Ok(()), None) => {
+                tally.log(site, false);
+                return Ok(String::new());
+            }
+            (Ok(()), Some(failure)) => failure,
+            (Err(stop), Some(failure)) if tally.has_lost() && stop != StepFailure::LeaseLost => {
+                format!("{failure}; the run ended early: {}", stop.reported().unwrap_or("the site is held back"))
+            }
+            (Err(stop), _) => {
+                tally.log(site, false);
+                return Err(stop);
+            }
+        };
+        let (event, state) = (&self.run.work.event, self.run.state());
+        let next_ms = Times::of(&state, &event.route).ok().and_then(|times| times.next_after(now_ms()));
+        let retryable = tally.may_pass() && next_ms.is_none_or(|next_ms| next_ms > now_ms() + MONITOR_MS_MAX);
+        let earlier = if retryable || tally.has_lost() { None } else { self.dead_letter_with(failure.clone()).await? };
+        tally.log(site, earlier.is_none());
+        match earlier {
+            Some(earlier) => Ok(format!("; as in the failed event {earlier}, {failure}")),
+            None => Err(StepFailure::Failed { message: format!("{failure}; {}", tally.result(site)), retryable }),
+        }
+    }
+
+    async fn dead_letter_with(&self, failure: String) -> Result<Option<EventId>, StepFailure> {
+        let own = Arc::clone(&self.run.work.event);
+        let is_same = move |other: &&EventRecord| match (&own.kind, &other.kind, &other.state) {
+            (
+                EventKind::Scheduled { kind, .. },
+                EventKind::Scheduled { kind: other_kind, .. },
+                EventState::Dead { reason, .. },
+            ) => own.account == other.account && kind == other_kind && reason.contains(&format!("{failure}; fetched")),
+            _ => false,
+        };
+        self.run.computed(move |state, _| Ok(state.dead_events(EventId(0)).find(is_same).map(|event| event.id))).await
+    }
+}

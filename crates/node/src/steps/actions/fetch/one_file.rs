@@ -1,0 +1,176 @@
+//! One file of a site: downloaded, stored, and only then deleted or moved there.
+
+use std::sync::{Arc, OnceLock};
+
+use flotilla_actors::ports::ProposalError;
+use flotilla_clock::now_ms;
+use flotilla_model::{
+    BlobId, Command, EncodedCommand, Feature, FilePath, FileStored, Protocol, PutCondition, Rejection, RemoteFate,
+    RunChange,
+};
+use flotilla_remote::{Presence, RemoteFile, Session, SiteError, readable};
+use futures::{StreamExt, TryStreamExt};
+
+use super::super::StepFailure;
+use super::Fetching;
+use super::known::{hash, version_of};
+use super::tally::Tally;
+
+/// Why a file was not handled to its end.
+pub(super) enum Setback {
+    Site(SiteError),
+    Step(StepFailure),
+    /// The site gave no answer after a failed download, so the file may be lost. The next attempt looks for it.
+    Unsettled(SiteError),
+}
+
+impl From<SiteError> for Setback {
+    fn from(error: SiteError) -> Self {
+        Self::Site(error)
+    }
+}
+
+impl From<StepFailure> for Setback {
+    fn from(failure: StepFailure) -> Self {
+        Self::Step(failure)
+    }
+}
+
+impl Fetching<'_> {
+    /// Returns the contents that the file has become, or `None` if the tally has the reason why it has not.
+    pub(super) async fn take(
+        &self,
+        session: &Session,
+        file: &RemoteFile,
+        tally: &mut Tally,
+    ) -> Result<Option<BlobId>, Setback> {
+        if let Some(row) = self.known.stored(file) {
+            return Ok(Some(row.blob));
+        }
+        let path = self.target(file)?;
+        let seen = match session.presence(file).await? {
+            Presence::Unchanged(seen) => seen,
+            other => {
+                let is_gone = matches!(other, Presence::Gone);
+                tally.note(&file.path, if is_gone { "it has disappeared" } else { "it is still being written" });
+                return Ok(None);
+            }
+        };
+        self.note_download(Some(&file.path)).await?;
+        let cause = match self.download(session, file, seen, path, tally).await {
+            Ok(blob) => return Ok(blob),
+            Err(Setback::Site(error)) if !error.concerns_site() => Setback::Site(error),
+            Err(Setback::Step(failure @ StepFailure::Failed { .. })) => Setback::Step(failure),
+            Err(Setback::Site(error)) => return Err(Setback::Unsettled(error)),
+            Err(other) => return Err(other),
+        };
+        match (session.presence(file).await.map_err(Setback::Unsettled)?, cause) {
+            (Presence::Gone, Setback::Site(error)) => tally.lose(&file.path, &error.to_string()),
+            (Presence::Gone, Setback::Step(failure)) => tally.lose(&file.path, failure.reported().unwrap_or_default()),
+            (Presence::Changed, Setback::Site(SiteError::Changed(_))) => {
+                tally.note(&file.path, "it is still being written")
+            }
+            (_, cause) => return Err(cause),
+        }
+        Ok(None)
+    }
+
+    /// Checks all that can be checked before the download, which may be the only one.
+    fn target(&self, file: &RemoteFile) -> Result<FilePath, StepFailure> {
+        let (run, account) = (self.run, &self.run.work.event.account);
+        let path = self.naming.path_of(&readable(self.below(&file.path)), &run.values(), 0);
+        let path = run.spelled(account, path.map_err(StepFailure::permanent)?);
+        run.state().check_target(account, &path, file.length).map_err(|rejection| match rejection {
+            // The partner or an administrator may clear the way.
+            Rejection::PathIsFolder { .. } | Rejection::ParentIsFile { .. } | Rejection::AccountDisabled { .. } => {
+                StepFailure::retryable(rejection)
+            }
+            rejection => ProposalError::Rejected(rejection).into(),
+        })?;
+        Ok(path)
+    }
+
+    /// The part of a path below the fetched folder.
+    fn below<'p>(&self, path: &'p str) -> &'p str {
+        path.strip_prefix(&self.folder).unwrap_or(path).trim_start_matches('/')
+    }
+
+    pub(super) async fn note_download(&self, path: Option<&str>) -> Result<(), StepFailure> {
+        let state = self.run.state();
+        let is_noted = state.downloads.get(&self.run.work.event.id).map(String::as_str) == path;
+        if is_noted || !state.formats().has(Feature::SiteStates) {
+            return Ok(());
+        }
+        self.run.change(RunChange::Downloading { path: path.map(str::to_owned) }).await
+    }
+
+    async fn download(
+        &self,
+        session: &Session,
+        file: &RemoteFile,
+        seen: Option<RemoteFile>,
+        path: FilePath,
+        tally: &mut Tally,
+    ) -> Result<Option<BlobId>, Setback> {
+        let (run, started_ms, site_error) = (self.run, now_ms(), Arc::new(OnceLock::new()));
+        let noted = Arc::clone(&site_error);
+        let chunks = session.download(file, seen).inspect_err(move |error| {
+            if let Some(cause) = error.get_ref().and_then(|cause| cause.downcast_ref::<SiteError>()) {
+                noted.get_or_init(|| cause.clone());
+            }
+        });
+        let stored = run.store(None, u64::MAX, chunks.boxed()).await;
+        let (blob, stored) = stored
+            .map_err(|error| site_error.get().cloned().map_or_else(|| Setback::Step(error.into()), Setback::Site))?;
+        let (source, name, version) = (self.known.source, hash(&file.path), version_of(file, stored.sha256));
+        let command = Command::FileStored(FileStored {
+            account: run.work.event.account.clone(),
+            path,
+            blob,
+            length: stored.length,
+            sha256: stored.sha256,
+            holders: stored.nodes,
+            node: run.steps.node,
+            protocol: Protocol::Fetch,
+            remote: self.step.site.clone(),
+            condition: PutCondition::Any,
+            started_ms,
+            now_ms: now_ms(),
+        });
+        let is_unchanged = |state: &flotilla_model::State| {
+            let row = state.fetched.get(&(source, name)).copied();
+            row.filter(|row| row.version == version && row.fate != RemoteFate::Deleted)
+        };
+        if let Some(row) = is_unchanged(&run.state()).filter(|_| file.modified_ms.is_none()) {
+            tally.unchanged += 1;
+            return Ok(Some(row.blob));
+        }
+        let (modified_ms, encoded) = (file.modified_ms, EncodedCommand::new(&command));
+        run.change(RunChange::Fetched { source, name, version, modified_ms, file: encoded }).await?;
+        tally.fetched.push(file.path.clone());
+        Ok(is_unchanged(&run.state()).map(|row| row.blob))
+    }
+
+    /// Deletes or moves a stored file. A newer file of the same name stays for the next run.
+    pub(super) async fn dispose(&self, session: &Session, file: &RemoteFile, blob: BlobId) -> Result<(), Setback> {
+        match session.presence(file).await? {
+            Presence::Changed => return Ok(()),
+            Presence::Unchanged(_) => self.clear_away(session, &file.path).await?,
+            Presence::Gone => {}
+        }
+        let (source, files) = (self.known.source, vec![(hash(&file.path), blob)]);
+        Ok(self.run.change(RunChange::SeenAtSite { source, files, fate: RemoteFate::Deleted }).await?)
+    }
+
+    pub(super) async fn clear_away(&self, session: &Session, path: &str) -> Result<(), SiteError> {
+        let Some(folder) = &self.move_to else { return session.remove(path).await };
+        let target = format!("{folder}/{}", self.below(path));
+        match session.move_file(path, &target).await {
+            // Yesterday's file had the same name. A server without `stat` reports only a general failure.
+            Err(SiteError::Exists(_) | SiteError::Failed(_)) => {
+                session.move_file(path, &format!("{target}.{}", now_ms())).await
+            }
+            moved => moved,
+        }
+    }
+}

@@ -1,0 +1,141 @@
+//! What one attempt of `fetch` has done with each file, and how it is reported.
+
+use flotilla_remote::readable;
+
+use super::super::listed;
+
+/// A report is cut at 2,048 bytes. These leave room for its other parts.
+const FAILURES_BYTES_MAX: usize = 1100;
+const NOTES_BYTES_MAX: usize = 500;
+
+/// Paths by their reason, in the order in which the reasons came.
+#[derive(Default)]
+struct Reasons(Vec<(String, Vec<String>)>);
+
+impl Reasons {
+    fn add(&mut self, path: &str, reason: String) {
+        let path = format!("{:?}", readable(path));
+        // A reason that names its path has no second file, so a few recent ones are enough to compare.
+        match self.0.iter_mut().rev().take(8).find(|(known, _)| *known == reason) {
+            Some((_, paths)) => paths.push(path),
+            None => self.0.push((reason, vec![path])),
+        }
+    }
+
+    /// Names as many paths as fit, and counts the others.
+    fn in_words(&self, bytes_max: usize) -> String {
+        let (mut parts, mut bytes, mut unnamed) = (Vec::new(), 0, 0);
+        for (reason, paths) in &self.0 {
+            let before = bytes;
+            bytes += reason.len();
+            let fits = |path: &&String| {
+                bytes += path.len() + 2;
+                bytes <= bytes_max || (before == 0 && bytes == reason.len() + path.len() + 2)
+            };
+            let named: Vec<_> = paths.iter().take_while(fits).map(String::as_str).collect();
+            unnamed += paths.len() - named.len();
+            if !named.is_empty() {
+                parts.push(format!("{} ({reason})", named.join(", ")));
+            }
+        }
+        let rest = if unnamed > 0 { format!(" and {unnamed} more, which the server log names") } else { String::new() };
+        parts.join("; ") + &rest
+    }
+
+    fn is_cut(&self, bytes_max: usize) -> bool {
+        self.in_words(bytes_max).ends_with("which the server log names")
+    }
+}
+
+#[derive(Default)]
+pub(super) struct Tally {
+    pub fetched: Vec<String>,
+    /// Files without a time whose contents have not changed.
+    pub unchanged: usize,
+    /// Files that need no person: a later run takes them.
+    notes: Reasons,
+    failures: Reasons,
+    /// Files that are neither here nor at the site. No later attempt would notice them.
+    lost: Reasons,
+    may_pass: bool,
+}
+
+impl Tally {
+    pub(super) fn note(&mut self, path: &str, reason: impl ToString) {
+        self.notes.add(path, reason.to_string());
+    }
+
+    pub(super) fn fail(&mut self, path: &str, reason: impl ToString, may_pass: bool) {
+        self.failures.add(path, reason.to_string());
+        self.may_pass |= may_pass;
+    }
+
+    pub(super) fn lose(&mut self, path: &str, cause: &str) {
+        self.lost.add(
+            path,
+            format!(
+                "the download failed, and the site no longer has the file: ask the partner to provide it again; {cause}"
+            ),
+        );
+    }
+
+    pub(super) fn has_lost(&self) -> bool {
+        !self.lost.0.is_empty()
+    }
+
+    /// Whether another attempt can do better, and forgets nothing.
+    pub(super) fn may_pass(&self) -> bool {
+        self.may_pass && !self.has_lost()
+    }
+
+    /// The files that need a person.
+    pub(super) fn failure(&self) -> Option<String> {
+        let all = Reasons(self.lost.0.iter().chain(&self.failures.0).cloned().collect());
+        (!all.0.is_empty()).then(|| format!("failed: {}", all.in_words(FAILURES_BYTES_MAX)))
+    }
+
+    /// The end of a report.
+    pub(super) fn remarks(&self) -> String {
+        let mut remarks = String::new();
+        if self.unchanged > 0 {
+            remarks += &format!("; files without a time whose contents are unchanged: {}", self.unchanged);
+        }
+        if !self.notes.0.is_empty() {
+            remarks += &format!("; left out: {}", self.notes.in_words(NOTES_BYTES_MAX));
+        }
+        remarks
+    }
+
+    pub(super) fn result(&self, site: &str) -> String {
+        format!("fetched {} from {site}{}", listed(self.fetched.iter().map(|path| readable(path))), self.remarks())
+    }
+
+    /// Writes the files that need a person to the server log, and the others if the report has no room for them.
+    pub(super) fn log(&self, site: &str, with_failures: bool) {
+        let lists =
+            [(&self.lost, true), (&self.failures, with_failures), (&self.notes, self.notes.is_cut(NOTES_BYTES_MAX))];
+        for (reason, paths) in lists.iter().filter(|(_, is_logged)| *is_logged).flat_map(|(list, _)| &list.0) {
+            for paths in paths.chunks(20) {
+                tracing::warn!(site, files = paths.join(", "), reason, "fetch left files out");
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_report_names_lost_files_first_and_counts_what_has_no_room() {
+        let mut tally = Tally::default();
+        (0..1000).for_each(|number| tally.fail(&format!("f{number}"), "denied", true));
+        assert!(tally.may_pass());
+        tally.lose("only-copy", "cut");
+        let failure = tally.failure().unwrap();
+        assert!(failure.starts_with("failed: \"only-copy\" (the download failed") && !tally.may_pass(), "{failure}");
+        let named = failure.matches("\"f").count();
+        assert!(failure.ends_with(&format!("(denied) and {} more, which the server log names", 1000 - named)));
+        assert!(named > 50 && failure.len() < 1300, "{failure}");
+    }
+}

@@ -1,0 +1,81 @@
+//! Comparing a file at a site with the one that was sent, as far as the server and the settings allow.
+
+use futures::TryStreamExt;
+use ring::digest::{Context, SHA256};
+
+use crate::error::{Result, SiteError};
+use crate::session::Sight;
+use crate::{Delivery, RemoteFile, Session, Source};
+
+/// What a comparison has shown about a file that may be the right one.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Proof {
+    Checksum,
+    Size,
+    /// The name exists.
+    Name,
+    /// The server answers no question about the file.
+    Nothing,
+}
+
+impl Proof {
+    pub(crate) fn in_words(self) -> &'static str {
+        match self {
+            Self::Checksum => "size and SHA-256 compared",
+            Self::Size => "size compared",
+            Self::Name => "confirmed by the server, but not compared",
+            Self::Nothing => "confirmed by the server, which allows no comparison",
+        }
+    }
+}
+
+impl Session {
+    /// `Missing` and `Damaged` are verdicts; other errors mean that the comparison failed.
+    pub(crate) async fn compare(
+        &self,
+        path: &str,
+        delivery: &Delivery,
+        reads: bool,
+        source: Option<&dyn Source>,
+    ) -> Result<Proof> {
+        let seen = match self.look(path).await? {
+            Sight::File(file) => Some(file),
+            Sight::Hidden => None,
+            Sight::Absent => return Err(SiteError::Missing(path.into())),
+        };
+        match seen {
+            _ if reads => self.compare_contents(path, seen, delivery, source).await.map(|()| Proof::Checksum),
+            None => Ok(Proof::Nothing),
+            Some(_) if self.site.config.settings.skip_size => Ok(Proof::Name),
+            Some(file) if file.length == delivery.length => Ok(Proof::Size),
+            Some(file) => Err(SiteError::WrongSize { path: path.into(), reported: file.length, sent: delivery.length }),
+        }
+    }
+
+    async fn compare_contents(
+        &self,
+        path: &str,
+        seen: Option<RemoteFile>,
+        delivery: &Delivery,
+        source: Option<&dyn Source>,
+    ) -> Result<()> {
+        let sent = RemoteFile { path: path.into(), length: delivery.length, modified_ms: None, version: String::new() };
+        let advice = "if the site allows no downloads, set `skip_checksum`";
+        let mut pieces = self.whole(&sent, seen).map_err(|error| error.advising(advice));
+        let (mut hash, mut length) = (Context::new(&SHA256), 0);
+        while length <= delivery.length
+            && let Some(piece) = pieces.try_next().await.or_else(|error| match error {
+                // The checksum shows whether a change of size or time means anything.
+                SiteError::Changed(_) if length == delivery.length => Ok(None),
+                error => Err(error),
+            })?
+        {
+            length += piece.len() as u64;
+            hash.update(&piece);
+            if let Some(source) = source {
+                source.advanced();
+            }
+        }
+        if hash.finish().as_ref() == delivery.sha256 { Ok(()) } else { Err(SiteError::Damaged(path.into())) }
+    }
+}

@@ -1,0 +1,224 @@
+//! Learning a server's habits with a probe file, so that operators do not have to know them.
+
+use std::io;
+use std::time::Duration;
+
+use async_trait::async_trait;
+use bytes::Bytes;
+use futures::{StreamExt, stream};
+use ring::digest::{SHA256, digest};
+
+use crate::error::{Result, SiteError};
+use crate::names::{check_path, join, temporary};
+use crate::protocol::{FileTree, SiteLink, WriteMode};
+use crate::session::{Sight, make_folders};
+use crate::{Chunks, CommitError, Delivery, Session, Source};
+
+const CONTENTS: &[u8] = b"This file tests a connection of Flotilla. It holds no data. Please ignore or delete it.\n";
+/// Longer than the resolution of times in SFTP and HTTP.
+const TIME_STEP: Duration = Duration::from_millis(1100);
+
+/// What a probe has shown.
+#[derive(Debug, Default)]
+pub struct Habits {
+    /// Sentences for people.
+    pub observations: Vec<String>,
+    pub skip_checksum: bool,
+    pub skip_temporary_name: bool,
+    pub read_back: bool,
+    pub skip_size: bool,
+    pub ignore_times: bool,
+}
+
+struct ProbeFile;
+
+#[async_trait]
+impl Source for ProbeFile {
+    async fn read_from(&self, offset: u64) -> io::Result<Chunks> {
+        Ok(stream::iter([Ok(Bytes::from_static(&CONTENTS[offset as usize..]))]).boxed())
+    }
+
+    fn advanced(&self) {}
+}
+
+struct Probing<'a> {
+    session: &'a Session,
+    delivery: Delivery,
+    habits: Habits,
+    /// Where the probe file is; `None` when it is gone.
+    path: Option<String>,
+    has_read: bool,
+}
+
+/// Separates a server's refusal from a failure that ends the probe.
+fn verdict<T>(result: Result<T>) -> Result<Result<T>> {
+    match result {
+        Err(error) if error.concerns_site() || matches!(error, SiteError::Interrupted(_)) => Err(error),
+        answer => Ok(answer),
+    }
+}
+
+impl Session {
+    /// Sends a small file of this name into a folder, examines, reads, renames, lists and deletes it. The partner may see and collect it.
+    pub async fn learn_habits(&self, folder: &str, name: &str) -> Result<Habits> {
+        let (path, mut sha256) = (join(folder, name), [0; 32]);
+        check_path(&path)?;
+        sha256.copy_from_slice(digest(&SHA256, CONTENTS).as_ref());
+        let delivery = Delivery { id: path.clone(), path, length: CONTENTS.len() as u64, sha256, replaces: false };
+        let mut probing = Probing { session: self, delivery, habits: Habits::default(), path: None, has_read: false };
+        let learned = probing.learn(folder).await;
+        probing.tidy().await;
+        match (learned, probing.path) {
+            (Err(error), Some(path)) => Err(SiteError::Failed(format!("{error}; the probe file {path:?} may be left"))),
+            (learned, _) => learned.map(|()| probing.habits),
+        }
+    }
+}
+
+impl Probing<'_> {
+    fn observe(&mut self, sentence: impl Into<String>) {
+        self.habits.observations.push(sentence.into());
+    }
+
+    async fn learn(&mut self, folder: &str) -> Result<()> {
+        let link = self.session.link().await?;
+        match &link {
+            SiteLink::Tree(tree) => self.upload(&**tree).await?,
+            SiteLink::Bucket(bucket) => {
+                bucket.commit(&self.delivery, None, &ProbeFile).await?;
+                self.path = Some(self.delivery.path.clone());
+            }
+        }
+        self.observe("uploading works");
+        self.examine().await?;
+        if let SiteLink::Tree(tree) = &link {
+            self.rename(&**tree).await?;
+        }
+        self.list(folder).await?;
+        self.read().await?;
+        let habits = &mut self.habits;
+        habits.read_back = habits.skip_temporary_name && !habits.skip_checksum;
+        Ok(())
+    }
+
+    async fn upload(&mut self, tree: &dyn FileTree) -> Result<()> {
+        let (session, delivery) = (self.session, self.delivery.clone());
+        make_folders(tree, &delivery.path).await?;
+        let mut path = temporary(&delivery, tree.temporary_suffix());
+        if let Err(error) = verdict(session.write(tree, &path, WriteMode::Replace, &delivery, &ProbeFile).await)? {
+            path.clone_from(&delivery.path);
+            session.write(tree, &path, WriteMode::Create, &delivery, &ProbeFile).await?;
+            self.habits.skip_temporary_name = true;
+            self.observe(format!("the temporary name is refused: {error}"));
+        }
+        self.path = Some(path);
+        Ok(())
+    }
+
+    async fn examine(&mut self) -> Result<()> {
+        let Some(path) = self.path.clone() else { return Ok(()) };
+        // `look` would hide the times that the site is set to ignore.
+        let first = verdict(self.session.stat(&path).await)?;
+        tokio::time::sleep(TIME_STEP).await;
+        match (first, verdict(self.session.stat(&path).await)?) {
+            (Ok(Some(first)), Ok(Some(second))) => {
+                self.habits.skip_size = second.length != self.delivery.length;
+                if self.habits.skip_size {
+                    self.observe(format!(
+                        "sizes are wrong: {} bytes are reported for {}",
+                        second.length,
+                        CONTENTS.len()
+                    ));
+                }
+                self.habits.ignore_times = first.modified_ms != second.modified_ms;
+                if self.habits.ignore_times {
+                    self.observe("the time of a file changes although the file does not");
+                } else if second.modified_ms.is_none() {
+                    self.observe(
+                        "files have no time, so `fetch` reads each again in every run unless it deletes or moves it",
+                    );
+                }
+            }
+            (_, Ok(None)) => self.collected(),
+            _ => self.observe("`stat` is refused, so sizes cannot be compared"),
+        }
+        Ok(())
+    }
+
+    fn collected(&mut self) {
+        self.observe("the file disappeared after it was written: the site collects or hides every file");
+        (self.habits.skip_temporary_name, self.habits.skip_checksum, self.path) = (true, true, None);
+    }
+
+    async fn rename(&mut self, tree: &dyn FileTree) -> Result<()> {
+        if self.path.is_none() || self.habits.skip_temporary_name {
+            return Ok(());
+        }
+        // Reading comes first, since a partner may collect the file as soon as it has its final name.
+        self.read().await?;
+        if self.path.is_none() && !self.habits.skip_temporary_name {
+            let path = temporary(&self.delivery, tree.temporary_suffix());
+            self.session.write(tree, &path, WriteMode::Replace, &self.delivery, &ProbeFile).await?;
+            self.path = Some(path);
+        }
+        if self.path.is_none() {
+            return Ok(());
+        }
+        match self.session.rename(tree, &self.delivery).await {
+            Ok(()) => {
+                self.path = Some(self.delivery.path.clone());
+                self.observe("renaming works");
+            }
+            Err(CommitError::Unknown(SiteError::Missing(_))) => self.collected(),
+            Err(CommitError::NotDone(error) | CommitError::Unknown(error)) => {
+                verdict::<()>(Err(error.clone())).map(drop)?;
+                self.habits.skip_temporary_name = true;
+                self.observe(format!("renaming is refused: {error}"));
+            }
+        }
+        Ok(())
+    }
+
+    async fn read(&mut self) -> Result<()> {
+        let Some(path) = self.path.clone().filter(|_| !self.has_read) else { return Ok(()) };
+        self.has_read = true;
+        let compare = async || verdict(self.session.compare(&path, &self.delivery, true, None).await);
+        let first = compare().await?;
+        let second = if first.is_ok() { compare().await? } else { first.clone() };
+        self.habits.skip_checksum = second.is_err();
+        match (first, second) {
+            (Ok(_), Ok(_)) => self.observe("reading works"),
+            (Ok(_), Err(error)) => {
+                self.observe("the site hands each file out once");
+                self.path = self.path.take().filter(|_| !matches!(error, SiteError::Missing(_)));
+            }
+            (Err(SiteError::Missing(_)), _) => self.collected(),
+            (Err(error), _) if error.is_mismatch() => self.observe("the file comes back with other contents"),
+            (Err(error), _) => self.observe(format!("reading is refused: {error}")),
+        }
+        Ok(())
+    }
+
+    async fn list(&mut self, folder: &str) -> Result<()> {
+        match verdict(self.session.listing(folder, false).await)? {
+            Ok(_) => self.observe("listing works"),
+            Err(error) => self.observe(format!("listing is refused, so `fetch` cannot use this folder: {error}")),
+        }
+        Ok(())
+    }
+
+    async fn tidy(&mut self) {
+        let Some(path) = self.path.clone() else { return };
+        if matches!(self.session.look(&path).await, Ok(Sight::Absent)) {
+            self.path = None;
+            return self.observe("the partner has collected the probe file");
+        }
+        match self.session.remove(&path).await {
+            Ok(()) => {
+                self.path = None;
+                self.observe("deleting works");
+            }
+            Err(error) => self.observe(format!("deleting is refused, so the probe file {path:?} stays: {error}")),
+        }
+    }
+}

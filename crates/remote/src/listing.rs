@@ -1,0 +1,155 @@
+//! Listings of folders, with everything that they leave out.
+
+use std::collections::BTreeSet;
+
+use crate::error::{Result, SiteError};
+use crate::names::{PATH_BYTES_MAX, check_path, is_plain, is_temporary, join, split};
+use crate::protocol::{FolderEntries, check_count};
+use crate::session::Sight;
+use crate::{RemoteFile, Session};
+
+/// The length at which an invalid path is cut.
+const SHOWN_CHARACTERS_MAX: usize = 200;
+/// Stands for the versions of several files that share a name.
+const REPEATED_VERSION: &str = "repeated";
+
+/// The contents of a folder. Temporary files of deliveries are in none of the lists.
+#[derive(Debug, Default)]
+pub struct Listing {
+    /// Sorted by path.
+    pub files: Vec<RemoteFile>,
+    /// Sorted by path.
+    pub left_out: Vec<LeftOut>,
+    /// Paths of `files` that were listed with different versions, as mailboxes do with messages of the same name.
+    pub repeated: BTreeSet<String>,
+}
+
+/// An entry that cannot be read.
+#[derive(Debug)]
+pub struct LeftOut {
+    pub path: String,
+    pub is_folder: bool,
+    /// `Missing`: the entry has disappeared meanwhile.
+    pub cause: SiteError,
+}
+
+/// What has become of a listed file.
+#[derive(Debug)]
+pub enum Presence {
+    /// With the server's answer to a question about this file alone, if it gives one.
+    Unchanged(Option<RemoteFile>),
+    Changed,
+    Gone,
+}
+
+impl Listing {
+    /// Adds the entries of one folder, and returns its subfolders if they are wanted.
+    fn add(&mut self, folder: &str, entries: FolderEntries, recursive: bool) -> Vec<String> {
+        for (name, is_folder, why) in entries.unusable {
+            if recursive || !is_folder {
+                self.leave_out(&join(folder, &name), is_folder, SiteError::Refused(why));
+            }
+        }
+        for file in entries.files {
+            if let Some(path) = self.valid_path(folder, &file.path, false) {
+                self.files.push(RemoteFile { path, ..file });
+            }
+        }
+        let wanted = entries.folders.iter().filter(|_| recursive);
+        wanted.filter_map(|name| self.valid_path(folder, name, true)).collect()
+    }
+
+    fn valid_path(&mut self, folder: &str, name: &str, is_folder: bool) -> Option<String> {
+        let path = join(folder, name);
+        // An object without a name marks a folder in a bucket.
+        if is_temporary(name) || matches!(name, "." | "..") || (name.is_empty() && !is_folder) {
+            return None;
+        }
+        let why = match (is_plain(name), path.len() <= PATH_BYTES_MAX) {
+            (true, true) => return Some(path),
+            (true, false) => format!("the path has more than {PATH_BYTES_MAX} bytes"),
+            (false, _) => "the name is empty, or contains a slash, a backslash or a control character".to_owned(),
+        };
+        self.leave_out(&path, is_folder, SiteError::Refused(format!("{why}; ask the partner to rename it")));
+        None
+    }
+
+    fn leave_out(&mut self, path: &str, is_folder: bool, cause: SiteError) {
+        self.left_out.push(LeftOut { path: path.chars().take(SHOWN_CHARACTERS_MAX).collect(), is_folder, cause });
+    }
+
+    fn sort(&mut self) {
+        self.files.sort_unstable_by(|left, right| left.path.cmp(&right.path));
+        self.files.dedup_by(|later, kept| {
+            let is_same_name = later.path == kept.path;
+            if is_same_name && later.version != kept.version {
+                self.repeated.insert(kept.path.clone());
+                (kept.length, kept.modified_ms, kept.version) = (0, None, REPEATED_VERSION.to_owned());
+            }
+            is_same_name
+        });
+        self.left_out.sort_by(|left, right| left.path.cmp(&right.path));
+    }
+
+    pub fn find(&self, path: &str) -> Option<&RemoteFile> {
+        self.files.binary_search_by(|file| file.path.as_str().cmp(path)).ok().map(|index| &self.files[index])
+    }
+}
+
+/// Tells whether a new listing would show the same. Some servers list times without their seconds.
+fn agrees(listed: &RemoteFile, now: &RemoteFile) -> bool {
+    let minute_ms = now.modified_ms.map(|time_ms| time_ms - time_ms % 60_000);
+    listed.version == now.version
+        || (listed.length == now.length
+            && minute_ms.is_some()
+            && listed.modified_ms == minute_ms
+            && listed.modified_ms != now.modified_ms)
+}
+
+impl Session {
+    /// Lists a folder. A subfolder that cannot be read is left out, and the others are still listed.
+    pub async fn listing(&self, folder: &str, recursive: bool) -> Result<Listing> {
+        if !folder.is_empty() {
+            check_path(folder)?;
+        }
+        let (mut listing, mut waiting, mut seen) = (Listing::default(), vec![folder.to_owned()], 0);
+        while let Some(current) = waiting.pop() {
+            match self.link().await?.protocol().entries(&current).await {
+                Ok(entries) => {
+                    seen += entries.count();
+                    check_count(seen)?;
+                    waiting.extend(listing.add(&current, entries, recursive));
+                }
+                Err(error) if current == folder || error.concerns_site() => return Err(error),
+                // The server may have listed a file as a folder.
+                Err(error) => match self.look(&current).await {
+                    Ok(Sight::File(file)) => listing.files.push(file),
+                    _ => listing.leave_out(&current, true, error),
+                },
+            }
+        }
+        listing.files.iter_mut().for_each(|file| self.drop_ignored_time(file));
+        listing.sort();
+        Ok(listing)
+    }
+
+    /// The files of a listing. For tests.
+    pub async fn list(&self, folder: &str, recursive: bool) -> Result<Vec<RemoteFile>> {
+        Ok(self.listing(folder, recursive).await?.files)
+    }
+
+    /// Finds out whether a file is still as it was listed. Where `stat` cannot tell, the folder is listed again.
+    pub async fn presence(&self, listed: &RemoteFile) -> Result<Presence> {
+        let seen = match self.look(&listed.path).await? {
+            Sight::File(now) if agrees(listed, &now) => return Ok(Presence::Unchanged(Some(now))),
+            Sight::File(now) => Some(now),
+            Sight::Absent if self.has_seen_a_file() => return Ok(Presence::Gone),
+            Sight::Absent | Sight::Hidden => None,
+        };
+        Ok(match self.listing(split(&listed.path).0, false).await?.find(&listed.path) {
+            Some(now) if now.version == listed.version => Presence::Unchanged(seen),
+            Some(_) => Presence::Changed,
+            None => Presence::Gone,
+        })
+    }
+}

@@ -1,0 +1,142 @@
+//! The entries of a folder. SFTP leaves type, size and time optional, so each is asked for again where a listing lacks it.
+
+use super::SftpClient;
+use super::packets::{SftpAttributes, kind};
+use crate::RemoteFile;
+use crate::error::{Result, SiteError};
+use crate::names::{PATH_BYTES_MAX, from_bytes, is_plain, join};
+use crate::protocol::{FolderEntries, check_count};
+
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum EntryType {
+    File,
+    Folder,
+    Link,
+    Special,
+}
+
+impl EntryType {
+    pub(super) fn of(attributes: &SftpAttributes) -> Option<Self> {
+        Some(match attributes.mode? & 0o170_000 {
+            0 => return None,
+            0o100_000 => Self::File,
+            0o040_000 => Self::Folder,
+            0o120_000 => Self::Link,
+            _ => Self::Special,
+        })
+    }
+
+    /// Reads the first letter of a line in the form of `ls -l`.
+    fn of_line(line: &[u8]) -> Option<Self> {
+        let (letter, rights) = line.get(..10)?.split_first()?;
+        let letter = Some(letter).filter(|_| rights.iter().all(|right| b"rwxsStT-".contains(right)))?;
+        [(b'-', Self::File), (b'd', Self::Folder), (b'l', Self::Link)]
+            .into_iter()
+            .find_map(|(own, entry_type)| (own == *letter).then_some(entry_type))
+    }
+}
+
+pub(super) fn version_of(attributes: &SftpAttributes) -> String {
+    describe("", attributes).version
+}
+
+pub(super) fn describe(path: &str, attributes: &SftpAttributes) -> RemoteFile {
+    let length = attributes.length.unwrap_or(0);
+    let modified_ms = attributes.modified_seconds.filter(|time| *time > 0).map(|seconds| u64::from(seconds) * 1000);
+    let version = format!("{length}-{}", modified_ms.unwrap_or_default());
+    RemoteFile { path: path.into(), length, modified_ms, version }
+}
+
+/// An entry as the server has listed it.
+struct Listed {
+    name: String,
+    /// `None` if the listing has none, or two that contradict each other.
+    entry_type: Option<EntryType>,
+    attributes: SftpAttributes,
+}
+
+impl SftpClient {
+    pub(super) async fn read_folder(&self, folder: &str) -> Result<FolderEntries> {
+        let mut entries = FolderEntries::default();
+        for listed in self.listed(folder).await? {
+            let Listed { name, entry_type, attributes } = self.completed(folder, listed).await?;
+            match entry_type {
+                Some(EntryType::File) | None => entries.files.push(describe(&name, &attributes)),
+                Some(EntryType::Folder) => entries.folders.push(name),
+                Some(EntryType::Link) if EntryType::of(&attributes) == Some(EntryType::Folder) => {
+                    entries.unusable.push((name, true, "it is a link to a folder; fetch from its target".into()));
+                }
+                Some(EntryType::Link) => entries.unusable.push((name, false, "it is a link to no file".into())),
+                Some(EntryType::Special) => entries.unusable.push((name, false, "it is no regular file".into())),
+            }
+        }
+        Ok(entries)
+    }
+
+    async fn listed(&self, folder: &str) -> Result<Vec<Listed>> {
+        let (handle, mut all) = (self.open_folder(folder).await?, Vec::new());
+        loop {
+            let answer = self.channel.receive(self.channel.send(handle.request(kind::READDIR))).await?;
+            if answer.is_end() {
+                return Ok(all);
+            }
+            let mut answer = answer.require(kind::NAME, &self.shown(folder))?;
+            let count = answer.u32()? as usize;
+            if count == 0 {
+                return Ok(all);
+            }
+            check_count(all.len() + count)?;
+            for _ in 0..count {
+                let (name, line, attributes) = (answer.string()?, answer.string()?, answer.attributes()?);
+                let entry_type = match (EntryType::of(&attributes), EntryType::of_line(&line)) {
+                    (Some(EntryType::Folder), Some(EntryType::File))
+                    | (Some(EntryType::File), Some(EntryType::Folder)) => None,
+                    (of_attributes, of_line) => of_attributes.or(of_line),
+                };
+                // A name above the limit is still too long after this cut.
+                let name = from_bytes(&name[..name.len().min(PATH_BYTES_MAX + 1)]);
+                all.push(Listed { name, entry_type, attributes });
+            }
+        }
+    }
+
+    /// Asks for what the listing lacks. A link to a file becomes that file; other links stay links, with the attributes of their targets.
+    async fn completed(&self, folder: &str, listed: Listed) -> Result<Listed> {
+        let is_complete = match listed.entry_type {
+            Some(EntryType::File) => listed.attributes.length.is_some() && listed.attributes.modified_seconds.is_some(),
+            Some(EntryType::Folder | EntryType::Special) => true,
+            Some(EntryType::Link) | None => false,
+        };
+        if is_complete || !is_plain(&listed.name) {
+            return Ok(listed);
+        }
+        let path = join(folder, &listed.name);
+        let examined = answered(self.attributes(&path).await)?;
+        let attributes = examined.unwrap_or(listed.attributes);
+        let is_dangling = examined.is_none() && self.exists(&path).await? == Some(false);
+        let found = match examined.as_ref().and_then(EntryType::of) {
+            None if listed.entry_type == Some(EntryType::File) => EntryType::File,
+            None if listed.entry_type == Some(EntryType::Link) && is_dangling => EntryType::Link,
+            None if answered(self.open_folder(&path).await)?.is_some() => EntryType::Folder,
+            found => found.unwrap_or(EntryType::File),
+        };
+        let stays_link = listed.entry_type == Some(EntryType::Link) && found != EntryType::File;
+        let attributes = match found {
+            EntryType::Folder => SftpAttributes { mode: Some(0o040_000), ..attributes },
+            // The size and time of a link say nothing about its target.
+            EntryType::File if examined.is_none() && listed.entry_type == Some(EntryType::Link) => {
+                SftpAttributes { length: None, mode: None, modified_seconds: None }
+            }
+            _ => attributes,
+        };
+        Ok(Listed { name: listed.name, entry_type: Some(if stays_link { EntryType::Link } else { found }), attributes })
+    }
+}
+
+/// Turns every negative answer into `None`.
+fn answered<T>(result: Result<T>) -> Result<Option<T>> {
+    match result {
+        Err(SiteError::Missing(_) | SiteError::Refused(_) | SiteError::Failed(_)) => Ok(None),
+        other => other.map(Some),
+    }
+}

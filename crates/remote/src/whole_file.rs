@@ -1,0 +1,143 @@
+//! Reading a file until the server reports its end. Sizes and times are only hints, and the file may be gone once it has been opened.
+
+use std::io;
+
+use bytes::Bytes;
+use futures::{StreamExt, TryStreamExt, stream};
+use ring::digest::{Context, SHA256};
+
+use crate::download::Retries;
+use crate::error::{Result, SiteError};
+use crate::flow::Pieces;
+use crate::protocol::Incoming;
+use crate::session::Sight;
+use crate::{Chunks, Presence, RemoteFile, Session};
+
+impl Session {
+    /// Reads a listed file, resuming after lost connections. `seen` comes from [`Session::presence`]. Each error wraps a [`SiteError`].
+    ///
+    /// The stream ends without an error only if the file was read completely.
+    pub fn download(&self, listed: &RemoteFile, seen: Option<RemoteFile>) -> Chunks {
+        self.whole(listed, seen).map_err(io::Error::other).boxed()
+    }
+
+    pub(crate) fn whole(&self, listed: &RemoteFile, seen: Option<RemoteFile>) -> Pieces {
+        let reader = WholeReader {
+            session: self.clone(),
+            is_seen: seen.is_some(),
+            // The larger size only makes more requests wait for their answers at the same time.
+            file: seen
+                .map_or_else(|| listed.clone(), |seen| RemoteFile { length: seen.length.max(listed.length), ..seen }),
+            offset: 0,
+            incoming: None,
+            checksum: None,
+            retries: Retries::at(0),
+        };
+        let pieces =
+            stream::try_unfold(
+                reader,
+                |mut reader| async move { Ok(reader.next().await?.map(|piece| (piece, reader))) },
+            );
+        self.site.pacer.pace(pieces.boxed())
+    }
+}
+
+struct WholeReader {
+    session: Session,
+    /// As it was before the first byte.
+    file: RemoteFile,
+    /// Whether `file` comes from `stat`, so that later answers can be compared with it.
+    is_seen: bool,
+    offset: u64,
+    incoming: Option<Incoming>,
+    /// The server's checksum, and that of the bytes so far.
+    checksum: Option<([u8; 32], Context)>,
+    retries: Retries,
+}
+
+impl WholeReader {
+    async fn next(&mut self) -> Result<Option<Bytes>> {
+        loop {
+            match self.advance().await {
+                // Without a time, nothing shows that the rest belongs to the same file.
+                Err(error) if self.offset > 0 && !self.can_resume() && !self.has_listed_size() => return Err(error),
+                Err(error) => self.retries.pause_or_give_up(error, self.offset).await?,
+                piece => return piece,
+            }
+        }
+    }
+
+    fn can_resume(&self) -> bool {
+        self.is_seen && self.file.modified_ms.is_some()
+    }
+
+    fn has_listed_size(&self) -> bool {
+        self.offset > 0 && self.offset == self.file.length
+    }
+
+    async fn advance(&mut self) -> Result<Option<Bytes>> {
+        let mut incoming = match self.incoming.take() {
+            Some(incoming) => incoming,
+            None if self.offset > 0 && self.was_taken_whole().await? => return self.check_sum().map(|()| None),
+            None => self.open().await?,
+        };
+        let Some(piece) = incoming.pieces.try_next().await? else {
+            drop(incoming.pieces);
+            self.check_unchanged(incoming.last_version.get()).await?;
+            return self.check_sum().map(|()| None);
+        };
+        self.offset += piece.len() as u64;
+        if let Some((_, hash)) = &mut self.checksum {
+            hash.update(&piece);
+        }
+        self.incoming = Some(incoming);
+        Ok(Some(piece))
+    }
+
+    /// After a broken connection: tells whether the file is gone although all its listed bytes have come. Fails unless reading may continue.
+    async fn was_taken_whole(&mut self) -> Result<bool> {
+        let path = &self.file.path;
+        let is_gone = match self.session.look(path).await? {
+            Sight::File(now) if now.version != self.file.version => return Err(SiteError::Changed(path.clone())),
+            Sight::File(_) if self.can_resume() => return Ok(false),
+            Sight::Absent if self.is_seen => true,
+            _ => matches!(self.session.presence(&self.file).await?, Presence::Gone),
+        };
+        match (is_gone, self.has_listed_size()) {
+            (true, true) => Ok(true),
+            (true, false) => Err(SiteError::Missing(path.clone())),
+            (false, _) => Err(SiteError::Interrupted(format!("the end of {path:?} was not confirmed"))),
+        }
+    }
+
+    async fn open(&mut self) -> Result<Incoming> {
+        let incoming = self.session.link().await?.protocol().open_to_end(&self.file, self.offset).await?;
+        if self.offset == 0 {
+            self.checksum = incoming.sha256.map(|offered| (offered, Context::new(&SHA256)));
+        }
+        Ok(incoming)
+    }
+
+    /// A download is given up only if the file can be read again. A question without an answer is no reason to discard it.
+    async fn check_unchanged(&mut self, last_version: Option<&String>) -> Result<()> {
+        let is_suspect = match last_version {
+            Some(version) => *version != self.file.version,
+            None => self.offset != self.file.length,
+        };
+        if self.is_seen
+            && is_suspect
+            && let Ok(Sight::File(now)) = self.session.look(&self.file.path).await
+            && now.version != self.file.version
+        {
+            return Err(SiteError::Changed(self.file.path.clone()));
+        }
+        Ok(())
+    }
+
+    fn check_sum(&mut self) -> Result<()> {
+        if self.checksum.take().is_some_and(|(offered, hash)| hash.finish().as_ref() != offered) {
+            return Err(SiteError::Damaged(self.file.path.clone()));
+        }
+        Ok(())
+    }
+}
