@@ -60,12 +60,14 @@ impl Session {
 
     /// Prepares another commit while the first is in doubt. The temporary file is never written again: the first renaming may still end.
     pub async fn stage_again(&self, delivery: &Delivery, source: &dyn Source) -> Result<Staged> {
-        let settings = &self.site.config.settings;
-        if settings.skip_temporary_name || matches!(self.link().await?, SiteLink::Bucket(_)) {
-            return self.stage(delivery, source).await;
+        match self.link().await? {
+            SiteLink::Tree(tree) if !self.site.config.settings.skip_temporary_name => {
+                let path = temporary(delivery, tree.temporary_suffix());
+                let proof = self.compare_temporary(&path, delivery, source).await?;
+                Ok(Staged { delivery: delivery.clone(), upload: None, proof })
+            }
+            _ => self.stage(delivery, source).await,
         }
-        let proof = if settings.skip_checksum { Proof::Name } else { Proof::Checksum };
-        Ok(Staged { delivery: delivery.clone(), upload: None, proof })
     }
 
     /// Makes the file visible, and returns how it was verified.
