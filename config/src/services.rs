@@ -13,6 +13,9 @@ pub struct SiteSettings {
     pub user: Option<String>,
     /// SFTP: accepted host keys, each as `SHA256:…`, as a public key, or as `@cert-authority` and the public key of a CA.
     pub host_keys: Vec<String>,
+    /// SFTP: older algorithms that are allowed for this site, such as `ssh-rsa`. A refused connection names the value.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub older_algorithms: Vec<String>,
     /// HTTPS and S3: SHA-256 fingerprints of the only certificates that are accepted. Default: any certificate of a trusted CA.
     pub certificates: Vec<String>,
     /// S3: address of the store. Default: that of Amazon.
@@ -21,6 +24,9 @@ pub struct SiteSettings {
     pub region: Option<String>,
     /// HTTP proxy, such as `http://proxy.example.org:3128`.
     pub proxy: Option<String>,
+    /// Login name at the proxy. Its password is the part `proxy_password` of the secret.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub proxy_user: Option<String>,
     /// Most connections of one node at a time. Default: 4.
     pub max_connections: Option<u32>,
     /// Most bytes that one node moves in a second.

@@ -9,7 +9,7 @@ use reqwest::Url;
 
 use crate::names::is_plain;
 use crate::pinning::parse_fingerprint;
-use crate::sftp::TrustedHostKeys;
+use crate::sftp::{TrustedHostKeys, check_older_algorithms};
 
 /// The field that is wrong, and why.
 type Mistake = (&'static str, String);
@@ -36,6 +36,8 @@ impl SiteAddress {
                 let base = match inner.strip_prefix("~/") {
                     Some(relative) => relative.to_owned(),
                     None if path.is_empty() || inner == "~" => String::new(),
+                    // POSIX leaves the meaning of exactly two slashes to the server. On z/OS they name a data set.
+                    None if path.starts_with(&format!("//{inner}")) && !inner.is_empty() => format!("//{inner}"),
                     None => format!("/{inner}"),
                 };
                 Ok(Self::Sftp { host, port: url.port().unwrap_or(22), base })
@@ -81,6 +83,11 @@ pub fn check_site(urls: &[String], settings: &SiteSettings) -> Result<(), (&'sta
     require(!urls.is_empty(), "urls", "a site needs an address")?;
     let proxy = settings.proxy.as_deref().map(parse_url).transpose().map_err(|why| ("proxy", why))?;
     require(proxy.iter().all(|url| url.scheme() == "http"), "proxy", "write the proxy as http://host:port")?;
+    if let Some(user) = &settings.proxy_user {
+        require(proxy.is_some(), "proxy_user", "a login at a proxy needs the setting `proxy`")?;
+        let is_name = !user.is_empty() && !user.contains(|character: char| character == ':' || character.is_control());
+        require(is_name, "proxy_user", "write a name without colons or control characters")?;
+    }
     let require_private = |url: &Url, field| {
         let is_local = url.scheme() == "http" && is_loopback(url) && proxy.iter().all(is_loopback);
         require(url.scheme() == "https" || is_local, field, "use https://; http:// is accepted only over loopback")
@@ -99,6 +106,7 @@ pub fn check_site(urls: &[String], settings: &SiteSettings) -> Result<(), (&'sta
         require_private(&parse_url(endpoint).map_err(|why| ("endpoint", why))?, "endpoint")?;
     }
     TrustedHostKeys::parse(&settings.host_keys).map_err(|why| ("host_keys", why))?;
+    check_older_algorithms(&settings.older_algorithms).map_err(|why| ("older_algorithms", why))?;
     let are_fingerprints = settings.certificates.iter().all(|text| parse_fingerprint(text).is_some());
     require(are_fingerprints, "certificates", "write each SHA-256 fingerprint as 64 hexadecimal digits")?;
     require(settings.region.as_deref().is_none_or(is_label), "region", "write a region such as eu-central-1")?;

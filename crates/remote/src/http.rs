@@ -9,7 +9,7 @@ use std::time::{Duration, UNIX_EPOCH};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use futures::{StreamExt, stream};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
-use reqwest::{Body, Client, Proxy, RequestBuilder, Response, StatusCode, redirect};
+use reqwest::{Body, Client, RequestBuilder, Response, StatusCode, redirect};
 use roxmltree::Node;
 
 use crate::error::{Result, SiteError, printable};
@@ -43,7 +43,7 @@ impl Http {
             .pool_idle_timeout(IDLE_TIME)
             .pool_max_idle_per_host(connections);
         if let Some(proxy) = &config.settings.proxy {
-            builder = builder.proxy(Proxy::all(proxy).map_err(explain)?);
+            builder = builder.proxy(crate::proxy::for_http(config, proxy)?);
         }
         Ok(Self { client: builder.build().map_err(explain)?, timeout })
     }
@@ -107,6 +107,9 @@ pub(crate) fn explain(error: reqwest::Error) -> SiteError {
     loop {
         if let Some(own) = cause.downcast_ref::<SiteError>() {
             return own.clone();
+        }
+        if let Some(rejection) = crate::rejections::of_connection(cause) {
+            return rejection;
         }
         match cause.downcast_ref() {
             Some(rustls::Error::General(why)) if error.is_connect() => return SiteError::Refused(why.clone()),

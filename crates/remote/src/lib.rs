@@ -21,6 +21,8 @@
 //! | `http` | the HTTP client of WebDAV and S3 |
 //! | `xml` | their XML answers, within limits |
 //! | `pinning` | certificates accepted by fingerprint |
+//! | `proxy` | tunnels through a proxy, and the login there |
+//! | `rejections` | logins that fail before a request of HTTP is sent |
 
 mod address;
 mod delivery;
@@ -32,6 +34,8 @@ mod http;
 mod names;
 mod pinning;
 mod protocol;
+mod proxy;
+mod rejections;
 mod s3;
 mod session;
 mod sftp;
@@ -45,4 +49,4 @@ pub use error::{CommitError, SiteError};
 pub use flow::{Chunks, Source};
 pub use session::{RemoteFile, Session};
 pub use sftp::fuzzing;
-pub use site::{Site, SiteConfig};
+pub use site::{FurtherSecrets, Site, SiteConfig};

@@ -28,11 +28,23 @@ pub struct SiteConfig {
     /// Addresses of the same files, tried in order when connecting.
     pub urls: Vec<String>,
     pub settings: SiteSettings,
-    /// Password, private key, secret access key, or for HTTPS without a user a bearer token.
+    /// Password, secret access key, or for HTTPS without a user a bearer token.
     pub secret: Zeroizing<String>,
+    pub further_secrets: FurtherSecrets,
+    /// Trust in the server, and the client certificate.
     pub tls: rustls::ClientConfig,
     /// The only folders in which `file://` addresses may lie.
     pub local_roots: Vec<PathBuf>,
+}
+
+/// The secrets of a site beside its password. Those that the site lacks are empty.
+#[derive(Default)]
+pub struct FurtherSecrets {
+    /// SFTP: a key without a passphrase.
+    pub private_key: Zeroizing<String>,
+    pub proxy_password: Zeroizing<String>,
+    /// S3: the token of temporary credentials.
+    pub session_token: Zeroizing<String>,
 }
 
 /// The client of one site on one node, with the limits that its sessions share.
@@ -111,6 +123,7 @@ impl Site {
 
 impl SiteContext {
     pub(crate) async fn open(self: &Arc<Self>, address: &SiteAddress) -> Result<SiteLink> {
+        crate::proxy::check_login(self, address).await?;
         Ok(match address {
             SiteAddress::Sftp { host, port, base } => {
                 SiteLink::Tree(Arc::new(Box::pin(SftpClient::connect(self, host, *port, base)).await?))

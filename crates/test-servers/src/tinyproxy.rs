@@ -18,11 +18,16 @@ pub struct Tinyproxy {
 impl Tinyproxy {
     /// Starts a proxy that allows tunnels to one port only.
     pub async fn start(allowed_port: u16) -> Result<Self> {
+        Self::start_with(allowed_port, "").await
+    }
+
+    /// `options` are further lines of its configuration, such as `BasicAuth USER PASSWORD`.
+    pub async fn start_with(allowed_port: u16, options: &str) -> Result<Self> {
         let (folder, (port, _reservation)) = (tempfile::tempdir()?, reserve_port()?);
         let config = folder.path().join("config");
         std::fs::write(
             &config,
-            format!("Port {port}\nListen 127.0.0.1\nMaxClients 100\nConnectPort {allowed_port}\n"),
+            format!("Port {port}\nListen 127.0.0.1\nMaxClients 100\nConnectPort {allowed_port}\n{options}\n"),
         )?;
         let _process =
             Daemon::on_port(Command::new("tinyproxy").args(["-d", "-c"]).arg(config), port, &folder.path().join("log"))

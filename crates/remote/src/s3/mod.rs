@@ -57,7 +57,8 @@ impl S3Client {
             None if bucket.contains(['.', '_']) => format!("https://s3.{region}.amazonaws.com/{bucket}"),
             None => format!("https://{bucket}.s3.{region}.amazonaws.com"),
         };
-        let credential = AwsCredential { key_id: site.user().into(), secret_key: secret.into(), token: None };
+        let token = Some(site.config.further_secrets.session_token.trim().to_owned()).filter(|token| !token.is_empty());
+        let credential = AwsCredential { key_id: site.user().into(), secret_key: secret.into(), token };
         let prefix = if prefix.is_empty() { String::new() } else { format!("{prefix}/") };
         Ok(Self { site, bucket_url, prefix, region, credential })
     }

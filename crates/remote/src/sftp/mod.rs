@@ -15,6 +15,7 @@ pub(crate) use self::host_keys::TrustedHostKeys;
 pub use self::packets::fuzzing;
 use self::packets::{SftpAttributes, SftpChannel, SftpRequest, kind};
 use self::ssh::SshConnection;
+pub(crate) use self::ssh::check_older_algorithms;
 use crate::RemoteFile;
 use crate::error::{Result, SiteError, found};
 use crate::flow::{Pieces, within};
@@ -43,7 +44,7 @@ pub(crate) struct SftpClient {
 impl SftpClient {
     pub(crate) async fn connect(site: &SiteContext, host: &str, port: u16, base: &str) -> Result<Self> {
         let mut ssh = SshConnection::open(site, host, port).await?;
-        within(site.timeout, ssh.log_in(site.user(), &site.config.secret)).await??;
+        within(site.timeout, ssh.log_in(site)).await??;
         let host_key = ssh.host_key.clone();
         let channel = within(site.timeout, SftpChannel::start(ssh, site.timeout)).await??;
         Ok(Self { channel, base: base.into(), host_key })

@@ -58,6 +58,12 @@ async fn only_trusted_host_keys_are_accepted() -> Result<()> {
     Ok(())
 }
 
+fn with_key(mut site: SiteConfig, key: String) -> SiteConfig {
+    site.secret.clear();
+    site.further_secrets.private_key = key.into();
+    site
+}
+
 #[tokio::test]
 async fn each_kind_of_login_works() -> Result<()> {
     for method in ["password", "keyboard-interactive", "publickey"] {
@@ -65,8 +71,12 @@ async fn each_kind_of_login_works() -> Result<()> {
         let key = |name: &str| std::fs::read_to_string(server.folder.path().join(name)).unwrap();
         let (right, wrong) =
             if method == "publickey" { (key("client"), key("ca")) } else { (Sshd::PASSWORD.into(), "wrong".into()) };
-        test(SiteConfig { secret: right.into(), ..site(&server, server.port) }).await?;
-        fails(test(SiteConfig { secret: wrong.into(), ..site(&server, server.port) }).await, "rejected");
+        let with = |secret: String| {
+            let site = site(&server, server.port);
+            if method == "publickey" { with_key(site, secret) } else { SiteConfig { secret: secret.into(), ..site } }
+        };
+        test(with(right)).await?;
+        fails(test(with(wrong)).await, "rejected");
     }
     Ok(())
 }
@@ -80,7 +90,7 @@ async fn rsa_keys_work_for_host_and_client() -> Result<()> {
     let public = std::fs::read_to_string(key.with_extension("pub"))?;
     let server = Sshd::start(&format!("HostKey {}", key.display())).await?;
     std::fs::write(server.folder.path().join("client.pub"), &public)?;
-    let config = SiteConfig { secret: std::fs::read_to_string(key)?.into(), ..site(&server, server.port) };
+    let config = with_key(site(&server, server.port), std::fs::read_to_string(key)?);
     test(changed(config, |site| site.settings.host_keys = vec![public])).await.map(drop)
 }
 

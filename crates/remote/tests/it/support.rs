@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicU64, Ordering::SeqCst};
 use anyhow::{Context, Result};
 use bytes::Bytes;
 use flotilla_config::SiteSettings;
-use flotilla_remote::{Chunks, Delivery, RemoteFile, Session, Site, SiteConfig, Source};
+use flotilla_remote::{Chunks, Delivery, FurtherSecrets, RemoteFile, Session, Site, SiteConfig, Source};
 use futures::{StreamExt, TryStreamExt, stream};
 use ring::digest::{SHA256, digest};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -68,7 +68,14 @@ pub(crate) fn tls(roots: rustls::RootCertStore) -> rustls::ClientConfig {
 pub(crate) fn config(url: String, user: &str, secret: &str) -> SiteConfig {
     let settings = SiteSettings { user: Some(user.into()), ..SiteSettings::default() };
     let tls = tls(rustls::RootCertStore::empty());
-    SiteConfig { urls: vec![url], settings, secret: secret.to_owned().into(), tls, local_roots: Vec::new() }
+    SiteConfig {
+        urls: vec![url],
+        settings,
+        secret: secret.to_owned().into(),
+        further_secrets: FurtherSecrets::default(),
+        tls,
+        local_roots: Vec::new(),
+    }
 }
 
 pub(crate) fn changed(mut config: SiteConfig, change: impl FnOnce(&mut SiteConfig)) -> SiteConfig {

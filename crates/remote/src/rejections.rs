@@ -1,0 +1,36 @@
+//! Logins that fail before a request of HTTP reaches the server: at the proxy, and in the handshake of TLS.
+
+use std::error::Error;
+
+use rustls::AlertDescription as Alert;
+
+use crate::error::SiteError;
+use crate::proxy;
+
+/// Recognises a rejected login in one cause of the HTTP client's error.
+pub(crate) fn of_connection(cause: &(dyn Error + 'static)) -> Option<SiteError> {
+    let Some(rustls::Error::AlertReceived(alert)) = cause.downcast_ref() else {
+        // The type of this error is private to hyper-util.
+        return cause.to_string().ends_with("proxy authorization required").then(proxy::rejection);
+    };
+    let problem = match alert {
+        Alert::CertificateRequired => "requires a client certificate".to_owned(),
+        Alert::BadCertificate
+        | Alert::UnsupportedCertificate
+        | Alert::CertificateRevoked
+        | Alert::CertificateExpired
+        | Alert::CertificateUnknown
+        | Alert::UnknownCA
+        | Alert::AccessDenied => format!("rejected the client certificate ({alert:?})"),
+        // TLS 1.2 has no alert of its own for a missing certificate.
+        Alert::HandshakeFailure => {
+            let reason =
+                "the server ended the TLS handshake; it lacks current ciphers, or requires a client certificate";
+            return Some(SiteError::Unreachable(reason.into()));
+        }
+        _ => return None,
+    };
+    Some(SiteError::LoginRejected(format!(
+        "the server {problem}; check the part `client_certificate` of the site's secret"
+    )))
+}
