@@ -187,7 +187,7 @@ impl fmt::Debug for Credentials {
     }
 }
 
-fn certify(chain: Vec<CertificateDer<'static>>, key: &PrivateKey) -> Option<CertifiedKey> {
+pub(crate) fn certify(chain: Vec<CertificateDer<'static>>, key: &PrivateKey) -> Option<CertifiedKey> {
     let key = crypto_provider().key_provider.load_private_key(key.to_rustls()).ok()?;
     let certified = CertifiedKey::new(chain, key);
     certified.keys_match().ok().map(|()| certified)

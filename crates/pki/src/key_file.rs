@@ -173,7 +173,7 @@ fn unreadable(der: &[u8]) -> EncryptedKeyError {
 
 impl PrivateKey {
     /// Opens an encrypted key (the DER of its PEM block).
-    pub(crate) fn from_encrypted_der(der: &[u8], password: &str) -> Result<Self, EncryptedKeyError> {
+    pub fn from_encrypted_der(der: &[u8], password: &str) -> Result<Self, EncryptedKeyError> {
         let info = EncryptedPrivateKeyInfoRef::from_der(der).map_err(|_| unreadable(der))?;
         let EncryptionScheme::Pbes2(parameters) = &info.encryption_algorithm else {
             return Err(EncryptedKeyError::Unsupported);

@@ -9,7 +9,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `authority`, `request`, `signature`, `revocation` | the internal CAs |
-//! | `certificate`, `fingerprint`, `alias`, `local`, `usable` | certificates |
+//! | `certificate`, `fingerprint`, `alias`, `local`, `usable`, `client_identity` | certificates |
 //! | `algorithm`, `key_file`, `key_complete`, `bundle`, `forms`, `pkcs12` | private keys, and their import and export |
 //! | `credentials`, `handle`, `tls`, `asking`, `acme` | credentials in force, and rustls over them |
 //! | `trust`, `peer`, `handshake`, `pin`, `receivers` | whom a connection trusts |
@@ -25,6 +25,7 @@ mod atomic;
 mod authority;
 mod bundle;
 mod certificate;
+mod client_identity;
 mod credentials;
 mod exposure;
 mod fingerprint;
@@ -59,6 +60,7 @@ pub use atomic::{give_to_owner, write_private};
 pub use authority::{Authority, AuthorityError, AuthorityParameters};
 pub use bundle::{BUNDLE_MAX_BYTES, Bundle, BundleError};
 pub use certificate::{CertificateError, CertificateInfo, parse_chain_pem};
+pub use client_identity::{ClientIdentity, ClientIdentityError};
 pub use credentials::{Credentials, CredentialsError, CredentialsParts};
 pub use exposure::exposed_mode;
 pub use fingerprint::{Fingerprint, FingerprintError};
