@@ -88,6 +88,7 @@ const COMMANDS: &[(&str, &str)] = &[
     ("GET /integrations", "integration list"),
     ("GET /integrations/{name}", "integration show"),
     ("PUT /integrations/{name}", "integration set-directory"),
+    ("PATCH /integrations/{name}", "integration change"),
     ("DELETE /integrations/{name}", "integration remove"),
     ("POST /integrations/{name}/test", "integration test"),
     ("GET /groups", "group list"),

@@ -137,12 +137,9 @@ fn parsed<T: FromStr<Err = Mismatch>>(text: &str) -> Result<T, String> {
 fn request(urls: Vec<String>, code: Option<String>, settings: EdgeSettings) -> IntegrationRequest {
     IntegrationRequest {
         urls,
-        authorities_pem: String::new(),
         password: code.map(|code| Password::new(code.trim())),
-        directory: None,
-        service: None,
-        sign_on: None,
         edge: Some(settings),
+        ..IntegrationRequest::default()
     }
 }
 

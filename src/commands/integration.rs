@@ -30,10 +30,12 @@ pub(crate) enum IntegrationCommand {
         connection: ConnectionArguments,
         name: String,
     },
-    /// Set a site, a virus scanner, a mail server, a reader of the tracking feed, an object store or a calendar.
+    /// Set a site, a virus scanner, a mail server, a reader of the tracking feed, an object store or a calendar. Replaces all its settings.
     Set(Box<service::ServiceArguments>),
-    /// Change only the password or key of an integration.
-    SetSecret(service::ServiceSecretArguments),
+    /// Change single settings, addresses or secrets of an integration, and keep the others.
+    Change(Box<service::ChangeArguments>),
+    /// Change only the password, the key or another part of the secret of an integration.
+    SetSecret(Box<service::ServiceSecretArguments>),
     /// Show the kinds for `set`, or the settings of one kind.
     Settings { kind: Option<String> },
     /// Let people of a directory log in: LDAP or Active Directory.
@@ -140,9 +142,6 @@ impl SignOnArguments {
             urls: vec![self.issuer.clone()],
             authorities_pem: read_authorities(self.server_ca.as_deref())?,
             password: read_secret(self.client_secret_stdin, "the client secret")?,
-            directory: None,
-            edge: None,
-            service: None,
             sign_on: Some(SignOnSettings {
                 client_id: self.client_id.clone(),
                 scopes: self.scopes.clone(),
@@ -151,6 +150,7 @@ impl SignOnArguments {
                 partners: read_all(&self.partners)?,
                 roles: read_all(&self.roles)?,
             }),
+            ..IntegrationRequest::default()
         })
     }
 }
@@ -169,9 +169,6 @@ impl DirectoryArguments {
             urls: self.servers.clone(),
             authorities_pem: read_authorities(self.server_ca.as_deref())?,
             password: read_secret(self.password_stdin, "the password")?,
-            service: None,
-            sign_on: None,
-            edge: None,
             directory: Some(DirectorySettings {
                 kind: match self.kind {
                     Kind::Ldap => DirectoryKind::Ldap,
@@ -184,6 +181,7 @@ impl DirectoryArguments {
                 partners: read_all(&self.partners)?,
                 roles: read_all(&self.roles)?,
             }),
+            ..IntegrationRequest::default()
         })
     }
 }
@@ -203,19 +201,20 @@ pub(super) async fn run(command: IntegrationCommand, format: Format) -> Result<(
             answer(format, &row, one)
         }
         IntegrationCommand::Set(arguments) => service::set(*arguments, format).await,
+        IntegrationCommand::Change(arguments) => service::change(*arguments, format).await,
         IntegrationCommand::SetSecret(arguments) => service::set_secret(&arguments, format).await,
         IntegrationCommand::Settings { kind } => {
             settings::explain(&flotilla_model::Integration::SERVICES, kind.as_deref(), format)
         }
         IntegrationCommand::SetDirectory(arguments) => {
             let client = connect(&arguments.connection)?;
-            let done = call(client.put_integration(&arguments.name, &arguments.request()?).await)?;
+            let done = service::replace(&client, &arguments.name, &arguments.request()?).await?;
             let name = &arguments.name;
             answer(format, &done, |_| format!("{name} is set; check it with 'flotilla integration test {name}'"))
         }
         IntegrationCommand::SetSignOn(arguments) => {
             let client = connect(&arguments.connection)?;
-            let done = call(client.put_integration(&arguments.name, &arguments.request()?).await)?;
+            let done = service::replace(&client, &arguments.name, &arguments.request()?).await?;
             let name = &arguments.name;
             answer(format, &done, |_| format!("{name} is set; check it with 'flotilla integration test {name}'"))
         }
@@ -261,6 +260,10 @@ fn one(row: &IntegrationView) -> String {
     if let Some(service) = &row.service {
         lines.extend(service.pairs().into_iter().map(|(name, value)| ("setting", format!("{name}={value}"))));
         lines.push(("secret", if row.has_secret { "stored" } else { "none" }.to_owned()));
+        if row.secret_parts.iter().any(|part| part != "password") {
+            lines.push(("parts", row.secret_parts.join(", ")));
+        }
+        lines.extend(row.client_certificate.iter().map(|certificate| ("client", certificate.clone())));
     }
     if let Some(sign_on) = &row.sign_on {
         lines.push(("client", sign_on.client_id.clone()));

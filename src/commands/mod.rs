@@ -11,7 +11,7 @@
 //! | `certificate`, `authority`, `acme`, `taeh` | certificates, `ca`, and the cluster secret |
 //! | `status`, `doctor`, `metrics`, `statistics`, `history` | monitoring |
 //! | `manual` | `completions` and `man` |
-//! | `added`, `member`, `settings` | parts of several commands |
+//! | `added`, `member`, `settings`, `differences` | parts of several commands |
 
 pub(crate) mod account;
 mod account_activity;
@@ -27,6 +27,7 @@ mod audit_chain;
 pub(crate) mod authority;
 pub(crate) mod backup;
 pub(crate) mod certificate;
+mod differences;
 pub(crate) mod doctor;
 pub(crate) mod edge;
 pub(crate) mod files;

@@ -62,7 +62,7 @@ async fn store(
     let password = private.map(|key| key.armored()).transpose()?.map(|text| Password::new(text.as_str()));
     let service = Some(Service::PgpKey(PgpKeySettings { public_key: key.armored()? }));
     let client = connect(connection)?;
-    call(client.put_integration(name, &IntegrationRequest { password, service, ..Default::default() }).await)?;
+    super::service::replace(&client, name, &IntegrationRequest { password, service, ..Default::default() }).await?;
     answer(format, &call(client.integration(name).await)?, |row| format!("{name}: {}", or_dash(row.detail.as_ref())))
 }
 

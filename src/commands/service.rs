@@ -1,17 +1,25 @@
-//! `flotilla integration set` and `set-secret`
+//! `flotilla integration set`, `change` and `set-secret`
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
-use anyhow::{Result, ensure};
+use anyhow::{Context, Result, ensure};
 use clap::Args;
-use flotilla_client::api::{IntegrationRequest, IntegrationView, Password, Service};
+use flotilla_client::Client;
+use flotilla_client::api::{
+    Done, IntegrationPatch, IntegrationRequest, IntegrationView, Password, SecretChanges, SecretPart, Service,
+};
+use flotilla_client::settings::Settings;
+use flotilla_config::text;
 use flotilla_model::Integration;
 
+use super::certificate::read_file;
+use super::differences::{self, ChangedValue, changed_values, settings_of, with_heading};
 use super::integration::read_authorities;
 use super::{call, settings};
 use crate::cli::ConnectionArguments;
 use crate::connection::connect;
-use crate::output::{Format, answer};
+use crate::exit::{USAGE, coded};
+use crate::output::{Format, answer, remark};
 use crate::saved_text::read_text;
 use crate::standard_input::read_line;
 
@@ -35,6 +43,27 @@ pub(crate) struct ServiceArguments {
 }
 
 #[derive(Debug, Args)]
+pub(crate) struct ChangeArguments {
+    #[command(flatten)]
+    target: ServiceSecretArguments,
+    /// The settings to change, such as `skip_checksum=true`. A list is replaced as a whole.
+    #[arg(value_name = "KEY=VALUE")]
+    settings: Vec<String>,
+    /// Give a setting its default again; may be repeated.
+    #[arg(long, value_name = "KEY")]
+    unset: Vec<String>,
+    /// Address in place of the stored ones; may be repeated.
+    #[arg(long = "server", value_name = "URL")]
+    servers: Vec<String>,
+    /// PEM file with the CA of the servers' certificates, in place of the stored one.
+    #[arg(long)]
+    server_ca: Option<PathBuf>,
+    /// Remove the stored CA.
+    #[arg(long, conflicts_with = "server_ca")]
+    no_server_ca: bool,
+}
+
+#[derive(Debug, Args)]
 pub(crate) struct ServiceSecretArguments {
     #[command(flatten)]
     connection: ConnectionArguments,
@@ -42,40 +71,154 @@ pub(crate) struct ServiceSecretArguments {
     /// Read the password or token from the first line of standard input. Without a new secret, the stored one is kept.
     #[arg(long)]
     secret_stdin: bool,
-    /// Read the secret from a file, such as a private SSH key without a passphrase.
+    /// Read the secret from a file, such as a private SSH key.
     #[arg(long, value_name = "FILE", conflicts_with = "secret_stdin")]
     secret_file: Option<PathBuf>,
+    /// Store one part of the secret and keep the others; may be repeated. The parts are `password`, `private_key`, `proxy_password`,
+    /// `session_token` and `client_certificate`. With `-` as FILE, a password or token is the next line of standard input.
+    #[arg(long = "secret-part", value_name = "PART=FILE", value_parser = part_and_file)]
+    secret_parts: Vec<(SecretPart, PathBuf)>,
+    /// Remove one part of the secret; may be repeated.
+    #[arg(long = "remove-secret-part", value_name = "PART")]
+    removed_parts: Vec<SecretPart>,
+    /// Read the passphrase of the new SSH key or client certificate from standard input, after the other secrets.
+    #[arg(long)]
+    passphrase_stdin: bool,
+}
+
+fn part_and_file(text: &str) -> Result<(SecretPart, PathBuf), String> {
+    let (part, file) = text.split_once('=').ok_or("write PART=FILE, or PART=- for standard input")?;
+    Ok((part.parse()?, file.into()))
+}
+
+fn read_secret(file: &Path) -> Result<Password> {
+    Ok(Password::new(read_text(file, SECRET_BYTES_MAX)?.replace("\r\n", "\n").trim_end_matches('\n')))
+}
+
+fn read_part(part: SecretPart, file: &Path) -> Result<Password> {
+    if part == SecretPart::ClientCertificate {
+        let read = read_file(file)?;
+        // PKCS#12 is binary.
+        let is_binary = read.bytes().starts_with(&[0x30]) && std::str::from_utf8(read.bytes()).is_err();
+        let pem = text::decode(read.bytes()).ok().filter(|_| !is_binary);
+        return Ok(pem.map_or_else(|| Password::from(&read), Password::new));
+    }
+    if file == Path::new("-") && !part.is_file() {
+        return Ok(Password::new(read_line(&format!("the part {part}"))?));
+    }
+    // The name of a missing file may be a password that was typed in its place.
+    ensure!(
+        file == Path::new("-") || file.exists(),
+        "the file for {part} does not exist; write {part}=FILE or {part}=-"
+    );
+    read_secret(file)
 }
 
 impl ServiceSecretArguments {
-    async fn put(&self, request: IntegrationRequest, format: Format) -> Result<()> {
+    fn has_secrets(&self) -> bool {
+        self.secret_stdin
+            || self.secret_file.is_some()
+            || !self.secret_parts.is_empty()
+            || !self.removed_parts.is_empty()
+    }
+
+    /// Returns the request with the new secrets.
+    fn with_secrets(&self, request: IntegrationRequest) -> Result<IntegrationRequest> {
         let password = match &self.secret_file {
-            Some(file) => {
-                Some(Password::new(read_text(file, SECRET_BYTES_MAX)?.replace("\r\n", "\n").trim_end_matches('\n')))
-            }
+            Some(file) => Some(read_secret(file)?),
             None => self.secret_stdin.then(|| read_line("the secret")).transpose()?.map(Password::new),
         };
+        let mut secrets: SecretChanges = self.removed_parts.iter().map(|part| (*part, None)).collect();
+        for (part, file) in &self.secret_parts {
+            ensure!(secrets.insert(*part, Some(read_part(*part, file)?)).is_none(), "the part {part} is given twice");
+        }
+        let passphrase = self.passphrase_stdin.then(|| read_line("the passphrase")).transpose()?.map(Password::new);
+        Ok(IntegrationRequest { password, secrets, passphrase, ..request })
+    }
+
+    fn report(&self, done: &Done, format: Format) -> Result<()> {
         let name = &self.name;
-        let done =
-            call(connect(&self.connection)?.put_integration(name, &IntegrationRequest { password, ..request }).await)?;
-        answer(format, &done, |_| format!("{name} is set; check it with 'flotilla integration test {name}'"))
+        answer(format, done, |_| format!("{name} is set; check it with 'flotilla integration test {name}'"))
     }
 }
 
+/// Replaces all settings of an integration, and reports the stored values that are gone.
+pub(super) async fn replace(client: &Client, name: &str, request: &IntegrationRequest) -> Result<Done> {
+    let former = match client.integration(name).await {
+        Err(error) if error.problem().is_some_and(|problem| problem.status == 404) => None,
+        found => Some(settings_of(&call(found)?.into())),
+    };
+    let done = call(client.put_integration(name, request).await)?;
+    for ChangedValue { name: setting, old, new } in changed_values(&former.unwrap_or_default(), &settings_of(request)) {
+        match (old, new) {
+            (Some(old), Some(new)) if setting == "public_key" && old != new => {
+                remark(&format!("{name} was the key {old}, and is now {new}"));
+            }
+            (Some(old), None) if setting != "public_key" => remark(&format!(
+                "{name} no longer has {setting}={old}; 'flotilla integration change' keeps the settings that it does not name"
+            )),
+            _ => {}
+        }
+    }
+    Ok(done)
+}
+
 pub(super) async fn set(arguments: ServiceArguments, format: Format) -> Result<()> {
-    let service = Some(Service::from_pairs(&arguments.kind, &settings::pairs(&arguments.kind, &arguments.settings)?)?);
-    let authorities_pem = read_authorities(arguments.server_ca.as_deref())?;
-    arguments
-        .target
-        .put(IntegrationRequest { urls: arguments.servers, authorities_pem, service, ..Default::default() }, format)
-        .await
+    let ServiceArguments { kind, target, settings: words, servers: urls, server_ca } = arguments;
+    let service = Some(Service::from_pairs(&kind, &settings::pairs(&kind, &words)?)?);
+    let authorities_pem = read_authorities(server_ca.as_deref())?;
+    let request = target.with_secrets(IntegrationRequest { urls, authorities_pem, service, ..Default::default() })?;
+    target.report(&replace(&connect(&target.connection)?, &target.name, &request).await?, format)
 }
 
 pub(super) async fn set_secret(target: &ServiceSecretArguments, format: Format) -> Result<()> {
-    ensure!(target.secret_stdin || target.secret_file.is_some(), "give --secret-stdin or --secret-file");
-    let IntegrationView { urls, authorities_pem, directory, sign_on, edge, service, .. } =
-        call(connect(&target.connection)?.integration(&target.name).await)?;
-    target
-        .put(IntegrationRequest { urls, authorities_pem, password: None, directory, sign_on, edge, service }, format)
-        .await
+    ensure!(target.has_secrets(), "give --secret-stdin, --secret-file, --secret-part or --remove-secret-part");
+    // Typing a secret takes time, so the settings are read afterwards.
+    let IntegrationRequest { password, secrets, passphrase, .. } = target.with_secrets(IntegrationRequest::default())?;
+    let client = connect(&target.connection)?;
+    let view = call(client.integration(&target.name).await)?;
+    let (version, request) = (view.version, IntegrationRequest { password, secrets, passphrase, ..view.into() });
+    target.report(&call(client.replace_integration(&target.name, &request, version).await)?, format)
+}
+
+impl ChangeArguments {
+    fn patch(&self, view: &IntegrationView) -> Result<IntegrationPatch> {
+        let authorities = self.server_ca.as_deref().map(|file| read_authorities(Some(file))).transpose()?;
+        let mut patch = IntegrationPatch {
+            urls: Some(self.servers.clone()).filter(|urls| !urls.is_empty()),
+            authorities_pem: (authorities.is_some() || self.no_server_ca).then_some(authorities),
+            ..IntegrationPatch::default()
+        };
+        if self.settings.is_empty() && self.unset.is_empty() {
+            return Ok(patch);
+        }
+        let settings =
+            Settings::of_integration(&view.kind).context("'flotilla edge set' changes the settings of an Edge")?;
+        let values = settings.patch(&settings.pairs(&self.settings)?, &self.unset)?;
+        match (&view.directory, &view.sign_on) {
+            (Some(_), _) => patch.directory = values,
+            (_, Some(_)) => patch.sign_on = values,
+            _ => patch.service = [(view.kind.clone(), values.into())].into_iter().collect(),
+        }
+        Ok(patch)
+    }
+}
+
+pub(super) async fn change(arguments: ChangeArguments, format: Format) -> Result<()> {
+    let (client, name) = (connect(&arguments.target.connection)?, &arguments.target.name);
+    let before = call(client.integration(name).await)?;
+    let patch = arguments.patch(&before)?;
+    if patch == IntegrationPatch::default() && !arguments.target.has_secrets() {
+        return Err(coded(USAGE, "give the settings to change, such as skip_checksum=true"));
+    }
+    let IntegrationRequest { password, secrets, passphrase, .. } =
+        arguments.target.with_secrets(IntegrationRequest::default())?;
+    let patch = IntegrationPatch { password, secrets, passphrase, ..patch };
+    let done = call(client.patch_integration(name, &patch).await)?;
+    // The change is made, so a failure to read it back is no failure of the command.
+    let after = client.integration(name).await.ok();
+    let after =
+        after.map(|view| IntegrationRequest { password: patch.password, secrets: patch.secrets, ..view.into() });
+    let lines = after.map(|after| differences::of_integration(Some(&before.into()), Some(&after)));
+    answer(format, &done, |_| with_heading(format!("{name} is changed"), &lines.unwrap_or_default()))
 }

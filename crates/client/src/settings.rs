@@ -2,8 +2,10 @@
 //!
 //! Both are derived from the schemas of REST, so that a new setting appears everywhere.
 
+use flotilla_config::{DirectorySettings, Mismatch, PartnerMapping, RoleMapping, SignOnSettings};
 use serde::Serialize;
 use serde_json::{Map, Value, json};
+use utoipa::PartialSchema;
 use utoipa::openapi::{RefOr, Schema};
 
 use crate::api::{Action, Service};
@@ -95,12 +97,49 @@ impl Field {
 impl Settings {
     /// The settings of a kind of [`Action`] or of [`Service`]; their names differ.
     pub fn of(kind: &str) -> Option<Self> {
-        let schema: RefOr<Schema> = Action::schema(kind).or_else(|| Service::settings_schema(kind))?;
+        Action::schema(kind).or_else(|| Service::settings_schema(kind)).map(|schema| Self::described_by(&schema))
+    }
+
+    /// The settings of a service, a directory or a provider.
+    pub fn of_integration(kind: &str) -> Option<Self> {
+        let schema = match kind {
+            "directory" => DirectorySettings::schema(),
+            "sign-on" => SignOnSettings::schema(),
+            service => Service::settings_schema(service)?,
+        };
+        Some(Self::described_by(&schema))
+    }
+
+    fn described_by(schema: &RefOr<Schema>) -> Self {
         let schema = json!(schema);
         let properties = schema["properties"].as_object().into_iter().flatten();
         let mut fields: Vec<_> = properties.map(|(name, schema)| Field::of(name, schema)).collect();
         fields.sort_by_key(|field| (!field.help.starts_with("Required"), field.kind == FieldKind::Switch));
-        Some(Self { help: help_of(&schema), fields })
+        Self { help: help_of(&schema), fields }
+    }
+
+    /// Returns the merge patch that sets the pairs, and gives the settings in `unset` their defaults.
+    pub fn patch(&self, pairs: &[(String, String)], unset: &[String]) -> Result<Map<String, Value>, SettingError> {
+        let mut values = Map::new();
+        for name in unset {
+            values.insert(self.field(name)?.name.clone(), Value::Null);
+        }
+        for (name, text) in pairs {
+            let field = self.field(name)?;
+            let wrong = |error: Mismatch| SettingError::new(name, error);
+            // A mapping contains commas, so each one is a pair of its own.
+            let value = match field.name.as_str() {
+                "partners" => json!([text.parse::<PartnerMapping>().map_err(wrong)?]),
+                "roles" => json!([text.parse::<RoleMapping>().map_err(wrong)?]),
+                _ => field.read(text.trim())?,
+            };
+            match (values.get_mut(&field.name), value) {
+                (Some(Value::Array(list)), Value::Array(more)) => list.extend(more),
+                (Some(_), _) => return Err(SettingError::new(name, "it is given twice")),
+                (None, value) => drop(values.insert(field.name.clone(), value)),
+            }
+        }
+        Ok(values)
     }
 
     /// Words such as `site=bank`, or the name of a switch alone, as pairs.

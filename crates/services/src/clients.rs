@@ -6,18 +6,19 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Instant;
 
-use flotilla_client::api::Service;
-use flotilla_directory::{HealthOfAll, secret_context};
+use flotilla_client::api::{SecretPart, Service};
+use flotilla_directory::HealthOfAll;
 use flotilla_log::ReplicatedLog;
 use flotilla_mail::Mailer;
 use flotilla_model::{AccountName, Integration};
 use flotilla_openpgp::{PrivateKey, PublicKey};
-use flotilla_pki::{Purpose, ReceiverAuthorities, ReceiverTrust, SecretHandle};
-use flotilla_remote::{Site, SiteConfig};
+use flotilla_pki::{ReceiverAuthorities, ReceiverTrust, SecretHandle};
+use flotilla_remote::{FurtherSecrets, Site, SiteConfig};
 use flotilla_scanner::Scanner;
 use flotilla_tracking::Tracker;
 use parking_lot::Mutex;
-use zeroize::Zeroizing;
+
+use crate::SecretParts;
 
 /// Why there is no client for a name.
 #[derive(Debug, thiserror::Error)]
@@ -98,7 +99,7 @@ impl Services {
 
     pub fn private_key(&self, name: &str) -> Result<PrivateKey, ServiceError> {
         let (key, row) = self.row(Integration::PGP_KEY, name)?;
-        let secret = self.secret(&key, &row).map_err(|error| unusable(name, error))?;
+        let secret = self.secret(&key, &row).map_err(|error| unusable(name, error))?.text(SecretPart::Password);
         PrivateKey::parse(secret.as_bytes(), None).map_err(|error| unusable(name, error))
     }
 
@@ -125,20 +126,21 @@ impl Services {
         self.clients.lock().retain(|name, _| state.integrations.contains(name));
     }
 
-    fn secret(&self, name: &AccountName, row: &Integration) -> Result<Zeroizing<String>, &'static str> {
-        let Some(sealed) = &row.secret else { return Ok(Zeroizing::default()) };
-        let keys = self.secrets.current().keys(Purpose::SealedValues);
-        let opened = keys.iter().find_map(|key| key.open(&secret_context(name), &sealed.0).ok());
-        let opened = opened.ok_or("the cluster secret does not open its secret: set it again")?;
-        Ok(Zeroizing::new(String::from_utf8_lossy(&opened).into_owned()))
+    fn secret(&self, name: &AccountName, row: &Integration) -> Result<SecretParts, &'static str> {
+        SecretParts::open(&self.secrets.current(), name, row)
+            .ok_or("the cluster secret does not open its secret: set it again")
     }
 
     fn build(&self, name: &AccountName, row: &Integration) -> Result<ServiceClient, Box<dyn Error>> {
-        let (secret, urls, pem) = (self.secret(name, row)?, &row.urls, &row.authorities_pem);
+        let parts = self.secret(name, row)?;
+        let (secret, urls, pem) = (parts.text(SecretPart::Password), &row.urls, &row.authorities_pem);
         let authorities =
             if pem.is_empty() { ReceiverAuthorities::default() } else { ReceiverAuthorities::parse(pem.as_bytes())? };
         let mut tls = self.trust.client_config(&authorities)?;
         tls.alpn_protocols.clear();
+        if let Some(identity) = parts.client_identity()? {
+            identity.present_in(&mut tls);
+        }
         Ok(match Service::of(row) {
             Some(Service::Site(settings)) => {
                 let local_roots = self.sites_dir.iter().cloned().collect();
@@ -146,6 +148,11 @@ impl Services {
                     urls: urls.clone(),
                     settings,
                     secret,
+                    further_secrets: FurtherSecrets {
+                        private_key: parts.text(SecretPart::PrivateKey),
+                        proxy_password: parts.text(SecretPart::ProxyPassword),
+                        session_token: parts.text(SecretPart::SessionToken),
+                    },
                     tls,
                     local_roots,
                 })?))

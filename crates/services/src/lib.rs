@@ -4,8 +4,10 @@
 
 mod clients;
 mod health;
+mod secrets;
 mod settings;
 
 pub use clients::{ServiceError, Services};
 pub use flotilla_mail::check_address;
+pub use secrets::{NewSecrets, SecretParts};
 pub use settings::{check_service, detail, hosts};

@@ -2,9 +2,12 @@
 
 use flotilla_client::api::{Service, from_ms};
 use flotilla_client::settings::SettingError;
-use flotilla_model::{AccountName, Integration, State};
+use flotilla_model::{AccountName, Feature, Integration, State};
 use flotilla_openpgp::{PrivateKey, PublicKey};
 use flotilla_timetable::Holidays;
+
+/// The settings of a site that release 0.8 knows. Its nodes cannot use a site that has another one.
+const SITE_SETTINGS_OF_0_8: &str = "user host_keys certificates endpoint region proxy max_connections max_rate timeout skip_checksum skip_temporary_name";
 
 /// Checks new settings, and completes those of a key. `former` is the row whose secret stays if no new one is given.
 pub fn check_service(
@@ -14,6 +17,7 @@ pub fn check_service(
     secret: Option<&str>,
     former: Option<&Integration>,
 ) -> Result<(), SettingError> {
+    check_release_of_site(state, service)?;
     let has_secret = secret.is_some() || former.is_some_and(|row| row.secret.is_some());
     let checked = match service {
         Service::Site(settings) => flotilla_remote::check_site(urls, settings),
@@ -42,6 +46,16 @@ pub fn check_service(
         }
     };
     checked.map_err(|(field, message)| SettingError::new(field, message))
+}
+
+fn check_release_of_site(state: &State, service: &Service) -> Result<(), SettingError> {
+    if !matches!(service, Service::Site(_)) || state.formats().has(Feature::ServiceSettings) {
+        return Ok(());
+    }
+    match service.pairs().into_iter().find(|(name, _)| SITE_SETTINGS_OF_0_8.split(' ').all(|known| known != name)) {
+        Some((name, _)) => Err(SettingError::new(&name, "finish the upgrade to 0.9 before you use this setting")),
+        None => Ok(()),
+    }
 }
 
 fn public_key(row: &Integration) -> Option<PublicKey> {

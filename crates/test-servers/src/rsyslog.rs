@@ -14,7 +14,8 @@ pub struct Rsyslog {
     pub url: String,
     pub authority_pem: String,
     port: (u16, UdpSocket),
-    folder: TempDir,
+    /// Contains `ca.pem`, `server.pem` and `server.key`.
+    pub folder: TempDir,
 }
 
 impl Rsyslog {

@@ -11,8 +11,10 @@ use flotilla_client::settings::without_defaults;
 use flotilla_model::KindPattern;
 use serde::{Deserialize, Serialize};
 
+use super::protected;
 use crate::cli::ConnectionArguments;
 use crate::commands::call;
+use crate::commands::differences::{ChangedValue, of_integration, of_route, with_heading};
 use crate::connection::connect;
 use crate::output::{Format, answer, print, remark};
 use crate::saved_text::read_text;
@@ -26,12 +28,19 @@ pub(crate) struct ImportArguments {
     connection: ConnectionArguments,
     /// TOML or JSON.
     file: PathBuf,
-    /// Only show the differences.
+    /// Only show the differences, with old and new values.
     #[arg(long)]
     dry_run: bool,
     /// Remove the routes, schedules, sites, calendars and public keys that the file does not have.
     #[arg(long)]
     prune: bool,
+    /// Let the file change the addresses, user, host keys, certificates and proxy of this existing site, or replace this OpenPGP key;
+    /// may be repeated. Otherwise the cluster keeps its own.
+    #[arg(long, value_name = "NAME")]
+    overwrite: Vec<String>,
+    /// The same for all sites and keys.
+    #[arg(long, conflicts_with = "overwrite")]
+    overwrite_all: bool,
 }
 
 #[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -43,6 +52,9 @@ struct RoutesFile {
     /// By account and kind.
     #[serde(default)]
     routes: BTreeMap<String, BTreeMap<String, RouteChange>>,
+    /// The versions of a cluster's integrations when they were read.
+    #[serde(skip)]
+    versions: BTreeMap<String, u64>,
 }
 
 /// Scanners, mail servers and private keys belong to one cluster; routes only name them.
@@ -63,8 +75,8 @@ impl RoutesFile {
             all.iter().any(|view| matches!(&view.service, Some(Service::Store(store)) if store.site == name))
         };
         for view in all.iter().filter(|view| is_exchanged(view) && !is_bucket(&view.name)).cloned() {
-            let IntegrationView { name, urls, authorities_pem, service, .. } = view;
-            file.integrations.insert(name, IntegrationRequest { urls, authorities_pem, service, ..Default::default() });
+            file.versions.insert(view.name.clone(), view.version);
+            file.integrations.insert(view.name.clone(), view.into());
         }
         for route in call(client.routes(None).await)? {
             let steps = route.steps.into_iter().map(Into::into).collect();
@@ -94,6 +106,25 @@ impl RoutesFile {
         self.routes.get(account)?.get(kind)
     }
 
+    /// Takes over the protected values of the cluster, and returns a text for each integration whose values differ.
+    fn keep_protected(&mut self, present: &Self, arguments: &ImportArguments) -> Result<Vec<String>> {
+        for name in &arguments.overwrite {
+            ensure!(self.integrations.contains_key(name), "--overwrite: the file has no integration {name}");
+        }
+        let mut notes = Vec::new();
+        for (name, wanted) in &mut self.integrations {
+            let is_protected = !arguments.overwrite_all && !arguments.overwrite.contains(name);
+            let Some(present) = present.integrations.get(name).filter(|_| is_protected) else { continue };
+            let had_secret = wanted.password.is_some() || !wanted.secrets.is_empty();
+            let mut lines: Vec<_> = protected::keep(present, wanted)?.iter().map(ChangedValue::in_words).collect();
+            if !lines.is_empty() {
+                lines.extend(had_secret.then(|| "secret: a new value".to_owned()));
+                notes.push(with_heading(format!("left out for {name}, unless you add --overwrite {name}:"), &lines));
+            }
+        }
+        Ok(notes)
+    }
+
     /// Finds the usual mistakes before anything is changed.
     async fn check(&self, client: &Client, present: &Self) -> Result<()> {
         let (accounts, integrations) = (call(client.accounts().await)?, call(client.integrations().await)?);
@@ -105,6 +136,9 @@ impl RoutesFile {
                 !exists(name) || present.integrations.contains_key(name),
                 "{name} belongs to this cluster and cannot be imported"
             );
+            let [old, new] = [present.integrations.get(name), Some(request)]
+                .map(|request| request.and_then(|request| request.service.as_ref()).map(Service::kind));
+            ensure!(old.is_none() || old == new, "{name} is a {} in this cluster", old.unwrap_or_default());
         }
         for (account, kind, route) in self.all_routes() {
             ensure!(has_account(account), "there is no account {account}: add it first");
@@ -153,9 +187,20 @@ impl Difference<'_> {
         }
     }
 
-    async fn apply(&self, client: &Client) -> Result<()> {
+    fn with_values(&self, present: &RoutesFile) -> String {
+        let lines = match *self {
+            Self::Integration(name, request) => of_integration(present.integrations.get(name), request),
+            Self::Route(account, kind, route) => of_route(present.route(account, kind), route),
+        };
+        with_heading(self.in_words(), &lines)
+    }
+
+    async fn apply(&self, client: &Client, present: &RoutesFile) -> Result<()> {
         let done = match *self {
-            Self::Integration(name, Some(request)) => client.put_integration(name, request).await,
+            Self::Integration(name, Some(request)) => match present.versions.get(name) {
+                Some(version) => client.replace_integration(name, request, *version).await,
+                None => client.put_integration(name, request).await,
+            },
             Self::Integration(name, None) => client.delete_integration(name).await,
             Self::Route(account, kind, Some(route)) => client.put_route(account, Some(kind), route, None).await,
             Self::Route(account, kind, None) => client.delete_route(account, Some(kind)).await,
@@ -182,27 +227,42 @@ fn differences<'a>(present: &'a RoutesFile, wanted: &'a RoutesFile, prunes: bool
 
 pub(super) async fn import(arguments: &ImportArguments, format: Format) -> Result<()> {
     let text = read_text(&arguments.file, FILE_BYTES_MAX)?;
-    let wanted = RoutesFile::parse(&text).with_context(|| arguments.file.display().to_string())?;
+    let mut wanted = RoutesFile::parse(&text).with_context(|| arguments.file.display().to_string())?;
     let client = connect(&arguments.connection)?;
     let present = RoutesFile::of(&client).await?;
     wanted.check(&client, &present).await.context("nothing was imported")?;
+    let left_out = wanted.keep_protected(&present, arguments).context("nothing was imported")?;
     let differences = differences(&present, &wanted, arguments.prune);
+    let changes: Vec<_> = differences.iter().map(|difference| difference.with_values(&present)).collect();
     for (done, difference) in differences.iter().enumerate().filter(|_| !arguments.dry_run) {
         let stopped =
             || format!("stopped after {done} of {} changes; cannot {}", differences.len(), difference.in_words());
-        difference.apply(&client).await.with_context(stopped)?;
-    }
-    for (name, request) in wanted.integrations.iter().filter(|(name, _)| !present.integrations.contains_key(*name)) {
-        if request.password.is_none() && matches!(&request.service, Some(Service::Site(site)) if site.user.is_some()) {
-            remark(&format!("{name} needs its secret: flotilla integration set-secret {name} --secret-stdin"));
+        if let Err(error) = difference.apply(&client, &present).await {
+            changes[..done].iter().for_each(|change| remark(&format!("done: {change}")));
+            return Err(error.context(stopped()));
         }
     }
-    let changes: Vec<_> = differences.iter().map(Difference::in_words).collect();
-    answer(format, &changes, |changes| match (changes.is_empty(), arguments.dry_run) {
-        (true, _) => "the cluster has everything that the file has".to_owned(),
-        (false, true) => format!("{}\nNothing was changed.", changes.join("\n")),
-        (false, false) => format!("{}\nDone.", changes.join("\n")),
-    })
+    for (name, request) in wanted.integrations.iter().filter(|(name, _)| !present.integrations.contains_key(*name)) {
+        let Some(Service::Site(site)) = &request.service else { continue };
+        if request.password.is_none() && request.secrets.is_empty() && site.user.is_some() {
+            remark(&format!("{name} needs its secret: flotilla integration set-secret {name} --secret-stdin"));
+        }
+        if request.secrets.is_empty() && site.proxy_user.is_some() {
+            remark(&format!(
+                "{name} needs a password for its proxy: flotilla integration set-secret {name} --secret-part proxy_password=-"
+            ));
+        }
+    }
+    if format == Format::Json {
+        left_out.iter().for_each(|note| remark(note));
+    }
+    let end = match (changes.is_empty(), left_out.is_empty()) {
+        (true, true) => "the cluster has everything that the file has",
+        (false, true) if !arguments.dry_run => "Done.",
+        (false, false) if !arguments.dry_run => "Done, except for the values that were left out.",
+        _ => "Nothing was changed.",
+    };
+    answer(format, &changes, |changes| [changes.as_slice(), &left_out, &[end.to_owned()]].concat().join("\n"))
 }
 
 #[cfg(test)]

@@ -2,6 +2,7 @@
 
 pub(crate) mod arguments;
 mod exchange;
+mod protected;
 
 use std::path::Path;
 

@@ -5,6 +5,7 @@
 //! | `routes` | selection, steps on names, the branch for failures, retention, export |
 //! | `contents` | archives, OpenPGP, programs, and their memory |
 //! | `sites` | schedules and monitors while nodes die |
+//! | `site_logins` | parts of secrets, proxies, client certificates |
 //! | `scanning`, `tracking`, `object_store` | the company's other systems |
 //! | `recover` | a recovery of files that only an object store has |
 
@@ -13,6 +14,7 @@ mod object_store;
 mod recover;
 mod routes;
 mod scanning;
+mod site_logins;
 mod sites;
 mod tracking;
 

@@ -132,5 +132,16 @@ async fn an_export_makes_another_cluster_equal() -> Result<()> {
     let planned = production.run(&format!("{import} --dry-run")).await?;
     assert_eq!(production.run(&import).await?, planned);
     assert_eq!(production.run("route export").await?, test.run("route export").await?);
+
+    production.run("integration change bank --server sftp://live.example user=live timeout=5s").await?;
+    let planned = production.run(&format!("{import} --dry-run")).await?;
+    assert_eq!(planned, json!(["set the integration bank\n  timeout: 5s -> (not set)"]));
+    assert_eq!(production.run(&import).await?, planned);
+    let bank = production.run("integration show bank").await?;
+    assert_eq!(json!([bank["urls"], bank["service"]["site"]["user"]]), json!([["sftp://live.example"], "live"]));
+    assert!(production.refusal(&format!("{import} --overwrite bnak")).await?.contains("nothing was imported"));
+    let changes = production.run(&format!("{import} --overwrite bank")).await?.to_string();
+    assert!(changes.contains("urls: sftp://live.example -> sftp://sftp.bank.example/exchange"), "{changes}");
+    assert_eq!(production.run("route export").await?, test.run("route export").await?);
     Ok(())
 }

@@ -45,6 +45,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
         tests: &[
             cluster(&["sftp::", "edge::firewall::", "directory::openldap::a_key_of_the_directory_opens_sftp"]),
             DIFFERENCES,
+            KEY_FILES,
             SSHD_SITES,
             SSHD_CLUSTERS,
         ],
@@ -70,8 +71,8 @@ pub(super) const NEEDS: &[Need<'static>] = &[
     },
     Need {
         name: "PuTTY",
-        source: Source::Debian(&[program("psftp", "putty-tools")]),
-        tests: &[cluster(&["sftp::programs::psftp_sends_small_pieces"])],
+        source: Source::Debian(&[program("psftp", "putty-tools"), program("puttygen", "putty-tools")]),
+        tests: &[cluster(&["sftp::programs::psftp_sends_small_pieces"]), KEY_FILES],
     },
     Need {
         name: "sshfs",
@@ -150,6 +151,8 @@ pub(super) const NEEDS: &[Need<'static>] = &[
                 "console::certificates::a_request_goes_to_a_foreign_ca_and_its_reply_comes_back",
             ])
             .except(&["port_certificates::a_shared_certificate_is_renewed_as_a_shared_one"]),
+            CLIENT_CERTIFICATES,
+            KEY_FILES,
             Tests::of("flotilla-pki", &["forms::", "openssl::", "requests::", "ber::we_read_what_nss_exports"])
                 .except(&["forms::ber::", "openssl::containers_that_went_through_programs_for_text_are_read"]),
         ],
@@ -313,6 +316,8 @@ pub(super) const NEEDS: &[Need<'static>] = &[
         ]),
         tests: &[
             cluster(&["automation::sites::each_of_200_firings_delivers_once_while_nodes_die"]),
+            CLIENT_CERTIFICATES,
+            Tests::of("flotilla-remote", &[PROXY_LOGINS]),
             Tests::of("flotilla-remote", &["http::"]).except(&["http::moto_conforms_and_transfers_resume"]),
         ],
     },
@@ -330,13 +335,17 @@ pub(super) const NEEDS: &[Need<'static>] = &[
     Need {
         name: "tinyproxy",
         source: Source::Debian(&[program("tinyproxy", "tinyproxy-bin")]),
-        tests: &[Tests::of(
-            "flotilla-remote",
-            &[
-                "http::nginx_conforms_behind_a_proxy_without_ranges_and_temporary_names",
-                "sftp::the_proxy_is_used_and_a_silent_address_is_skipped",
-            ],
-        )],
+        tests: &[
+            cluster(&[SECRET_PARTS]),
+            Tests::of(
+                "flotilla-remote",
+                &[
+                    PROXY_LOGINS,
+                    "http::nginx_conforms_behind_a_proxy_without_ranges_and_temporary_names",
+                    "sftp::the_proxy_is_used_and_a_silent_address_is_skipped",
+                ],
+            ),
+        ],
     },
     Need {
         name: "moto and aiosmtpd",
@@ -396,6 +405,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
         source: Source::Debian(&[file("/usr/lib/*/rsyslog/lmnsd_gtls.so", "rsyslog-gnutls")]),
         tests: &[
             cluster(&["automation::tracking::readers_miss_nothing_while_nodes_and_the_database_fail"]),
+            CLIENT_CERTIFICATES,
             Tests::of(
                 "flotilla-tracking",
                 &[
@@ -499,8 +509,15 @@ pub(super) const PROTOC: Need<'static> = Need {
 };
 
 // Tests that several needs share.
-const SSHD_SITES: Tests = Tests::of("flotilla-remote", &["sftp::"]);
+const SSHD_SITES: Tests = Tests::of("flotilla-remote", &["sftp::", "logins::"])
+    .except(&["logins::alerts_about_the_client_certificate_are_rejected_logins"]);
+const PROXY_LOGINS: &str = "logins::every_kind_of_site_logs_in_at_its_proxy";
+const SECRET_PARTS: &str = "automation::site_logins::a_site_gets_key_password_and_proxy_login_one_by_one";
+const CLIENT_CERTIFICATES: Tests = cluster(&["automation::site_logins::webdav_and_syslog_get_a_client_certificate"]);
+const KEY_FILES: Tests =
+    Tests::of("flotilla-ssh-keys", &["private::tests::keys_of_real_programs_open_with_their_passphrase_only"]);
 const SSHD_CLUSTERS: Tests = cluster(&[
+    SECRET_PARTS,
     "automation::sites::each_of_200_firings_delivers_once_while_nodes_die",
     "automation::sites::an_interrupted_delivery_continues_or_waits_for_an_operator",
 ]);

@@ -165,7 +165,19 @@ const NAMES_IN_FORMS: [(&str, &str); 8] = [
 ];
 
 /// Fields whose values never return to the browser.
-const SECRETS: [&str; 8] = ["password", "old", "again", "current", "code", "private_key", "passphrase", "secret"];
+const SECRETS: [&str; 11] = [
+    "password",
+    "old",
+    "again",
+    "current",
+    "code",
+    "private_key",
+    "passphrase",
+    "secret",
+    "proxy_password",
+    "session_token",
+    "client_certificate",
+];
 
 impl SentFields {
     fn has(&self, name: &str) -> bool {

@@ -4,17 +4,18 @@ use std::sync::Arc;
 
 use actix_web::web;
 use flotilla_client::api::{
-    Done, IntegrationCheck, IntegrationProblem, IntegrationRequest, IntegrationView, Page, Password, Service,
+    Done, IntegrationCheck, IntegrationProblem, IntegrationRequest, IntegrationView, Page, Password, SecretPart,
+    Service,
 };
 use flotilla_config::{DirectoryServer, DirectorySettings, EdgeSettings, HostPort, Mismatch, SignOnSettings, check_dn};
-use flotilla_directory::secret_context;
 use flotilla_edge::{Code as EdgeCode, IdentityError, KIND as EDGE};
-use flotilla_model::{AccountName, Command, Integration, NodeId, Sealed, State};
-use flotilla_pki::{Fingerprint, Purpose, ReceiverAuthorities};
+use flotilla_model::{AccountName, Command, Integration, NodeId, State};
+use flotilla_pki::{Fingerprint, ReceiverAuthorities, SecretSet};
+use flotilla_services::SecretParts;
 use flotilla_sign_on::KIND as SIGN_ON;
 use futures::future::join_all;
 
-use super::{changed, done, mappings, name_in_path};
+use super::{changed, done, integration_changes, mappings, name_in_path};
 use crate::Admin;
 use crate::error::ApiError;
 use crate::interface::{Routes, Tag};
@@ -37,6 +38,10 @@ pub(super) fn add(routes: &mut Routes) {
         .refuses(&[Code::WrongState])
         .explained("A new directory or provider needs a password. `POST …/test` tells whether the nodes get in.");
     routes
+        .patch("/integrations/{name}", integration_changes::patch)
+        .named("patchIntegration", "Changes single settings or parts of the secret, and keeps the others")
+        .refuses(&[Code::WrongState]);
+    routes
         .delete("/integrations/{name}", remove)
         .named("deleteIntegration", "Removes an integration")
         .refuses(&[Code::WrongState])
@@ -49,14 +54,15 @@ pub(super) fn add(routes: &mut Routes) {
 pub(crate) async fn list(admin: web::Data<Admin>, _: Read) -> Result<web::Json<Page<IntegrationView>>, ApiError> {
     let state = admin.view().state;
     let problems = admin.parts().facts.status().integration_problems;
+    let secrets = admin.parts().secrets.current();
     // The description of an object store counts its objects.
     let describing =
-        move || state.integrations.iter().map(|(name, row)| describe(&state, &problems, name, row)).collect();
+        move || state.integrations.iter().map(|(name, row)| describe(&state, &secrets, &problems, name, row)).collect();
     let items = web::block(describing).await.map_err(|error| ApiError::internal(error.to_string()))?;
     Ok(web::Json(Page { items, next_cursor: None }))
 }
 
-fn find<'a>(state: &'a State, name: &AccountName) -> Result<&'a Integration, ApiError> {
+pub(super) fn find<'a>(state: &'a State, name: &AccountName) -> Result<&'a Integration, ApiError> {
     state.integrations.get(name).ok_or_else(|| ApiError::not_found(format!("there is no integration {name}")))
 }
 
@@ -68,7 +74,9 @@ pub(crate) async fn show(
     let (name, state) = (name_in_path(&name)?, admin.view().state);
     let row = find(&state, &name)?.clone();
     let problems = admin.parts().facts.status().integration_problems;
-    let describing = move || Tagged { version: row.version, document: describe(&state, &problems, &name, &row) };
+    let secrets = admin.parts().secrets.current();
+    let describing =
+        move || Tagged { version: row.version, document: describe(&state, &secrets, &problems, &name, &row) };
     web::block(describing).await.map_err(|error| ApiError::internal(error.to_string()))
 }
 
@@ -77,10 +85,11 @@ pub(crate) async fn change(
     Administer(caller): Administer,
     name: web::Path<String>,
     Precondition(mut expected_version): Precondition,
-    Body(request): Body<IntegrationRequest>,
+    Body(mut request): Body<IntegrationRequest>,
 ) -> Result<Versioned<Done>, ApiError> {
     let name = name_in_path(&name)?;
-    let IntegrationRequest { urls, authorities_pem, mut password, directory, sign_on, edge, service } = request;
+    let mut new = integration_changes::take_secrets(&mut request);
+    let IntegrationRequest { urls, authorities_pem, directory, sign_on, edge, service, .. } = request;
     let state = admin.fresh_view().await?.state;
     let former = state.integrations.get(&name);
     let (kind, urls, settings) = match (directory, sign_on, edge, service) {
@@ -91,18 +100,13 @@ pub(crate) async fn change(
             (SIGN_ON, check_sign_on(&state, &sign_on, &urls)?, serde_json::to_string(&sign_on))
         }
         (None, None, Some(edge), None) => {
-            let (edge, key) = pair(&admin, former, edge, &urls, password.take(), &mut expected_version).await?;
-            password = key;
+            let (edge, key) = pair(&admin, former, edge, &urls, new.unnamed.take(), &mut expected_version).await?;
+            new.unnamed = key;
             (EDGE, urls, serde_json::to_string(&edge))
         }
         (None, None, None, Some(mut service)) => {
-            flotilla_services::check_service(
-                &state,
-                &mut service,
-                &urls,
-                password.as_ref().map(Password::as_str),
-                former,
-            )?;
+            let secret = new.unnamed.as_ref().map(Password::as_str);
+            flotilla_services::check_service(&state, &mut service, &urls, secret, former)?;
             check_endpoint(&state, &name, &service).await?;
             (service.kind(), urls, serde_json::to_string(&flotilla_client::settings::without_defaults(&service)))
         }
@@ -121,20 +125,19 @@ pub(crate) async fn change(
             ApiError::invalid("name", format!("{name} is a {} already", former.kind)).mend("choose another name")
         );
     }
-    let authorities_pem = read_authorities(&authorities_pem)?;
-    let secret = password.map(|password| seal(&admin, &name, &password)).transpose()?;
-    let secret = secret.or_else(|| former?.secret.clone());
-    if secret.is_none() && !is_service(kind) {
-        return Err(ApiError::invalid("password", "a new integration needs a password"));
-    }
-    let integration = Integration {
+    let mut integration = Integration {
         kind: kind.to_owned(),
         urls,
-        authorities_pem,
-        secret,
+        authorities_pem: read_authorities(&authorities_pem)?,
+        secret: former.and_then(|former| former.secret.clone()),
         settings: settings.map_err(|error| ApiError::internal(error.to_string()))?,
         version: 0,
     };
+    integration.secret =
+        integration_changes::sealed_secret(&admin, &state, (&name, &integration), new, &mut expected_version).await?;
+    if integration.secret.is_none() && !is_service(kind) {
+        return Err(ApiError::invalid("password", "this integration needs a password"));
+    }
     let command = Command::PutIntegration { name, integration, expected_version, now_ms: now_ms() };
     Ok(changed(&admin.change(&caller, command).await?))
 }
@@ -145,12 +148,6 @@ fn read_authorities(pem: &str) -> Result<String, ApiError> {
     }
     let read = ReceiverAuthorities::parse(pem.trim().as_bytes());
     Ok(read.map_err(|error| ApiError::invalid("authorities_pem", error.to_string()))?.to_pem())
-}
-
-fn seal(admin: &Admin, name: &AccountName, password: &Password) -> Result<Sealed, ApiError> {
-    let key = admin.parts().secrets.current().current().derive(Purpose::SealedValues);
-    let sealed = key.seal(&secret_context(name), password.as_str().as_bytes());
-    sealed.map(Sealed).map_err(|error| ApiError::internal(error.to_string()))
 }
 
 /// Lets a new Edge know this cluster. Gives its settings, and the key by which it knows the nodes.
@@ -303,9 +300,9 @@ pub(crate) async fn test(
     Ok(web::Json(Page { items, next_cursor: None }))
 }
 
-fn describe(state: &State, problems: &[IntegrationProblem], name: &AccountName, row: &Integration) -> IntegrationView {
+/// Returns a view that has only addresses, CAs and settings.
+pub(super) fn settings_of(row: &Integration) -> IntegrationView {
     IntegrationView {
-        name: name.to_string(),
         kind: row.kind.clone(),
         urls: row.urls.clone(),
         authorities_pem: row.authorities_pem.clone(),
@@ -313,7 +310,26 @@ fn describe(state: &State, problems: &[IntegrationProblem], name: &AccountName, 
         sign_on: (row.kind == SIGN_ON).then(|| serde_json::from_str(&row.settings).ok()).flatten(),
         edge: (row.kind == EDGE).then(|| serde_json::from_str(&row.settings).ok()).flatten(),
         service: Service::of(row),
-        has_secret: row.secret.is_some(),
+        ..IntegrationView::default()
+    }
+}
+
+fn describe(
+    state: &State,
+    secrets: &SecretSet,
+    problems: &[IntegrationProblem],
+    name: &AccountName,
+    row: &Integration,
+) -> IntegrationView {
+    let parts = SecretParts::open(secrets, name, row).unwrap_or_default();
+    let names = parts.names();
+    let has_login =
+        names.is_empty() || names.contains(&SecretPart::Password) || names.contains(&SecretPart::PrivateKey);
+    IntegrationView {
+        name: name.to_string(),
+        has_secret: row.secret.is_some() && has_login,
+        secret_parts: names.iter().map(ToString::to_string).collect(),
+        client_certificate: parts.client_certificate(),
         detail: flotilla_services::detail(state, name, row),
         failure: problems
             .iter()
@@ -321,5 +337,6 @@ fn describe(state: &State, problems: &[IntegrationProblem], name: &AccountName, 
             .map(|problem| problem.problem.clone())
             .or_else(|| mappings::problem(state, row)),
         version: row.version,
+        ..settings_of(row)
     }
 }

@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `accounts`, `account_import`, `groups`, `partner_access`, `ssh_keys`, `partner_factor`, `new_password`, `login_state` | partners and their logins |
 //! | `files`, `account_sessions`, `account_uploads`, `quarantine` | their files, sessions and unfinished uploads |
-//! | `routes`, `steps`, `dry_run`, `schedules`, `integrations`, `mappings` | what is done with files |
+//! | `routes`, `steps`, `dry_run`, `schedules`, `integrations`, `integration_changes`, `mappings` | what is done with files |
 //! | `events`, `event_filter`, `event_view`, `event_operations`, `causes`, `queue`, `lanes`, `transaction_manager` | the event queue |
 //! | `transfers`, `activity`, `audit`, `tracking`, `server_log`, `changes` | logs and feeds |
 //! | `administrators`, `sessions`, `second_factor`, `api_tokens`, `administrator_certificates` | who may use this interface |
@@ -40,6 +40,7 @@ pub(crate) mod files;
 pub(crate) mod groups;
 mod health;
 pub(crate) mod history;
+mod integration_changes;
 pub(crate) mod integrations;
 mod join;
 pub(crate) mod join_tokens;

@@ -238,3 +238,24 @@ async fn a_route_that_is_set_as_it_was_shown_stays_the_same() {
     assert_eq!(steps(), before);
     harness.stop().await;
 }
+
+#[actix_web::test]
+async fn the_form_of_a_site_keeps_and_removes_single_parts_of_its_secret() {
+    let harness = crate::partner_settings::upgraded().await;
+    let root = Console::of(&harness, "root").await;
+    let key = flotilla_ssh_keys::begin_client_key("").unwrap().private;
+    let save = async |version: &str, changes: &[(&str, &str)]| {
+        let site = [("name", "bank"), ("version", version), ("urls", "sftp://127.0.0.1:1"), ("user", "acme")];
+        root.send("/console/services/site", &[&site[..], changes].concat()).await.text().await.unwrap()
+    };
+    let parts = |page: &str| quoted(page, "name=\"remove_part\" value=\"").join(" ");
+    let page = save("0", &[("password", "hush"), ("private_key", key.as_str())]).await;
+    assert_eq!(parts(&page), "password private_key", "{page}");
+    let page =
+        save(&value(&page, "version"), &[("password", ""), ("private_key", ""), ("skip_checksum", "true")]).await;
+    assert_eq!(parts(&page), "password private_key");
+    let refusal = save(&value(&page, "version"), &[("proxy_password", "hush"), ("session_token", "hush")]).await;
+    assert!(refusal.contains("proxy_user") && !refusal.contains("hush") && !page.contains("hush"), "{refusal}");
+    assert_eq!(parts(&save(&value(&page, "version"), &[("remove_part", "password")]).await), "private_key");
+    harness.stop().await;
+}

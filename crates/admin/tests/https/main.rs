@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `harness`, `queue` | servers, clients and events that tests share |
 //! | `access`, `sessions`, `lockout`, `refusals`, `second_factor`, `api_tokens`, `client_certificates`, `delegates` | logins and rights |
-//! | `accounts`, `account_import`, `partner_settings`, `account_activity`, `kind_routes`, `rehearsing` | partners, routes and dry runs |
+//! | `accounts`, `account_import`, `partner_settings`, `integration_changes`, `account_activity`, `kind_routes`, `rehearsing` | partners, routes and dry runs |
 //! | `events`, `event_filters`, `event_changes`, `lanes` | the event queue |
 //! | `reading`, `joining`, `removals`, `set_up`, `parameters`, `certificates`, `consensus` | the cluster |
 //! | `audit`, `changes`, `history`, `server_log` | logs and streams |
@@ -30,6 +30,7 @@ mod event_filters;
 mod events;
 mod harness;
 mod history;
+mod integration_changes;
 mod joining;
 mod kind_routes;
 mod lanes;

@@ -28,6 +28,13 @@ impl Hidden {
     }
 }
 
+impl From<&Hidden> for Password {
+    /// Writes the file in base64.
+    fn from(file: &Hidden) -> Self {
+        Self(STANDARD.encode(file.bytes()))
+    }
+}
+
 impl fmt::Debug for Hidden {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(formatter, "Hidden({} bytes)", self.0.len())

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::openapi::{RefOr, Schema};
 use utoipa::{PartialSchema, ToSchema};
 
-use super::Password;
+use super::{Password, SecretChanges};
 
 /// A service, as every node reaches it.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -32,6 +32,12 @@ pub struct IntegrationView {
     /// Whether a password or a private key is stored.
     #[serde(default)]
     pub has_secret: bool,
+    /// Names of the stored parts of the secret, such as `private_key`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub secret_parts: Vec<String>,
+    /// Subject and expiry of the stored client certificate.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub client_certificate: Option<String>,
     /// Further facts: fingerprint and expiry of a key, the backlog of a reader, the contents of a store.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub detail: Option<String>,
@@ -62,9 +68,17 @@ pub struct IntegrationRequest {
     #[serde(default)]
     pub authorities_pem: String,
     /// The password of the account with which the cluster logs in, the client secret of a provider, the code of a new Edge, or the secret of a
-    /// service: a password, a token, or a private key without a passphrase.
+    /// service: a password, a token, or a private key. At a site that has both a password and a key, the other one stays.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub password: Option<Password>,
+    /// Parts of the secret by name: `password`, `private_key`, `proxy_password`, `session_token`, and `client_certificate` with
+    /// its key, as PEM or as PKCS#12 in base64. `null` removes a part, and parts that are left out stay.
+    #[schema(value_type = Object)]
+    #[serde(default, skip_serializing_if = "SecretChanges::is_empty")]
+    pub secrets: SecretChanges,
+    /// Opens a new SSH key or client certificate. The passphrase is not stored.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub passphrase: Option<Password>,
     /// One of `directory`, `sign_on`, `edge` and `service` is needed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub directory: Option<DirectorySettings>,

@@ -6,7 +6,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `account`, `account_import`, `group`, `partner_access`, `rule_text`, `ssh`, `file` | partners and their files |
-//! | `route`, `action`, `dry_run`, `automation`, `integration` | what is done with files |
+//! | `route`, `action`, `dry_run`, `automation`, `integration`, `integration_change` | what is done with files |
 //! | `event`, `queue`, `transaction_manager` | the event queue |
 //! | `transfer`, `activity`, `audit`, `server_log`, `change` | logs and streams |
 //! | `administrator`, `session`, `api_token` | administrators |
@@ -36,6 +36,7 @@ mod file;
 mod group;
 mod history;
 mod integration;
+mod integration_change;
 mod join;
 mod login_state;
 mod page;
@@ -100,6 +101,7 @@ pub use file::{FileList, FileName, FileQuery, FileView};
 pub use group::{GroupChange, GroupView};
 pub use history::{History, HistoryQuery, MachineSample, NodeHistory, ProcessSample, SAMPLE_EVERY_MS, Sample};
 pub use integration::{IntegrationCheck, IntegrationProblem, IntegrationRequest, IntegrationView, Service};
+pub use integration_change::{IntegrationPatch, SecretChanges, SecretPart};
 pub use join::{JoinAnswer, JoinMember, JoinRequest, JoinTokenAnswer, JoinTokenRequest};
 pub use login_state::{LoginSource, LoginState, SourceKind};
 pub use page::Page;

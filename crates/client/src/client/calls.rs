@@ -10,8 +10,8 @@ use super::{Client, ClientError, Login, decode};
 use crate::api::{
     AccountChange, AccountImport, AccountView, ActivityQuery, ActivityView, AdministratorChange, AdministratorView,
     AuditExportQuery, AuditQuery, AuditView, BulkParameterChange, ClusterStatus, Done, DryRun, DryRunRequest,
-    GroupChange, GroupView, ImportedAccount, IntegrationCheck, IntegrationRequest, IntegrationView, JoinAnswer,
-    JoinRequest, JoinTokenAnswer, JoinTokenRequest, NodeStatus, Page, ParameterChange, ParameterQuery,
+    GroupChange, GroupView, ImportedAccount, IntegrationCheck, IntegrationPatch, IntegrationRequest, IntegrationView,
+    JoinAnswer, JoinRequest, JoinTokenAnswer, JoinTokenRequest, NodeStatus, Page, ParameterChange, ParameterQuery,
     ParameterVersionView, ParameterView, ParametersChange, ReadyStatus, Resubmitted, RouteChange, RouteQuery,
     RouteView, RoutesQuery, ServerView, TransferQuery, TransferView,
 };
@@ -197,6 +197,11 @@ impl Client {
         version: u64,
     ) -> Result<Done, ClientError> {
         self.send(Method::PUT, &format!("integrations/{}", segment(name)), request, Some(version)).await
+    }
+
+    /// Changes only the settings and secrets that the patch names.
+    pub async fn patch_integration(&self, name: &str, patch: &IntegrationPatch) -> Result<Done, ClientError> {
+        self.patch(&format!("integrations/{}", segment(name)), patch).await
     }
 
     pub async fn delete_integration(&self, name: &str) -> Result<Done, ClientError> {

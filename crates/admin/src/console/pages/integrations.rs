@@ -221,13 +221,11 @@ async fn save(Form { visitor, fields }: Form<Settings>) -> Answer {
         key_attribute: filled(&fields.key_attribute),
     };
     let request = IntegrationRequest {
-        edge: None,
         urls: words(&fields.urls),
         authorities_pem: fields.authorities_pem,
         password: filled(&fields.password).map(|_| Password::new(fields.password)),
         directory: Some(directory),
-        service: None,
-        sign_on: None,
+        ..IntegrationRequest::default()
     };
     put(visitor, fields.name.trim().to_owned(), fields.version, request).await
 }
@@ -261,13 +259,11 @@ async fn save_sign_on(Form { visitor, fields }: Form<SignOnFields>) -> Answer {
         roles,
     };
     let request = IntegrationRequest {
-        edge: None,
         urls: vec![fields.issuer.trim().to_owned()],
         authorities_pem: fields.authorities_pem,
         password: filled(&fields.password).map(Password::new),
-        directory: None,
-        service: None,
         sign_on: Some(sign_on),
+        ..IntegrationRequest::default()
     };
     put(visitor, fields.name.trim().to_owned(), fields.version, request).await
 }
@@ -300,12 +296,9 @@ async fn save_edge(Form { visitor, fields }: Form<EdgeFields>) -> Answer {
     checks.end()?;
     let request = IntegrationRequest {
         urls: vec![format!("edge://{}", fields.address.trim())],
-        authorities_pem: String::new(),
         password: filled(&fields.code).map(Password::new),
-        directory: None,
-        service: None,
-        sign_on: None,
         edge: Some(settings),
+        ..IntegrationRequest::default()
     };
     put(visitor, fields.name.trim().to_owned(), fields.version, request).await
 }

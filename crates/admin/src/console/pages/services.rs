@@ -2,7 +2,9 @@
 
 use actix_web::web;
 use askama::Template;
-use flotilla_client::api::{IntegrationCheck, IntegrationRequest, IntegrationView, Password, Service};
+use flotilla_client::api::{
+    IntegrationCheck, IntegrationRequest, IntegrationView, Password, SecretChanges, SecretPart, Service,
+};
 use flotilla_model::Integration;
 
 use crate::console::form::{SettingsForm, filled};
@@ -33,7 +35,7 @@ pub(super) const KINDS: &[ServiceKind] = &[
         [
             "sftp://host/folder, https://host/folder, s3://bucket/prefix or file:///folder",
             "Password, or secret key of S3",
-            "Private SSH key, instead of a password",
+            "",
         ],
     ),
     kind(Integration::PGP_KEY, "OpenPGP key", ["", "", "Your private key, instead of a public one"]),
@@ -47,6 +49,25 @@ pub(super) const KINDS: &[ServiceKind] = &[
     ),
     kind(Integration::STORE, "Object store", ["", "", ""]),
 ];
+
+/// The parts of a secret beside the password, with the kinds that have them and their labels.
+const PARTS: &[(SecretPart, &[&str], &str)] = &[
+    (SecretPart::PrivateKey, &[Integration::SITE], "Private SSH key, instead of the password or beside it"),
+    (
+        SecretPart::ClientCertificate,
+        &[Integration::SITE, Integration::TRACKING],
+        "Client certificate with its key (PEM), for TLS",
+    ),
+    (SecretPart::ProxyPassword, &[Integration::SITE], "Password of the proxy user"),
+    (SecretPart::SessionToken, &[Integration::SITE], "Session token of temporary S3 credentials"),
+];
+
+impl ServiceKind {
+    fn parts(&self) -> Vec<(SecretPart, &'static str)> {
+        let own = PARTS.iter().filter(|(_, kinds, _)| kinds.contains(&self.name));
+        own.map(|(part, _, label)| (*part, *label)).collect()
+    }
+}
 
 pub(super) fn configure(config: &mut web::ServiceConfig) {
     config.service(web::resource("/services/{kind}").get(add).post(save));
@@ -78,15 +99,39 @@ async fn add(visitor: Visitor, kind: web::Path<String>) -> Answer {
     shown(&visitor, &IntegrationView { kind: kind.into_inner(), ..IntegrationView::default() }, Vec::new())
 }
 
+/// Takes the fields of the secret out of a form. A blank field keeps its part.
+fn take_secrets(fields: &mut Vec<(String, String)>, kind: &str) -> SecretChanges {
+    let mut secrets = SecretChanges::new();
+    for (field, value) in
+        fields.extract_if(.., |(field, _)| field == "remove_part" || field.parse::<SecretPart>().is_ok())
+    {
+        match (field.parse::<SecretPart>(), value.parse::<SecretPart>()) {
+            (Ok(part), _) if part.is_file() => {
+                // The private key of OpenPGP is the only secret of its integration.
+                let part = if kind == Integration::PGP_KEY { SecretPart::Password } else { part };
+                secrets.extend(filled(&value.replace("\r\n", "\n")).map(|text| (part, Some(Password::new(text)))));
+            }
+            (Ok(part), _) if !value.is_empty() => drop(secrets.insert(part, Some(Password::new(value)))),
+            (Err(_), Ok(removed)) => {
+                secrets.entry(removed).or_default();
+            }
+            _ => {}
+        }
+    }
+    secrets
+}
+
 async fn save(Form { visitor, mut fields }: Form<Vec<(String, String)>>, kind: web::Path<String>) -> Answer {
+    let secrets = take_secrets(&mut fields, &kind);
     let take =
         |name: &str| fields.extract_if(.., |(field, _)| field == name).map(|(_, value)| value).collect::<String>();
-    let [name, version, urls, authorities_pem, password, key, _] =
-        ["name", "version", "urls", "authorities_pem", "password", "private_key", "csrf"].map(take);
+    let [name, version, urls, authorities_pem, passphrase, _] =
+        ["name", "version", "urls", "authorities_pem", "passphrase", "csrf"].map(take);
     let request = IntegrationRequest {
         urls: urls.lines().filter_map(filled).collect(),
         authorities_pem,
-        password: filled(&key.replace("\r\n", "\n")).or((!password.is_empty()).then_some(password)).map(Password::new),
+        secrets,
+        passphrase: (!passphrase.is_empty()).then(|| Password::new(passphrase)),
         service: Some(Service::from_pairs(&kind, &fields).map_err(ApiError::from)?),
         ..IntegrationRequest::default()
     };

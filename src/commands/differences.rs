@@ -1,0 +1,149 @@
+//! Old and new values of integrations and routes, in words. Secrets are named, but never shown.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use flotilla_client::api::{IntegrationRequest, RouteChange, StepChange, from_ms};
+use flotilla_client::settings::without_defaults;
+use flotilla_openpgp::PublicKey;
+use flotilla_pki::{CertificateInfo, read_certificates};
+use serde_json::{Map, Value, json};
+
+/// A setting whose value differs. `None` stands for the default.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct ChangedValue {
+    pub(super) name: String,
+    pub(super) old: Option<String>,
+    pub(super) new: Option<String>,
+}
+
+impl ChangedValue {
+    pub(super) fn in_words(&self) -> String {
+        let [old, new] = [&self.old, &self.new].map(|value| value.as_deref().unwrap_or("(not set)"));
+        format!("{}: {old} -> {new}", self.name)
+    }
+}
+
+/// Returns addresses, CAs and settings by name, without those that have their default.
+pub(super) fn settings_of(request: &IntegrationRequest) -> Map<String, Value> {
+    let IntegrationRequest { urls, authorities_pem, directory, sign_on, edge, service, .. } = request;
+    let service = service.as_ref().map_or(Value::Null, |service| json!(service)[service.kind()].take());
+    let common = json!({"urls": urls, "authorities_pem": authorities_pem});
+    let groups = [common, json!(directory), json!(sign_on), json!(edge), service].map(|group| without_defaults(&group));
+    groups.iter().filter_map(Value::as_object).flat_map(Map::clone).collect()
+}
+
+fn key_in_words(armored: &str) -> Option<String> {
+    let key = PublicKey::parse(armored.as_bytes()).ok()?;
+    let until = key.expires_ms().map(|at_ms| format!(", valid until {}", from_ms(at_ms).strftime("%Y-%m-%d")));
+    let revoked = if key.is_revoked() { ", revoked" } else { "" };
+    Some(format!("{} of {}{}{revoked}", key.fingerprint(), key.user(), until.unwrap_or_default()))
+}
+
+fn certificates_in_words(pem: &str) -> Option<String> {
+    let all = read_certificates(pem.as_bytes()).ok()?;
+    let one =
+        |der: &[u8]| CertificateInfo::read(der).ok().map(|info| format!("{} ({})", info.subject, info.fingerprint));
+    Some(all.iter().map(|der| one(der)).collect::<Option<Vec<_>>>()?.join(", "))
+}
+
+fn value_in_words(name: &str, value: &Value) -> String {
+    let unreadable = || "(unreadable)".to_owned();
+    match (name, value) {
+        ("public_key", Value::String(text)) => key_in_words(text).unwrap_or_else(unreadable),
+        ("authorities_pem" | "ca_pem", Value::String(text)) => certificates_in_words(text).unwrap_or_else(unreadable),
+        (_, Value::String(text)) if !text.contains('\n') => text.clone(),
+        (_, Value::Array(values)) => values.iter().map(|one| value_in_words(name, one)).collect::<Vec<_>>().join(","),
+        (_, other) => other.to_string(),
+    }
+}
+
+pub(super) fn changed_values(old: &Map<String, Value>, new: &Map<String, Value>) -> Vec<ChangedValue> {
+    let names: BTreeSet<_> = old.keys().chain(new.keys()).filter(|name| old.get(*name) != new.get(*name)).collect();
+    let changed = |name: &String| {
+        let [old, new] = [old, new].map(|values| values.get(name).map(|value| value_in_words(name, value)));
+        ChangedValue { name: name.clone(), old, new }
+    };
+    names.into_iter().map(changed).collect()
+}
+
+/// Returns a line for each setting that differs, and for each secret that the new request brings.
+pub(super) fn of_integration(old: Option<&IntegrationRequest>, new: Option<&IntegrationRequest>) -> Vec<String> {
+    let [before, after] = [old, new].map(|request| request.map(settings_of).unwrap_or_default());
+    let mut lines: Vec<_> = changed_values(&before, &after).iter().map(ChangedValue::in_words).collect();
+    if let Some(new) = new {
+        lines.extend(new.password.iter().map(|_| "secret: a new value".to_owned()));
+        let fate = |is_set: bool| if is_set { "a new value" } else { "removed" };
+        lines.extend(new.secrets.iter().map(|(part, value)| format!("{part}: {}", fate(value.is_some()))));
+    }
+    lines
+}
+
+fn step_in_words(step: &StepChange) -> String {
+    let mut fields: BTreeMap<String, Value> = serde_json::from_value(without_defaults(step)).unwrap_or_default();
+    if let StepChange::Webhook { key: Some(_), .. } = step {
+        fields.insert("key".to_owned(), "(secret)".into());
+    }
+    let kind = fields.remove("type").map(|kind| value_in_words("type", &kind));
+    let settings = fields.iter().map(|(name, value)| format!("{name}={}", value_in_words(name, value)));
+    kind.into_iter().chain(settings).collect::<Vec<_>>().join(" ")
+}
+
+/// Returns the old and the new steps from the first that differs to the last, and changes of lane and priority.
+pub(super) fn of_route(old: Option<&RouteChange>, new: Option<&RouteChange>) -> Vec<String> {
+    let [before, after] = [old, new].map(|route| route.map_or(&[][..], |route| route.steps.as_slice()));
+    let head = before.iter().zip(after).take_while(|(old, new)| old == new).count();
+    let tail = before[head..].iter().rev().zip(after[head..].iter().rev()).take_while(|(old, new)| old == new).count();
+    let mut lines = Vec::new();
+    for (age, steps) in [("old", before), ("new", after)] {
+        let numbered = (head + 1..).zip(&steps[head..steps.len() - tail]);
+        lines.extend(numbered.map(|(number, step)| format!("{age} step {number}: {}", step_in_words(step))));
+    }
+    let [before, after] = [old, new].map(|route| {
+        let values = route.map(|route| json!({"lane": route.lane, "priority": route.priority}));
+        without_defaults(&values).as_object().cloned().unwrap_or_default()
+    });
+    lines.extend(changed_values(&before, &after).iter().map(ChangedValue::in_words));
+    lines
+}
+
+/// Returns a heading with indented lines below it.
+pub(super) fn with_heading(heading: String, lines: &[String]) -> String {
+    lines.iter().fold(heading, |text, line| format!("{text}\n  {line}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::from_value;
+
+    use super::*;
+
+    #[test]
+    fn values_are_shown_and_secrets_are_not() {
+        let old = from_value(json!({"urls": ["sftp://a"], "service": {"site": {"user": "u", "timeout": "5s"}}}));
+        let site = json!({"site": {"user": "u", "skip_checksum": true}});
+        let new = json!({"urls": ["sftp://b"], "service": site, "password": "hush", "secrets": {"private_key": null}});
+        assert_eq!(
+            of_integration(Some(&old.unwrap()), Some(&from_value(new).unwrap())),
+            [
+                "skip_checksum: (not set) -> true",
+                "timeout: 5s -> (not set)",
+                "urls: sftp://a -> sftp://b",
+                "secret: a new value",
+                "private_key: removed"
+            ]
+        );
+        let route = |middle: Value, lane: Value| {
+            from_value(json!({"steps": [{"type": "checksum"}, middle, {"type": "delete"}], "lane": lane})).unwrap()
+        };
+        let old = route(json!({"type": "send", "site": "bank"}), Value::Null);
+        let new = route(json!({"type": "webhook", "url": "https://b", "key": "hush", "timeout_ms": 5}), json!("fast"));
+        assert_eq!(
+            of_route(Some(&old), Some(&new)),
+            [
+                "old step 2: send site=bank",
+                "new step 2: webhook key=(secret) timeout_ms=5 url=https://b",
+                "lane: (not set) -> fast"
+            ]
+        );
+    }
+}
