@@ -25,6 +25,8 @@
 //! | `http` | the HTTP client of WebDAV and S3 |
 //! | `xml` | their XML answers, within limits |
 //! | `pinning` | certificates accepted by fingerprint |
+//! | `proxy` | tunnels through a proxy, and the login there |
+//! | `rejections` | logins that fail before a request of HTTP is sent |
 
 mod address;
 mod comparison;
@@ -39,6 +41,8 @@ mod listing;
 mod names;
 mod pinning;
 mod protocol;
+mod proxy;
+mod rejections;
 mod s3;
 mod session;
 mod sftp;
@@ -56,4 +60,4 @@ pub use listing::{LeftOut, Listing, Presence};
 pub use names::readable;
 pub use session::{RemoteFile, Session};
 pub use sftp::fuzzing;
-pub use site::{Site, SiteConfig, Slot};
+pub use site::{FurtherSecrets, Site, SiteConfig, Slot};

@@ -4,10 +4,12 @@
 
 mod clients;
 mod health;
+mod secrets;
 mod settings;
 mod sites;
 
 pub use clients::{ServiceError, Services};
 pub use flotilla_mail::check_address;
+pub use secrets::{NewSecrets, SecretParts};
 pub use settings::{check_service, detail, hosts};
 pub use sites::ConnectError;

@@ -6,6 +6,7 @@
 //! | `contents` | archives, OpenPGP, programs, and their memory |
 //! | `sites` | schedules and monitors while nodes die |
 //! | `fetching` | wrong passwords, unreadable files, markers, the probe |
+//! | `site_logins` | parts of secrets, proxies, client certificates |
 //! | `scanning`, `tracking`, `object_store` | the company's other systems |
 //! | `recover` | a recovery of files that only an object store has |
 
@@ -15,6 +16,7 @@ mod object_store;
 mod recover;
 mod routes;
 mod scanning;
+mod site_logins;
 mod sites;
 mod tracking;
 
