@@ -3,6 +3,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `sshd`, `nginx`, `moto`, `tinyproxy` | sites over SFTP, WebDAV and S3, and a proxy |
+//! | `habits` | imitations of such sites, with the habits of difficult servers |
 //! | `vsftpd` | an FTPS server to compare with |
 //! | `clamav` | ClamAV, with c-icap in front |
 //! | `smtp` | a mail server |
@@ -10,6 +11,7 @@
 //! | `process` | ports, certificates, start |
 
 pub mod clamav;
+pub mod habits;
 pub mod moto;
 pub mod nginx;
 pub mod postgres;

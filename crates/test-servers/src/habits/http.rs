@@ -1,0 +1,143 @@
+//! HTTP/1.1 with bodies of a known length. A web framework could not drop a connection in the middle of an answer.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, UNIX_EPOCH};
+
+use percent_encoding::{NON_ALPHANUMERIC, percent_decode_str, percent_encode};
+use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
+use tokio::net::TcpStream;
+
+use super::state::ServerState;
+use super::{FaultAnswer, Operation, SharedState};
+
+pub(super) struct WebRequest {
+    pub method: String,
+    /// Decoded, without outer slashes.
+    pub path: Vec<u8>,
+    pub query: BTreeMap<String, Vec<u8>>,
+    /// By names in lower case.
+    pub headers: BTreeMap<String, String>,
+    pub body: Vec<u8>,
+}
+
+impl WebRequest {
+    pub(super) fn header(&self, name: &str) -> &str {
+        self.headers.get(name).map_or("", String::as_str)
+    }
+}
+
+#[derive(Default, PartialEq)]
+enum Ending {
+    #[default]
+    Whole,
+    HalfOfBody,
+    Disconnect,
+    Silence,
+}
+
+#[derive(Default)]
+pub(super) struct WebAnswer {
+    pub status: u16,
+    headers: String,
+    body: Vec<u8>,
+    ending: Ending,
+}
+
+impl WebAnswer {
+    pub(super) fn new(status: u16, body: impl Into<Vec<u8>>) -> Self {
+        Self { status, body: body.into(), ..Self::default() }
+    }
+
+    /// No answer comes, and the connection stays open.
+    pub(super) fn silence() -> Self {
+        Self { ending: Ending::Silence, ..Self::default() }
+    }
+
+    /// The contents of a file, or the range that the request asks for.
+    pub(super) fn contents(request: &WebRequest, bytes: &[u8]) -> Self {
+        let range = request.header("range").strip_prefix("bytes=").and_then(|range| range.split_once('-'));
+        let Some((first, last)) = range else { return Self::new(200, bytes) };
+        let start = first.parse().unwrap_or(0);
+        let end = last.parse().map_or(bytes.len(), |last: usize| bytes.len().min(last + 1));
+        if start >= end {
+            return Self::new(416, "").with("content-range", &format!("bytes */{}", bytes.len()));
+        }
+        Self::new(206, &bytes[start..end]).with("content-range", &format!("bytes {start}-{}/{}", end - 1, bytes.len()))
+    }
+
+    pub(super) fn with(mut self, name: &str, value: &str) -> Self {
+        self.headers += &format!("{name}: {value}\r\n");
+        self
+    }
+}
+
+pub(super) fn decode_path(text: &str) -> Vec<u8> {
+    percent_decode_str(text.trim_matches('/')).collect()
+}
+
+pub(super) fn encode_path(path: &[u8]) -> String {
+    percent_encode(path, NON_ALPHANUMERIC).to_string().replace("%2F", "/")
+}
+
+pub(super) fn date(seconds: u64) -> String {
+    httpdate::fmt_http_date(UNIX_EPOCH + Duration::from_secs(seconds))
+}
+
+/// Carries a request out, unless a fault prevents that. `fail` makes an error from its status, its code, and whether it is embedded.
+pub(super) fn with_faults(
+    state: &mut ServerState,
+    operation: Operation,
+    carry_out: impl FnOnce(&mut ServerState) -> WebAnswer,
+    fail: impl FnOnce(&ServerState, u16, &'static str, bool) -> WebAnswer,
+) -> WebAnswer {
+    let Some(fault) = state.begin(operation) else { return carry_out(state) };
+    match (fault.answer, fault.takes_effect.then(|| carry_out(state))) {
+        (FaultAnswer::Disconnect, Some(answer)) if operation == Operation::Read => {
+            WebAnswer { ending: Ending::HalfOfBody, ..answer }
+        }
+        (FaultAnswer::Disconnect, _) => WebAnswer { ending: Ending::Disconnect, ..WebAnswer::default() },
+        (FaultAnswer::Error(status, code), _) => fail(state, status, code, false),
+        (FaultAnswer::Embedded(status, code), _) => fail(state, status, code, true),
+    }
+}
+
+pub(super) async fn serve(
+    stream: TcpStream,
+    state: SharedState,
+    answer: fn(&mut ServerState, &WebRequest) -> WebAnswer,
+) {
+    let mut stream = BufReader::new(stream);
+    while let Some(request) = read_request(&mut stream).await {
+        let WebAnswer { status, headers, body, ending } = answer(&mut state.lock(), &request);
+        let sent = match ending {
+            Ending::Disconnect => return,
+            Ending::Silence => continue,
+            _ if request.method == "HEAD" => 0,
+            Ending::HalfOfBody => body.len() / 2,
+            Ending::Whole => body.len(),
+        };
+        let head = format!("HTTP/1.1 {status} Answer\r\ncontent-length: {}\r\n{headers}\r\n", body.len());
+        if stream.write_all(&[head.as_bytes(), &body[..sent]].concat()).await.is_err() || ending != Ending::Whole {
+            return;
+        }
+    }
+}
+
+async fn read_request(stream: &mut BufReader<TcpStream>) -> Option<WebRequest> {
+    let mut head = String::new();
+    while !head.ends_with("\r\n\r\n") {
+        stream.read_line(&mut head).await.ok().filter(|length| *length > 0)?;
+    }
+    let mut lines = head.lines();
+    let mut words = lines.next()?.split(' ');
+    let (method, target) = (words.next()?.to_owned(), words.next()?);
+    let (path, query) = target.split_once('?').unwrap_or((target, ""));
+    let pairs = query.split('&').map(|pair| pair.split_once('=').unwrap_or((pair, "")));
+    let query = pairs.map(|(name, value)| (name.to_owned(), percent_decode_str(value).collect())).collect();
+    let fields = lines.filter_map(|line| line.split_once(':'));
+    let headers = fields.map(|(name, value)| (name.to_ascii_lowercase(), value.trim().to_owned())).collect();
+    let mut request = WebRequest { method, path: decode_path(path), query, headers, body: Vec::new() };
+    request.body = vec![0; request.header("content-length").parse().unwrap_or(0)];
+    stream.read_exact(&mut request.body).await.ok()?;
+    Some(request)
+}

@@ -1,0 +1,122 @@
+//! Imitations of partners' servers, with habits that can be combined. They run inside the test and keep their files in memory.
+//!
+//! Paths begin at the top of the server, without a slash. The site's address names the folder [`HabitServer::BASE`].
+//!
+//! | file | subject |
+//! |---|---|
+//! | `habit` | the habits, and single faults |
+//! | `state` | the files, the logins, and the ledger |
+//! | `ssh`, `sftp`, `sftp_packets` | the login, the requests of SFTP, and their encoding |
+//! | `http` | as much of HTTP/1.1 as the next two need |
+//! | `webdav`, `s3` | the requests of these protocols |
+
+mod habit;
+mod http;
+mod s3;
+mod sftp;
+mod sftp_packets;
+mod ssh;
+mod state;
+mod webdav;
+
+use std::sync::Arc;
+
+use anyhow::Result;
+use parking_lot::Mutex;
+use tokio::net::TcpListener;
+use tokio::task::{JoinHandle, JoinSet};
+
+pub use self::habit::{Distortion, Fault, FaultAnswer, Habit, Operation};
+pub use self::state::Ledger;
+use self::state::{Entry, ServerState};
+
+type SharedState = Arc<Mutex<ServerState>>;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ServerKind {
+    Sftp,
+    WebDav,
+    S3,
+}
+
+/// A running server. Three wrong passwords in a row lock its account for good.
+pub struct HabitServer {
+    kind: ServerKind,
+    port: u16,
+    state: SharedState,
+    /// Owns the connections, and ends with this value.
+    listener: JoinHandle<()>,
+}
+
+impl Drop for HabitServer {
+    fn drop(&mut self) {
+        self.listener.abort();
+    }
+}
+
+impl HabitServer {
+    pub const BASE: &str = "box";
+    /// For S3, the id of the key. Signatures are not checked: the tests with moto do that.
+    pub const USER: &str = "partner";
+    pub const PASSWORD: &str = "correct-horse";
+    /// The key that [`Habit::RequiresKms`] requires.
+    pub const KMS_KEY: &str = "alias/partner";
+
+    pub async fn start(kind: ServerKind, habits: &[Habit]) -> Result<Self> {
+        let socket = TcpListener::bind("127.0.0.1:0").await?;
+        let port = socket.local_addr()?.port();
+        let state = Arc::new(Mutex::new(ServerState::new(habits)));
+        let shared = Arc::clone(&state);
+        let listener = tokio::spawn(async move {
+            let mut connections = JoinSet::new();
+            while let Ok((stream, _)) = socket.accept().await {
+                let (state, _) = (Arc::clone(&shared), stream.set_nodelay(true));
+                match kind {
+                    ServerKind::Sftp => connections.spawn(ssh::serve(stream, state)),
+                    ServerKind::WebDav => connections.spawn(http::serve(stream, state, webdav::answer)),
+                    ServerKind::S3 => connections.spawn(http::serve(stream, state, s3::answer)),
+                };
+                while connections.try_join_next().is_some() {}
+            }
+        });
+        Ok(Self { kind, port, state, listener })
+    }
+
+    /// The address of the site.
+    pub fn url(&self) -> String {
+        match self.kind {
+            ServerKind::Sftp => format!("sftp://127.0.0.1:{}/{}", self.port, Self::BASE),
+            ServerKind::WebDav => format!("http://127.0.0.1:{}/{}", self.port, Self::BASE),
+            ServerKind::S3 => format!("s3://{}/{}", s3::BUCKET, Self::BASE),
+        }
+    }
+
+    /// The site's setting `endpoint`.
+    pub fn endpoint(&self) -> Option<String> {
+        (self.kind == ServerKind::S3).then(|| format!("http://127.0.0.1:{}", self.port))
+    }
+
+    /// The site's setting `host_keys`.
+    pub fn host_keys(&self) -> Vec<String> {
+        (self.kind == ServerKind::Sftp).then(ssh::fingerprint).into_iter().collect()
+    }
+
+    /// Stores a file, and the folders above it. The path may contain any bytes.
+    pub fn put(&self, path: impl AsRef<[u8]>, contents: impl Into<Vec<u8>>) {
+        let mut state = self.state.lock();
+        state.make_parents(path.as_ref());
+        state.create(path.as_ref(), contents.into());
+    }
+
+    /// Makes a symbolic link, which only SFTP shows.
+    pub fn link(&self, path: &str, target: &str) {
+        let mut state = self.state.lock();
+        state.make_parents(path.as_bytes());
+        state.entries.insert(path.into(), Entry::Link(target.into()));
+    }
+
+    /// Carries out a renaming that is still delayed, and returns all that has happened.
+    pub fn ledger(&self) -> Ledger {
+        self.state.lock().ledger()
+    }
+}

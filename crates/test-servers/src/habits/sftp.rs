@@ -1,0 +1,236 @@
+//! The requests of one SFTP session. The server offers no extensions.
+
+use bytes::Bytes;
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
+
+use super::sftp_packets::{self as packet, AnswerPacket, ReportedAttributes, RequestFields, SftpStatus};
+use super::state::{Entry, Refusal, ServerState, split};
+use super::{FaultAnswer, Habit, Operation, SharedState};
+
+const OPEN_WRITE: u32 = 0x02;
+const OPEN_CREATE: u32 = 0x08;
+const OPEN_TRUNCATE: u32 = 0x10;
+const OPEN_EXCLUSIVE: u32 = 0x20;
+const SHORT_READ_BYTES: usize = 5000;
+/// Few, so that most listings take several answers.
+const NAMES_IN_ANSWER: usize = 3;
+
+type Outcome<T = AnswerPacket> = Result<T, SftpStatus>;
+
+impl From<Refusal> for SftpStatus {
+    fn from(refusal: Refusal) -> Self {
+        match refusal {
+            Refusal::Missing => Self::NoSuchFile,
+            Refusal::Forbidden => Self::PermissionDenied,
+            Refusal::Exists => Self::Failure,
+        }
+    }
+}
+
+enum Opened {
+    Reading(usize),
+    Writing(usize),
+    /// The names that have not been sent.
+    Folder(Vec<(Vec<u8>, Entry)>),
+    Closed,
+}
+
+/// Answers requests until the client or a fault ends the session.
+pub(super) async fn serve(mut stream: impl AsyncRead + AsyncWrite + Unpin, state: SharedState) -> Option<()> {
+    let mut handles = Vec::new();
+    loop {
+        let mut request = vec![0; stream.read_u32().await.ok()? as usize];
+        stream.read_exact(&mut request).await.ok()?;
+        let kind = *request.first()?;
+        let mut fields = RequestFields(Bytes::from(request).slice(1..));
+        let id = fields.u32().ok()?;
+        let answer = if kind == packet::INIT {
+            AnswerPacket::new(packet::VERSION).encode(3)
+        } else {
+            let mut state = state.lock();
+            let fault = operation_of(kind).and_then(|operation| state.begin(operation));
+            let mut turn = Turn { state: &mut state, handles: &mut handles, fields };
+            let outcome = fault.is_none_or(|fault| fault.takes_effect).then(|| turn.carry_out(kind));
+            match (fault.map(|fault| fault.answer), outcome) {
+                (Some(FaultAnswer::Disconnect), _) => return None,
+                (None, Some(Ok(None))) => continue,
+                (None, Some(Ok(Some(answer)))) => answer.encode(id),
+                (None, Some(Err(status))) => AnswerPacket::status(status).encode(id),
+                _ => AnswerPacket::status(SftpStatus::Failure).encode(id),
+            }
+        };
+        stream.write_all(&answer).await.ok()?;
+    }
+}
+
+fn operation_of(kind: u8) -> Option<Operation> {
+    Some(match kind {
+        packet::STAT | packet::LSTAT | packet::FSTAT => Operation::Stat,
+        packet::OPENDIR | packet::READDIR => Operation::List,
+        packet::OPEN => Operation::Open,
+        packet::READ => Operation::Read,
+        packet::WRITE => Operation::Write,
+        packet::CLOSE => Operation::Close,
+        packet::RENAME => Operation::Rename,
+        packet::REMOVE => Operation::Delete,
+        packet::MKDIR => Operation::MakeFolder,
+        _ => return None,
+    })
+}
+
+fn attributes(state: &ServerState, entry: &Entry, operation: Operation) -> ReportedAttributes {
+    let (mode, (length, modified_seconds)) = match entry {
+        Entry::File(file) => (0o100_644, state.reported(*file, operation)),
+        Entry::Folder => (0o040_755, (Some(4096), None)),
+        Entry::Link(target) => (0o120_777, (Some(target.len() as u64), None)),
+    };
+    let shows = |habit| state.has(habit) && state.distorts(operation);
+    let mode = if shows(Habit::OmitsTypes) {
+        None
+    } else if shows(Habit::OmitsTypeBits) {
+        Some(mode & 0o777)
+    } else if shows(Habit::CallsEverythingAFile) {
+        Some(0o100_644)
+    } else {
+        Some(mode)
+    };
+    ReportedAttributes { length, mode, modified_seconds }
+}
+
+/// One request that is being carried out.
+struct Turn<'a> {
+    state: &'a mut ServerState,
+    /// A handle is an index, in decimal digits.
+    handles: &'a mut Vec<Opened>,
+    fields: RequestFields,
+}
+
+impl Turn<'_> {
+    /// Returns `None` for a request that is never answered.
+    fn carry_out(&mut self, kind: u8) -> Outcome<Option<AnswerPacket>> {
+        let done = |()| AnswerPacket::status(SftpStatus::Ok);
+        Ok(Some(match kind {
+            packet::STAT | packet::LSTAT | packet::FSTAT => self.stat(kind)?,
+            packet::OPENDIR => self.open_folder()?,
+            packet::READDIR => self.read_folder()?,
+            packet::OPEN => self.open()?,
+            packet::READ => self.read()?,
+            packet::WRITE => self.write().map(done)?,
+            packet::CLOSE => self.close().map(done)?,
+            packet::REMOVE => {
+                let path = self.path(false)?;
+                self.state.remove(&path).map(done)?
+            }
+            packet::MKDIR => {
+                let path = self.path(false)?;
+                self.state.make_folder(&path).map(done)?
+            }
+            packet::RENAME => {
+                let (from, to) = (self.path(false)?, self.path(false)?);
+                return Ok(self.state.rename(&from, &to, false)?.then_some(()).map(done));
+            }
+            packet::REALPATH => {
+                let path = [b"/", &self.path(true)?[..]].concat();
+                let name = AnswerPacket::new(packet::NAME).u32(1).string(&path).string(&path);
+                name.attributes(&ReportedAttributes::default())
+            }
+            _ => return Err(SftpStatus::Unsupported),
+        }))
+    }
+
+    fn path(&mut self, follows_link: bool) -> Outcome<Vec<u8>> {
+        Ok(self.state.resolve(&self.fields.string()?, follows_link)?)
+    }
+
+    fn opened(&mut self) -> Outcome<&mut Opened> {
+        let index = String::from_utf8_lossy(&self.fields.string()?).parse::<usize>().ok();
+        index.and_then(|index| self.handles.get_mut(index)).ok_or(SftpStatus::Failure)
+    }
+
+    fn new_handle(&mut self, opened: Opened) -> AnswerPacket {
+        self.handles.push(opened);
+        AnswerPacket::new(packet::HANDLE).string((self.handles.len() - 1).to_string().as_bytes())
+    }
+
+    fn stat(&mut self, kind: u8) -> Outcome {
+        self.state.allow(Operation::Stat, b"")?;
+        let entry = if kind == packet::FSTAT {
+            let (Opened::Reading(file) | Opened::Writing(file)) = self.opened()? else {
+                return Err(SftpStatus::Failure);
+            };
+            Entry::File(*file)
+        } else {
+            let path = self.path(kind == packet::STAT)?;
+            self.state.entry(&path)?
+        };
+        Ok(AnswerPacket::new(packet::ATTRS).attributes(&attributes(self.state, &entry, Operation::Stat)))
+    }
+
+    fn open_folder(&mut self) -> Outcome {
+        let path = self.path(true)?;
+        let Entry::Folder = self.state.entry(&path)? else { return Err(SftpStatus::NoSuchFile) };
+        self.state.allow(Operation::List, &path)?;
+        let mut names = vec![(b".".to_vec(), Entry::Folder), (b"..".to_vec(), Entry::Folder)];
+        names.extend(self.state.children(&path).into_iter().map(|(path, entry)| (split(&path).1.to_vec(), entry)));
+        Ok(self.new_handle(Opened::Folder(names)))
+    }
+
+    fn read_folder(&mut self) -> Outcome {
+        let Opened::Folder(left) = self.opened()? else { return Err(SftpStatus::Failure) };
+        let names = left.split_off(left.len().saturating_sub(NAMES_IN_ANSWER));
+        if names.is_empty() {
+            return Err(SftpStatus::EndOfFile);
+        }
+        Ok(names.iter().fold(AnswerPacket::new(packet::NAME).u32(names.len() as u32), |answer, (name, entry)| {
+            answer.string(name).string(name).attributes(&attributes(self.state, entry, Operation::List))
+        }))
+    }
+
+    fn open(&mut self) -> Outcome {
+        let (path, flags) = (self.path(true)?, self.fields.u32()?);
+        if flags & OPEN_WRITE == 0 {
+            self.state.allow(Operation::Read, &path)?;
+            let Entry::File(file) = self.state.entry(&path)? else { return Err(SftpStatus::Failure) };
+            self.state.hand_out(file, Habit::VanishesAtOpening);
+            return Ok(self.new_handle(Opened::Reading(file)));
+        }
+        self.state.allow(Operation::Write, &path)?;
+        let file = match self.state.file(&path) {
+            Ok(_) if flags & OPEN_EXCLUSIVE != 0 => return Err(SftpStatus::Failure),
+            Err(Refusal::Missing) if flags & OPEN_CREATE != 0 => self.state.create(&path, Vec::new()),
+            file => file?,
+        };
+        if flags & OPEN_TRUNCATE != 0 {
+            self.state.files[file].bytes.clear();
+        }
+        Ok(self.new_handle(Opened::Writing(file)))
+    }
+
+    fn read(&mut self) -> Outcome {
+        let Opened::Reading(file) = *self.opened()? else { return Err(SftpStatus::Failure) };
+        let (offset, wanted) = (self.fields.offset()?, self.fields.u32()? as usize);
+        let most = if self.state.has(Habit::ShortReads) { wanted.min(SHORT_READ_BYTES) } else { wanted };
+        let rest = self.state.files[file].bytes.get(offset..).filter(|rest| !rest.is_empty());
+        let rest = rest.ok_or(SftpStatus::EndOfFile)?;
+        Ok(AnswerPacket::new(packet::DATA).string(&rest[..most.min(rest.len())]))
+    }
+
+    fn write(&mut self) -> Outcome<()> {
+        let Opened::Writing(file) = *self.opened()? else { return Err(SftpStatus::Failure) };
+        let (offset, data) = (self.fields.offset()?, self.fields.string()?);
+        let (bytes, end) = (&mut self.state.files[file].bytes, offset + data.len());
+        bytes.resize(bytes.len().max(end), 0);
+        bytes[offset..end].copy_from_slice(&data);
+        Ok(())
+    }
+
+    fn close(&mut self) -> Outcome<()> {
+        match std::mem::replace(self.opened()?, Opened::Closed) {
+            Opened::Reading(file) => self.state.hand_out(file, Habit::VanishesAtClosing),
+            Opened::Writing(file) => self.state.arrived(file),
+            Opened::Folder(_) => {}
+            Opened::Closed => return Err(SftpStatus::Failure),
+        }
+        Ok(())
+    }
+}

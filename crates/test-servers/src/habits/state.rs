@@ -1,0 +1,278 @@
+//! The files and logins of a server, and the ledger that tests judge by.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::s3::OpenUpload;
+use super::{Fault, Habit, HabitServer, Operation};
+
+const WRONG_PASSWORDS_MAX: u32 = 3;
+const LINKS_MAX: u32 = 8;
+/// The time of the first file, in 2023. Each further file is a second younger.
+const FIRST_SECOND: u64 = 1_700_000_000;
+
+/// The truth about a server.
+#[derive(Debug, Clone, Default)]
+pub struct Ledger {
+    /// Files that are still there, by path.
+    pub remaining: BTreeMap<Vec<u8>, Vec<u8>>,
+    /// Paths and contents that the partner has taken.
+    pub collected: Vec<(Vec<u8>, Vec<u8>)>,
+    /// Paths of files that vanished because they were read.
+    pub handed_out: BTreeSet<Vec<u8>>,
+    /// Over HTTP, each request counts.
+    pub logins: u32,
+    pub rejected_logins: u32,
+    pub is_locked: bool,
+    pub requests: BTreeMap<Operation, u32>,
+    /// Requests that met a [`Fault`].
+    pub faults: u32,
+    /// S3: uploads in parts that were neither completed nor aborted.
+    pub open_uploads: usize,
+}
+
+#[derive(Clone)]
+pub(super) enum Entry {
+    /// An index of `files`, so that an open file survives its renaming or removal.
+    File(usize),
+    Folder,
+    Link(Vec<u8>),
+}
+
+pub(super) struct StoredFile {
+    pub bytes: Vec<u8>,
+    /// S3: the headers `x-amz-meta-*`.
+    pub metadata: Vec<(String, String)>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Refusal {
+    Missing,
+    Forbidden,
+    Exists,
+}
+
+struct DelayedRename {
+    from: Vec<u8>,
+    to: Vec<u8>,
+    replaces: bool,
+    requests_left: u32,
+}
+
+#[derive(Default)]
+pub(super) struct ServerState {
+    habits: Vec<Habit>,
+    pub entries: BTreeMap<Vec<u8>, Entry>,
+    pub files: Vec<StoredFile>,
+    /// By id. An upload that has ended is `None`.
+    pub uploads: Vec<Option<OpenUpload>>,
+    ledger: Ledger,
+    wrong_passwords: u32,
+    delayed: Option<DelayedRename>,
+    has_delayed: bool,
+}
+
+/// Splits a path into folder and name.
+pub(super) fn split(path: &[u8]) -> (&[u8], &[u8]) {
+    path.iter().rposition(|byte| *byte == b'/').map_or((&[], path), |at| (&path[..at], &path[at + 1..]))
+}
+
+pub(super) fn modified_seconds(file: usize) -> u64 {
+    FIRST_SECOND + file as u64
+}
+
+fn is_temporary(path: &[u8]) -> bool {
+    let name = split(path).1;
+    name.starts_with(b".") || [".part", ".filepart", ".tmp"].iter().any(|end| name.ends_with(end.as_bytes()))
+}
+
+impl ServerState {
+    pub(super) fn new(habits: &[Habit]) -> Self {
+        let entries = ["", HabitServer::BASE].map(|path| (path.into(), Entry::Folder)).into();
+        Self { habits: habits.to_vec(), entries, ..Self::default() }
+    }
+
+    pub(super) fn has(&self, habit: Habit) -> bool {
+        self.habits.contains(&habit)
+    }
+
+    pub(super) fn log_in(&mut self, is_right: bool) -> bool {
+        let is_accepted = is_right && !self.ledger.is_locked;
+        self.wrong_passwords = if is_accepted { 0 } else { self.wrong_passwords + 1 };
+        self.ledger.is_locked |= self.wrong_passwords >= WRONG_PASSWORDS_MAX;
+        self.ledger.logins += u32::from(is_accepted);
+        self.ledger.rejected_logins += u32::from(!is_accepted);
+        is_accepted
+    }
+
+    /// Counts a request, and returns the fault that it meets.
+    pub(super) fn begin(&mut self, operation: Operation) -> Option<Fault> {
+        match &mut self.delayed {
+            Some(DelayedRename { requests_left: 0, .. }) => self.finish_delayed(),
+            Some(delayed) => delayed.requests_left -= 1,
+            None => {}
+        }
+        let count = self.ledger.requests.entry(operation).or_default();
+        let earlier = std::mem::replace(count, *count + 1);
+        let fault = self.habits.iter().find_map(|habit| match habit {
+            Habit::Fault(fault) if fault.operation == operation => {
+                earlier.checked_sub(fault.after).is_some_and(|number| number < fault.times).then_some(*fault)
+            }
+            _ => None,
+        });
+        self.ledger.faults += u32::from(fault.is_some());
+        fault
+    }
+
+    pub(super) fn allow(&self, operation: Operation, path: &[u8]) -> Result<(), Refusal> {
+        let is_forbidden = match operation {
+            Operation::List | Operation::MakeFolder => self.has(Habit::ForbidsSubfolders) && path.contains(&b'/'),
+            Operation::Write => self.has(Habit::ForbidsTemporaryNames) && is_temporary(path),
+            _ => false,
+        };
+        if is_forbidden || self.has(Habit::Forbids(operation)) { Err(Refusal::Forbidden) } else { Ok(()) }
+    }
+
+    /// Tells whether the habits about sizes, times and types show in an answer.
+    pub(super) fn distorts(&self, operation: Operation) -> bool {
+        operation == Operation::List || !self.has(Habit::HonestStat)
+    }
+
+    /// The size and the time in seconds that the server reports.
+    pub(super) fn reported(&self, file: usize, operation: Operation) -> (Option<u64>, Option<u64>) {
+        let (length, seconds) = (self.files[file].bytes.len() as u64, modified_seconds(file));
+        let habits = self.habits.iter().filter(|_| self.distorts(operation));
+        habits.fold((Some(length), Some(seconds)), |report, habit| match habit {
+            Habit::Sizes(distortion) => (distortion.apply(length), report.1),
+            Habit::Times(distortion) => (report.0, distortion.apply(seconds)),
+            _ => report,
+        })
+    }
+
+    /// Returns the path without dots and links. The last name need not exist.
+    pub(super) fn resolve(&self, path: &[u8], follows_last: bool) -> Result<Vec<u8>, Refusal> {
+        let names_of = |path: &[u8]| -> Vec<Vec<u8>> {
+            path.rsplit(|byte| *byte == b'/').filter(|name| !matches!(*name, b"" | b".")).map(Vec::from).collect()
+        };
+        let (mut left, mut resolved, mut links) = (names_of(path), Vec::new(), 0);
+        while let Some(name) = left.pop() {
+            if !matches!(self.entries.get(&resolved), Some(Entry::Folder)) || links > LINKS_MAX {
+                return Err(Refusal::Missing);
+            }
+            resolved = match &name[..] {
+                b".." => split(&resolved).0.to_vec(),
+                _ if resolved.is_empty() => name,
+                _ => [resolved, name].join(&b'/'),
+            };
+            if let Some(Entry::Link(target)) = self.entries.get(&resolved).filter(|_| follows_last || !left.is_empty())
+            {
+                left.extend(names_of(target));
+                (resolved, links) = (Vec::new(), links + 1);
+            }
+        }
+        Ok(resolved)
+    }
+
+    pub(super) fn entry(&self, path: &[u8]) -> Result<Entry, Refusal> {
+        self.entries.get(path).cloned().ok_or(Refusal::Missing)
+    }
+
+    pub(super) fn file(&self, path: &[u8]) -> Result<usize, Refusal> {
+        if let Entry::File(file) = self.entry(path)? { Ok(file) } else { Err(Refusal::Forbidden) }
+    }
+
+    /// The paths and entries directly inside a folder.
+    pub(super) fn children(&self, folder: &[u8]) -> Vec<(Vec<u8>, Entry)> {
+        let inside = self.entries.iter().filter(|(path, _)| !path.is_empty() && split(path).0 == folder);
+        inside.map(|(path, entry)| (path.clone(), entry.clone())).collect()
+    }
+
+    pub(super) fn make_parents(&mut self, path: &[u8]) {
+        for end in (0..path.len()).filter(|at| path[*at] == b'/') {
+            self.entries.entry(path[..end].to_vec()).or_insert(Entry::Folder);
+        }
+    }
+
+    pub(super) fn make_folder(&mut self, path: &[u8]) -> Result<(), Refusal> {
+        self.allow(Operation::MakeFolder, path)?;
+        if self.entries.contains_key(path) {
+            return Err(Refusal::Exists);
+        }
+        self.entries.insert(path.to_vec(), Entry::Folder);
+        Ok(())
+    }
+
+    pub(super) fn create(&mut self, path: &[u8], bytes: Vec<u8>) -> usize {
+        self.files.push(StoredFile { bytes, metadata: Vec::new() });
+        self.entries.insert(path.to_vec(), Entry::File(self.files.len() - 1));
+        self.files.len() - 1
+    }
+
+    fn path_of(&self, file: usize) -> Option<Vec<u8>> {
+        let is_meant = |entry: &Entry| matches!(entry, Entry::File(other) if *other == file);
+        self.entries.iter().find(|(_, entry)| is_meant(entry)).map(|(path, _)| path.clone())
+    }
+
+    /// Lets the partner collect a file that was written or renamed.
+    pub(super) fn arrived(&mut self, file: usize) {
+        let Some(path) = self.path_of(file) else { return };
+        if self.has(Habit::CollectsAtClosing) || (self.has(Habit::CollectsFinalNames) && !is_temporary(&path)) {
+            self.entries.remove(&path);
+            self.ledger.collected.push((path, self.files[file].bytes.clone()));
+        }
+    }
+
+    /// Removes a file that is being read, if the server has the habit.
+    pub(super) fn hand_out(&mut self, file: usize, habit: Habit) {
+        if let Some(path) = self.path_of(file).filter(|_| self.has(habit)) {
+            self.entries.remove(&path);
+            self.ledger.handed_out.insert(path);
+        }
+    }
+
+    pub(super) fn remove(&mut self, path: &[u8]) -> Result<(), Refusal> {
+        self.allow(Operation::Delete, path)?;
+        if matches!(self.entry(path)?, Entry::Folder) {
+            return Err(Refusal::Forbidden);
+        }
+        self.entries.remove(path);
+        Ok(())
+    }
+
+    /// Returns whether the request is answered.
+    pub(super) fn rename(&mut self, from: &[u8], to: &[u8], replaces: bool) -> Result<bool, Refusal> {
+        self.allow(Operation::Rename, to)?;
+        let delay = self.habits.iter().find_map(|habit| match habit {
+            Habit::SlowRename { requests } if !self.has_delayed => Some(*requests),
+            _ => None,
+        });
+        let Some(requests_left) = delay else { return self.rename_now(from, to, replaces).map(|()| true) };
+        self.delayed = Some(DelayedRename { from: from.into(), to: to.into(), replaces, requests_left });
+        self.has_delayed = true;
+        Ok(false)
+    }
+
+    fn rename_now(&mut self, from: &[u8], to: &[u8], replaces: bool) -> Result<(), Refusal> {
+        let file = self.file(from)?;
+        if !replaces && self.entries.contains_key(to) {
+            return Err(Refusal::Exists);
+        }
+        self.entries.remove(from);
+        self.entries.insert(to.to_vec(), Entry::File(file));
+        self.arrived(file);
+        Ok(())
+    }
+
+    fn finish_delayed(&mut self) {
+        if let Some(DelayedRename { from, to, replaces, .. }) = self.delayed.take() {
+            // The client no longer waits for the result.
+            let _ = self.rename_now(&from, &to, replaces);
+        }
+    }
+
+    pub(super) fn ledger(&mut self) -> Ledger {
+        self.finish_delayed();
+        let files = self.entries.keys().filter_map(|path| Some((path.clone(), self.file(path).ok()?)));
+        let remaining = files.map(|(path, file)| (path, self.files[file].bytes.clone())).collect();
+        Ledger { remaining, open_uploads: self.uploads.iter().flatten().count(), ..self.ledger.clone() }
+    }
+}
