@@ -5,10 +5,12 @@
 //! | `routes` | selection, steps on names, the branch for failures, retention, export |
 //! | `contents` | archives, OpenPGP, programs, and their memory |
 //! | `sites` | schedules and monitors while nodes die |
+//! | `habits` | `fetch` and `send` against imitations of difficult servers |
 //! | `scanning`, `tracking`, `object_store` | the company's other systems |
 //! | `recover` | a recovery of files that only an object store has |
 
 mod contents;
+mod habits;
 mod object_store;
 mod recover;
 mod routes;

@@ -1,0 +1,234 @@
+//! The server, step and files of a seed.
+
+use flotilla_test_servers::habits::Operation::{self, *};
+use flotilla_test_servers::habits::{Distortion, Fault, FaultAnswer, Habit, HabitServer, ServerKind};
+use rand::seq::IndexedRandom;
+use rand::{Rng, SeedableRng};
+use rand_chacha::ChaCha8Rng;
+
+pub(super) const FORMER_CONTENTS: &[u8] = b"an earlier file of this name";
+/// Larger than one part of an upload to S3.
+const LARGE_BYTES: usize = (8 << 20) + 1;
+const LENGTHS: [usize; 5] = [40, 1000, 32_768, 40_000, 100_000];
+
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Task {
+    Fetch {
+        deletes: bool,
+        recursive: bool,
+    },
+    Send {
+        skip_checksum: bool,
+        skip_temporary_name: bool,
+        replaces: bool,
+        names_kms_key: bool,
+        folder: Option<&'static str>,
+        /// The server has [`FORMER_CONTENTS`] under the name of the first file.
+        name_is_taken: bool,
+    },
+}
+
+pub(super) struct Sample {
+    /// The path on the server.
+    pub path: Vec<u8>,
+    /// The part of its name by which a failure is recognised as its own.
+    pub label: String,
+    /// The same for the subfolder or link through which the file is reached.
+    pub folder: Option<String>,
+    /// The name cannot be stored, or the file lies behind a link.
+    pub is_odd: bool,
+    /// Different for each file of a case.
+    pub contents: Vec<u8>,
+}
+
+pub(super) struct Case {
+    pub seed: u64,
+    pub kind: ServerKind,
+    pub habits: Vec<Habit>,
+    pub task: Task,
+    pub files: Vec<Sample>,
+    /// Paths and targets.
+    pub links: Vec<(String, String)>,
+}
+
+fn pick<T: Copy>(random: &mut ChaCha8Rng, choices: &[T]) -> T {
+    choices[random.random_range(0..choices.len())]
+}
+
+impl Case {
+    /// The name of its site and its account.
+    pub(super) fn name(&self) -> String {
+        format!("case{}", self.seed)
+    }
+
+    pub(super) fn draw(seed: u64) -> Self {
+        let random = &mut ChaCha8Rng::seed_from_u64(seed);
+        let kind = pick(random, &[ServerKind::Sftp, ServerKind::Sftp, ServerKind::WebDav, ServerKind::S3]);
+        let task = if random.random() {
+            Task::Fetch { deletes: random.random(), recursive: random.random() }
+        } else {
+            Task::Send {
+                skip_checksum: random.random_ratio(1, 3),
+                skip_temporary_name: random.random_ratio(1, 3),
+                replaces: random.random_ratio(1, 3),
+                names_kms_key: kind == ServerKind::S3 && random.random(),
+                folder: pick(random, &[None, None, Some("folder")]),
+                name_is_taken: random.random_ratio(1, 5),
+            }
+        };
+        let mut case = Self { seed, kind, habits: Vec::new(), task, files: Vec::new(), links: Vec::new() };
+        case.draw_files(random);
+        // Half of the cases get only habits that they must cope with.
+        let must_succeed = random.random();
+        for _ in 0..random.random_range(1..=4) + 3 * u32::from(must_succeed) {
+            let habit = if random.random_ratio(1, 3) { Habit::Fault(case.fault(random)) } else { case.habit(random) };
+            case.habits.push(habit);
+            if case.is_undecidable() || (must_succeed && !case.is_harmless()) {
+                case.habits.pop();
+            }
+        }
+        case
+    }
+
+    /// Amazon advises to repeat a request after these errors. If the object was stored and is already collected, no client can know.
+    fn is_undecidable(&self) -> bool {
+        let hides_success =
+            |fault: &Fault| fault.takes_effect && fault.operation == Write && fault.answer != FaultAnswer::Disconnect;
+        self.kind == ServerKind::S3 && self.collects() && self.faults().any(hides_success)
+    }
+
+    pub(super) fn has(&self, habit: Habit) -> bool {
+        self.habits.contains(&habit)
+    }
+
+    pub(super) fn collects(&self) -> bool {
+        self.has(Habit::CollectsAtClosing) || self.has(Habit::CollectsFinalNames)
+    }
+
+    pub(super) fn faults(&self) -> impl Iterator<Item = &Fault> {
+        self.habits.iter().filter_map(|habit| if let Habit::Fault(fault) = habit { Some(fault) } else { None })
+    }
+
+    fn habit(&self, random: &mut ChaCha8Rng) -> Habit {
+        use Habit::*;
+        let distortion =
+            pick(random, &[Distortion::Missing, Distortion::Zero, Distortion::TooSmall, Distortion::TooLarge]);
+        let mut habits = vec![Forbids(Read), Forbids(List), Forbids(Delete)];
+        let sends = matches!(self.task, Task::Send { .. });
+        if sends {
+            habits.extend([CollectsAtClosing, CollectsFinalNames]);
+        }
+        if self.kind == ServerKind::S3 {
+            habits.extend(if sends { &[ObjectLock, RequiresKms, Forbids(ListParts)][..] } else { &[Archived] });
+        } else {
+            habits.extend([Sizes(distortion), Sizes(distortion), Times(distortion), HonestStat]);
+            habits.extend([VanishesAtOpening, Forbids(Stat), ForbidsSubfolders]);
+            if sends {
+                let slow = SlowRename { requests: random.random_range(0..16) };
+                habits.extend([Forbids(Rename), ForbidsTemporaryNames, slow, slow]);
+            }
+        }
+        match self.kind {
+            ServerKind::Sftp => {
+                habits.extend([OmitsTypes, OmitsTypeBits, CallsEverythingAFile, VanishesAtClosing, ShortReads])
+            }
+            ServerKind::WebDav if sends => habits.push(NextcloudNames),
+            _ => {}
+        }
+        pick(random, &habits)
+    }
+
+    fn fault(&self, random: &mut ChaCha8Rng) -> Fault {
+        use FaultAnswer::{Disconnect, Embedded, Error};
+        let operations: &[Operation] = match (self.kind, self.task) {
+            (ServerKind::Sftp, Task::Fetch { .. }) => &[List, Stat, Open, Read, Read, Close, Delete],
+            (ServerKind::Sftp, Task::Send { .. }) => &[Stat, Open, Write, Close, Read, Rename, Rename],
+            (_, Task::Fetch { .. }) => &[List, Stat, Read, Read, Delete],
+            (ServerKind::WebDav, Task::Send { .. }) => &[Stat, MakeFolder, Write, Write, Read, Rename, Rename],
+            _ if self.files[0].contents.len() == LARGE_BYTES => &[BeginUpload, Write, CompleteUpload, CompleteUpload],
+            _ => &[Stat, Write, Write, Write, Read],
+        };
+        let operation = pick(random, operations);
+        // The answers, and whether each can follow a request that was carried out.
+        let mut answers = vec![(Disconnect, true), (Disconnect, true)];
+        match self.kind {
+            ServerKind::Sftp => answers.push((Error(0, ""), false)),
+            ServerKind::WebDav => {
+                answers
+                    .extend([423, 429, 502, 503, 507].map(|status| (Error(status, ""), matches!(status, 502 | 503))));
+                if matches!(operation, Stat | List | Rename | Delete) {
+                    answers.extend([(Embedded(423, ""), false), (Embedded(500, ""), false)]);
+                }
+            }
+            ServerKind::S3 => {
+                answers.extend([(Error(500, "InternalError"), true), (Error(503, "ServiceUnavailable"), true)]);
+                answers.push((Error(503, "SlowDown"), false));
+                match operation {
+                    Write => answers.extend([Error(400, "RequestTimeout"), CONFLICT].map(|error| (error, false))),
+                    CompleteUpload => answers.extend([(Embedded(500, "InternalError"), true), (CONFLICT, false)]),
+                    _ => {}
+                }
+            }
+        }
+        let (answer, may_take_effect) = pick(random, &answers);
+        let after = pick(random, if operation == CompleteUpload { &[0] } else { &[0, 0, 1, 2, 3] });
+        Fault {
+            operation,
+            after,
+            times: pick(random, &[1, 1, 2]),
+            takes_effect: may_take_effect && random.random(),
+            answer,
+        }
+    }
+
+    fn draw_files(&mut self, random: &mut ChaCha8Rng) {
+        let length = |random: &mut ChaCha8Rng| pick(random, &LENGTHS);
+        let first = if random.random_ratio(1, 6) { 0 } else { length(random) };
+        if let Task::Send { folder, .. } = self.task {
+            let is_large = self.kind == ServerKind::S3 && random.random_ratio(1, 5);
+            self.add_file(folder, b"", if is_large { LARGE_BYTES } else { first });
+            return self.add_file(folder, b"", length(random));
+        }
+        self.add_file(None, b"", first);
+        self.add_file(None, " ü+%41.csv".as_bytes(), length(random));
+        self.add_file(Some("folder"), b"", length(random));
+        let odd_names: [&[u8]; 4] = [b"M\xe4rz.csv", b"back\\slash", b"bell\x07\n", &[b'n'; 1100]];
+        let count = pick(random, &[0, 0, 1, 2]);
+        for name in odd_names.choose_multiple(random, count).collect::<Vec<_>>() {
+            self.add_file(None, name, length(random));
+            self.files.last_mut().into_iter().for_each(|file| file.is_odd = true);
+        }
+        if self.kind == ServerKind::Sftp && random.random_ratio(1, 3) {
+            self.add_link(random);
+        }
+    }
+
+    fn add_file(&mut self, folder: Option<&str>, ending: &[u8], length: usize) {
+        let label = format!("file{}", self.files.len());
+        let inside = folder.map(|name| format!("{name}/")).unwrap_or_default();
+        let path = [format!("{}/{inside}{label}", HabitServer::BASE).as_bytes(), ending].concat();
+        // A prime period shows blocks that have changed places.
+        let mut contents = [label.as_bytes(), &(0..246).collect::<Vec<u8>>()].concat().repeat(length / 251 + 1);
+        contents.truncate(length);
+        self.files.push(Sample { path, label, folder: folder.map(str::to_owned), is_odd: false, contents });
+    }
+
+    /// Adds a link to a file, to a folder, to its own folder, or to nothing.
+    fn add_link(&mut self, random: &mut ChaCha8Rng) {
+        let (base, label) = (HabitServer::BASE, format!("file{}", self.files.len()));
+        let (name, target) = pick(
+            random,
+            &[(&*label, "archive/target"), ("linked", "archive"), ("loop", base), ("dangling", "nothing")],
+        );
+        self.links.push((format!("{base}/{name}"), target.to_owned()));
+        if target.starts_with("archive") {
+            self.add_file((name == "linked").then_some(name), b"", 1000);
+            self.files
+                .last_mut()
+                .into_iter()
+                .for_each(|file| (file.path, file.is_odd) = ("archive/target".into(), true));
+        }
+    }
+}
+
+const CONFLICT: FaultAnswer = FaultAnswer::Error(409, "ConditionalRequestConflict");

@@ -1,0 +1,64 @@
+//! Combinations that must not fail. Without them, a program that always fails would keep the rule.
+
+use flotilla_test_servers::habits::{Distortion, Fault, FaultAnswer, Habit, Operation, ServerKind};
+
+use super::case::{Case, Task};
+
+impl Case {
+    /// Tells whether all files with ordinary names must arrive. A case with several faults may run out of retries.
+    pub(super) fn is_harmless(&self) -> bool {
+        self.faults().count() <= 1 && self.habits.iter().all(|habit| self.copes_with(*habit))
+    }
+
+    fn hands_out_once(&self) -> bool {
+        self.has(Habit::VanishesAtOpening) || self.has(Habit::VanishesAtClosing)
+    }
+
+    fn copes_with(&self, habit: Habit) -> bool {
+        match self.task {
+            Task::Fetch { deletes, recursive } => match habit {
+                Habit::Forbids(Operation::Read | Operation::List) | Habit::Archived | Habit::CallsEverythingAFile => {
+                    false
+                }
+                Habit::Forbids(Operation::Delete) => !deletes,
+                Habit::ForbidsSubfolders => !recursive,
+                Habit::Fault(_) => !self.hands_out_once(),
+                _ => true,
+            },
+            Task::Send { skip_checksum, skip_temporary_name, names_kms_key, folder, name_is_taken, .. } => {
+                let is_bucket = self.kind == ServerKind::S3;
+                let writes_final_name = skip_temporary_name || is_bucket;
+                match habit {
+                    Habit::Sizes(distortion) => distortion == Distortion::Missing,
+                    Habit::VanishesAtOpening | Habit::VanishesAtClosing => skip_checksum || writes_final_name,
+                    Habit::Forbids(Operation::Read) => skip_checksum || writes_final_name,
+                    Habit::CollectsAtClosing | Habit::Forbids(Operation::Rename) => writes_final_name,
+                    Habit::ForbidsTemporaryNames => writes_final_name,
+                    Habit::Forbids(Operation::Delete | Operation::Stat) => !name_is_taken,
+                    Habit::ForbidsSubfolders => folder.is_none(),
+                    Habit::RequiresKms => names_kms_key,
+                    Habit::SlowRename { .. } => false,
+                    Habit::Fault(fault) => self.can_repeat_after(fault, writes_final_name),
+                    _ => true,
+                }
+            }
+        }
+    }
+
+    /// Tells whether a sender can know that a repeat delivers no second copy.
+    fn can_repeat_after(&self, fault: Fault, writes_final_name: bool) -> bool {
+        let is_blind =
+            [Operation::Stat, Operation::Read, Operation::List].iter().any(|right| self.has(Habit::Forbids(*right)));
+        match (self.kind, fault.operation) {
+            (ServerKind::S3, Operation::Write | Operation::CompleteUpload) if fault.takes_effect => {
+                !is_blind && !self.collects()
+            }
+            (ServerKind::S3, Operation::Write) => fault.answer != FaultAnswer::Disconnect,
+            (ServerKind::S3, Operation::CompleteUpload) => !self.has(Habit::Forbids(Operation::ListParts)),
+            (ServerKind::S3, _) => true,
+            (ServerKind::WebDav, _) if matches!(fault.answer, FaultAnswer::Error(423 | 429, _)) => true,
+            (_, Operation::Rename) => !is_blind && !self.collects() && !self.hands_out_once(),
+            _ => !writes_final_name,
+        }
+    }
+}

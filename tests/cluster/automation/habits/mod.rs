@@ -1,0 +1,169 @@
+//! `fetch` and `send` against servers with drawn habits. Each file arrives whole and once, or stays where it was and is named in a failure.
+//!
+//! `HABIT_SEEDS=n` runs the first n seeds, and `HABIT_SEED=n` runs one.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `case` | the server, step and files of a seed |
+//! | `harmless` | combinations that must not fail |
+//! | `rule` | the verdict on a case |
+
+mod case;
+mod harmless;
+mod rule;
+
+use anyhow::{Context, Result, ensure};
+use flotilla_client::api::{EventView, FileList, Page, TransferView};
+use flotilla_test_servers::habits::{Habit, HabitServer};
+use futures::future::try_join_all;
+use reqwest::Method;
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
+
+use self::case::{Case, FORMER_CONTENTS, Task};
+use self::rule::Observed;
+use crate::common::{PASSWORD, Scene};
+
+const SEEDS_DEFAULT: u64 = 120;
+/// Cases that run side by side on one node, each with its own server, site and account.
+const BATCH: usize = 120;
+
+#[tokio::test]
+async fn each_file_arrives_whole_and_once_or_is_named_in_a_failure() -> Result<()> {
+    let number = |name| std::env::var(name).ok().map(|text| text.parse::<u64>().context(name)).transpose();
+    let seeds: Vec<_> = match number("HABIT_SEED")? {
+        Some(seed) => vec![seed],
+        None => (0..number("HABIT_SEEDS")?.unwrap_or(SEEDS_DEFAULT)).collect(),
+    };
+    let mut reports = Vec::new();
+    for batch in seeds.chunks(BATCH) {
+        reports.extend(run_side_by_side(batch.iter().copied().map(Case::draw).collect()).await?);
+    }
+    ensure!(
+        reports.is_empty(),
+        "{} of {} cases break the rule:\n\n{}",
+        reports.len(),
+        seeds.len(),
+        reports.join("\n\n")
+    );
+    Ok(())
+}
+
+/// Returns a report for each case that breaks the rule.
+async fn run_side_by_side(cases: Vec<Case>) -> Result<Vec<String>> {
+    let scene = Scene::start(1).await?;
+    for parameter in [
+        "EventQueue.retryDelayInterval 0",
+        "EventQueue.internalRetryDelayInterval 0",
+        "EventQueue.maxRetryCount 4",
+        "Cluster.ThreadPools.ThreadPool.GeneralMessageProcessing.maxThreads 16",
+    ] {
+        scene.run(&format!("param set {parameter}")).await?;
+    }
+    let mut servers = Vec::new();
+    for case in &cases {
+        servers.push(scene.begin_case(case).await.with_context(|| format!("seed {}", case.seed))?);
+    }
+    scene.drained(0).await?;
+    // A second run shows whether a file comes in twice.
+    let fetching = cases.iter().filter(|case| matches!(case.task, Task::Fetch { .. }));
+    try_join_all(fetching.map(|case| scene.start_fetch(case))).await?;
+    scene.drained(0).await?;
+    let mut reports = Vec::new();
+    for (case, server) in cases.iter().zip(&servers) {
+        let observed = scene.observe(case, server).await?;
+        let breaches = rule::breaches(case, &observed);
+        if !breaches.is_empty() {
+            let Case { seed, kind, habits, task, .. } = case;
+            let failures: Vec<_> = observed.failures.iter().map(|event| (&event.state, &event.reason)).collect();
+            reports.push(format!(
+                "HABIT_SEED={seed} cargo xtask test -p flotilla automation::habits\n{kind:?} {habits:?}\n{task:?}\n- {}\nfailures: {failures:?}",
+                breaches.join("\n- ")
+            ));
+        }
+    }
+    Ok(reports)
+}
+
+impl Scene {
+    /// A request of REST: the command line would take most of the test's time.
+    async fn rest<T: DeserializeOwned>(&self, method: Method, path: &str, body: Option<Value>) -> Result<T> {
+        let node = &self.cluster.nodes[0];
+        let token = std::fs::read_to_string(node.dir.join("admin.token"))?;
+        let request = self.cluster.client().request(method, format!("{}/api/v2.0/{path}", node.admin_url()));
+        let answer =
+            body.iter().fold(request.bearer_auth(token.trim()), |request, body| request.json(body)).send().await?;
+        let (status, text) = (answer.status(), answer.text().await?);
+        ensure!(status.is_success(), "{path}: {status}: {text}");
+        Ok(serde_json::from_str(&text)?)
+    }
+
+    async fn set(&self, path: &str, body: Value) -> Result<()> {
+        self.rest::<Value>(Method::PUT, path, Some(body)).await.map(drop)
+    }
+
+    async fn add_site_of(&self, case: &Case, server: &HabitServer) -> Result<()> {
+        let mut site = json!({
+            "user": HabitServer::USER, "host_keys": server.host_keys(), "endpoint": server.endpoint(),
+            // Requests then come in one order, so that a seed can be repeated.
+            "max_connections": 1,
+        });
+        if case.habits.iter().any(|habit| matches!(habit, Habit::SlowRename { .. })) {
+            site["timeout"] = json!("2s");
+        }
+        if let Task::Send { skip_checksum, skip_temporary_name, names_kms_key, .. } = case.task {
+            site["skip_checksum"] = json!(skip_checksum);
+            site["skip_temporary_name"] = json!(skip_temporary_name);
+            if names_kms_key {
+                site["kms_key"] = json!(HabitServer::KMS_KEY);
+            }
+        }
+        let request = json!({ "urls": [server.url()], "password": HabitServer::PASSWORD, "service": { "site": site } });
+        self.set(&format!("integrations/{}", case.name()), request).await
+    }
+
+    async fn begin_case(&self, case: &Case) -> Result<HabitServer> {
+        let (server, name) = (HabitServer::start(case.kind, &case.habits).await?, case.name());
+        self.add_site_of(case, &server).await?;
+        self.set(&format!("accounts/{name}"), json!({ "password": PASSWORD })).await?;
+        match case.task {
+            Task::Fetch { deletes, recursive } => {
+                case.files.iter().for_each(|file| server.put(&file.path, file.contents.clone()));
+                case.links.iter().for_each(|(path, target)| server.link(path, target));
+                let fetch = json!({ "type": "fetch", "site": name, "deletes": deletes, "recursive": recursive, "stable_for": "0s" });
+                let steps = json!({ "steps": [{ "type": "schedule", "every": "1d", "paused": true }, fetch] });
+                self.set(&format!("routes/{name}?kind=file.scheduled.fetch"), steps).await?;
+                self.start_fetch(case).await?;
+            }
+            Task::Send { replaces, folder, name_is_taken, .. } => {
+                if name_is_taken {
+                    server.put(&case.files[0].path, FORMER_CONTENTS);
+                }
+                let send = json!({ "type": "send", "site": name, "replaces": replaces, "folder": folder });
+                self.set(&format!("routes/{name}"), json!({ "steps": [send, { "type": "delete" }] })).await?;
+                for file in &case.files {
+                    self.upload(0, &name, &file.label, file.contents.clone()).await?;
+                }
+            }
+        }
+        Ok(server)
+    }
+
+    async fn start_fetch(&self, case: &Case) -> Result<()> {
+        let path = format!("schedules/{}/fetch/operations/run", case.name());
+        self.rest::<Value>(Method::POST, &path, None).await.map(drop)
+    }
+
+    async fn observe(&self, case: &Case, server: &HabitServer) -> Result<Observed> {
+        let path = |resource| format!("{resource}?account={}&limit=1000", case.name());
+        let failures: Page<EventView> = self.rest(Method::GET, &path("events"), None).await?;
+        let transfers: Page<TransferView> = self.rest(Method::GET, &path("logs/transfers"), None).await?;
+        let files: FileList = self.rest(Method::GET, &path("files"), None).await?;
+        Ok(Observed {
+            ledger: server.ledger(),
+            failures: failures.items,
+            transfers: transfers.items,
+            files: files.items,
+        })
+    }
+}
