@@ -20,6 +20,7 @@ pub(super) enum Task {
     Send {
         skip_checksum: bool,
         skip_temporary_name: bool,
+        skip_size: bool,
         replaces: bool,
         names_kms_key: bool,
         folder: Option<&'static str>,
@@ -70,6 +71,7 @@ impl Case {
             Task::Send {
                 skip_checksum: random.random_ratio(1, 3),
                 skip_temporary_name: random.random_ratio(1, 3),
+                skip_size: random.random_ratio(1, 4),
                 replaces: random.random_ratio(1, 3),
                 names_kms_key: kind == ServerKind::S3 && random.random(),
                 folder: pick(random, &[None, None, Some("folder")]),

@@ -1,6 +1,6 @@
 //! Combinations that must not fail. Without them, a program that always fails would keep the rule.
 
-use flotilla_test_servers::habits::{Distortion, Fault, FaultAnswer, Habit, Operation, ServerKind};
+use flotilla_test_servers::habits::{Fault, FaultAnswer, Habit, Operation, ServerKind};
 
 use super::case::{Case, Task};
 
@@ -25,13 +25,16 @@ impl Case {
                 Habit::Fault(_) => !self.hands_out_once(),
                 _ => true,
             },
-            Task::Send { skip_checksum, skip_temporary_name, names_kms_key, folder, name_is_taken, .. } => {
+            Task::Send {
+                skip_checksum, skip_temporary_name, skip_size, names_kms_key, folder, name_is_taken, ..
+            } => {
                 let is_bucket = self.kind == ServerKind::S3;
                 let writes_final_name = skip_temporary_name || is_bucket;
                 match habit {
-                    Habit::Sizes(distortion) => distortion == Distortion::Missing,
-                    Habit::VanishesAtOpening | Habit::VanishesAtClosing => skip_checksum || writes_final_name,
-                    Habit::Forbids(Operation::Read) => skip_checksum || writes_final_name,
+                    Habit::Sizes(_) => skip_size || !(skip_checksum || writes_final_name),
+                    Habit::VanishesAtOpening | Habit::VanishesAtClosing | Habit::Forbids(Operation::Read) => {
+                        skip_checksum || writes_final_name
+                    }
                     Habit::CollectsAtClosing | Habit::Forbids(Operation::Rename) => writes_final_name,
                     Habit::ForbidsTemporaryNames => writes_final_name,
                     Habit::Forbids(Operation::Delete | Operation::Stat) => !name_is_taken,

@@ -7,9 +7,11 @@
 //! | `case` | the server, step and files of a seed |
 //! | `harmless` | combinations that must not fail |
 //! | `rule` | the verdict on a case |
+//! | `logins` | a wrong secret, at servers that lock the account |
 
 mod case;
 mod harmless;
+mod logins;
 mod rule;
 
 use anyhow::{Context, Result, ensure};
@@ -35,6 +37,7 @@ async fn each_file_arrives_whole_and_once_or_is_named_in_a_failure() -> Result<(
         Some(seed) => vec![seed],
         None => (0..number("HABIT_SEEDS")?.unwrap_or(SEEDS_DEFAULT)).collect(),
     };
+    ensure!(!seeds.is_empty(), "HABIT_SEEDS must be at least 1");
     let mut reports = Vec::new();
     for batch in seeds.chunks(BATCH) {
         reports.extend(run_side_by_side(batch.iter().copied().map(Case::draw).collect()).await?);
@@ -60,29 +63,33 @@ async fn run_side_by_side(cases: Vec<Case>) -> Result<Vec<String>> {
     ] {
         scene.run(&format!("param set {parameter}")).await?;
     }
-    let mut servers = Vec::new();
-    for case in &cases {
-        servers.push(scene.begin_case(case).await.with_context(|| format!("seed {}", case.seed))?);
+    let (mut begun, mut reports) = (Vec::new(), Vec::new());
+    for case in cases {
+        match scene.begin_case(&case).await {
+            Ok(server) => begun.push((case, server)),
+            Err(error) => reports.push(report(&case, &format!("- cannot be set up: {error:#}"))),
+        }
     }
     scene.drained(0).await?;
     // A second run shows whether a file comes in twice.
-    let fetching = cases.iter().filter(|case| matches!(case.task, Task::Fetch { .. }));
+    let fetching = begun.iter().map(|(case, _)| case).filter(|case| matches!(case.task, Task::Fetch { .. }));
     try_join_all(fetching.map(|case| scene.start_fetch(case))).await?;
     scene.drained(0).await?;
-    let mut reports = Vec::new();
-    for (case, server) in cases.iter().zip(&servers) {
+    for (case, server) in &begun {
         let observed = scene.observe(case, server).await?;
         let breaches = rule::breaches(case, &observed);
         if !breaches.is_empty() {
-            let Case { seed, kind, habits, task, .. } = case;
             let failures: Vec<_> = observed.failures.iter().map(|event| (&event.state, &event.reason)).collect();
-            reports.push(format!(
-                "HABIT_SEED={seed} cargo xtask test -p flotilla automation::habits\n{kind:?} {habits:?}\n{task:?}\n- {}\nfailures: {failures:?}",
-                breaches.join("\n- ")
-            ));
+            reports.push(report(case, &format!("- {}\nfailures: {failures:?}", breaches.join("\n- "))));
         }
     }
     Ok(reports)
+}
+
+fn report(Case { seed, kind, habits, task, .. }: &Case, details: &str) -> String {
+    format!(
+        "HABIT_SEED={seed} cargo xtask test -p flotilla automation::habits::each_file\n{kind:?} {habits:?}\n{task:?}\n{details}"
+    )
 }
 
 impl Scene {
@@ -111,9 +118,12 @@ impl Scene {
         if case.habits.iter().any(|habit| matches!(habit, Habit::SlowRename { .. })) {
             site["timeout"] = json!("2s");
         }
-        if let Task::Send { skip_checksum, skip_temporary_name, names_kms_key, .. } = case.task {
+        if let Task::Send { skip_checksum, skip_temporary_name, skip_size, names_kms_key, .. } = case.task {
             site["skip_checksum"] = json!(skip_checksum);
             site["skip_temporary_name"] = json!(skip_temporary_name);
+            if skip_size {
+                site["skip_size"] = json!(true);
+            }
             if names_kms_key {
                 site["kms_key"] = json!(HabitServer::KMS_KEY);
             }
