@@ -6,10 +6,12 @@
 //! | `contents` | archives, OpenPGP, programs, and their memory |
 //! | `sites` | schedules and monitors while nodes die |
 //! | `habits` | `fetch` and `send` against imitations of difficult servers |
+//! | `fetching` | wrong passwords, unreadable files, markers, the probe |
 //! | `scanning`, `tracking`, `object_store` | the company's other systems |
 //! | `recover` | a recovery of files that only an object store has |
 
 mod contents;
+mod fetching;
 mod habits;
 mod object_store;
 mod recover;
