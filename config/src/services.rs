@@ -19,6 +19,12 @@ pub struct SiteSettings {
     pub endpoint: Option<String>,
     /// S3: default `us-east-1`.
     pub region: Option<String>,
+    /// S3: server-side encryption that uploads ask for: `AES256`, `aws:kms` or `aws:kms:dsse`. Default: that of the bucket.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub encryption: Option<String>,
+    /// S3: id, ARN or alias of the KMS key for uploads. Makes `aws:kms` the default of `encryption`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub kms_key: Option<String>,
     /// HTTP proxy, such as `http://proxy.example.org:3128`.
     pub proxy: Option<String>,
     /// Most connections of one node at a time. Default: 4.

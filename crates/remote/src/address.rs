@@ -76,6 +76,16 @@ fn require(holds: bool, field: &'static str, message: &str) -> Result<(), Mistak
     if holds { Ok(()) } else { Err((field, message.into())) }
 }
 
+fn check_encryption(settings: &SiteSettings) -> Result<(), Mistake> {
+    let encryption = settings.encryption.as_deref();
+    let is_known = matches!(encryption, None | Some("AES256" | "aws:kms" | "aws:kms:dsse"));
+    require(is_known, "encryption", "write AES256, aws:kms or aws:kms:dsse")?;
+    let Some(key) = &settings.kms_key else { return Ok(()) };
+    let is_name = !key.is_empty() && key.bytes().all(|byte| byte.is_ascii_graphic());
+    require(is_name, "kms_key", "write the id, the ARN or the alias of the key")?;
+    require(encryption != Some("AES256"), "kms_key", "AES256 uses no KMS key; remove `encryption` or `kms_key`")
+}
+
 /// Checks the addresses and settings of a site. An error names the field.
 pub fn check_site(urls: &[String], settings: &SiteSettings) -> Result<(), (&'static str, String)> {
     require(!urls.is_empty(), "urls", "a site needs an address")?;
@@ -102,6 +112,11 @@ pub fn check_site(urls: &[String], settings: &SiteSettings) -> Result<(), (&'sta
     let are_fingerprints = settings.certificates.iter().all(|text| parse_fingerprint(text).is_some());
     require(are_fingerprints, "certificates", "write each SHA-256 fingerprint as 64 hexadecimal digits")?;
     require(settings.region.as_deref().is_none_or(is_label), "region", "write a region such as eu-central-1")?;
+    check_encryption(settings)?;
+    let is_bucket = |url: &String| matches!(SiteAddress::parse(url), Ok(SiteAddress::S3 { .. }));
+    for (field, value) in [("encryption", &settings.encryption), ("kms_key", &settings.kms_key)] {
+        require(value.is_none() || urls.iter().all(is_bucket), field, "only s3:// sites have this setting")?;
+    }
     require(settings.max_connections != Some(0), "max_connections", "allow at least one connection")?;
     require(settings.max_rate.iter().all(|rate| rate.bytes() > 0), "max_rate", "the rate must be above zero")?;
     require(settings.timeout.iter().all(|span| span.milliseconds() > 0), "timeout", "the time must be above zero")

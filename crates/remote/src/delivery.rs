@@ -106,6 +106,7 @@ impl Session {
             compared => compared,
         };
         let is_delivered = match &link {
+            SiteLink::Bucket(bucket) if bucket.can_complete(delivery).await? => return Ok(Finding::NotDelivered),
             SiteLink::Bucket(bucket) => bucket.holds(delivery).await? && proof().await? != Proof::Nothing,
             // The size alone cannot tell a file from the one that it was to replace, nor a name from a part of the file.
             SiteLink::Tree(_) if self.site.config.settings.skip_temporary_name => match proof().await? {

@@ -12,7 +12,7 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use reqwest::{Body, Client, Proxy, RequestBuilder, Response, StatusCode, redirect};
 use roxmltree::Node;
 
-use crate::error::{Result, SiteError, printable};
+use crate::error::{Result, SiteError};
 use crate::flow::{Pieces, signalling, within};
 use crate::protocol::Incoming;
 use crate::{RemoteFile, SiteConfig, pinning, xml};
@@ -128,12 +128,15 @@ pub(crate) fn explain(error: reqwest::Error) -> SiteError {
     }
 }
 
+/// `detail` is empty, or a printable text of the server with a space before it.
 pub(crate) fn status_error(status: StatusCode, path: &str, detail: &str) -> SiteError {
-    let text = format!("the server answered {status}{} for {path:?}", printable(detail));
+    let text = format!("the server answered {status}{detail} for {path:?}");
     match status.as_u16() {
         404 | 410 => SiteError::Missing(path.into()),
         412 => SiteError::Exists(path.into()),
-        401 | 403 => SiteError::Refused(format!("{text}; check the user, the secret and the user's rights")),
+        401 => SiteError::LoginRejected(format!("{text}; check the user and the secret")),
+        407 => SiteError::LoginRejected(format!("{text}; check the login at the proxy")),
+        403 => SiteError::Refused(format!("{text}; check the user's rights")),
         300..=399 => {
             SiteError::Refused(format!("{text}; redirects are not followed, so correct the address or region"))
         }
@@ -141,6 +144,13 @@ pub(crate) fn status_error(status: StatusCode, path: &str, detail: &str) -> Site
         400..=499 | 501 => SiteError::Refused(text),
         _ => SiteError::Interrupted(text),
     }
+}
+
+/// Returns a request for one more try. Its body must not be a stream.
+pub(crate) fn copy_of(request: &RequestBuilder) -> Result<RequestBuilder> {
+    request
+        .try_clone()
+        .ok_or_else(|| SiteError::Invalid("cannot form a request; check the address and the secret".into()))
 }
 
 /// Returns the value of a header, or the empty text.

@@ -23,6 +23,7 @@
 //! | `s3` | S3 |
 //! | `folder` | folders on the node |
 //! | `http` | the HTTP client of WebDAV and S3 |
+//! | `repeats` | pauses before their requests are repeated |
 //! | `xml` | their XML answers, within limits |
 //! | `pinning` | certificates accepted by fingerprint |
 
@@ -39,6 +40,7 @@ mod listing;
 mod names;
 mod pinning;
 mod protocol;
+mod repeats;
 mod s3;
 mod session;
 mod sftp;

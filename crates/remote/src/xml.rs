@@ -50,10 +50,20 @@ pub(crate) async fn read(mut response: Response, timeout: Duration) -> Result<Xm
 }
 
 impl XmlAnswer {
-    /// Parses outside the runtime's threads, since a large answer takes seconds.
+    /// Requires a root of the given name.
     pub(crate) async fn parse<T: Send + 'static>(
         self,
         root: &'static str,
+        extract: impl FnOnce(Node<'_, '_>) -> Result<T> + Send + 'static,
+    ) -> Result<T> {
+        let other = move || SiteError::malformed(&format!("XML with the root <{root}> (it has another root)"));
+        self.parse_any(move |element| if element.tag_name().name() == root { extract(element) } else { Err(other()) })
+            .await
+    }
+
+    /// Parses outside the runtime's threads, since a large answer takes seconds.
+    pub(crate) async fn parse_any<T: Send + 'static>(
+        self,
         extract: impl FnOnce(Node<'_, '_>) -> Result<T> + Send + 'static,
     ) -> Result<T> {
         let Self { bytes, held } = self;
@@ -61,11 +71,9 @@ impl XmlAnswer {
         let parsing = tokio::task::spawn_blocking(move || {
             let _permits = (held, turn);
             let text = legal_text(bytes);
-            let malformed = |why: &str| SiteError::malformed(&format!("XML with the root <{root}> ({why})"));
             let document = flotilla_xml::parse(text.trim_start(), NODES_MAX)
-                .map_err(|error| malformed(&printable(&error.to_string())))?;
-            let element = document.root_element();
-            if element.tag_name().name() == root { extract(element) } else { Err(malformed("it has another root")) }
+                .map_err(|error| SiteError::malformed(&format!("XML ({})", printable(&error.to_string()))))?;
+            extract(document.root_element())
         });
         parsing.await.map_err(|error| SiteError::Interrupted(error.to_string()))?
     }

@@ -1,25 +1,27 @@
-//! S3, with static credentials only.
+//! S3.
 //!
 //! `object_store` signs the requests. Its client is not used: one key such as `a//b` fails a whole listing, a multipart upload
 //! cannot be completed on the condition that the key is free, and uploads show no progress for rate limit and timeout.
 
+mod commit;
+mod requests;
 mod upload;
 
 use std::ops::Range;
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use object_store::aws::{AwsAuthorizer, AwsCredential};
-use object_store::client::{HttpRequest, HttpRequestBody};
+use object_store::aws::AwsCredential;
 use percent_encoding::percent_decode_str;
 use reqwest::{Method, RequestBuilder, Response};
 use roxmltree::Node;
 use zeroize::Zeroize;
 
+use self::requests::{ACCESS_DENIED, repeating};
 pub(crate) use self::upload::{MultipartUpload, UnfinishedUploads};
 use crate::RemoteFile;
 use crate::error::{Result, SiteError, printable};
-use crate::http::{date_ms, encode, encode_path, explain, from_offset, header, status_error, with_range};
+use crate::http::{date_ms, encode, encode_path, from_offset, header, with_range};
 use crate::names::PATH_BYTES_MAX;
 use crate::protocol::{FolderEntries, Incoming, SiteProtocol, check_count};
 use crate::site::SiteContext;
@@ -68,39 +70,16 @@ impl S3Client {
         self.site.http.client.request(method, format!("{}/{key}{query}", self.bucket_url))
     }
 
-    /// Signs a request together with the checksum of its body, which the store compares.
-    fn sign(&self, request: RequestBuilder, body_sha256: Option<&[u8]>) -> Result<RequestBuilder> {
-        let unsignable = || SiteError::Invalid("cannot sign the request; check `endpoint` and the path".into());
-        let mut request = request.build().map_err(explain)?;
-        let mut head = HttpRequest::new(HttpRequestBody::empty());
-        *head.method_mut() = request.method().clone();
-        *head.uri_mut() = request.url().as_str().parse().map_err(|_| unsignable())?;
-        std::mem::swap(head.headers_mut(), request.headers_mut());
-        let authorizer = AwsAuthorizer::new(&self.credential, "s3", &self.region);
-        authorizer.try_authorize(&mut head, body_sha256).map_err(|_| unsignable())?;
-        std::mem::swap(head.headers_mut(), request.headers_mut());
-        Ok(RequestBuilder::from_parts(self.site.http.client.clone(), request))
-    }
-
-    async fn send(&self, request: RequestBuilder, path: &str) -> Result<Response> {
-        self.accepted(self.site.http.send(self.sign(request, None)?).await?, path).await
-    }
-
-    async fn accepted(&self, response: Response, path: &str) -> Result<Response> {
-        let status = response.status();
-        if status.is_success() {
-            return Ok(response);
+    /// The answer to HEAD has no code, so the reason of a refusal is asked for with GET.
+    async fn head(&self, path: &str) -> Result<Response> {
+        let refusal = match self.send(self.request(Method::HEAD, path, ""), path).await {
+            Err(refusal @ SiteError::Refused(_)) => refusal,
+            answer => return answer,
+        };
+        match self.send(self.request(Method::GET, path, "").header("range", "bytes=0-0"), path).await {
+            Err(reason @ (SiteError::Refused(_) | SiteError::LoginRejected(_))) => Err(reason),
+            _ => Err(refusal),
         }
-        let code = self.site.http.xml(response, "Error", |root| Ok(printable(text_of(root, "Code")))).await;
-        Err(match code.unwrap_or_default().as_str() {
-            "" => status_error(status, path, ""),
-            "NoSuchBucket" => SiteError::Refused("the bucket does not exist; check its name and `endpoint`".into()),
-            "RequestTimeTooSkewed" => {
-                SiteError::Failed("the clocks of node and store differ; set the node's clock".into())
-            }
-            code @ ("SlowDown" | "RequestTimeout") => SiteError::Failed(format!("the store answered {code}")),
-            code => status_error(status, path, &format!(" ({code})")),
-        })
     }
 
     /// Starts a download of the version that the file names, if it names one.
@@ -115,30 +94,27 @@ impl S3Client {
     /// Copies an object within the store, which allows that up to 5 GiB, and removes the original.
     pub(crate) async fn move_object(&self, from: &str, to: &str) -> Result<()> {
         let source = encode_path(&format!("/{}/{}{from}", self.bucket, self.prefix));
-        let request = self.request(Method::PUT, to, "").header("x-amz-copy-source", source);
-        let response = self.send(request.header("content-length", 0), from).await?;
-        // The status is sent before the work is done; only the body shows success.
-        self.site.http.xml(response, "CopyObjectResult", |_| Ok(())).await?;
+        let request = self.with_encryption(self.request(Method::PUT, to, ""));
+        let request = request.header("x-amz-copy-source", source).header("content-length", 0);
+        let copy =
+            || async { self.finished(self.send_once(&request, None, from).await?, "CopyObjectResult", from).await };
+        repeating(copy).await?;
         self.remove(from).await
     }
 
     /// Adds one page of a listing, and returns the token of the next.
-    async fn page(
-        &self,
-        folder: &str,
-        most: usize,
-        token: Option<&str>,
-        entries: &mut FolderEntries,
-    ) -> Result<Option<String>> {
+    async fn page(&self, folder: &str, token: Option<&str>, entries: &mut FolderEntries) -> Result<Option<String>> {
         let prefix = if folder.is_empty() { self.prefix.clone() } else { format!("{}{folder}/", self.prefix) };
         let token = token.map(|token| format!("&continuation-token={}", encode(token))).unwrap_or_default();
-        let query = format!("list-type=2&delimiter=%2F&encoding-type=url&max-keys={most}&prefix={}", encode(&prefix));
+        let query =
+            format!("list-type=2&delimiter=%2F&encoding-type=url&max-keys={PAGE_KEYS}&prefix={}", encode(&prefix));
         let request = self.site.http.client.get(format!("{}?{query}{token}", self.bucket_url));
         let response = self.send(request, &prefix).await?;
         let (page, next) =
             self.site.http.xml(response, "ListBucketResult", move |root| read_page(root, &prefix)).await?;
         entries.files.extend(page.files);
         entries.folders.extend(page.folders);
+        entries.unusable.extend(page.unusable);
         Ok(next)
     }
 }
@@ -151,26 +127,29 @@ fn version(etag: &str) -> String {
 fn read_page(root: Node<'_, '_>, prefix: &str) -> Result<(FolderEntries, Option<String>)> {
     let mut entries = FolderEntries::default();
     let is_encoded = text_of(root, "EncodingType") == "url";
-    let name_of = |key: &str| {
-        let key = if is_encoded {
-            percent_decode_str(&key.replace('+', " ")).decode_utf8().ok()?.into_owned()
+    let files = children(root, "Contents").map(|node| (node, false));
+    for (node, is_folder) in files.chain(children(root, "CommonPrefixes").map(|node| (node, true))) {
+        let key = text_of(node, if is_folder { "Prefix" } else { "Key" });
+        let key: Vec<u8> = if is_encoded { percent_decode_str(&key.replace('+', " ")).collect() } else { key.into() };
+        let Some(name) = key.strip_prefix(prefix.as_bytes()) else { continue };
+        // A name above the limit is still too long after this cut.
+        let shown: String = String::from_utf8_lossy(name).chars().take(PATH_BYTES_MAX + 1).collect();
+        let shown = if is_folder { shown.trim_end_matches('/').to_owned() } else { shown };
+        if str::from_utf8(name).is_err() {
+            entries.unusable.push((shown, is_folder, "the name is not UTF-8; ask the partner to rename it".into()));
+        } else if is_folder {
+            entries.folders.push(shown);
         } else {
-            key.to_owned()
-        };
-        key.strip_prefix(prefix).filter(|name| name.len() <= PATH_BYTES_MAX).map(str::to_owned)
-    };
-    entries.files.extend(children(root, "Contents").filter_map(|node| {
-        let modified = text_of(node, "LastModified").parse::<jiff::Timestamp>().ok();
-        Some(RemoteFile {
-            path: name_of(text_of(node, "Key"))?,
-            length: text_of(node, "Size").parse().ok()?,
-            // Whole seconds, as in the answer to HEAD.
-            modified_ms: modified.and_then(|time| u64::try_from(time.as_second() * 1000).ok()),
-            version: version(text_of(node, "ETag")),
-        })
-    }));
-    let folders = children(root, "CommonPrefixes").filter_map(|node| name_of(text_of(node, "Prefix")));
-    entries.folders.extend(folders.map(|name| name.trim_end_matches('/').to_owned()));
+            let modified = text_of(node, "LastModified").parse::<jiff::Timestamp>().ok();
+            entries.files.push(RemoteFile {
+                path: shown,
+                length: text_of(node, "Size").parse().unwrap_or(0),
+                // Whole seconds, as in the answer to HEAD.
+                modified_ms: modified.and_then(|time| u64::try_from(time.as_second() * 1000).ok()),
+                version: version(text_of(node, "ETag")),
+            });
+        }
+    }
     let next = (text_of(root, "IsTruncated") == "true").then(|| token_of(root, "NextContinuationToken"));
     Ok((entries, next.transpose()?))
 }
@@ -178,15 +157,29 @@ fn read_page(root: Node<'_, '_>, prefix: &str) -> Result<(FolderEntries, Option<
 #[async_trait]
 impl SiteProtocol for S3Client {
     async fn probe(&self) -> Result<String> {
-        self.page("", 1, None, &mut FolderEntries::default()).await?;
+        let query = format!("list-type=2&max-keys=1&prefix={}", encode(&self.prefix));
+        let request = self.site.http.client.get(format!("{}?{query}", self.bucket_url));
+        let listing = || async {
+            match self.send_once(&request, None, &self.prefix).await {
+                // The store checks the signature before the rights.
+                Err(failure) if failure.code == ACCESS_DENIED => Ok(None),
+                answer => answer.map(Some),
+            }
+        };
+        let Some(response) = repeating(listing).await? else {
+            return Ok("the store accepts the access key, but denies listing the bucket: \
+                       `fetch` cannot work, and the right to write is untested"
+                .into());
+        };
+        self.site.http.xml(response, "ListBucketResult", |_| Ok(())).await?;
         Ok("the store accepts the access key, and the bucket can be listed".into())
     }
 
     async fn entries(&self, folder: &str) -> Result<FolderEntries> {
         let (mut entries, mut token) = (FolderEntries::default(), None);
         for _ in 0..PAGES_MAX {
-            token = self.page(folder, PAGE_KEYS, token.as_deref(), &mut entries).await?;
-            check_count(entries.files.len() + entries.folders.len())?;
+            token = self.page(folder, token.as_deref(), &mut entries).await?;
+            check_count(entries.count())?;
             if token.is_none() {
                 return Ok(entries);
             }
@@ -195,7 +188,7 @@ impl SiteProtocol for S3Client {
     }
 
     async fn stat(&self, path: &str) -> Result<Option<RemoteFile>> {
-        let response = self.send(self.request(Method::HEAD, path, ""), path).await?;
+        let response = self.head(path).await?;
         Ok(Some(RemoteFile {
             path: path.into(),
             length: header(&response, "content-length").parse().map_err(|_| SiteError::malformed("S3"))?,

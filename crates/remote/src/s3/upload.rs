@@ -1,18 +1,20 @@
-//! Uploads to S3. Objects appear whole, so no temporary name is needed: the commit is one PUT, or the completion of staged parts.
+//! Uploads to S3. Objects appear whole, so no temporary name is needed: a large file is staged as parts, and a small one not at all.
 
 use std::collections::VecDeque;
 
 use base64::prelude::{BASE64_STANDARD, Engine};
 use bytes::Bytes;
 use futures::{StreamExt, TryStreamExt, stream};
+use md5::{Digest, Md5};
 use parking_lot::Mutex;
 use reqwest::{Method, RequestBuilder, Response};
-use ring::digest::{Context, SHA256, digest};
+use ring::digest::{Context, SHA256};
 
 use super::S3Client;
+use super::requests::{ACCESS_DENIED, Attempt, repeating};
 use crate::error::{Result, SiteError, found, printable};
 use crate::flow::{Pieces, contents, reporting, signalling};
-use crate::http::{SHA256_METADATA, encode, header};
+use crate::http::{SHA256_METADATA, copy_of, encode, header};
 use crate::names::tag;
 use crate::xml::token_of;
 use crate::{Delivery, Source};
@@ -26,9 +28,23 @@ const DELIVERY_METADATA: &str = "x-amz-meta-flotilla-delivery";
 
 #[derive(Debug, Clone)]
 pub(crate) struct MultipartUpload {
-    id: String,
+    pub(super) id: String,
     /// The checksum and the ETag of each stored part.
-    parts: Vec<(Vec<u8>, String)>,
+    pub(super) parts: Vec<(Vec<u8>, String)>,
+    /// Its completion was requested, and the result is not known.
+    pub(super) is_in_doubt: bool,
+}
+
+impl MultipartUpload {
+    /// The body of the request that completes it.
+    pub(super) fn list_of_parts(&self) -> String {
+        let mut body = String::from("<CompleteMultipartUpload>");
+        for (number, (_, etag)) in (1..).zip(&self.parts) {
+            let etag = etag.replace('&', "&amp;").replace('<', "&lt;");
+            body += &format!("<Part><PartNumber>{number}</PartNumber><ETag>{etag}</ETag></Part>");
+        }
+        body + "</CompleteMultipartUpload>"
+    }
 }
 
 /// Uploads that a later try on this node can resume. The store's own list does not show which delivery began an upload.
@@ -40,29 +56,69 @@ impl UnfinishedUploads {
         tag(delivery) + &BASE64_STANDARD.encode(delivery.sha256)
     }
 
-    fn take(&self, delivery: &Delivery) -> Option<MultipartUpload> {
-        let (wanted, mut uploads) = (Self::key(delivery), self.0.lock());
-        let index = uploads.iter().position(|(key, _)| *key == wanted)?;
-        uploads.remove(index).map(|(_, upload)| upload)
+    pub(super) fn get(&self, delivery: &Delivery) -> Option<MultipartUpload> {
+        let wanted = Self::key(delivery);
+        self.0.lock().iter().find(|(key, _)| *key == wanted).map(|(_, upload)| upload.clone())
     }
 
-    fn keep(&self, delivery: &Delivery, upload: &MultipartUpload) {
-        self.take(delivery);
+    pub(super) fn forget(&self, delivery: &Delivery) {
+        let unwanted = Self::key(delivery);
+        self.0.lock().retain(|(key, _)| *key != unwanted);
+    }
+
+    pub(super) fn keep(&self, delivery: &Delivery, upload: &MultipartUpload) {
+        self.forget(delivery);
         let mut uploads = self.0.lock();
         uploads.push_front((Self::key(delivery), upload.clone()));
         uploads.truncate(UNFINISHED_MAX);
     }
 }
 
-fn with_metadata(request: RequestBuilder, delivery: &Delivery) -> RequestBuilder {
-    request
-        .header("content-type", "application/octet-stream")
-        .header(DELIVERY_METADATA, tag(delivery))
-        .header(SHA256_METADATA, BASE64_STANDARD.encode(delivery.sha256))
+/// The body of one request. It is held in memory, since its checksums precede it.
+pub(super) struct Payload {
+    pieces: Vec<Bytes>,
+    length: u64,
+    sha256: Vec<u8>,
+    /// Object Lock requires a checksum header, and this is the one that all stores know.
+    md5: String,
 }
 
-fn with_condition(request: RequestBuilder, delivery: &Delivery) -> RequestBuilder {
-    if delivery.replaces { request } else { request.header("if-none-match", "*") }
+/// Cuts a source into payloads.
+pub(super) struct PayloadReader<'a> {
+    source: &'a dyn Source,
+    pieces: Pieces,
+    rest: Bytes,
+}
+
+impl<'a> PayloadReader<'a> {
+    pub(super) async fn new(delivery: &Delivery, source: &'a dyn Source) -> Result<Self> {
+        Ok(Self { source, pieces: contents(source, delivery, 0).await?, rest: Bytes::new() })
+    }
+
+    pub(super) async fn next(&mut self, length: u64) -> Result<Payload> {
+        let (mut pieces, mut missing) = (Vec::new(), length as usize);
+        let (mut sha256, mut md5) = (Context::new(&SHA256), Md5::new());
+        while missing > 0 {
+            if self.rest.is_empty() {
+                let next = self.pieces.try_next().await?;
+                self.rest = next.ok_or_else(|| SiteError::Source("the file ended early".into()))?;
+                self.source.advanced();
+            }
+            let piece = self.rest.split_to(missing.min(self.rest.len()));
+            missing -= piece.len();
+            sha256.update(&piece);
+            md5.update(&piece);
+            pieces.push(piece);
+        }
+        let (sha256, md5) = (sha256.finish().as_ref().to_vec(), BASE64_STANDARD.encode(md5.finalize()));
+        Ok(Payload { pieces, length, sha256, md5 })
+    }
+}
+
+/// Tells whether the head of an object shows that the delivery has written it.
+pub(super) fn describes(head: &Response, delivery: &Delivery) -> bool {
+    header(head, DELIVERY_METADATA) == tag(delivery)
+        && header(head, SHA256_METADATA) == BASE64_STANDARD.encode(delivery.sha256)
 }
 
 impl S3Client {
@@ -71,9 +127,17 @@ impl S3Client {
         if delivery.length <= PART_BYTES {
             return Ok(None);
         }
-        let mut upload = self.resume_or_begin(delivery).await?;
+        let mut upload = match self.site.uploads.get(delivery) {
+            // Even if it has ended meanwhile, a new upload could deliver a second copy.
+            Some(upload) if upload.is_in_doubt => return Ok(Some(upload)),
+            earlier => self.resume_or_begin(delivery, earlier).await?,
+        };
         self.site.uploads.keep(delivery, &upload);
         match self.send_parts(delivery, &mut upload, source).await {
+            Err(SiteError::Missing(_)) => {
+                self.site.uploads.forget(delivery);
+                Err(SiteError::Failed(format!("the store has aborted the upload of {:?}", delivery.path)))
+            }
             Err(error) if !error.is_retryable() => {
                 self.abort(delivery, &upload).await;
                 Err(error)
@@ -82,113 +146,102 @@ impl S3Client {
         }
     }
 
-    pub(crate) async fn commit(
-        &self,
-        delivery: &Delivery,
-        upload: Option<MultipartUpload>,
-        source: &dyn Source,
-    ) -> Result<()> {
-        let Some(upload) = upload else {
-            let request = with_metadata(self.request(Method::PUT, &delivery.path, ""), delivery);
-            let request = self.sign(with_condition(request, delivery), Some(&delivery.sha256))?;
-            let pieces = contents(source, delivery, 0).await?;
-            return self.put(request, &delivery.path, delivery.length, pieces, source).await.map(drop);
-        };
-        let completed = self.complete(delivery, &upload).await;
-        match &completed {
-            Ok(()) => drop(self.site.uploads.take(delivery)),
-            Err(error) if error.is_retryable() => {}
-            Err(_) => self.abort(delivery, &upload).await,
+    /// A request that creates the object of a delivery, or begins to.
+    pub(super) fn new_object(&self, method: Method, delivery: &Delivery, query: &str) -> RequestBuilder {
+        self.with_encryption(self.request(method, &delivery.path, query))
+            .header("content-type", "application/octet-stream")
+            .header(DELIVERY_METADATA, tag(delivery))
+            .header(SHA256_METADATA, BASE64_STANDARD.encode(delivery.sha256))
+    }
+
+    /// Only requests that create an object may carry these headers.
+    pub(super) fn with_encryption(&self, request: RequestBuilder) -> RequestBuilder {
+        let settings = &self.site.config.settings;
+        let (key, chosen) = (settings.kms_key.as_deref(), settings.encryption.as_deref());
+        let headers = [
+            ("x-amz-server-side-encryption", chosen.or(key.and(Some("aws:kms")))),
+            ("x-amz-server-side-encryption-aws-kms-key-id", key),
+        ];
+        let given = headers.into_iter().filter_map(|(name, value)| Some((name, value?)));
+        given.fold(request, |request, (name, value)| request.header(name, value))
+    }
+
+    /// A denied upload does not show which rule of the bucket's policy has denied it.
+    pub(super) fn advising_on_encryption(&self, error: SiteError) -> SiteError {
+        if !error.to_string().contains(ACCESS_DENIED) {
+            return error;
         }
-        completed
+        error.advising(match self.site.config.settings.kms_key {
+            Some(_) => "an upload with `kms_key` also needs rights to that key",
+            None => "if the bucket requires encryption, set `kms_key` or `encryption`",
+        })
     }
 
-    /// Tells whether the object exists and was written by this delivery.
-    pub(crate) async fn holds(&self, delivery: &Delivery) -> Result<bool> {
-        let response = found(self.send(self.request(Method::HEAD, &delivery.path, ""), &delivery.path).await)?;
-        Ok(response.is_some_and(|response| header(&response, DELIVERY_METADATA) == tag(delivery)))
-    }
-
-    fn upload_request(&self, method: Method, path: &str, upload: &MultipartUpload, query: &str) -> RequestBuilder {
+    pub(super) fn upload_request(
+        &self,
+        method: Method,
+        path: &str,
+        upload: &MultipartUpload,
+        query: &str,
+    ) -> RequestBuilder {
         self.request(method, path, &format!("?{query}uploadId={}", encode(&upload.id)))
     }
 
-    async fn resume_or_begin(&self, delivery: &Delivery) -> Result<MultipartUpload> {
+    pub(super) async fn is_open(&self, path: &str, upload: &MultipartUpload) -> Result<bool> {
+        Ok(found(self.send(self.upload_request(Method::GET, path, upload, "max-parts=1&"), path).await)?.is_some())
+    }
+
+    async fn resume_or_begin(&self, delivery: &Delivery, earlier: Option<MultipartUpload>) -> Result<MultipartUpload> {
         let path = &delivery.path;
-        if let Some(upload) = self.site.uploads.take(delivery) {
-            self.site.uploads.keep(delivery, &upload);
-            match self.send(self.upload_request(Method::GET, path, &upload, "max-parts=1&"), path).await {
-                Err(error) if !error.is_retryable() => self.abort(delivery, &upload).await,
-                exists => return exists.map(|_| upload),
+        if let Some(upload) = earlier {
+            match self.is_open(path, &upload).await {
+                // Without the right to ask, the next request shows whether the upload is open.
+                Ok(true) | Err(SiteError::Refused(_)) => return Ok(upload),
+                Ok(false) => self.site.uploads.forget(delivery),
+                Err(error) => return Err(error),
             }
         }
-        let request = with_metadata(self.request(Method::POST, path, "?uploads="), delivery);
-        let response = self.send(request.header("content-length", 0), path).await?;
+        let request = self.new_object(Method::POST, delivery, "?uploads=").header("content-length", 0);
+        let response = self.send(request, path).await.map_err(|error| self.advising_on_encryption(error))?;
         let id =
             self.site.http.xml(response, "InitiateMultipartUploadResult", |root| token_of(root, "UploadId")).await?;
-        Ok(MultipartUpload { id, parts: Vec::new() })
+        Ok(MultipartUpload { id, parts: Vec::new(), is_in_doubt: false })
     }
 
     /// Reads the whole source, so that its checksum is compared, and sends the parts that the store lacks.
     async fn send_parts(&self, delivery: &Delivery, upload: &mut MultipartUpload, source: &dyn Source) -> Result<()> {
-        let part_bytes = PART_BYTES.max(delivery.length.div_ceil(PARTS_MAX));
-        let (mut pieces, mut rest) = (contents(source, delivery, 0).await?, Bytes::new());
+        let (path, part_bytes) = (&delivery.path, PART_BYTES.max(delivery.length.div_ceil(PARTS_MAX)));
+        let mut reader = PayloadReader::new(delivery, source).await?;
         for (index, offset) in (0..delivery.length).step_by(part_bytes as usize).enumerate() {
-            let length = part_bytes.min(delivery.length - offset);
-            let (mut part, mut hash, mut missing) = (Vec::new(), Context::new(&SHA256), length as usize);
-            while missing > 0 {
-                if rest.is_empty() {
-                    rest = pieces.try_next().await?.ok_or_else(|| SiteError::Source("the file ended early".into()))?;
-                    source.advanced();
-                }
-                let piece = rest.split_to(missing.min(rest.len()));
-                missing -= piece.len();
-                hash.update(&piece);
-                part.push(Ok(piece));
-            }
-            let sha256 = hash.finish().as_ref().to_vec();
-            if upload.parts.get(index).is_some_and(|(stored, _)| *stored == sha256) {
+            let part = reader.next(part_bytes.min(delivery.length - offset)).await?;
+            if upload.parts.get(index).is_some_and(|(stored, _)| *stored == part.sha256) {
                 continue;
             }
             upload.parts.truncate(index);
-            let request =
-                self.upload_request(Method::PUT, &delivery.path, upload, &format!("partNumber={}&", index + 1));
-            let request = self.sign(request, Some(&sha256))?;
-            let response = self.put(request, &delivery.path, length, stream::iter(part).boxed(), source).await?;
-            upload.parts.push((sha256, printable(header(&response, "etag"))));
+            let request = self.upload_request(Method::PUT, path, upload, &format!("partNumber={}&", index + 1));
+            let response = repeating(|| self.put(&request, path, &part, source)).await?;
+            upload.parts.push((part.sha256, printable(header(&response, "etag"))));
             self.site.uploads.keep(delivery, upload);
         }
         Ok(())
     }
 
-    async fn put(
+    pub(super) async fn put(
         &self,
-        signed: RequestBuilder,
+        request: &RequestBuilder,
         path: &str,
-        length: u64,
-        pieces: Pieces,
+        payload: &Payload,
         source: &dyn Source,
-    ) -> Result<Response> {
+    ) -> Attempt<Response> {
+        let signed = self.sign(copy_of(request)?.header("content-md5", &payload.md5), Some(&payload.sha256))?;
+        let pieces = stream::iter(payload.pieces.clone()).map(Ok).boxed();
         let (pieces, signal) = signalling(self.site.pacer.pace(pieces));
-        self.accepted(reporting(source, &signal, self.site.http.upload(signed, length, pieces)).await?, path).await
+        let response = reporting(source, &signal, self.site.http.upload(signed, payload.length, pieces)).await?;
+        self.accepted(response, path).await
     }
 
-    async fn complete(&self, delivery: &Delivery, upload: &MultipartUpload) -> Result<()> {
-        let mut body = String::from("<CompleteMultipartUpload>");
-        for (number, (_, etag)) in (1..).zip(&upload.parts) {
-            let etag = etag.replace('&', "&amp;").replace('<', "&lt;");
-            body += &format!("<Part><PartNumber>{number}</PartNumber><ETag>{etag}</ETag></Part>");
-        }
-        body += "</CompleteMultipartUpload>";
-        let request = with_condition(self.upload_request(Method::POST, &delivery.path, upload, ""), delivery);
-        let request = self.sign(request, Some(digest(&SHA256, body.as_bytes()).as_ref()))?;
-        let response = self.accepted(self.site.http.send(request.body(body)).await?, &delivery.path).await?;
-        // The status is sent before the work is done; only the body shows success.
-        self.site.http.xml(response, "CompleteMultipartUploadResult", |_| Ok(())).await
-    }
-
-    async fn abort(&self, delivery: &Delivery, upload: &MultipartUpload) {
-        self.site.uploads.take(delivery);
+    pub(super) async fn abort(&self, delivery: &Delivery, upload: &MultipartUpload) {
+        self.site.uploads.forget(delivery);
         // A failure leaves the parts to the lifecycle rule of the bucket.
         let _ = self.send(self.upload_request(Method::DELETE, &delivery.path, upload, ""), &delivery.path).await;
     }

@@ -3,5 +3,6 @@
 mod conformance;
 mod folder;
 mod http;
+mod http_errors;
 mod sftp;
 mod support;

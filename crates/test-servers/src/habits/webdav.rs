@@ -50,7 +50,7 @@ fn carry_out(state: &mut ServerState, request: &WebRequest, operation: Operation
         let (folder, name) = split(if operation == Operation::Rename { &destination } else { path });
         if state.has(Habit::NextcloudNames) && is_forbidden_by_nextcloud(name) {
             let error = r#"<d:error xmlns:d="DAV:" xmlns:s="http://sabredav.org/ns"><s:message>forbidden name</s:message></d:error>"#;
-            return Ok(WebAnswer::new(400, error));
+            return Ok(WebAnswer::new(400, error).with("content-type", "application/xml"));
         }
         if state.entry(folder).is_err() {
             return Ok(WebAnswer::new(409, ""));

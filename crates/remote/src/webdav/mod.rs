@@ -1,21 +1,24 @@
 //! WebDAV (RFC 4918). A server with only HEAD, GET and PUT works too, without listings and temporary names.
 
+mod multistatus;
+
 use std::ops::Range;
 use std::sync::Arc;
+use std::time::Duration;
 
 use async_trait::async_trait;
-use percent_encoding::percent_decode_str;
-use reqwest::{Method, RequestBuilder, Response, Url};
-use roxmltree::Node;
+use reqwest::{Method, RequestBuilder, Response, StatusCode, Url};
 
+use self::multistatus::{Multistatus, describe, path_on_server, read_multistatus};
 use crate::RemoteFile;
 use crate::error::{Result, SiteError, found, printable};
 use crate::flow::{Pieces, at_least};
-use crate::http::{date_ms, encode_path, from_offset, header, status_error, with_range};
+use crate::http::{copy_of, encode_path, from_offset, header, status_error, with_range};
 use crate::names::{TEMPORARY_SUFFIXES, split};
-use crate::protocol::{FileTree, FolderEntries, Incoming, SiteProtocol, WriteMode, check_count};
+use crate::protocol::{FileTree, FolderEntries, Incoming, SiteProtocol, WriteMode};
+use crate::repeats::{Repeats, asked_pause};
 use crate::site::SiteContext;
-use crate::xml::{children, elements, text_of};
+use crate::xml::text_of;
 
 const PROPERTIES: &str = concat!(
     r#"<?xml version="1.0" encoding="utf-8"?><propfind xmlns="DAV:"><prop>"#,
@@ -47,69 +50,86 @@ impl WebDavClient {
         }
     }
 
+    /// Repeats a request that was turned away. After an error of a gateway, only requests that do no harm twice are repeated.
+    async fn exchange(&self, request: &RequestBuilder, is_idempotent: bool) -> Result<Response> {
+        let mut repeats = Repeats::default();
+        loop {
+            let response = self.site.http.send(copy_of(request)?).await?;
+            let status = response.status();
+            let may_pass = is_turned_away(status) || (is_idempotent && matches!(status.as_u16(), 502..=504));
+            if !may_pass || !repeats.pause(asked_pause(&response)).await {
+                return Ok(response);
+            }
+        }
+    }
+
     async fn send(&self, request: RequestBuilder, path: &str) -> Result<Response> {
-        accepted(self.site.http.send(request).await?, path)
+        self.accepted(self.exchange(&request, false).await?, path).await
+    }
+
+    async fn accepted(&self, response: Response, path: &str) -> Result<Response> {
+        match response.status().as_u16() {
+            200..=206 => Ok(response),
+            207 => {
+                let failed = self.site.http.xml(response, "multistatus", read_multistatus).await?.failed;
+                // RFC 4918 lists only failures in such an answer to MOVE or DELETE.
+                Err(failed.first().map_or_else(|| SiteError::malformed("WebDAV"), |entry| entry.error(path)))
+            }
+            _ => Err(self.refusal(response, path).await),
+        }
+    }
+
+    /// Servers that are built on sabre/dav, such as Nextcloud, explain an error in its body.
+    async fn refusal(&self, response: Response, path: &str) -> SiteError {
+        let (status, mut detail) = (response.status(), String::new());
+        if status != StatusCode::NOT_FOUND && header(&response, "content-type").contains("xml") {
+            let message = self.site.http.xml(response, "error", |root| Ok(printable(text_of(root, "message")))).await;
+            detail.extend(message.ok().filter(|text| !text.is_empty()).map(|text| format!(" ({text})")));
+        }
+        status_error(status, path, &detail)
+    }
+
+    /// Asks the folder if the server answers no question about a single file.
+    async fn is_file(&self, path: &str) -> Result<bool> {
+        let (folder, name) = split(path);
+        match found(self.stat(path).await) {
+            Err(SiteError::Refused(_)) => Ok(self.entries(folder).await?.files.iter().any(|file| file.path == name)),
+            file => Ok(file?.flatten().is_some()),
+        }
     }
 
     /// Returns the entries with their paths on the server, or `None` if the server has no WebDAV.
-    async fn properties(&self, path: &str, depth: &str) -> Result<Option<FolderEntries>> {
+    async fn properties(&self, path: &str, depth: &str) -> Result<Option<Multistatus>> {
         let request = self.request("PROPFIND", path).header("depth", depth).header("content-type", "application/xml");
-        let response = self.site.http.send(request.body(PROPERTIES)).await?;
-        match response.status().as_u16() {
-            405 | 501 => Ok(None),
-            200 | 207 => self.site.http.xml(response, "multistatus", read_entries).await.map(Some),
-            _ => Err(status_error(response.status(), if path.is_empty() { &self.base } else { path }, "")),
+        let (request, mut repeats) = (request.body(PROPERTIES), Repeats::default());
+        let shown = if path.is_empty() { &self.base } else { path };
+        loop {
+            let response = self.exchange(&request, true).await?;
+            let answer = match response.status().as_u16() {
+                405 | 501 => return Ok(None),
+                200 | 207 => self.site.http.xml(response, "multistatus", read_multistatus).await?,
+                _ => return Err(self.refusal(response, shown).await),
+            };
+            let may_pass = answer.failed.iter().any(|entry| entry.error(shown).is_retryable());
+            if !may_pass || !repeats.pause(Duration::ZERO).await {
+                // Without any other entry, the failure is that of the path itself.
+                let own_failure = answer.failed.first().filter(|_| answer.entries.count() == 0);
+                return own_failure.map(|entry| entry.error(shown)).map_or(Ok(Some(answer)), Err);
+            }
         }
     }
 }
 
-fn accepted(response: Response, path: &str) -> Result<Response> {
-    match response.status().as_u16() {
-        200..=206 => Ok(response),
-        _ => Err(status_error(response.status(), path, "")),
-    }
-}
-
-fn describe(path: &str, length: &str, modified: &str, etag: &str) -> RemoteFile {
-    let (length, modified_ms) = (length.trim().parse().unwrap_or(0), date_ms(modified).filter(|time_ms| *time_ms > 0));
-    // Apache marks the tag of a file as weak during its first second.
-    let etag = printable(etag.trim_start_matches("W/").trim_matches('"'));
-    let version = format!("{length}-{}-{etag}", modified_ms.unwrap_or_default());
-    RemoteFile { path: path.into(), length, modified_ms, version }
-}
-
-/// Returns the decoded path of a URL or an absolute path, without outer slashes.
-fn path_on_server(href: &str) -> Option<String> {
-    let path = if href.starts_with('/') { href } else { href.splitn(4, '/').nth(3).unwrap_or_default() };
-    Some(percent_decode_str(path).decode_utf8().ok()?.trim_matches('/').into())
-}
-
-fn read_entries(root: Node<'_, '_>) -> Result<FolderEntries> {
-    let mut entries = FolderEntries::default();
-    for node in children(root, "response") {
-        check_count(entries.count())?;
-        let (href, is_folder) = (text_of(node, "href").trim(), elements(node, "collection").next().is_some());
-        let Some(path) = path_on_server(href) else {
-            let name = printable(split(href.trim_end_matches('/')).1);
-            entries.unusable.push((name, is_folder, "the name is not UTF-8; ask the partner to rename it".into()));
-            continue;
-        };
-        if is_folder {
-            entries.folders.push(path);
-        } else {
-            let [length, modified, etag] =
-                ["getcontentlength", "getlastmodified", "getetag"].map(|name| text_of(node, name));
-            entries.files.push(describe(&path, length, modified, etag));
-        }
-    }
-    Ok(entries)
+/// Tells whether a request was not carried out because of a lock or a rate limit.
+fn is_turned_away(status: StatusCode) -> bool {
+    matches!(status, StatusCode::LOCKED | StatusCode::TOO_MANY_REQUESTS)
 }
 
 #[async_trait]
 impl SiteProtocol for WebDavClient {
     async fn probe(&self) -> Result<String> {
         match self.properties("", "0").await? {
-            Some(entries) if entries.folders.is_empty() => Err(SiteError::Missing(self.base.clone())),
+            Some(answer) if answer.entries.folders.is_empty() => Err(SiteError::Missing(self.base.clone())),
             Some(_) => Ok("the WebDAV server grants access, and the folder exists".into()),
             None => Ok("the server answers but has no WebDAV: login and folder are untested, \
                         files cannot be listed, and sending needs `skip_temporary_name`"
@@ -120,12 +140,17 @@ impl SiteProtocol for WebDavClient {
     async fn entries(&self, folder: &str) -> Result<FolderEntries> {
         let path = if folder.is_empty() { String::new() } else { format!("{folder}/") };
         let unable = || SiteError::Refused("the server cannot list folders; ask the partner to enable WebDAV".into());
-        let all = self.properties(&path, "1").await?.ok_or_else(unable)?;
+        let Multistatus { entries: mut all, failed } = self.properties(&path, "1").await?.ok_or_else(unable)?;
         // A server behind a reverse proxy may know the folder by another path: the shortest one in its answer.
         let asked = path_on_server(&self.url(&path)).unwrap_or_default();
         let shortest = all.folders.iter().min_by_key(|path| path.len());
         let own = shortest.filter(|path| split(path).0 != asked).unwrap_or(&asked);
         let name_of = |path: &str| (split(path).0 == own).then(|| split(path).1.to_owned());
+        // A member with 404 has disappeared meanwhile.
+        for entry in failed.iter().filter(|entry| entry.status != StatusCode::NOT_FOUND) {
+            let Some(name) = name_of(&entry.path) else { return Err(entry.error(folder)) };
+            all.unusable.push((name, entry.is_folder, format!("the server answered {} for it", entry.status)));
+        }
         Ok(FolderEntries {
             files: all
                 .files
@@ -138,7 +163,7 @@ impl SiteProtocol for WebDavClient {
     }
 
     async fn stat(&self, path: &str) -> Result<Option<RemoteFile>> {
-        if let Some(mut entries) = self.properties(path, "0").await? {
+        if let Some(Multistatus { mut entries, .. }) = self.properties(path, "0").await? {
             let file = entries.files.pop().filter(|_| entries.folders.is_empty());
             return Ok(file.map(|file| RemoteFile { path: path.into(), ..file }));
         }
@@ -171,7 +196,7 @@ impl SiteProtocol for WebDavClient {
 
     async fn remove(&self, path: &str) -> Result<()> {
         // DELETE would remove a folder with all that it contains.
-        if self.stat(path).await?.is_some() {
+        if self.is_file(path).await? {
             self.send(self.request("DELETE", path), path).await?;
         }
         Ok(())
@@ -181,11 +206,11 @@ impl SiteProtocol for WebDavClient {
 #[async_trait]
 impl FileTree for WebDavClient {
     async fn make_folder(&self, path: &str) -> Result<()> {
-        let response = self.site.http.send(self.request("MKCOL", &format!("{path}/"))).await?;
+        let response = self.exchange(&self.request("MKCOL", &format!("{path}/")), true).await?;
         match response.status().as_u16() {
             // The folder exists or cannot be created; the upload shows which.
             403 | 405 | 501 => Ok(()),
-            _ => accepted(response, path).map(drop),
+            _ => self.accepted(response, path).await.map(drop),
         }
     }
 
@@ -194,12 +219,22 @@ impl FileTree for WebDavClient {
         if mode == WriteMode::Create {
             request = request.header("if-none-match", "*");
         }
-        accepted(self.site.http.upload(request, length, pieces).await?, path).map(drop)
+        let response = self.site.http.upload(request, length, pieces).await?;
+        // Without its folder, a file is refused with 409.
+        let is_unwritten = is_turned_away(response.status()) || response.status() == StatusCode::CONFLICT;
+        match self.accepted(response, path).await {
+            Err(SiteError::Failed(why)) if is_unwritten => Err(SiteError::NotOpened(why)),
+            answer => answer.map(drop),
+        }
     }
 
     async fn rename(&self, from: &str, to: &str, replaces: bool) -> Result<()> {
         // Overwriting would also remove a folder of that name.
-        let overwrites = replaces && found(self.stat(to).await)?.flatten().is_some();
+        let overwrites = replaces
+            && match self.is_file(to).await {
+                Err(SiteError::Refused(_)) => false,
+                is_file => is_file?,
+            };
         let request = self.request("MOVE", from).header("destination", self.url(to));
         let request = request.header("overwrite", if overwrites { "T" } else { "F" });
         self.send(request, to).await.map(drop)

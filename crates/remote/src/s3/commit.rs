@@ -1,0 +1,149 @@
+//! The request that makes an object appear, and its outcome after a failure.
+//!
+//! Each object carries the tag of its delivery, so a repeat that meets its own first try recognises it.
+
+use reqwest::{Method, RequestBuilder};
+use ring::digest::{SHA256, digest};
+
+use super::requests::{Attempt, CONFLICT, Repetition, StoreFailure};
+use super::upload::{PayloadReader, describes};
+use super::{MultipartUpload, S3Client};
+use crate::error::{Result, SiteError};
+use crate::repeats::Repeats;
+use crate::{Delivery, Source};
+
+fn with_condition(request: RequestBuilder, delivery: &Delivery) -> RequestBuilder {
+    if delivery.replaces { request } else { request.header("if-none-match", "*") }
+}
+
+fn in_doubt(error: SiteError) -> SiteError {
+    match error {
+        SiteError::Interrupted(_) => error,
+        _ => SiteError::Interrupted(format!("the store may have the object from an earlier request: {error}")),
+    }
+}
+
+/// A commit that has not succeeded.
+struct Unpublished {
+    failure: StoreFailure,
+    /// One of its requests may have been carried out.
+    is_uncertain: bool,
+    /// After the last of those, the store has shown that it has no object of this delivery.
+    is_absent: bool,
+}
+
+impl S3Client {
+    /// `Interrupted` means that the object may have appeared.
+    pub(crate) async fn commit(
+        &self,
+        delivery: &Delivery,
+        upload: Option<MultipartUpload>,
+        source: &dyn Source,
+    ) -> Result<()> {
+        match upload {
+            Some(upload) => self.complete(delivery, upload).await,
+            None => self.put_object(delivery, source).await,
+        }
+        .map_err(|error| self.advising_on_encryption(error))
+    }
+
+    async fn put_object(&self, delivery: &Delivery, source: &dyn Source) -> Result<()> {
+        let payload = PayloadReader::new(delivery, source).await?.next(delivery.length).await?;
+        let request = with_condition(self.new_object(Method::PUT, delivery, ""), delivery);
+        let act = || async { self.put(&request, &delivery.path, &payload, source).await.map(drop) };
+        self.publish(delivery, act).await.map_err(|end| match end.is_uncertain && !end.is_absent {
+            true => in_doubt(end.failure.error),
+            false => end.failure.error,
+        })
+    }
+
+    /// An upload yields one object at most, so its completion can always be repeated.
+    async fn complete(&self, delivery: &Delivery, upload: MultipartUpload) -> Result<()> {
+        let (path, uploads) = (&delivery.path, &self.site.uploads);
+        let body = upload.list_of_parts();
+        let sha256 = digest(&SHA256, body.as_bytes());
+        let request = with_condition(self.upload_request(Method::POST, path, &upload, ""), delivery).body(body);
+        let act = || async {
+            let mut answer = self.send_once(&request, Some(sha256.as_ref()), path).await;
+            // After this conflict, Amazon requires a new upload.
+            if let Err(failure) = &mut answer
+                && failure.code == CONFLICT
+            {
+                failure.repetition = Repetition::Useless;
+            }
+            self.finished(answer?, "CompleteMultipartUploadResult", path).await
+        };
+        uploads.keep(delivery, &MultipartUpload { is_in_doubt: true, ..upload.clone() });
+        let Err(Unpublished { failure, is_uncertain, .. }) = self.publish(delivery, act).await else {
+            uploads.forget(delivery);
+            return Ok(());
+        };
+        // A request without an answer may still be at work, although its upload is open.
+        let has_lost_answer = upload.is_in_doubt || matches!(failure.error, SiteError::Interrupted(_));
+        if matches!(failure.error, SiteError::Missing(_)) {
+            uploads.forget(delivery);
+        }
+        if has_lost_answer || (is_uncertain && !matches!(self.is_open(path, &upload).await, Ok(true))) {
+            return Err(in_doubt(failure.error));
+        }
+        if failure.error.is_retryable() && failure.code != CONFLICT {
+            uploads.keep(delivery, &upload);
+        } else {
+            self.abort(delivery, &upload).await;
+        }
+        Err(failure.error)
+    }
+
+    /// Repeats the act as far as Amazon advises, but first looks whether it has succeeded after all.
+    async fn publish<F: Future<Output = Attempt<()>>>(
+        &self,
+        delivery: &Delivery,
+        act: impl Fn() -> F,
+    ) -> Result<(), Unpublished> {
+        let (mut repeats, mut is_uncertain) = (Repeats::default(), false);
+        loop {
+            let Err(failure) = act().await else { return Ok(()) };
+            is_uncertain |= failure.repetition == Repetition::Advised;
+            let is_repeated = failure.is_repeated(&mut repeats).await;
+            let is_own = if is_uncertain { self.has_own_object(delivery).await.ok() } else { None };
+            if is_own == Some(true) {
+                return Ok(());
+            }
+            if !is_repeated {
+                return Err(Unpublished { failure, is_uncertain, is_absent: is_own == Some(false) });
+            }
+        }
+    }
+
+    async fn has_own_object(&self, delivery: &Delivery) -> Result<bool> {
+        match self.head(&delivery.path).await {
+            Err(SiteError::Missing(_)) => Ok(false),
+            response => Ok(describes(&response?, delivery)),
+        }
+    }
+
+    /// Tells whether the store shows an object that this delivery has written.
+    pub(crate) async fn holds(&self, delivery: &Delivery) -> Result<bool> {
+        match self.has_own_object(delivery).await {
+            Err(SiteError::Refused(_)) => Ok(false),
+            answer => answer,
+        }
+    }
+
+    /// Tells whether a commit in doubt can be repeated without a second object, because its upload has not ended.
+    pub(crate) async fn can_complete(&self, delivery: &Delivery) -> Result<bool> {
+        // The doubt about any other upload arose on another node, which had an upload of its own.
+        let Some(upload) = self.site.uploads.get(delivery).filter(|upload| upload.is_in_doubt) else {
+            return Ok(false);
+        };
+        match self.is_open(&delivery.path, &upload).await {
+            Ok(false) => {
+                self.site.uploads.forget(delivery);
+                Ok(false)
+            }
+            // Without the right to ask, the next completion shows it.
+            Err(SiteError::Refused(_)) => Ok(!self.holds(delivery).await?),
+            answer => answer,
+        }
+    }
+}

@@ -1,0 +1,83 @@
+//! Answers with the status 207, in which each resource has its own status.
+
+use percent_encoding::percent_decode_str;
+use reqwest::StatusCode;
+use roxmltree::Node;
+
+use crate::RemoteFile;
+use crate::error::{Result, SiteError, printable};
+use crate::http::{date_ms, status_error};
+use crate::names::split;
+use crate::protocol::{FolderEntries, check_count};
+use crate::xml::{children, elements, text_of};
+
+/// Files, folders and failures have their paths on the server.
+pub(super) struct Multistatus {
+    pub entries: FolderEntries,
+    pub failed: Vec<FailedEntry>,
+}
+
+pub(super) struct FailedEntry {
+    pub path: String,
+    pub is_folder: bool,
+    pub status: StatusCode,
+}
+
+impl FailedEntry {
+    pub(super) fn error(&self, shown_path: &str) -> SiteError {
+        match status_error(self.status, shown_path, "") {
+            // The request as a whole was accepted, so the login is right.
+            SiteError::LoginRejected(why) => SiteError::Refused(why),
+            error => error,
+        }
+    }
+}
+
+pub(super) fn describe(path: &str, length: &str, modified: &str, etag: &str) -> RemoteFile {
+    let (length, modified_ms) = (length.trim().parse().unwrap_or(0), date_ms(modified).filter(|time_ms| *time_ms > 0));
+    // Apache marks the tag of a file as weak during its first second.
+    let etag = printable(etag.trim_start_matches("W/").trim_matches('"'));
+    let version = format!("{length}-{}-{etag}", modified_ms.unwrap_or_default());
+    RemoteFile { path: path.into(), length, modified_ms, version }
+}
+
+/// Returns the decoded path of a URL or an absolute path, without outer slashes.
+pub(super) fn path_on_server(href: &str) -> Option<String> {
+    let path = if href.starts_with('/') { href } else { href.splitn(4, '/').nth(3).unwrap_or_default() };
+    Some(percent_decode_str(path).decode_utf8().ok()?.trim_matches('/').into())
+}
+
+/// Returns the status of an entry that has no properties because of a failure.
+fn failure_of(response: Node<'_, '_>) -> Option<StatusCode> {
+    let status_of = |node: Node<'_, '_>| node.text()?.split_whitespace().nth(1)?.parse::<StatusCode>().ok();
+    if let Some(status) = children(response, "status").find_map(status_of) {
+        return Some(status).filter(|status| !status.is_success());
+    }
+    // A property that the resource does not have is reported with 404.
+    let statuses: Vec<_> = elements(response, "status").filter_map(status_of).collect();
+    let failure = statuses.iter().copied().find(|status| *status != StatusCode::NOT_FOUND);
+    failure.filter(|_| !statuses.iter().any(StatusCode::is_success))
+}
+
+pub(super) fn read_multistatus(root: Node<'_, '_>) -> Result<Multistatus> {
+    let (mut entries, mut failed) = (FolderEntries::default(), Vec::new());
+    for node in children(root, "response") {
+        check_count(entries.count() + failed.len())?;
+        let (href, is_folder) = (text_of(node, "href").trim(), elements(node, "collection").next().is_some());
+        let Some(path) = path_on_server(href) else {
+            let name = printable(split(href.trim_end_matches('/')).1);
+            entries.unusable.push((name, is_folder, "the name is not UTF-8; ask the partner to rename it".into()));
+            continue;
+        };
+        if let Some(status) = failure_of(node) {
+            failed.push(FailedEntry { path, is_folder: is_folder || href.ends_with('/'), status });
+        } else if is_folder {
+            entries.folders.push(path);
+        } else {
+            let [length, modified, etag] =
+                ["getcontentlength", "getlastmodified", "getetag"].map(|name| text_of(node, name));
+            entries.files.push(describe(&path, length, modified, etag));
+        }
+    }
+    Ok(Multistatus { entries, failed })
+}
