@@ -16,7 +16,7 @@ use crate::xml::{self, text_of};
 pub(super) const ACCESS_DENIED: &str = "AccessDenied";
 pub(super) const CONFLICT: &str = "ConditionalRequestConflict";
 
-/// What Amazon documents about repeating a failed request.
+/// Amazon's advice on repeating a failed request.
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum Repetition {
     Useless,

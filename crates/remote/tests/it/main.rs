@@ -1,4 +1,10 @@
 //! The clients against real servers on loopback.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `sftp`, `http`, `folder` | each kind of site |
+//! | `http_errors` | errors and restrictions of S3 and WebDAV, against imitations |
+//! | `conformance`, `support` | checks and helpers that they share |
 
 mod conformance;
 mod folder;

@@ -130,7 +130,7 @@ impl Turn<'_> {
                 return Ok(self.state.rename(&from, &to, false)?.then_some(()).map(done));
             }
             packet::REALPATH => {
-                let path = [b"/", &self.path(true)?[..]].concat();
+                let path = [&b"/"[..], &self.path(true)?[..]].concat();
                 let name = AnswerPacket::new(packet::NAME).u32(1).string(&path).string(&path);
                 name.attributes(&ReportedAttributes::default())
             }

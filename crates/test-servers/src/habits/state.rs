@@ -87,7 +87,7 @@ fn is_temporary(path: &[u8]) -> bool {
 
 impl ServerState {
     pub(super) fn new(habits: &[Habit]) -> Self {
-        let entries = ["", HabitServer::BASE].map(|path| (path.into(), Entry::Folder)).into();
+        let entries = BTreeMap::from(["", HabitServer::BASE].map(|path| (Vec::from(path), Entry::Folder)));
         Self { habits: habits.to_vec(), entries, ..Self::default() }
     }
 

@@ -81,8 +81,8 @@ impl Case {
         let mut case = Self { seed, kind, habits: Vec::new(), task, files: Vec::new(), links: Vec::new() };
         case.draw_files(random);
         // Half of the cases get only habits that they must cope with.
-        let must_succeed = random.random();
-        for _ in 0..random.random_range(1..=4) + 3 * u32::from(must_succeed) {
+        let must_succeed: bool = random.random();
+        for _ in 0..random.random_range(1..=4_u32) + 3 * u32::from(must_succeed) {
             let habit = if random.random_ratio(1, 3) { Habit::Fault(case.fault(random)) } else { case.habit(random) };
             case.habits.push(habit);
             if case.is_undecidable() || (must_succeed && !case.is_harmless()) {
