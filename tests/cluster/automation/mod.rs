@@ -5,6 +5,7 @@
 //! | `routes` | selection, steps on names, the branch for failures, retention, export |
 //! | `contents` | archives, OpenPGP, programs, and their memory |
 //! | `sites` | schedules and monitors while nodes die |
+//! | `habits` | `fetch` and `send` against imitations of difficult servers |
 //! | `fetching` | wrong passwords, unreadable files, markers, the probe |
 //! | `site_logins` | parts of secrets, proxies, client certificates |
 //! | `scanning`, `tracking`, `object_store` | the company's other systems |
@@ -12,6 +13,7 @@
 
 mod contents;
 mod fetching;
+mod habits;
 mod object_store;
 mod recover;
 mod routes;

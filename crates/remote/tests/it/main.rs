@@ -2,13 +2,15 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `sftp`, `http`, `folder` | the kinds of site |
+//! | `sftp`, `http`, `folder` | each kind of site |
+//! | `http_errors` | errors and restrictions of S3 and WebDAV, against imitations |
 //! | `logins` | algorithms, logins and proxies |
-//! | `conformance`, `support` | checks and tools that the kinds share |
+//! | `conformance`, `support` | checks and helpers that they share |
 
 mod conformance;
 mod folder;
 mod http;
+mod http_errors;
 mod logins;
 mod sftp;
 mod support;
