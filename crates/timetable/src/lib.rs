@@ -1,12 +1,24 @@
 //! Firing times of schedules. The crate is pure: it reads neither a clock nor the machine's time zone files, so all
 //! nodes of one version compute the same times. Times are milliseconds since 1970.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `timetable` | from local times to instants |
+//! | `line`, `field`, `days` | the syntax of cron lines |
+//! | `cron` | the local times that a line matches |
+//! | `dialects` | lines of other schedulers that are ambiguous, or need another setting |
+//! | `zone`, `holidays` | time zones, and days without firings |
 
 mod cron;
+mod days;
+mod dialects;
+mod field;
 mod holidays;
+mod line;
 mod timetable;
 mod zone;
 
-pub use self::{holidays::Holidays, timetable::Timetable, zone::Zone};
+pub use self::{dialects::CronAmbiguity, holidays::Holidays, timetable::Timetable, zone::Zone};
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum TimetableError {
@@ -14,14 +26,21 @@ pub enum TimetableError {
     UnknownZone(String),
     #[error("{0:?} is not a holiday; write 2027-03-26 for one day, or 12-25 for every year")]
     InvalidHoliday(String),
-    #[error("a cron expression has 5 fields (minute, hour, day, month, weekday) or 6 with seconds first, not {0}")]
+    #[error(
+        "a cron expression has 5 fields (minute, hour, day, month, weekday), 6 with seconds first, or 7 with years last, not {0}"
+    )]
     FieldCount(usize),
+    #[error("cron(…) has 6 fields (minute, hour, day, month, weekday, year), not {0}")]
+    AmazonFieldCount(usize),
+    /// The reason, and what to write instead.
+    #[error("{0}")]
+    OtherDialect(String),
     #[error("{0:?} is not known; use @hourly, @daily, @weekly, @monthly or @yearly")]
     UnknownShorthand(String),
     #[error(
         "{text:?} is not a valid {field}; use *, values from {min} to {max}, lists (1,3), ranges (1-5) or steps (*/2)"
     )]
-    InvalidField { field: &'static str, text: String, min: i8, max: i8 },
+    InvalidField { field: &'static str, text: String, min: i16, max: i16 },
     #[error("the interval must be between 1 second and 10 years")]
     InvalidInterval,
     #[error("the schedule never fires; check its days, months and holidays")]

@@ -7,7 +7,7 @@ use jiff::{
     tz::{AmbiguousOffset, TimeZone},
 };
 
-use crate::{Holidays, TimetableError, Zone, cron::Cron};
+use crate::{Holidays, TimetableError, Zone, cron::Cron, dialects::advice_for_unreadable, line::CronLine};
 
 /// The end of a search. The rarest day, a 29 February on a given weekday, recurs within 40 years.
 const HORIZON_YEARS: i16 = 100;
@@ -28,12 +28,21 @@ enum Recurrence {
 }
 
 impl Timetable {
-    /// Reads five fields, six with seconds first, or a shorthand such as `@daily`.
+    /// Reads five fields, six with seconds first, seven with years last, `cron(…)` of AWS, or a shorthand such as `@daily`.
+    /// Check new lines with [`crate::CronAmbiguity`] too.
     ///
     /// With fixed hours, times that the clock skips fire once at the end of the gap, and repeated times fire the first
     /// time. With wildcard hours (`*`, `*/2`), the schedule fires whenever the clock shows a matching time.
     pub fn cron(expression: &str, zone: Zone, holidays: Holidays) -> Result<Self, TimetableError> {
-        Self::new(Recurrence::Cron(Cron::parse(expression)?), zone, holidays)
+        let cron = CronLine::split(expression).and_then(|line| Cron::new(&line));
+        let cron =
+            cron.map_err(|error| advice_for_unreadable(expression).map_or(error, TimetableError::OtherDialect))?;
+        Self::new(Recurrence::Cron(cron), zone, holidays)
+    }
+
+    /// Whether the cron line has years, `cron(…)`, `W` or `+`, which release 0.8 cannot read.
+    pub fn has_extended_syntax(&self) -> bool {
+        matches!(&self.recurrence, Recurrence::Cron(cron) if cron.is_extended)
     }
 
     /// Fires at multiples of `interval` since 1970 in UTC. The zone only decides when holidays begin and end.

@@ -1,6 +1,8 @@
 //! Tables of expressions and their firings.
 #![cfg(test)]
 
+mod dialects;
+
 use std::{iter::successors, time::Duration};
 
 use flotilla_timetable::{Holidays, Timetable, TimetableError, Zone};

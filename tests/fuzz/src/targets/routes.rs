@@ -15,6 +15,9 @@ pub(super) fn cron_lines() -> Vec<Vec<u8>> {
         "0 */2 L,L-2,1/7 * *\nAustralia/Lord_Howe\n1806760000",
         "0 0 * * mon#2,5L\nAmerica/Sao_Paulo\n1539000000",
         "* * * * *\nPacific/Apia\n1325239000",
+        "0 0 9 LW,15W * ? 2027-2031/2\nEurope/Berlin\n1800000000",
+        "cron(0 * ? * 6#3 *)\nAmerica/New_York\n1800000000",
+        "H(0-29)/10 H 13 * +fri\nUTC\n1800000000",
         "@yearly\nAsia/Kathmandu\n253370000000",
     ])
 }
