@@ -128,7 +128,10 @@ pub(super) async fn run(command: ScheduleCommand, format: Format) -> Result<()> 
         ScheduleCommand::List { connection, account } => {
             let line = |row: &ScheduleView| [row.account.clone(), row.name.clone(), next_run(row), last_run(row)];
             let rows = call(connect(&connection)?.schedules(account).await)?;
-            answer(format, &rows, |rows| table(["account", "schedule", "next run", "last run"], rows.iter().map(line)))
+            let warnings: String = rows.iter().map(cron_warning).collect();
+            answer(format, &rows, |rows| {
+                table(["account", "schedule", "next run", "last run"], rows.iter().map(line)) + &warnings
+            })
         }
         ScheduleCommand::Show(schedule) => schedule.show(format).await,
         ScheduleCommand::Set(arguments) => set(*arguments, format).await,
@@ -159,6 +162,14 @@ fn next_run(row: &ScheduleView) -> String {
     row.problem.clone().or(row.next_run_at.map(|at| at.to_string())).unwrap_or_else(|| "paused".to_owned())
 }
 
+/// A further line, or nothing.
+fn cron_warning(row: &ScheduleView) -> String {
+    row.cron_warning
+        .as_ref()
+        .map(|text| format!("\nwarning: {} of {}: {text}", row.name, row.account))
+        .unwrap_or_default()
+}
+
 fn last_run(row: &ScheduleView) -> String {
     or_dash(row.last_run.as_ref().map(|run| format!("{:.0}, event {}: {}", run.due_at, run.event, run.state)))
 }
@@ -171,6 +182,6 @@ fn one(row: &ScheduleView) -> String {
     } else {
         ""
     };
-    let (steps, next, last) = (route::steps_table(&row.steps), next_run(row), last_run(row));
+    let (steps, next, last) = (route::steps_table(&row.steps), next_run(row) + &cron_warning(row), last_run(row));
     format!("schedule {} of {}\n{steps}\nnext run: {next}\nlast run: {last}{results}{warning}", row.name, row.account)
 }

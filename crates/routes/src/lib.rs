@@ -6,9 +6,11 @@
 //! | `placeholders`, `names` | the names of results |
 //! | `selection` | the files of `select` and `wait-for` |
 //! | `schedule` | times, and missed runs |
+//! | `cron_lines` | new and ambiguous cron lines |
 //! | `plan` | the dry run |
 
 mod check;
+mod cron_lines;
 mod names;
 mod placeholders;
 mod plan;
@@ -16,6 +18,7 @@ mod schedule;
 mod selection;
 
 pub use check::{Reference, action_of, check_order, references, step_of};
+pub use cron_lines::{check_new_cron_line, cron_warning};
 pub use names::Naming;
 pub use placeholders::Placeholders;
 pub use plan::Plan;

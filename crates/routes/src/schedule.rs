@@ -52,6 +52,11 @@ impl Times {
         self.timetable.next_after(after_ms).filter(|_| !self.is_paused)
     }
 
+    /// Whether the years of the cron line are over.
+    pub fn has_ended(&self, now_ms: u64) -> bool {
+        self.timetable.next_after(now_ms).is_none()
+    }
+
     /// The firing to propose for a schedule that is settled up to `after_ms` and has no active run.
     pub fn firing(&self, after_ms: u64, now_ms: u64) -> Option<Firing> {
         let first_ms = self.next_after(after_ms).filter(|due_ms| *due_ms <= now_ms)?;

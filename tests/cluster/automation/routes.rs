@@ -99,6 +99,8 @@ async fn retention_does_what_its_preview_shows() -> Result<()> {
     scene
         .run("schedule set alice old --cron @daily --paused --step 'select recursive older_than=1d' --step delete")
         .await?;
+    let refusal = scene.refusal("schedule set alice old --cron '0 15 10 ? * 6L' --step select --step delete").await?;
+    assert!(refusal.contains("0 15 10 ? * friL"), "{refusal}");
     scene.shows("schedule preview alice fetched", "moves to archive/out/fetched").await?;
     assert_eq!(scene.run("schedule run alice old").await?["repeats_files"], false);
     scene.shows("schedule show alice old", "selected no files").await?;

@@ -7,12 +7,14 @@
 //! | `agreement`, `states`, `chains` | findings between nodes |
 //! | `public_certificates` | orders from public CAs |
 //! | `rules` | stored rules on folders that limit nothing |
+//! | `schedules` | stored cron lines that are ambiguous |
 
 mod agreement;
 mod chains;
 mod own;
 mod public_certificates;
 mod rules;
+mod schedules;
 mod states;
 mod storage;
 mod targets;
@@ -22,6 +24,7 @@ use flotilla_model::NodeId;
 
 pub(crate) use public_certificates::public_certificates;
 pub(crate) use rules::misread_rules;
+pub(crate) use schedules::ambiguous_schedules;
 
 use crate::nodes::Examination;
 

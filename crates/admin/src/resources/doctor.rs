@@ -8,7 +8,7 @@ use flotilla_model::NodeId;
 use futures::future::join_all;
 
 use crate::Admin;
-use crate::doctor::{Examined, diagnose, misread_rules, public_certificates};
+use crate::doctor::{Examined, ambiguous_schedules, diagnose, misread_rules, public_certificates};
 use crate::error::ApiError;
 use crate::interface::{Routes, Tag};
 use crate::nodes::{NodeAnswer, NodeRequest};
@@ -40,6 +40,7 @@ pub(crate) async fn examine(
     if query.node.is_none_or(|only| only == own) {
         items.extend(public_certificates(&state, own, now_ms()));
         items.extend(misread_rules(&state, own));
+        items.extend(ambiguous_schedules(&state, own));
     }
     let count = |level| items.iter().filter(|finding| finding.level == level).count() as u64;
     Ok(web::Json(Diagnosis { failed: count(FindingLevel::Failed), warnings: count(FindingLevel::Warning), items }))

@@ -13,7 +13,7 @@ use crate::error::ApiError;
 use crate::interface::{Routes, Tag};
 use crate::listing::{Found, Part, SortKey, select};
 use crate::problems::Code;
-use crate::server::{Administer, Body, IfMatch, MergePatch, Patch, Precondition, ReadOf, Versioned};
+use crate::server::{Administer, Body, IfMatch, MergePatch, Patch, Precondition, ReadOf, Versioned, now_ms};
 
 pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Routes);
@@ -107,7 +107,7 @@ pub(crate) async fn change(
     let priority = change.priority.map(priority).transpose()?;
     let former = keys_kept(&admin, &change.steps, (&account, &kind), expected_version).await?;
     let steps = steps::read_all(change.steps, &former, &admin.parts().secrets)?;
-    check_steps(&admin, &kind, &steps).await?;
+    check_steps(&admin, &account, &kind, &steps).await?;
     let count = steps.len();
     let command =
         Command::PutKindRoute { account: account.clone(), kind: kind.clone(), steps, lane, priority, expected_version };
@@ -131,7 +131,7 @@ async fn patch(
     let former = keys_kept(&admin, given, (&account, &kind), expected_version).await?;
     let steps = patch.steps.map(|steps| steps::read_all(steps, &former, &admin.parts().secrets)).transpose()?;
     if let Some(steps) = &steps {
-        check_steps(&admin, &kind, steps).await?;
+        check_steps(&admin, &account, &kind, steps).await?;
         if steps.is_empty() {
             return Err(ApiError::invalid("steps", "a route needs at least one step").mend("DELETE the route"));
         }
@@ -206,7 +206,7 @@ fn priority(value: u8) -> Result<Priority, ApiError> {
         .ok_or_else(|| ApiError::invalid("priority", format!("a priority is 0 to {}, {0} goes first", Priority::MAX)))
 }
 
-async fn check_steps(admin: &Admin, kind: &KindPattern, steps: &[Step]) -> Result<(), ApiError> {
+async fn check_steps(admin: &Admin, account: &AccountName, kind: &KindPattern, steps: &[Step]) -> Result<(), ApiError> {
     let order = flotilla_routes::check_order(kind, steps);
     order.map_err(|(position, detail)| ApiError::invalid(format!("steps[{position}].type"), detail))?;
     if steps.iter().any(Step::is_automation) {
@@ -214,6 +214,9 @@ async fn check_steps(admin: &Admin, kind: &KindPattern, steps: &[Step]) -> Resul
         for (position, step) in steps.iter().enumerate() {
             steps::check_references(&state, step).map_err(|error| steps::at_step(position, error))?;
         }
+        let former = find(&state, account, kind).map_or(&[][..], |route| &route.steps[..]);
+        let checked = flotilla_routes::check_new_cron_line(steps, former, state.formats(), now_ms());
+        checked.map_err(|error| steps::at_step(0, error))?;
     }
     Ok(())
 }

@@ -66,6 +66,8 @@ pub(crate) async fn run(
 fn describe(state: &State, key: &(AccountName, KindPattern)) -> Option<ScheduleView> {
     let (row, route) = (state.schedules.get(key)?, state.kind_routes.get(key)?);
     let times = Times::of(state, route).map_err(|error| error.message);
+    let times =
+        times.and_then(|times| if times.has_ended(now_ms()) { Err("no further run".to_owned()) } else { Ok(times) });
     let times = if state.accounts.get(&key.0)?.enabled { times } else { Err("the account is disabled".to_owned()) };
     let times = if row.is_suspended {
         Err("suspended by a restore: check its files, then resume or save it".to_owned())
@@ -78,6 +80,7 @@ fn describe(state: &State, key: &(AccountName, KindPattern)) -> Option<ScheduleV
         steps: route.steps.iter().map(steps::describe).collect(),
         next_run_at: times.as_ref().ok().and_then(|times| times.next_after(row.settled_ms.max(now_ms()))).map(from_ms),
         problem: times.err(),
+        cron_warning: flotilla_routes::cron_warning(&route.steps),
         repeats_files: flotilla_routes::repeats_files(route),
         runs_total: row.runs_total,
         last_run: row.last_run.as_ref().map(|run| describe_run(state, run)),

@@ -17,6 +17,9 @@ pub struct ScheduleView {
     pub next_run_at: Option<Timestamp>,
     /// Why the schedule cannot run.
     pub problem: Option<String>,
+    /// Schedulers read its cron line in different ways, so it may not run when its author expects.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cron_warning: Option<String>,
     /// No step moves or deletes the selected files, so each run takes them again.
     pub repeats_files: bool,
     pub runs_total: u64,

@@ -1,0 +1,88 @@
+//! Cron lines that are being saved, and stored ones that schedulers read in different ways.
+//!
+//! An earlier release accepted ambiguous lines. Their schedules keep their times, and can still be paused and edited.
+
+use flotilla_client::api::{Action, ScheduleStep};
+use flotilla_client::settings::SettingError;
+use flotilla_model::{Feature, Release, Step};
+use flotilla_timetable::{CronAmbiguity, Holidays, Timetable};
+
+use crate::action_of;
+use crate::schedule::zone;
+
+fn times_of(steps: &[Step]) -> Option<ScheduleStep> {
+    if let Action::Schedule(times) = action_of(steps.first()?)? { Some(times) } else { None }
+}
+
+/// Checks the cron line of `steps`, unless the `former` steps of the route have the same. `formats` are those of the cluster.
+pub fn check_new_cron_line(steps: &[Step], former: &[Step], formats: Release, now_ms: u64) -> Result<(), SettingError> {
+    let Some(ScheduleStep { cron: Some(line), time_zone, .. }) = times_of(steps) else { return Ok(()) };
+    if times_of(former).and_then(|times| times.cron).as_ref() == Some(&line) {
+        return Ok(());
+    }
+    let timetable = Timetable::cron(&line, zone(time_zone.as_deref())?, Holidays::default());
+    let timetable = timetable.map_err(|error| SettingError::new("cron", error))?;
+    let problem = match CronAmbiguity::of(&line) {
+        Some(ambiguity) => ambiguity.advice,
+        None if timetable.next_after(now_ms).is_none() => {
+            "all times of this line are in the past; check its years".to_owned()
+        }
+        // A primary of 0.8 would skip the schedule without a word.
+        None if timetable.has_extended_syntax() && !formats.has(Feature::ServiceSettings) => {
+            "years, cron(…), W and + are new in 0.9; finish the upgrade first".to_owned()
+        }
+        None => return Ok(()),
+    };
+    Err(SettingError::new("cron", problem))
+}
+
+/// Why a stored schedule may not run when its author expects.
+pub fn cron_warning(steps: &[Step]) -> Option<String> {
+    let line = times_of(steps)?.cron?;
+    let CronAmbiguity { advice, present_meaning } = CronAmbiguity::of(&line)?;
+    Some(format!("the cron line \"{line}\" is ambiguous, and runs {present_meaning}: {advice}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::step_of;
+
+    /// In January 2027.
+    const NOW_MS: u64 = 1_800_000_000_000;
+
+    fn steps(line: &str) -> Vec<Step> {
+        vec![
+            step_of(&Action::Schedule(ScheduleStep { cron: Some(line.to_owned()), ..ScheduleStep::default() }))
+                .unwrap(),
+        ]
+    }
+
+    #[test]
+    fn only_new_lines_must_be_clear_and_known_to_all_nodes() {
+        for (line, former, release, refusal) in [
+            ("0 15 10 ? * 6L", "@daily", "0.9", Some("friL")),
+            ("0 15 10 ? * 6L", "0 15 10 ? * 6L", "0.9", None),
+            ("0 15 10 ? * friL", "@daily", "0.8", None),
+            ("0 0 9 1 1 ? 2026", "@daily", "0.9", Some("in the past")),
+            ("0 0 9 1 1 ? 2026", "0 0 9 1 1 ? 2026", "0.9", None),
+            ("cron(0 9 ? * 2 *)", "@daily", "0.9", None),
+            ("cron(0 9 ? * 2 *)", "@daily", "0.8", Some("upgrade")),
+            ("0 0 9 * * ? *", "@daily", "0.8", Some("upgrade")),
+            ("0 9 LW * *", "@daily", "0.8", Some("upgrade")),
+            ("0 9 13 * +fri", "@daily", "0.8", Some("upgrade")),
+        ] {
+            let checked = check_new_cron_line(&steps(line), &steps(former), Release::parse(release).unwrap(), NOW_MS);
+            match refusal {
+                Some(words) => assert!(checked.unwrap_err().message.contains(words), "{line}"),
+                None => assert_eq!(checked, Ok(()), "{line}"),
+            }
+        }
+    }
+
+    #[test]
+    fn a_stored_ambiguous_line_is_named_with_its_present_meaning() {
+        assert!(cron_warning(&steps("0 15 10 ? * 6L")).unwrap().contains("runs as \"0 15 10 ? * satL\""));
+        assert_eq!(cron_warning(&steps("15 10 * * 6L")), None);
+    }
+}
