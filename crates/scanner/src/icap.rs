@@ -9,6 +9,7 @@ use tokio::io::{AsyncBufRead, AsyncBufReadExt, AsyncReadExt};
 use url::{Position, Url};
 
 use crate::exchange::ScanReply;
+use crate::findings::ScanFindings;
 use crate::{Verdict, printable};
 
 const LINE_MAX_BYTES: u64 = 8192;
@@ -54,8 +55,8 @@ pub(crate) async fn read_reply(
     if head.status("ICAP/")? == 100 {
         head = MessageHead::read(reader).await?;
     }
-    if let Some(threat) = head.threat() {
-        return Ok(ScanReply::Stopped(Verdict::of_threat(threat)));
+    if let Some(verdict) = head.verdict() {
+        return Ok(ScanReply::Stopped(verdict));
     }
     let tag = head.field("istag").map(|tag| printable(tag.trim_matches('"')));
     match head.status("ICAP/")? {
@@ -75,9 +76,10 @@ pub(crate) async fn read_reply(
     if parts.contains("res-hdr") {
         let inner = MessageHead::read(reader).await?;
         let status = inner.status("HTTP/")?;
-        if status >= 300 || inner.threat().is_some() {
-            let blocked = format!("unnamed (the scanner blocked the file with HTTP {status})");
-            return Ok(ScanReply::Stopped(Verdict::of_threat(inner.threat().unwrap_or(&blocked))));
+        let blocked =
+            || Verdict::Infected { threat: format!("unnamed (the scanner blocked the file with HTTP {status})") };
+        if let Some(verdict) = inner.verdict().or_else(|| (status >= 300).then(blocked)) {
+            return Ok(ScanReply::Stopped(verdict));
         }
     }
     let returned = if parts.contains("res-body") { read_body(reader, length, returned_bytes).await? } else { None };
@@ -157,19 +159,21 @@ impl MessageHead {
         rest.and_then(|rest| rest.split_whitespace().nth(1)?.parse().ok()).ok_or_else(malformed)
     }
 
-    fn field(&self, wanted: &str) -> Option<&str> {
-        self.fields.iter().find(|(name, value)| name == wanted && !value.is_empty()).map(|(_, value)| value.as_str())
+    fn values(&self, wanted: &'static str) -> impl Iterator<Item = &str> {
+        let found = self.fields.iter().filter(move |(name, value)| name == wanted && !value.is_empty());
+        found.map(|(_, value)| value.as_str())
     }
 
-    fn threat(&self) -> Option<&str> {
-        if let Some(value) = self.field("x-infection-found") {
-            return Some(value.split(';').find_map(|part| part.trim().strip_prefix("Threat=")).unwrap_or(value));
-        }
-        // The lines are: a count, then file, threat, id and resolution of each violation.
-        let violations = self.field("x-violations-found").filter(|value| *value != "0");
-        violations
-            .map(|value| value.lines().nth(2).unwrap_or("unnamed"))
-            .or_else(|| self.field("x-virus-id"))
-            .or_else(|| self.field("x-virus-name"))
+    fn field(&self, wanted: &'static str) -> Option<&str> {
+        self.values(wanted).next()
+    }
+
+    /// `None` if the head reports nothing about the file.
+    fn verdict(&self) -> Option<Verdict> {
+        let mut findings = ScanFindings::default();
+        self.values("x-infection-found").for_each(|value| findings.add_infection(value));
+        self.values("x-violations-found").for_each(|value| findings.add_violations(value));
+        self.values("x-virus-id").chain(self.values("x-virus-name")).for_each(|name| findings.add(name));
+        findings.verdict()
     }
 }

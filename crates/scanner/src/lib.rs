@@ -10,11 +10,13 @@
 //! | `exchange` | sending and receiving at the same time |
 //! | `icap` | RFC 3507 |
 //! | `clamd` | `INSTREAM` of ClamAV |
+//! | `findings` | threats, and reports that a file was not examined |
 //! | `samples` | the files of the acceptance test |
 //! | `fuzzing` | entry points for the fuzz targets |
 
 mod clamd;
 mod exchange;
+mod findings;
 pub mod fuzzing;
 mod icap;
 mod samples;
@@ -39,17 +41,6 @@ pub enum Verdict {
     Clean { detail: String },
     Infected { threat: String },
     NotScanned { reason: String },
-}
-
-impl Verdict {
-    /// ClamAV reports its own limits as if they were viruses.
-    fn of_threat(threat: &str) -> Self {
-        let threat = printable(threat);
-        if threat.starts_with("Heuristics.Limits.Exceeded") {
-            return Self::NotScanned { reason: format!("the file exceeds a limit of the scanner ({threat})") };
-        }
-        Self::Infected { threat }
-    }
 }
 
 /// A scan without a verdict. All variants but `Contents` mean that the scanner is down.

@@ -159,6 +159,33 @@ async fn unusual_answers_are_never_clean() {
     }
 }
 
+#[tokio::test]
+async fn an_archive_that_was_not_opened_is_not_scanned_unless_a_threat_is_reported_too() {
+    let deep = "Type=2; Resolution=0; Threat=Too deep;";
+    for (infection, more, threat) in [
+        (deep, "X-Virus-ID: Too deep", None),
+        ("type = 2;resolution=2;threat=Container size violation", "X-Violations-Found: 1", None),
+        ("Type=2; Threat=Time\n violation;", "X-Violations-Found: 1\n a\n Time violation - incomplete\n -9\n 0", None),
+        ("Type=1; Resolution=0; Threat=Encrypted Archive;", "X-Virus-ID: Encrypted Archive", None),
+        ("Type=1; Resolution=2; Threat=File policy violation File Size Blocked;", "X-Violations-Found: 0", None),
+        ("Type=0; Resolution=2; Threat=Heuristics.Encrypted.Zip;", "ISTag: 1", None),
+        ("Type=0; Resolution=2; Threat=Worm;", "ISTag: 1", Some("Worm")),
+        ("Type=1; Resolution=2; Threat=Forbidden type;", "ISTag: 1", Some("Forbidden type")),
+        ("Type=20; Threat=Worm", "ISTag: 1", Some("Worm")),
+        (deep, "X-Virus-ID: Worm", Some("Worm")),
+        (deep, "X-Infection-Found: Type=0; Threat=Worm", Some("Worm")),
+        (deep, "X-Violations-Found: 2\n a.zip\n Too deep\n 0\n 0\n b.exe\n Worm\n 0\n 0", Some("Worm")),
+        (deep, "X-Violations-Found: 2\n a.zip\n Too deep\n 0\n 0", Some("unnamed")),
+    ] {
+        let answer = format!("ICAP/1.0 200 OK\nX-Infection-Found: {infection}\n{more}\n\n").replace('\n', "\r\n");
+        let verdict = scan(&scanner(&[&scripted("\r\n0\r\n\r\n", answer).await], "1MB", ""), 0, "abc").await.unwrap();
+        match threat {
+            Some(threat) => assert_eq!(verdict, Infected { threat: threat.into() }, "{infection} {more}"),
+            None => assert!(matches!(verdict, NotScanned { .. }), "{infection} {more}: {verdict:?}"),
+        }
+    }
+}
+
 #[test]
 fn addresses_are_checked() {
     let check = |url: &str| check_scanner(&[url.into()], &ScannerSettings::default());
