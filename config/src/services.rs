@@ -55,8 +55,14 @@ pub struct ScannerSettings {
 pub struct MailSettings {
     /// Address of the sender.
     pub from: String,
-    /// Login name, if the server requires one.
+    /// Login name, if the server requires one. With OAuth, the address of the mailbox.
     pub user: Option<String>,
+    /// Log in with OAuth, and get tokens here: `https://login.microsoftonline.com/TENANT/oauth2/v2.0/token`. The secret is then the client secret.
+    pub oauth_token_url: Option<String>,
+    /// OAuth: the id of the registered application.
+    pub oauth_client_id: Option<String>,
+    /// OAuth: default `https://outlook.office365.com/.default`; with a refresh token, that of the token.
+    pub oauth_scope: Option<String>,
     /// Send without TLS. For a relay on a trusted network; no password is sent then.
     pub without_tls: bool,
     /// Longest wait for an answer. Default: 15s.

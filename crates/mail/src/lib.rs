@@ -1,9 +1,11 @@
 //! Notifications by SMTP. Each mail has one recipient, since a server may accept some recipients and refuse others.
 
 mod mailer;
+mod oauth;
 mod settings;
 
 pub use mailer::Mailer;
+pub use oauth::check_mail_secret;
 pub use settings::{check_address, check_mail};
 
 /// A field of the integration, and its problem.
@@ -24,4 +26,9 @@ impl MailError {
     pub fn is_retryable(&self) -> bool {
         matches!(self, Self::Unavailable { .. })
     }
+}
+
+/// Makes a text from a server fit for one line of a log.
+fn printable(text: &str) -> String {
+    text.chars().take(300).collect::<String>().replace(char::is_control, " ")
 }

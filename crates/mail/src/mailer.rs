@@ -6,7 +6,7 @@ use flotilla_config::MailSettings;
 use lettre::Message;
 use lettre::message::Mailbox;
 use lettre::message::header::{HeaderName, HeaderValue};
-use lettre::transport::smtp::authentication::{Credentials, DEFAULT_MECHANISMS};
+use lettre::transport::smtp::authentication::{Credentials, DEFAULT_MECHANISMS, Mechanism};
 use lettre::transport::smtp::client::{AsyncSmtpConnection, Certificate, TlsParameters};
 use lettre::transport::smtp::extension::ClientId;
 use lettre::transport::smtp::{self, commands};
@@ -14,16 +14,20 @@ use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
 use zeroize::Zeroizing;
 
+use crate::oauth::{AccessToken, TokenSource};
 use crate::settings::{Encryption, Relay, mailbox};
-use crate::{MailError, check_mail};
+use crate::{MailError, check_mail, printable};
 
 const QUIT_TIMEOUT: Duration = Duration::from_secs(1);
+const TOKEN_REMEDY: &str = "; check that user is the mailbox, that SMTP AUTH is on for it, and that the application may use it \
+    (Microsoft 365: the permission SMTP.SendAsApp, a service principal in Exchange, and its access to the mailbox)";
 
 #[derive(Clone, Copy)]
 enum SmtpStage {
     Connection,
     StartTls,
     Login,
+    TokenLogin,
     Sender,
     Mail,
 }
@@ -34,16 +38,20 @@ pub struct Mailer {
     settings: MailSettings,
     from: Mailbox,
     password: Zeroizing<String>,
+    /// With OAuth, tokens take the place of the password.
+    tokens: Option<TokenSource>,
     authorities: Vec<Certificate>,
+    timeout: Duration,
 }
 
 impl Mailer {
-    /// Trusts `authorities_pem`, which may be empty, besides the CAs of the operating system.
+    /// Trusts `authorities_pem`, which may be empty, besides the CAs of the operating system. `oauth_tls` is for the provider of tokens.
     pub fn new(
         urls: &[String],
         settings: MailSettings,
         password: Zeroizing<String>,
         authorities_pem: &str,
+        oauth_tls: rustls::ClientConfig,
     ) -> Result<Self, MailError> {
         check_mail(urls, &settings).map_err(|(_, problem)| MailError::Invalid(problem))?;
         let relays: Result<_, _> = urls.iter().map(|url| Relay::parse(url, settings.without_tls)).collect();
@@ -53,7 +61,9 @@ impl Mailer {
             .filter(|found| !found.is_empty() || authorities_pem.trim().is_empty())
             .ok_or_else(|| MailError::Invalid("the CAs are not certificates in PEM".to_owned()))?;
         let from = mailbox(&settings.from).map_err(MailError::Invalid)?;
-        Ok(Self { relays: relays.map_err(MailError::Invalid)?, settings, from, password, authorities })
+        let timeout = settings.timeout.as_ref().map_or(Duration::from_secs(15), |timeout| timeout.duration());
+        let tokens = TokenSource::new(&settings, &password, oauth_tls, timeout).map_err(MailError::Invalid)?;
+        Ok(Self { relays: relays.map_err(MailError::Invalid)?, settings, from, password, tokens, authorities, timeout })
     }
 
     /// Sends plain text. The same `id` and recipient give the same `Message-ID`, by which receivers drop repetitions.
@@ -77,7 +87,8 @@ impl Mailer {
         self.run(&relay, SmtpStage::Sender, connection.command(sender)).await?;
         let _ = tokio::time::timeout(QUIT_TIMEOUT, connection.quit()).await;
         let tls = if self.settings.without_tls { "without" } else { "with" };
-        let login = self.settings.user.as_ref().map(|user| format!(" as {user}")).unwrap_or_default();
+        let method = if self.tokens.is_some() { " by OAuth" } else { "" };
+        let login = self.settings.user.as_ref().map(|user| format!(" as {user}{method}")).unwrap_or_default();
         Ok(format!("connected {tls} TLS{login}; the server accepts the sender {}", self.from.email))
     }
 
@@ -114,7 +125,51 @@ impl Mailer {
         Ok(())
     }
 
+    /// Connects and logs in.
     async fn connect(&self, relay: &Relay) -> Result<AsyncSmtpConnection, MailError> {
+        let Some(user) = &self.settings.user else { return self.open(relay).await };
+        let Some(tokens) = &self.tokens else {
+            let (mut connection, credentials) =
+                (self.open(relay).await?, Credentials::new(user.clone(), self.password.to_string()));
+            self.run(relay, SmtpStage::Login, connection.auth(DEFAULT_MECHANISMS, &credentials)).await?;
+            return Ok(connection);
+        };
+        let mut may_repeat = true;
+        loop {
+            let token = tokens.token(&relay.name()).await?;
+            let result = Box::pin(self.connect_with_token(relay, user, &token)).await;
+            if !matches!(result, Err(MailError::Refused { .. })) {
+                return result;
+            }
+            tokens.forget(&token).await;
+            if !(token.is_reused && std::mem::take(&mut may_repeat)) {
+                return result;
+            }
+        }
+    }
+
+    async fn connect_with_token(
+        &self,
+        relay: &Relay,
+        user: &str,
+        token: &AccessToken,
+    ) -> Result<AsyncSmtpConnection, MailError> {
+        let mut connection = self.open(relay).await?;
+        if !connection.server_info().supports_auth_mechanism(Mechanism::Xoauth2) {
+            let reason = "the server does not offer XOAUTH2; check the address, or use a password".to_owned();
+            return Err(MailError::Refused { server: relay.name(), stage: "the login", reason });
+        }
+        let login = async {
+            let credentials = Credentials::new(user.to_owned(), token.text.to_string());
+            let answer = connection.command(commands::Auth::new(Mechanism::Xoauth2, credentials, None)?).await?;
+            // Gmail refuses with a challenge, and gives its reason after an empty line. lettre's own login would hide it.
+            if answer.has_code(334) { connection.command("\r\n").await } else { Ok(answer) }
+        };
+        self.run(relay, SmtpStage::TokenLogin, login).await?;
+        Ok(connection)
+    }
+
+    async fn open(&self, relay: &Relay) -> Result<AsyncSmtpConnection, MailError> {
         let name = ClientId::Domain(self.domain());
         let tls = if relay.encryption == Encryption::Implicit { Some(self.tls(relay).await?) } else { None };
         let connecting = AsyncSmtpConnection::connect_tokio1((relay.host.clone(), relay.port), None, &name, tls, None);
@@ -122,10 +177,6 @@ impl Mailer {
         if relay.encryption == Encryption::StartTls {
             let tls = self.tls(relay).await?;
             self.run(relay, SmtpStage::StartTls, Box::pin(connection.starttls(tls, &name))).await?;
-        }
-        if let Some(user) = &self.settings.user {
-            let credentials = Credentials::new(user.clone(), self.password.to_string());
-            self.run(relay, SmtpStage::Login, connection.auth(DEFAULT_MECHANISMS, &credentials)).await?;
         }
         Ok(connection)
     }
@@ -152,7 +203,7 @@ impl Mailer {
         stage: SmtpStage,
         work: impl Future<Output = Result<T, smtp::Error>>,
     ) -> Result<T, MailError> {
-        let timeout = self.settings.timeout.as_ref().map_or(Duration::from_secs(15), |timeout| timeout.duration());
+        let timeout = self.timeout;
         let (permanent, reason) = match tokio::time::timeout(timeout, work).await {
             Ok(Ok(value)) => return Ok(value),
             Ok(Err(error)) => (error.is_permanent() || error.is_client(), error.to_string()),
@@ -162,16 +213,25 @@ impl Mailer {
         let (stage, refused, fix) = match stage {
             SmtpStage::Connection => ("the connection", false, "; check the address and the CA"),
             SmtpStage::StartTls => ("the start of TLS", false, "; check the port and the CA"),
+            SmtpStage::Login if refuses_passwords(&reason) => {
+                ("the login", permanent, "; the server accepts no passwords: set oauth_token_url and oauth_client_id")
+            }
             SmtpStage::Login => ("the login", permanent, "; check user and the secret"),
+            SmtpStage::TokenLogin => ("the login", permanent, TOKEN_REMEDY),
             SmtpStage::Sender => ("the sender", permanent, "; check from and user"),
             SmtpStage::Mail => ("the delivery", permanent, ""),
         };
-        let server = format!("{}:{}", relay.host, relay.port);
-        let reason = reason.chars().take(300).collect::<String>().replace(char::is_control, " ") + fix;
+        let (server, reason) = (relay.name(), printable(&reason) + fix);
         Err(if refused {
             MailError::Refused { server, stage, reason }
         } else {
             MailError::Unavailable { server, stage, reason }
         })
     }
+}
+
+/// Recognises the words of Microsoft 365, and those of lettre for a server that offers neither PLAIN nor LOGIN.
+fn refuses_passwords(reason: &str) -> bool {
+    let reason = reason.to_ascii_lowercase();
+    reason.contains("basic authentication") || reason.contains("no compatible authentication mechanism")
 }

@@ -20,7 +20,26 @@ pub fn check_mail(urls: &[String], settings: &MailSettings) -> Result<(), Invali
     if settings.timeout.as_ref().is_some_and(|timeout| timeout.duration().is_zero()) {
         return Err(("timeout", "the timeout must be longer than zero".to_owned()));
     }
-    Ok(())
+    check_oauth(settings)
+}
+
+fn check_oauth(settings: &MailSettings) -> Result<(), Invalid> {
+    let is_plain_https = |url: Url| url.scheme() == "https" && url.username().is_empty() && url.password().is_none();
+    let (field, problem) = match &settings.oauth_token_url {
+        None if settings.oauth_client_id.is_none() && settings.oauth_scope.is_none() => return Ok(()),
+        None => ("oauth_token_url", "OAuth needs the address at which the provider issues tokens"),
+        Some(url) if !Url::parse(url).is_ok_and(is_plain_https) => {
+            ("oauth_token_url", "the address must begin with https://, and must not contain a user or a password")
+        }
+        Some(_) if settings.oauth_client_id.as_deref().is_none_or(str::is_empty) => {
+            ("oauth_client_id", "OAuth needs the id of the registered application")
+        }
+        Some(_) if settings.user.as_deref().is_none_or(|user| user.is_empty() || user.contains(char::is_control)) => {
+            ("user", "OAuth needs the address of the mailbox")
+        }
+        Some(_) => return Ok(()),
+    };
+    Err((field, problem.to_owned()))
 }
 
 /// Accepts one address, as `ops@example.org` or `Operations <ops@example.org>`.
@@ -48,6 +67,10 @@ pub(crate) struct Relay {
 }
 
 impl Relay {
+    pub(crate) fn name(&self) -> String {
+        format!("{}:{}", self.host, self.port)
+    }
+
     /// Errors do not repeat the address, which may contain a password.
     pub(crate) fn parse(text: &str, without_tls: bool) -> Result<Self, String> {
         let url = Url::parse(text).map_err(|error| format!("the address is not a URL: {error}"))?;

@@ -151,7 +151,9 @@ impl Services {
                 })?))
             }
             Some(Service::Scanner(settings)) => ServiceClient::Scanner(Arc::new(Scanner::new(urls, settings, tls)?)),
-            Some(Service::Mail(settings)) => ServiceClient::Mail(Arc::new(Mailer::new(urls, settings, secret, pem)?)),
+            Some(Service::Mail(settings)) => {
+                ServiceClient::Mail(Arc::new(Mailer::new(urls, settings, secret, pem, tls)?))
+            }
             Some(Service::Tracking(settings)) => {
                 let cluster = format!("{:032x}", self.log.view().state.cluster().id);
                 ServiceClient::Tracking(Arc::new(Tracker::new(cluster, urls, settings, secret, tls)?))

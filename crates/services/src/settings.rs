@@ -2,7 +2,7 @@
 
 use flotilla_client::api::{Service, from_ms};
 use flotilla_client::settings::SettingError;
-use flotilla_model::{AccountName, Integration, State};
+use flotilla_model::{AccountName, Feature, Integration, State};
 use flotilla_openpgp::{PrivateKey, PublicKey};
 use flotilla_timetable::Holidays;
 
@@ -18,7 +18,16 @@ pub fn check_service(
     let checked = match service {
         Service::Site(settings) => flotilla_remote::check_site(urls, settings),
         Service::Scanner(settings) => flotilla_scanner::check_scanner(urls, settings),
-        Service::Mail(settings) => flotilla_mail::check_mail(urls, settings),
+        Service::Mail(settings)
+            if settings.oauth_token_url.is_some() && !state.formats().has(Feature::ServiceSettings) =>
+        {
+            Err(("oauth_token_url", "OAuth is new in 0.9; finish the upgrade first".to_owned()))
+        }
+        Service::Mail(settings) => {
+            let new_secret = secret.or((!has_secret).then_some(""));
+            let checked = new_secret.map_or(Ok(()), |secret| flotilla_mail::check_mail_secret(settings, secret));
+            flotilla_mail::check_mail(urls, settings).and(checked.map_err(|problem| ("password", problem)))
+        }
         Service::Tracking(_) if has_secret && urls.iter().any(|url| url.starts_with("http://")) => {
             Err(("urls", "a token is sent over https:// only".to_owned()))
         }
@@ -98,6 +107,7 @@ pub fn detail(state: &State, name: &AccountName, row: &Integration) -> Option<St
 pub fn hosts(row: &Integration) -> Vec<(String, u16)> {
     let urls = match Service::of(row) {
         Some(Service::Site(site)) => site.proxy.or(site.endpoint).map_or_else(|| row.urls.clone(), |url| vec![url]),
+        Some(Service::Mail(mail)) => row.urls.iter().cloned().chain(mail.oauth_token_url).collect(),
         Some(_) => row.urls.clone(),
         None => Vec::new(),
     };

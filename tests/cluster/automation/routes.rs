@@ -1,7 +1,7 @@
 //! Several routes of one account, steps on names, failures, retention, and the exchange between clusters.
 
 use anyhow::Result;
-use flotilla_test_servers::smtp::SmtpServer;
+use flotilla_test_servers::smtp::{CLIENT_SECRET, SmtpServer, USER};
 use serde_json::json;
 
 use super::shell;
@@ -48,6 +48,15 @@ async fn a_route_waits_for_its_trigger_and_reports_a_failure_by_mail() -> Result
         .run(&format!("integration set mail relay --server {} from=ft@example.org without_tls", smtp.plain_url))
         .await?;
     scene.run("integration test relay").await?;
+    let (folder, url) = (tempfile::tempdir()?, &smtp.starttls_url);
+    let ca = folder.path().join("ca.pem");
+    std::fs::write(&ca, &smtp.authority_pem)?;
+    let login = format!("user={USER} oauth_client_id=app oauth_token_url={}", smtp.token_url);
+    let set =
+        format!("integration set mail m365 --server {url} --server-ca {} from=ft@example.org {login}", ca.display());
+    assert!(scene.refusal(&set).await?.contains("client secret"));
+    scene.run_with_secret(&format!("{set} --secret-stdin"), CLIENT_SECRET).await?;
+    scene.shows("integration test m365", "by OAuth").await?;
     let by_name = smtp.plain_url.replace("127.0.0.1", "localhost");
     scene.run(&format!("integration set mail named --server {by_name} from=ft@example.org without_tls")).await?;
     scene.shows("doctor", "localhost resolves to").await?;

@@ -357,6 +357,8 @@ pub(super) const NEEDS: &[Need<'static>] = &[
                     "an_unacknowledged_mail_is_repeated_with_the_same_message_id",
                     "failures_are_classified_and_deliver_nothing",
                     "mail_arrives_over_tls_and_texts_add_no_headers",
+                    "oauth::a_token_is_kept_until_it_ends_or_is_refused",
+                    "oauth::failed_logins_name_their_remedy_and_no_secret",
                 ],
             ),
             Tests::of("flotilla-remote", &["http::moto_conforms_and_transfers_resume"]),

@@ -2,10 +2,13 @@
 
 #![allow(clippy::unwrap_used)]
 
+mod oauth;
+
 use flotilla_test_servers::smtp;
 
 use flotilla_config::MailSettings;
 use flotilla_mail::{Mailer, check_address, check_mail};
+use rustls::pki_types::{CertificateDer, pem::PemObject};
 use smtp::{PASSWORD, SmtpServer, USER};
 
 const TO: &str = "ops@example.org";
@@ -16,7 +19,13 @@ fn settings() -> MailSettings {
 
 fn mailer(urls: &[&str], password: &str, authority_pem: &str) -> Mailer {
     let urls: Vec<_> = urls.iter().map(|url| url.to_string()).collect();
-    Mailer::new(&urls, settings(), password.to_owned().into(), authority_pem).unwrap()
+    Mailer::new(&urls, settings(), password.to_owned().into(), authority_pem, tls(authority_pem)).unwrap()
+}
+
+fn tls(authority_pem: &str) -> rustls::ClientConfig {
+    let mut roots = rustls::RootCertStore::empty();
+    roots.add_parsable_certificates(CertificateDer::pem_slice_iter(authority_pem.as_bytes()).flatten());
+    rustls::ClientConfig::builder().with_root_certificates(roots).with_no_client_auth()
 }
 
 #[tokio::test]
@@ -61,7 +70,8 @@ async fn failures_are_classified_and_deliver_nothing() {
 async fn an_unacknowledged_mail_is_repeated_with_the_same_message_id() {
     let server = SmtpServer::start().await.unwrap();
     let settings = MailSettings { user: None, without_tls: true, timeout: "3s".parse().ok(), ..settings() };
-    let mailer = Mailer::new(std::slice::from_ref(&server.plain_url), settings, Default::default(), "").unwrap();
+    let mailer =
+        Mailer::new(std::slice::from_ref(&server.plain_url), settings, Default::default(), "", tls("")).unwrap();
     let send = async |id| assert!(mailer.send("silent@example.org", "a", "b", id).await.unwrap_err().is_retryable());
     tokio::join!(send("1"), send("1"), send("2"));
     let mails = server.mails();

@@ -39,7 +39,11 @@ pub(super) const KINDS: &[ServiceKind] = &[
     kind(Integration::PGP_KEY, "OpenPGP key", ["", "", "Your private key, instead of a public one"]),
     kind(Integration::CALENDAR, "Calendar", ["", "", ""]),
     kind(Integration::SCANNER, "Virus scanner", ["icap://host/avscan, icaps://host/avscan or clamd://host", "", ""]),
-    kind(Integration::MAIL, "Mail server", ["smtp://host:587 or smtps://host", "Password", ""]),
+    kind(
+        Integration::MAIL,
+        "Mail server",
+        ["smtp://host:587 or smtps://host", "Password, or client secret of OAuth", ""],
+    ),
     kind(
         Integration::TRACKING,
         "Event monitor or database",

@@ -1,0 +1,190 @@
+//! Access tokens for XOAUTH2 (RFC 6749): by client credentials for Microsoft 365, or by a refresh token for Gmail.
+//!
+//! Each node keeps its own token in memory. A refresh token is never replaced, so providers that rotate it are not supported.
+
+use std::time::Duration;
+
+use flotilla_config::MailSettings;
+use reqwest::redirect::Policy;
+use reqwest::{Client, StatusCode};
+use serde_json::Value;
+use tokio::sync::Mutex;
+use tokio::time::Instant;
+use url::form_urlencoded::Serializer;
+use zeroize::Zeroizing;
+
+use crate::MailError;
+
+const MICROSOFT_SCOPE: &str = "https://outlook.office365.com/.default";
+const STAGE: &str = "the request for an OAuth token";
+/// Tokens have a few kilobytes.
+const ANSWER_BYTES_MAX: usize = 64 << 10;
+/// For a provider that does not state the life of its tokens.
+const LIFE_DEFAULT_S: u64 = 300;
+const LIFE_MAX_S: u64 = 86_400;
+
+/// The secret of the integration: the client secret alone, or JSON with `client_secret` and `refresh_token`.
+struct OauthSecret {
+    client_secret: Zeroizing<String>,
+    refresh_token: Option<Zeroizing<String>>,
+}
+
+impl OauthSecret {
+    fn parse(secret: &str) -> Result<Self, String> {
+        let secret = secret.trim();
+        if secret.is_empty() {
+            return Err("OAuth needs the client secret as the secret of the integration".to_owned());
+        }
+        if !secret.starts_with('{') {
+            return Ok(Self { client_secret: secret.to_owned().into(), refresh_token: None });
+        }
+        let fields: Value = serde_json::from_str(secret).unwrap_or_default();
+        let field = |name: &str| {
+            let text =
+                fields[name].as_str().filter(|text| !text.is_empty()).map(|text| Zeroizing::new(text.to_owned()));
+            text.ok_or_else(|| format!("a secret in JSON needs client_secret and refresh_token, and has no {name}"))
+        };
+        Ok(Self { client_secret: field("client_secret")?, refresh_token: Some(field("refresh_token")?) })
+    }
+}
+
+/// Checks a new secret of a mail server; an empty one stands for none.
+pub fn check_mail_secret(settings: &MailSettings, secret: &str) -> Result<(), String> {
+    if settings.oauth_token_url.is_some() { OauthSecret::parse(secret).map(drop) } else { Ok(()) }
+}
+
+#[derive(Clone)]
+pub(crate) struct AccessToken {
+    pub(crate) text: Zeroizing<String>,
+    renew_at: Instant,
+    /// The token was kept from an earlier login, so it may have been revoked since.
+    pub(crate) is_reused: bool,
+}
+
+pub(crate) struct TokenSource {
+    http: Client,
+    url: String,
+    client_id: String,
+    scope: Option<String>,
+    secret: OauthSecret,
+    timeout: Duration,
+    /// Locked during a request, so that many mails share one.
+    kept: Mutex<Option<AccessToken>>,
+}
+
+impl TokenSource {
+    /// `None` if the settings do not use OAuth.
+    pub(crate) fn new(
+        settings: &MailSettings,
+        secret: &str,
+        tls: rustls::ClientConfig,
+        timeout: Duration,
+    ) -> Result<Option<Self>, String> {
+        let (Some(url), Some(client_id)) = (settings.oauth_token_url.clone(), settings.oauth_client_id.clone()) else {
+            return Ok(None);
+        };
+        let secret = OauthSecret::parse(secret)?;
+        let scope =
+            settings.oauth_scope.clone().or_else(|| secret.refresh_token.is_none().then(|| MICROSOFT_SCOPE.to_owned()));
+        // A redirect would take the secret to another server.
+        let http = Client::builder().tls_backend_preconfigured(tls).redirect(Policy::none()).https_only(true).build();
+        let http = http.map_err(|error| error.to_string())?;
+        Ok(Some(Self { http, url, client_id, scope, secret, timeout, kept: Mutex::default() }))
+    }
+
+    /// The kept token, or a new one after four fifths of its life. `server` is for errors.
+    pub(crate) async fn token(&self, server: &str) -> Result<AccessToken, MailError> {
+        let getting = async {
+            let mut kept = self.kept.lock().await;
+            if let Some(token) = kept.as_ref().filter(|token| Instant::now() < token.renew_at) {
+                return Ok(AccessToken { is_reused: true, ..token.clone() });
+            }
+            Ok(kept.insert(self.request(server).await?).clone())
+        };
+        let late = |_| self.unavailable(server, &format!("no answer within {:?}", self.timeout));
+        tokio::time::timeout(self.timeout, getting).await.map_err(late)?
+    }
+
+    /// Drops a token that the mail server has refused.
+    pub(crate) async fn forget(&self, refused: &AccessToken) {
+        self.kept.lock().await.take_if(|token| token.text == refused.text);
+    }
+
+    fn form(&self) -> String {
+        let mut form = Serializer::new(String::new());
+        form.append_pair("client_id", &self.client_id).append_pair("client_secret", &self.secret.client_secret);
+        match &self.secret.refresh_token {
+            Some(token) => form.append_pair("grant_type", "refresh_token").append_pair("refresh_token", token),
+            None => form.append_pair("grant_type", "client_credentials"),
+        };
+        form.extend_pairs(self.scope.iter().map(|scope| ("scope", scope))).finish()
+    }
+
+    async fn request(&self, server: &str) -> Result<AccessToken, MailError> {
+        let asked_at = Instant::now();
+        let (status, answer) = self.post().await.map_err(|reason| self.unavailable(server, &reason))?;
+        if status.is_server_error() || [StatusCode::TOO_MANY_REQUESTS, StatusCode::REQUEST_TIMEOUT].contains(&status) {
+            return Err(self.unavailable(server, &format!("the answer is {status}")));
+        }
+        let is_token = |text: &&str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_graphic());
+        let Some(text) = answer["access_token"].as_str().filter(is_token).filter(|_| status.is_success()) else {
+            return Err(MailError::Refused {
+                server: server.to_owned(),
+                stage: STAGE,
+                reason: self.refusal(status, &answer),
+            });
+        };
+        // Older endpoints of Microsoft send the number as text.
+        let life_s = answer["expires_in"].as_u64().or_else(|| answer["expires_in"].as_str()?.parse().ok());
+        let life = Duration::from_secs(life_s.unwrap_or(LIFE_DEFAULT_S).min(LIFE_MAX_S));
+        Ok(AccessToken { text: text.to_owned().into(), renew_at: asked_at + life * 4 / 5, is_reused: false })
+    }
+
+    /// The answer is `null` if it is not JSON.
+    async fn post(&self) -> Result<(StatusCode, Value), String> {
+        let request = self.http.post(&self.url).header("content-type", "application/x-www-form-urlencoded");
+        let request = request.header("accept", "application/json").body(self.form());
+        let (mut response, mut body) = (request.send().await.map_err(with_causes)?, Vec::new());
+        while let Some(piece) = response.chunk().await.map_err(with_causes)? {
+            body.extend_from_slice(&piece);
+            if body.len() > ANSWER_BYTES_MAX {
+                return Err(format!("the answer has more than {ANSWER_BYTES_MAX} bytes"));
+            }
+        }
+        Ok((response.status(), serde_json::from_slice(&body).unwrap_or_default()))
+    }
+
+    fn unavailable(&self, server: &str, reason: &str) -> MailError {
+        let reason = format!("{}: {reason}; check oauth_token_url, and that the nodes reach it", self.url);
+        MailError::Unavailable { server: server.to_owned(), stage: STAGE, reason }
+    }
+
+    fn refusal(&self, status: StatusCode, answer: &Value) -> String {
+        let code = answer["error"].as_str().unwrap_or("no token");
+        let remedy = match code {
+            "invalid_client" => {
+                "check oauth_client_id, and set the value of a client secret that has not expired, not its id"
+            }
+            "unauthorized_client" => "check oauth_client_id, and the tenant in oauth_token_url",
+            "invalid_scope" | "invalid_resource" => "check oauth_scope",
+            "invalid_grant" if self.secret.refresh_token.is_some() => {
+                "the refresh token has expired or was revoked: set a secret with a new one"
+            }
+            "unsupported_grant_type" if self.secret.refresh_token.is_none() => {
+                "this provider needs a refresh token: set the secret as JSON with client_secret and refresh_token"
+            }
+            _ => "check oauth_token_url and its tenant",
+        };
+        let mut words = format!("{code} {}", answer["error_description"].as_str().unwrap_or_default());
+        for secret in self.secret.refresh_token.iter().chain([&self.secret.client_secret]) {
+            words = words.replace(secret.as_str(), "…");
+        }
+        format!("{} answered {status}: {}; {remedy}", self.url, crate::printable(words.trim_end()))
+    }
+}
+
+fn with_causes(error: reqwest::Error) -> String {
+    let causes = std::iter::successors(std::error::Error::source(&error), |cause| cause.source());
+    let causes: String = causes.map(|cause| format!(": {cause}")).collect();
+    format!("{}{causes}", error.without_url())
+}
