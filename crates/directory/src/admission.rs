@@ -11,6 +11,7 @@ use flotilla_model::{
 };
 use flotilla_ssh_keys::NewKeys;
 
+use crate::local_name;
 use crate::person::{Person, is_same_dn};
 
 /// Why the person does not get in, although the password may be right.
@@ -214,9 +215,8 @@ impl Source<'_> {
         person: &Person,
         taken: impl Fn(&AccountName) -> Option<AccountName>,
     ) -> Result<AccountName, Refusal> {
-        let wrong =
-            |error: flotilla_model::NameError| Refusal::Name { name: person.name.clone(), reason: error.to_string() };
-        let name = AccountName::parse(&person.name).map_err(wrong)?;
+        let reason = "it is empty, too long, or has control characters".to_owned();
+        let name = local_name(&person.name).ok_or_else(|| Refusal::Name { name: person.name.clone(), reason })?;
         taken(&name).map_or(Ok(name), |taken| Err(Refusal::Taken(taken)))
     }
 

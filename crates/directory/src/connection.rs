@@ -28,6 +28,7 @@ const PAGE_ENTRIES: i64 = 200;
 /// Entries of one search, all pages together.
 const ENTRIES_MAX: usize = 10_000;
 const START_TLS: &str = "1.3.6.1.4.1.1466.20037";
+pub(crate) const NO_SUCH_OBJECT: i64 = 32;
 
 /// Why a server gave no answer that counts.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

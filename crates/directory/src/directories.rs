@@ -19,6 +19,7 @@ use zeroize::Zeroizing;
 use crate::admission::{AdmissionError, Refusal, Side, Source, record};
 use crate::directory::{Directory, DirectoryError, Who};
 use crate::health::{Health, HealthOfAll};
+use crate::local_name;
 use crate::person::Person;
 
 /// The kind of such integrations.
@@ -143,17 +144,36 @@ impl Directories {
         self.directory(name, row)
     }
 
-    /// Whether this is the password of a partner whom a directory knows. `known`: what the account of this name has in the place of a hash.
-    pub async fn partner(&self, name: &AccountName, known: Option<&DirectoryPerson>, password: &str) -> Answer {
-        self.check(Side::Partners, name, known, password).await
+    /// Whether this is the password of a partner whom a directory knows. `typed` is the name as the person gave it, and `name` its
+    /// [`local_name`]. `known`: what the account of that name has in the place of a hash.
+    pub async fn partner(
+        &self,
+        name: &AccountName,
+        typed: &str,
+        known: Option<&DirectoryPerson>,
+        password: &str,
+    ) -> Answer {
+        self.check(Side::Partners, (name, typed), known, password).await
     }
 
     /// The same for an administrator.
-    pub async fn administrator(&self, name: &AccountName, known: Option<&DirectoryPerson>, password: &str) -> Answer {
-        self.check(Side::Administrators, name, known, password).await
+    pub async fn administrator(
+        &self,
+        name: &AccountName,
+        typed: &str,
+        known: Option<&DirectoryPerson>,
+        password: &str,
+    ) -> Answer {
+        self.check(Side::Administrators, (name, typed), known, password).await
     }
 
-    async fn check(&self, side: Side, name: &AccountName, known: Option<&DirectoryPerson>, password: &str) -> Answer {
+    async fn check(
+        &self,
+        side: Side,
+        (name, typed): (&AccountName, &str),
+        known: Option<&DirectoryPerson>,
+        password: &str,
+    ) -> Answer {
         let state = self.log.view().state;
         let is_meant = |(directory, row): &(AccountName, Arc<Directory>)| match known {
             Some(person) => person.directory == directory.as_str(),
@@ -176,7 +196,7 @@ impl Directories {
         let _turn = self.turns[turn].lock().await;
         let mut unavailable = None;
         for (directory_name, directory) in directories {
-            let asked = self.ask(&directory, name, known, password).await;
+            let asked = self.ask(&directory, (name, typed), known, password).await;
             self.health.note(&directory_name, &asked);
             match asked {
                 Ok(Found::Nobody) => {}
@@ -202,18 +222,18 @@ impl Directories {
     async fn ask(
         &self,
         directory: &Directory,
-        name: &AccountName,
+        (name, typed): (&AccountName, &str),
         known: Option<&DirectoryPerson>,
         password: &str,
     ) -> Result<Found, DirectoryError> {
         // By the id, so that nobody who has the name now gets the account of whom had it before.
-        let who = known.map_or(Who::Named(name.as_str()), |person| Who::Identified(&person.id));
+        let who = known.map_or(Who::Named(typed), |person| Who::Identified(&person.id));
         let Some(person) = directory.find(&who).await? else { return Ok(Found::Nobody) };
         if person.refusal.is_some() {
             return Ok(Found::Person(Box::new(person)));
         }
         // By the directory's own name: people have several, and a lock there is for all of them.
-        let counted = AccountName::parse(&person.name).unwrap_or_else(|_| name.clone());
+        let counted = local_name(&person.name).unwrap_or_else(|| name.clone());
         let refusals = self.log.view().state.directory_refusals(&counted, now_ms());
         if refusals >= REFUSALS_MAX {
             return Ok(Found::Limited);
@@ -232,7 +252,7 @@ impl Directories {
             Ok(name) => Answer::Right(name),
             Err(error @ AdmissionError::NotRecorded) => Answer::Unavailable(error.to_string()),
             Err(AdmissionError::Refused(refusal)) => {
-                tracing::info!(dn = person.dn, %refusal, "a person of the directory is not let in");
+                tracing::info!(dn = person.dn, groups = person.groups_for_log(), %refusal, "a person of the directory is not let in");
                 Answer::Wrong
             }
         }

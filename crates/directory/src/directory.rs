@@ -8,29 +8,24 @@ use flotilla_config::{DirectoryKind, DirectoryServer, DirectorySettings};
 use flotilla_tcp::Dialler;
 use futures::FutureExt;
 use futures::future::BoxFuture;
-use ldap3_proto::proto::{LdapFilter, LdapMatchingRuleAssertion, LdapSearchScope};
+use ldap3_proto::proto::{LdapFilter, LdapSearchResultEntry, LdapSearchScope};
 use parking_lot::Mutex;
 use rustls::ClientConfig;
 use tokio::time::timeout;
 use zeroize::Zeroizing;
 
-use crate::connection::{Connection, ConnectionError};
+use crate::connection::{Connection, ConnectionError, NO_SUCH_OBJECT};
+use crate::groups::{groups_of, problem_of_group};
 use crate::person::{Entry, Person, attributes};
 
 /// A login must not take longer, whichever servers are down.
 const WHOLE_TIMEOUT: Duration = Duration::from_secs(10);
 /// A server that did not answer is asked last for so long.
 const AVOIDED_FOR: Duration = Duration::from_secs(30);
-/// Groups in groups: so many steps up, and so many groups.
-const DEPTH_MAX: usize = 10;
-const GROUPS_MAX: usize = 500;
-/// All groups that a member is in, however deep (LDAP_MATCHING_RULE_IN_CHAIN).
-const IN_CHAIN: &str = "1.2.840.113556.1.4.1941";
 
 /// Codes that speak of the server and not of the question: another one may answer.
 const BUSY: [i64; 3] = [51, 52, 80];
 const INVALID_CREDENTIALS: i64 = 49;
-const NO_SUCH_OBJECT: i64 = 32;
 
 /// Nothing was found out.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -219,52 +214,31 @@ impl Directory {
             dn: entry.dn.clone(),
             id,
             name: name.to_owned(),
-            groups: self.groups(connection, &entry.dn).await?,
+            groups: groups_of(connection, &self.settings, &read).await?,
             public_keys: keys.map(|key| key.trim().to_owned()).collect(),
             refusal: read.refusal(kind),
         }))
     }
 
-    /// DNs of all groups that the person is in.
-    async fn groups(&self, connection: &mut Connection, dn: &str) -> Result<Vec<String>, ConnectionError> {
-        // Groups often lie beside the people and not below the same entry.
-        let base = domain_of(&self.settings.base_dn);
-        let place = || (base.as_str(), LdapSearchScope::Subtree);
-        // "1.1" asks for no attributes.
-        if self.settings.kind == DirectoryKind::ActiveDirectory {
-            let in_chain = LdapMatchingRuleAssertion {
-                matching_rule: Some(IN_CHAIN.to_owned()),
-                type_: Some("member".to_owned()),
-                match_value: dn.to_owned(),
-                dn_attributes: false,
-            };
-            let groups = connection.search(place(), LdapFilter::Extensible(in_chain), &["1.1"]).await?;
-            return Ok(groups.into_iter().map(|group| group.dn).collect());
-        }
-        let (mut known, mut level) = (BTreeSet::new(), vec![dn.to_owned()]);
-        for _ in 0..DEPTH_MAX {
-            let has = |member: &String| {
-                ["member", "uniqueMember"].map(|name| LdapFilter::Equality(name.to_owned(), member.clone()))
-            };
-            let filter = LdapFilter::Or(level.iter().flat_map(has).collect());
-            let groups = connection.search(place(), filter, &["1.1"]).await?;
-            level = groups.into_iter().map(|group| group.dn).filter(|group| known.insert(group.clone())).collect();
-            if level.is_empty() || known.len() > GROUPS_MAX {
-                break;
-            }
-        }
-        Ok(known.into_iter().collect())
-    }
-
-    /// Asks each server what a login needs, and reports each mapped group that the directory does not have.
+    /// Asks each server what a login needs, and reports each mapped group that admits nobody.
     pub async fn test(&self) -> Vec<Check> {
         let mut checks = self.test_servers().await;
+        for (server, check) in self.servers.iter().zip(&mut checks) {
+            let Ok(detail) = &check.result else { continue };
+            let started = Instant::now();
+            check.result = match timeout(WHOLE_TIMEOUT, self.own_groups(server)).await {
+                Ok(Ok(count)) => Ok(format!("{detail}; a search for this account's groups found {count}")),
+                Ok(Err(error)) => Err(format!("the search for groups failed: {error}")),
+                Err(_) => Err(format!("the search for groups did not end within {WHOLE_TIMEOUT:?}")),
+            };
+            check.took_ms += started.elapsed().as_millis() as u64;
+        }
         let Some((server, _)) = self.servers.iter().zip(&checks).find(|(_, check)| check.result.is_ok()) else {
             return checks;
         };
         let started = Instant::now();
-        let problems = match timeout(WHOLE_TIMEOUT, self.missing_groups(server)).await {
-            Ok(Ok(missing)) => missing,
+        let problems = match timeout(WHOLE_TIMEOUT, self.problems_of_groups(server)).await {
+            Ok(Ok(problems)) => problems,
             Ok(Err(error)) => vec![format!("the mapped groups were not checked: {error}")],
             Err(_) => vec![format!("the mapped groups were not checked within {WHOLE_TIMEOUT:?}")],
         };
@@ -274,24 +248,28 @@ impl Directory {
         checks
     }
 
-    async fn missing_groups(&self, server: &Server) -> Result<Vec<String>, ConnectionError> {
+    /// Counts the groups of the cluster's own account, by the searches of a login.
+    async fn own_groups(&self, server: &Server) -> Result<usize, ConnectionError> {
+        let (mut connection, dn) = (self.enter(server).await?, &self.settings.bind_dn);
+        let any = LdapFilter::Present("objectClass".to_owned());
+        let own = match connection.search((dn, LdapSearchScope::Base), any, attributes(self.settings.kind)).await {
+            // The manager of an OpenLDAP server has no entry.
+            Err(ConnectionError::Refused { .. }) => None,
+            found => found?.pop(),
+        };
+        let own = own.unwrap_or_else(|| LdapSearchResultEntry { dn: dn.clone(), attributes: Vec::new() });
+        Ok(groups_of(&mut connection, &self.settings, &Entry(&own)).await?.len())
+    }
+
+    async fn problems_of_groups(&self, server: &Server) -> Result<Vec<String>, ConnectionError> {
         let partners = self.settings.partners.iter().map(|mapping| mapping.members_of.as_str());
         let roles = self.settings.roles.iter().map(|mapping| mapping.members_of.as_str());
-        let (mut connection, mut missing) = (self.enter(server).await?, Vec::new());
+        let (mut connection, mut problems) = (self.enter(server).await?, Vec::new());
         for dn in partners.chain(roles).collect::<BTreeSet<_>>() {
-            let any = LdapFilter::Present("objectClass".to_owned());
-            match connection.search((dn, LdapSearchScope::Base), any, &["1.1"]).await {
-                Ok(found) if !found.is_empty() => {}
-                Ok(_) | Err(ConnectionError::Refused { code: NO_SUCH_OBJECT, .. }) => {
-                    missing.push(format!("the mapped group {dn} does not exist in the directory"));
-                }
-                Err(error @ ConnectionError::Refused { .. }) => {
-                    missing.push(format!("the mapped group {dn} cannot be read: {error}"));
-                }
-                Err(error) => return Err(error),
-            }
+            let problem = problem_of_group(&mut connection, &self.settings, dn).await?;
+            problems.extend(problem.map(|problem| format!("the mapped group {dn} {problem}")));
         }
-        Ok(missing)
+        Ok(problems)
     }
 
     pub(crate) async fn test_servers(&self) -> Vec<Check> {
@@ -313,23 +291,5 @@ impl Directory {
             checks.push(Check { server: server.address.to_string(), took_ms, result });
         }
         checks
-    }
-}
-
-/// The parts of a DN that name its domain: `dc=example,dc=org`. All of it, if there are none.
-fn domain_of(dn: &str) -> String {
-    let is_domain = |part: &&str| part.trim_start().get(..3).is_some_and(|start| start.eq_ignore_ascii_case("dc="));
-    let parts: Vec<&str> = dn.split(',').filter(is_domain).collect();
-    if parts.is_empty() { dn.to_owned() } else { parts.join(",") }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn groups_are_sought_in_the_whole_domain() {
-        assert_eq!(domain_of("ou=people,DC=example, dc=org"), "DC=example, dc=org");
-        assert_eq!(domain_of("ou=people,o=company"), "ou=people,o=company");
     }
 }

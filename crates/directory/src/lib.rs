@@ -8,6 +8,8 @@
 //! |---|---|
 //! | `connection` | one connection: TLS, bind, search |
 //! | `person` | entries of a directory as people |
+//! | `groups` | the groups of a person |
+//! | `local_name` | names that are not valid here |
 //! | `directory` | a directory with its servers: finds people and checks passwords |
 //! | `admission` | people become accounts and administrators |
 //! | `directories` | all directories of the cluster: logins, and a limit for wrong passwords |
@@ -17,11 +19,14 @@ mod admission;
 mod connection;
 mod directories;
 mod directory;
+mod groups;
 mod health;
+mod local_name;
 mod person;
 
 pub use admission::{AdmissionError, Refusal, Side, Source};
 pub use directories::{Answer, Directories, REFUSALS_MAX, secret_context};
 pub use directory::{Check, Directory, DirectoryError};
 pub use health::{Health, HealthOfAll};
+pub use local_name::local_name;
 pub use person::Person;

@@ -8,6 +8,7 @@ use ldap3_proto::proto::LdapSearchResultEntry;
 const WINDOWS_EPOCH_S: u64 = 11_644_473_600;
 const TICKS_A_SECOND: u64 = 10_000_000;
 const DAY_MS: u64 = 86_400_000;
+const LOGGED_GROUPS_CHARACTERS_MAX: usize = 2000;
 
 /// Bits of `userAccountControl` and of its computed sibling.
 const DISABLED: u64 = 0x2;
@@ -29,12 +30,25 @@ pub struct Person {
     pub refusal: Option<&'static str>,
 }
 
+impl Person {
+    /// The groups on one line of bounded length.
+    pub fn groups_for_log(&self) -> String {
+        let listed: String = format!("{:?}", self.groups).chars().take(LOGGED_GROUPS_CHARACTERS_MAX).collect();
+        format!("{}: {listed}", self.groups.len())
+    }
+}
+
 /// Attributes that say who somebody is, and whether they may log in.
 pub(crate) fn attributes(kind: DirectoryKind) -> &'static [&'static str] {
     match kind {
-        DirectoryKind::ActiveDirectory => {
-            &["objectGUID", "userAccountControl", "accountExpires", "msDS-User-Account-Control-Computed"]
-        }
+        DirectoryKind::ActiveDirectory => &[
+            "objectGUID",
+            "userAccountControl",
+            "accountExpires",
+            "msDS-User-Account-Control-Computed",
+            "objectSid",
+            "primaryGroupID",
+        ],
         DirectoryKind::Ldap => &["entryUUID", "pwdAccountLockedTime", "shadowExpire", "nsAccountLock"],
     }
 }
@@ -64,6 +78,17 @@ impl<'a> Entry<'a> {
             }
             DirectoryKind::Ldap => self.text("entryUUID").map(str::to_owned),
         }
+    }
+
+    /// The SID of the primary group is the person's own with another last part.
+    pub(crate) fn primary_group_sid(&self) -> Option<String> {
+        let group = self.number("primaryGroupID")?;
+        // A revision, a count, an authority of six bytes, then parts of four bytes with the lowest byte first.
+        let (head, parts) = self.values("objectSid").next()?.split_at_checked(8)?;
+        let authority = head[2..].iter().fold(0, |number, byte| number << 8 | u64::from(*byte));
+        let (_, domain) = parts.as_chunks::<4>().0.split_last()?;
+        let domain: String = domain.iter().map(|part| format!("-{}", u32::from_le_bytes(*part))).collect();
+        Some(format!("S-{}-{authority}{domain}-{group}", head[0]))
     }
 
     pub(crate) fn refusal(&self, kind: DirectoryKind) -> Option<&'static str> {
@@ -138,6 +163,18 @@ mod tests {
             assert!(found.is_some() == refusal.is_some(), "{attributes:?}: {found:?}");
             assert!(refusal.is_none_or(|word| found.unwrap().contains(word)), "{attributes:?}: {found:?}");
         }
+    }
+
+    #[test]
+    fn the_primary_group_is_in_the_domain_of_the_person() {
+        let with_sid = |sid: &str| {
+            let mut person = entry(&[("primaryGroupID", "513"), ("objectSid", "")]);
+            person.attributes[1].vals = vec![hex::decode(sid).unwrap()];
+            Entry(&person).primary_group_sid()
+        };
+        let sid = with_sid("0105000000000005150000000100000000010000ffffffff51040000");
+        assert_eq!(sid.as_deref(), Some("S-1-5-21-1-256-4294967295-513"));
+        assert_eq!([with_sid("0105"), with_sid("0100000000000005")], [None, None]);
     }
 
     #[test]

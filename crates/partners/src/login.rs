@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use flotilla_credentials::{BasicCredentials, CredentialError, is_of_other_kind};
-use flotilla_directory::Answer;
+use flotilla_directory::{Answer, local_name};
 use flotilla_model::{AccountName, Command, DirectoryPerson, Protocol, PutAccount, State};
 use http::header;
 use tokio::time::timeout;
@@ -148,8 +148,9 @@ async fn find(
     account: Option<&AccountName>,
     check: &mut Check<'_>,
 ) -> Result<(AccountName, Arc<State>), Problem> {
-    if let Some(account) = account
-        && let Some(found) = by_directory(partners, account, credentials, check).await?
+    // A directory may know a name that is not valid here.
+    if let Some(name) = account.cloned().or_else(|| local_name(&credentials.name))
+        && let Some(found) = by_directory(partners, &name, credentials, check).await?
     {
         return Ok(found);
     }
@@ -179,7 +180,7 @@ async fn by_directory(
     if row.is_some() && person.is_none() {
         return Ok(None);
     }
-    let account = match directories.partner(name, person.as_ref(), &credentials.password).await {
+    let account = match directories.partner(name, &credentials.name, person.as_ref(), &credentials.password).await {
         Answer::Right(account) => account,
         Answer::NotAsked => return Ok(None),
         Answer::Limited => {

@@ -58,10 +58,12 @@ impl DomainController {
         let former: String =
             former.lines().filter(|line| !line.contains("server services")).map(|line| format!("{line}\n")).collect();
         std::fs::write(&configuration, former.replacen("[global]\n", &global, 1))?;
-        for name in ["alice", "bob", "carol"] {
+        for name in ["alice", "bob", "carol", "o'brien"] {
             tool(&configuration, &["user", "create", name, PASSWORD])?;
         }
-        for (group, member) in [("ft-partners", "alice,bob"), ("ft-all", "ft-partners")] {
+        for (group, member) in
+            [("ft-partners", "alice,bob,o'brien"), ("ft-all", "ft-partners"), ("staff", "Domain Users")]
+        {
             tool(&configuration, &["group", "add", group])?;
             tool(&configuration, &["group", "addmembers", group, member])?;
         }
@@ -105,9 +107,12 @@ async fn people_of_an_active_directory_log_in() -> Result<()> {
         &ca,
         "--partners",
         &format!("cn=ft-all, {PEOPLE}"),
+        "--role",
+        &format!("auditor => CN=staff,{PEOPLE}"),
     ];
     scene.cluster.command_with_input(0, &arguments, &format!("{ADMINISTRATOR}\n")).await?;
-    scene.cluster.command(0, &["integration", "test", "corp"]).await?;
+    let checks = scene.cluster.command(0, &["integration", "test", "corp"]).await?.to_string();
+    assert!(checks.contains("a search for this account's groups found"), "{checks}");
 
     for (name, password, expected) in [
         ("alice", PASSWORD, StatusCode::OK),
@@ -122,6 +127,16 @@ async fn people_of_an_active_directory_log_in() -> Result<()> {
     let accounts = scene.cluster.command(0, &["account", "list"]).await?;
     let names: Vec<_> = accounts.as_array().into_iter().flatten().map(|row| row["name"].to_string()).collect();
     assert_eq!(names, [r#""alice""#, r#""bob""#]);
+
+    // An apostrophe is not valid in a name here. Carol is in `staff` only through her primary group.
+    for (password, expected) in [(PASSWORD, StatusCode::OK), ("Partner.Pw2", StatusCode::UNAUTHORIZED)] {
+        assert_eq!(log_in(&scene, 0, "O'Brien", password).await?, expected);
+        for name in ["carol", "o'brien@flotilla.test"] {
+            let url = format!("{}/api/v2.0/accounts", scene.cluster.nodes[0].admin_url());
+            let answer = scene.cluster.client().get(url).basic_auth(name, Some(password)).send().await?;
+            assert_eq!(answer.status(), expected, "{name}");
+        }
+    }
 
     // Disabled, she loses her access until she is enabled again.
     controller.tool(&["user", "disable", "alice"])?;

@@ -3,7 +3,7 @@
 use std::time::Instant;
 
 use flotilla_credentials::parse_basic;
-use flotilla_directory::Answer;
+use flotilla_directory::{Answer, local_name};
 use flotilla_model::{AccountName, Administrator, DirectoryPerson};
 
 use super::{Caller, DISABLED, LOCKED, bad_credentials, unreadable};
@@ -50,20 +50,20 @@ pub(crate) async fn check_password(
 /// Somebody whose password a directory knows. `None`: the password is a matter of the cluster, or nobody has the name.
 async fn by_directory(
     admin: &Admin,
-    name: &str,
+    typed: &str,
     password: &str,
     remote: &str,
 ) -> Result<Option<Administrator>, ApiError> {
     let state = admin.view().state;
     let directories = admin.parts().directories.as_ref().filter(|_| !state.integrations.is_empty());
-    let Some((directories, name)) = directories.zip(AccountName::parse(name).ok()) else { return Ok(None) };
+    let Some((directories, name)) = directories.zip(local_name(typed)) else { return Ok(None) };
     let row = state.administrators.get(&name);
     let person = row.and_then(|row| DirectoryPerson::read(&row.password_hash));
     if row.is_some() && person.is_none() {
         return Ok(None);
     }
     let record = |reason: &str| admin.login_guard().record(Some(name.as_str()), remote, reason, None);
-    let found = match directories.administrator(&name, person.as_ref(), password).await {
+    let found = match directories.administrator(&name, typed, person.as_ref(), password).await {
         Answer::Right(found) => found,
         Answer::NotAsked => return Ok(None),
         Answer::Limited => {
