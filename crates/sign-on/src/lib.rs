@@ -7,10 +7,14 @@
 //! |---|---|
 //! | `provider` | a provider: its addresses and keys, codes for tokens |
 //! | `token` | signed tokens (JWT), checked with `ring` |
+//! | `claims` | the person whom the claims describe |
 //! | `journey` | the cookie of a login on its way |
+//! | `logout_hint` | the ID token, kept for the logout |
 //! | `sign_ons` | all providers of the cluster: logins, and logouts that a provider reports |
 
+mod claims;
 mod journey;
+mod logout_hint;
 mod provider;
 mod sign_ons;
 mod token;

@@ -13,6 +13,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use zeroize::Zeroizing;
 
+use crate::claims::{claim_names, missing_claim};
 use crate::token::{Claims, Keys, TokenError, check, text};
 
 /// Documents and tokens of providers are a hundredth of this.
@@ -121,14 +122,14 @@ impl Provider {
         Ok(claims)
     }
 
-    /// Exchanges the code that the browser brought for the statements about the person.
+    /// Exchanges the code that the browser brought for the claims about the person, and the ID token.
     pub(crate) async fn redeem(
         &self,
         code: &str,
         redirect_uri: &str,
         verifier: &str,
         nonce: &str,
-    ) -> Result<Claims, ProviderError> {
+    ) -> Result<(Claims, String), ProviderError> {
         let metadata = self.metadata().await?;
         let mut form = vec![
             ("grant_type", "authorization_code"),
@@ -154,17 +155,26 @@ impl Provider {
         if text(&claims, "nonce") != Some(nonce) {
             return Err(ProviderError::Answer("the token belongs to another login".to_owned()));
         }
-        // Many providers say more there than in the token.
-        if let (Some(url), Some(access)) = (metadata.userinfo_endpoint, tokens.access_token) {
-            let more: Claims = read(self.http.get(url).header("authorization", format!("Bearer {access}"))).await?;
+        // Many providers send names and groups only by UserInfo. AD FS has them in the token, and refuses UserInfo.
+        if let Some(missing) = missing_claim(&self.settings, &claims)
+            && let (Some(url), Some(access)) = (metadata.userinfo_endpoint, tokens.access_token)
+        {
+            let more = read::<Claims>(self.http.get(url).header("authorization", format!("Bearer {access}"))).await;
+            let more = more.map_err(|error| {
+                let present = claim_names(&claims);
+                ProviderError::Answer(format!(
+                    "its ID token has no claim {missing}, only {present}; at UserInfo, {error}"
+                ))
+            })?;
             if more.get("sub") != claims.get("sub") {
                 return Err(ProviderError::Answer("it speaks of somebody else than the token".to_owned()));
             }
+            claims.retain(|_, value| !value.is_null());
             for (name, value) in more {
                 claims.entry(name).or_insert(value);
             }
         }
-        Ok(claims)
+        Ok((claims, token))
     }
 }
 

@@ -16,9 +16,11 @@ use reqwest::redirect::Policy;
 use serde::Deserialize;
 use zeroize::Zeroizing;
 
+use crate::claims::{claim_names, person};
 use crate::journey::{Journey, draw};
+use crate::logout_hint;
 use crate::provider::{Provider, ProviderError};
-use crate::token::{Claims, text, texts};
+use crate::token::text;
 
 /// The kind of such integrations.
 pub const KIND: &str = "sign-on";
@@ -49,12 +51,12 @@ impl SignOnError {
     }
 }
 
-/// Where the browser goes first.
+/// A page of the provider that the browser has to open.
 #[derive(Debug)]
 pub struct Departure {
     pub location: String,
-    /// `Set-Cookie`
-    pub cookie: String,
+    /// Values of `Set-Cookie`.
+    pub cookies: Vec<String>,
 }
 
 /// A person whom the provider sent back.
@@ -63,8 +65,8 @@ pub struct Arrival {
     pub name: AccountName,
     /// The page that was wanted.
     pub next: String,
-    /// `Set-Cookie`: takes the cookie of the way away.
-    pub cookie: String,
+    /// Values of `Set-Cookie`. They remove the cookie of the login, and keep the ID token for the logout.
+    pub cookies: Vec<String>,
 }
 
 /// The provider's answer, in the address that the browser opens.
@@ -176,7 +178,7 @@ impl SignOns {
         let separator = if metadata.authorization_endpoint.contains('?') { '&' } else { '?' };
         let location = format!("{}{separator}{query}", metadata.authorization_endpoint);
         let cookie = journey.cookie(&self.secrets.current()).ok_or(SignOnError::NoJourney)?;
-        Ok(Departure { location, cookie })
+        Ok(Departure { location, cookies: vec![cookie] })
     }
 
     /// The browser is back. `cookies`: its `Cookie` headers; `query`: that of its address.
@@ -201,10 +203,26 @@ impl SignOns {
             return Err(SignOnError::NoJourney);
         }
         let code = answer.code.ok_or(SignOnError::NoJourney)?;
-        let claims = provider.redeem(&code, &journey.redirect_uri, &journey.verifier, &journey.nonce).await?;
+        let (claims, token) = provider.redeem(&code, &journey.redirect_uri, &journey.verifier, &journey.nonce).await?;
         let person = person(&provider.settings, &claims)?;
-        let name = self.admit(side, &journey.provider, &provider.settings, &person).await?;
-        Ok(Arrival { name, next: journey.next, cookie: Journey::cleared() })
+        let admitted = self.admit(side, &journey.provider, &provider.settings, &person).await;
+        tracing::info!(
+            integration = %journey.provider,
+            person = ?person.name,
+            subject = ?person.id,
+            groups = person.groups_for_log(),
+            claims = claim_names(&claims),
+            outcome = admitted.as_ref().map_or_else(ToString::to_string, |name| format!("admitted as {name}")),
+            "a provider has identified a person"
+        );
+        let name = admitted?;
+        let owner = DirectoryPerson { directory: journey.provider.to_string(), id: person.id, is_gone: false };
+        let mut cookies = logout_hint::cookies(side, &owner, &token, &self.secrets.current()).unwrap_or_else(|| {
+            tracing::warn!(%name, "the ID token is too large to keep for the logout: let the provider send fewer groups");
+            logout_hint::cleared(side)
+        });
+        cookies.push(Journey::cleared());
+        Ok(Arrival { name, next: journey.next, cookies })
     }
 
     async fn admit(
@@ -232,13 +250,16 @@ impl SignOns {
         }
     }
 
-    /// The provider's own logout, for somebody who logs out here.
-    pub async fn logout_url(&self, password_hash: &str) -> Option<String> {
+    /// The provider's own logout, for somebody who logs out here. `cookies`: the `Cookie` headers of that request.
+    pub async fn logout(&self, side: Side, password_hash: &str, cookies: &[&str]) -> Option<Departure> {
         let person = DirectoryPerson::read(password_hash)?;
         let provider = self.provider(&AccountName::parse(&person.directory).ok()?).ok()?;
         let url = provider.metadata().await.ok()?.end_session_endpoint?;
-        let query = serde_urlencoded::to_string([("client_id", &provider.settings.client_id)]).ok()?;
-        Some(format!("{url}{}{query}", if url.contains('?') { '&' } else { '?' }))
+        let hint = logout_hint::read(cookies, &person, &self.secrets.current());
+        let pairs = [("client_id", Some(&provider.settings.client_id)), ("id_token_hint", hint.as_ref())];
+        let query = serde_urlencoded::to_string(pairs).ok()?;
+        let location = format!("{url}{}{query}", if url.contains('?') { '&' } else { '?' });
+        Some(Departure { location, cookies: logout_hint::cleared(side) })
     }
 
     /// The provider says that somebody has logged out (OpenID Connect Back-Channel Logout): all sessions of theirs end, on all nodes.
@@ -295,24 +316,4 @@ fn ends_of(state: &State, provider: &AccountName, subject: &str) -> Vec<Command>
     let of_partners = state.partner_sessions.iter().filter(|(_, row)| is_partner(&row.account));
     let ends = own.map(|(id, _)| Command::EndLoginSession { id: *id });
     ends.chain(of_partners.map(|(id, _)| Command::EndPartnerSession { id: *id })).collect()
-}
-
-fn person(settings: &SignOnSettings, claims: &Claims) -> Result<Person, ProviderError> {
-    let missing = |what: &str| ProviderError::Answer(format!("it does not say {what}"));
-    let groups_claim = settings.groups_claim.as_deref().unwrap_or("groups");
-    // Entra sends a link in place of more than 200 groups.
-    if claims.get("_claim_names").is_some_and(|names| names.get(groups_claim).is_some()) {
-        let reason =
-            "the person is in too many groups for a token: let the provider send only those of this application";
-        return Err(ProviderError::Answer(reason.to_owned()));
-    }
-    let name = text(claims, settings.name_claim.as_deref().unwrap_or("preferred_username"));
-    Ok(Person {
-        dn: String::new(),
-        id: text(claims, "sub").ok_or_else(|| missing("who it is (sub)"))?.to_owned(),
-        name: name.ok_or_else(|| missing("a name"))?.to_owned(),
-        groups: texts(claims, groups_claim).into_iter().map(str::to_owned).collect(),
-        public_keys: Vec::new(),
-        refusal: None,
-    })
 }

@@ -1,14 +1,17 @@
 // A certified OpenID provider (oidc-provider) on HTTPS. Any name logs in with any password; the groups follow from the name.
 //
 // PROVIDER: its package; PORT; CERT, KEY; CLIENT: JSON of the client's registration.
+// With LIKE_AD_FS, the ID token has all claims and UserInfo refuses every request.
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:https';
 
 const { default: exported, Provider = exported } = await import(process.env.PROVIDER);
 const issuer = `https://localhost:${process.env.PORT}`;
-const groups = { olga: ['ft-ops', 'all'], ann: ['ft-partners'], eve: [] };
+const groups = { olga: ['ft-ops', 'all'], ann: ['ft-partners'], "o'brien": ['ft-partners'], eve: ['visitors'] };
+const isLikeAdFs = Boolean(process.env.LIKE_AD_FS);
 const provider = new Provider(issuer, {
   clients: [JSON.parse(process.env.CLIENT)],
+  conformIdTokenClaims: !isLikeAdFs,
   claims: { openid: ['sub'], profile: ['preferred_username', 'groups'], email: ['email'] },
   features: { devInteractions: { enabled: true }, backchannelLogout: { enabled: true }, rpInitiatedLogout: { enabled: true } },
   // A busy test machine may need more than the usual 2.5 s for a logout.
@@ -19,4 +22,7 @@ const provider = new Provider(issuer, {
   }),
 });
 const files = { cert: readFileSync(process.env.CERT), key: readFileSync(process.env.KEY) };
-createServer(files, provider.callback()).listen(Number(process.env.PORT), '127.0.0.1');
+const answer = provider.callback();
+createServer(files, (request, response) =>
+  isLikeAdFs && request.url === '/me' ? response.writeHead(401).end() : answer(request, response),
+).listen(Number(process.env.PORT), '127.0.0.1');

@@ -29,7 +29,7 @@ impl Drop for Provider {
 }
 
 impl Provider {
-    async fn start(scene: &Scene) -> Result<Self> {
+    async fn start(scene: &Scene, is_like_ad_fs: bool) -> Result<Self> {
         let folder = tempfile::tempdir()?;
         let port = std::net::TcpListener::bind(("127.0.0.1", 0))?.local_addr()?.port();
         let certificate = ["req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes"];
@@ -49,6 +49,7 @@ impl Provider {
         let mut node = Command::new("node");
         node.arg(script).env("PROVIDER", TOOLS).env("PORT", port.to_string()).env("CLIENT", client.to_string());
         node.env("CERT", folder.path().join("cert.pem")).env("KEY", folder.path().join("key.pem"));
+        node.envs(is_like_ad_fs.then_some(("LIKE_AD_FS", "1")));
         node.env("NODE_EXTRA_CA_CERTS", nodes[1].authority_file());
         let process = node.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).spawn()?;
         let provider = Self { process, folder, port };
@@ -75,9 +76,9 @@ async fn log_in(browser: &Browser, name: &str) -> Result<()> {
 }
 
 /// A cluster whose people log in at a provider.
-async fn signing_on(nodes: u16) -> Result<(Scene, Provider)> {
+async fn signing_on(nodes: u16, is_like_ad_fs: bool) -> Result<(Scene, Provider)> {
     let scene = Scene::start(nodes).await?;
-    let provider = Provider::start(&scene).await?;
+    let provider = Provider::start(&scene, is_like_ad_fs).await?;
     let (issuer, ca) = (provider.url(), text(&provider.folder.path().join("cert.pem")));
     let arguments = [
         "integration",
@@ -103,7 +104,7 @@ async fn signing_on(nodes: u16) -> Result<(Scene, Provider)> {
 
 #[tokio::test]
 async fn people_log_in_at_the_companys_provider_and_out_again() -> Result<()> {
-    let (scene, provider) = signing_on(2).await?;
+    let (scene, provider) = signing_on(2, false).await?;
     // An administrator comes to the page that was wanted.
     let olga = Browser::start().await?;
     let console = |node: usize, page: &str| format!("{}/console/{page}", scene.cluster.nodes[node].admin_url());
@@ -129,6 +130,8 @@ async fn people_log_in_at_the_companys_provider_and_out_again() -> Result<()> {
         Ok(rows["items"][0]["failure"].as_str().filter(|failure| failure.contains("in no group")).map(drop))
     })
     .await?;
+    let log = scene.cluster.command(1, &["log"]).await?.to_string();
+    assert!(log.contains("eve") && log.contains("visitors"), "{log}");
 
     // The provider ends the session on all nodes.
     olga.open(&format!("{}/session/end", provider.url())).await?;
@@ -144,7 +147,7 @@ async fn people_log_in_at_the_companys_provider_and_out_again() -> Result<()> {
 
 #[tokio::test]
 async fn another_node_finishes_a_login_and_a_logout_ends_at_the_provider() -> Result<()> {
-    let (mut scene, provider) = signing_on(3).await?;
+    let (mut scene, provider) = signing_on(3, true).await?;
     let urls: Vec<String> = scene.cluster.nodes.iter().map(|node| node.admin_url()).collect();
     let olga = Browser::start().await?;
     olga.open(&format!("{}/console/queue", urls[0])).await?;
@@ -172,13 +175,15 @@ async fn another_node_finishes_a_login_and_a_logout_ends_at_the_provider() -> Re
     // A partner's page has the same way out.
     let ann = Browser::start().await?;
     ann.open(&format!("{}/web/login", scene.cluster.nodes[1].transfer_url())).await?;
-    log_in(&ann, "ann").await?;
+    log_in(&ann, "o'brien").await?;
     ann.arrives_at("/web/files/").await?;
+    ann.reads("body", "o_brien-").await?;
     ann.click("form[action$='/logout'] button").await?;
     ann.reads("body", "sign-out").await?;
     olga.click("form[action$='/logout'] button").await?;
-    wait_until("the provider asks", DEADLINE, async || {
-        Ok(olga.address().await?.starts_with(&provider.url()).then_some(()))
-    })
-    .await
+    olga.reads("body", "sign-out").await?;
+    for address in [ann.address().await?, olga.address().await?] {
+        assert!(address.starts_with(&provider.url()) && address.contains("id_token_hint=ey"), "{address}");
+    }
+    Ok(())
 }

@@ -17,7 +17,7 @@ use crate::context::{Context, now_ms};
 use crate::page::form::{read, read_signed};
 use crate::page::frame::{Frame, html, notice, see_other, sentence};
 use crate::page::second_factor;
-use crate::page::sign_on::forward;
+use crate::page::sign_on::{forward, set};
 use crate::page::target::{FILES, LOGIN, ROOT};
 use crate::request::head::Head;
 use crate::request::path::encode;
@@ -199,14 +199,15 @@ pub(super) async fn log_out(
     }
     // Otherwise the next click on the provider would log the partner in again.
     let hash = session.state.accounts.get(&session.account).map(|row| row.password_hash.as_str());
+    let cookies: Vec<_> = head.headers.get_all(header::COOKIE).filter_map(|value| value.to_str().ok()).collect();
     let provider = match (&context.sign_ons, hash) {
-        (Some(sign_ons), Some(hash)) => sign_ons.logout_url(hash).await,
+        (Some(sign_ons), Some(hash)) => sign_ons.logout(Side::Partners, hash, &cookies).await,
         _ => None,
     };
-    Ok(match provider {
-        Some(provider) => without_cookie(forward(context, "You are logged out", &provider)),
-        None => left("out"),
-    })
+    let Some(provider) = provider else { return Ok(left("out")) };
+    let mut answer = without_cookie(forward(context, "You are logged out", &provider.location));
+    set(&mut answer, &provider.cookies)?;
+    Ok(answer)
 }
 
 /// To the login, without the cookie.

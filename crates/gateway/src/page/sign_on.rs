@@ -64,7 +64,7 @@ pub(super) async fn answer(context: &Context, head: Head<'_>, payload: Payload) 
     let redirect_uri = format!("https://{host}{SIGN_ON}callback");
     let departure = sign_ons.begin(Side::Partners, &name, redirect_uri, local(&next)).await.map_err(told)?;
     let mut answer = see_other(&departure.location);
-    set(&mut answer, &departure.cookie)?;
+    set(&mut answer, &departure.cookies)?;
     Ok(answer)
 }
 
@@ -79,8 +79,8 @@ async fn finish(context: &Context, head: Head<'_>, sign_ons: &SignOns) -> Result
     let state = admitted.inspect_err(|problem| record(Some(arrival.name.as_str()), problem.detail()))?;
     let cookie = open_session(context, head, arrival.name, &state).await?;
     let mut answer = forward(context, "You are logged in", local(&arrival.next));
-    set(&mut answer, &cookie)?;
-    set(&mut answer, &arrival.cookie)?;
+    set(&mut answer, &[cookie])?;
+    set(&mut answer, &arrival.cookies)?;
     Ok(answer)
 }
 
@@ -94,9 +94,11 @@ async fn admit(context: &Context, head: Head<'_>, account: &AccountName) -> Resu
     }
 }
 
-fn set(answer: &mut HttpResponse, cookie: &str) -> Result<(), Problem> {
-    let value = header::HeaderValue::from_str(cookie).map_err(|error| Problem::new(&codes::INTERNAL, error))?;
-    answer.headers_mut().append(header::SET_COOKIE, value);
+pub(super) fn set(answer: &mut HttpResponse, cookies: &[String]) -> Result<(), Problem> {
+    for cookie in cookies {
+        let value = header::HeaderValue::from_str(cookie).map_err(|error| Problem::new(&codes::INTERNAL, error))?;
+        answer.headers_mut().append(header::SET_COOKIE, value);
+    }
     Ok(())
 }
 

@@ -1,7 +1,7 @@
 //! Login and logout.
 
 use actix_web::http::StatusCode;
-use actix_web::http::header::SET_COOKIE;
+use actix_web::http::header::{COOKIE, SET_COOKIE};
 use actix_web::{HttpRequest, HttpResponse, web};
 use askama::Template;
 use flotilla_client::api::SessionRequest;
@@ -9,7 +9,7 @@ use flotilla_model::AccountName;
 use flotilla_sign_on::Side;
 use serde::Deserialize;
 
-use super::sign_on::forward;
+use super::sign_on::{forward, set};
 use crate::Admin;
 use crate::console::assets::{ASSETS, Assets};
 use crate::console::form::{fields_of, filled, read};
@@ -109,18 +109,20 @@ struct Nothing {}
 
 async fn log_out(request: HttpRequest, Form { visitor, fields: Nothing {} }: Form<Nothing>) -> Answer {
     let (admin, name) = (visitor.admin.clone(), AccountName::parse(&visitor.caller.name).ok());
-    let ended = sessions::end_current(visitor.admin, request, Anybody(visitor.caller)).await?;
+    let ended = sessions::end_current(visitor.admin, request.clone(), Anybody(visitor.caller)).await?;
     // Otherwise the next click on the provider would log them in again.
     let state = admin.view().state;
     let hash = name.and_then(|name| state.administrators.get(&name)).map(|row| row.password_hash.as_str());
+    let cookies: Vec<_> = request.headers().get_all(COOKIE).filter_map(|value| value.to_str().ok()).collect();
     let provider = match (&admin.parts().sign_ons, hash) {
-        (Some(sign_ons), Some(hash)) => sign_ons.logout_url(hash).await,
+        (Some(sign_ons), Some(hash)) => sign_ons.logout(Side::Administrators, hash, &cookies).await,
         _ => None,
     };
     let mut answer = match &provider {
-        Some(provider) => forward("You are logged out", provider),
+        Some(provider) => forward("You are logged out", &provider.location),
         None => see_other(LOGIN_PATH),
     };
+    set(&mut answer, &provider.map(|provider| provider.cookies).unwrap_or_default())?;
     for cookie in ended.headers().get_all(SET_COOKIE) {
         answer.headers_mut().append(SET_COOKIE, cookie.clone());
     }

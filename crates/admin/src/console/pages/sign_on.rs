@@ -76,7 +76,7 @@ async fn begin(
         let begun = sign_ons(&admin)?.begin(Side::Administrators, &name, redirect_uri, local(&wish.next)).await;
         let departure = begun.map_err(|error| told(&error))?;
         let mut answer = see_other(&departure.location);
-        set(&mut answer, &departure.cookie)?;
+        set(&mut answer, &departure.cookies)?;
         Ok(answer)
     };
     going.await.unwrap_or_else(|error: ApiError| form(&admin, error.status, &wish.next, "", Some(&error)))
@@ -101,15 +101,17 @@ async fn finish(admin: web::Data<Admin>, request: HttpRequest) -> HttpResponse {
         for cookie in opened.headers().get_all(SET_COOKIE) {
             answer.headers_mut().append(SET_COOKIE, cookie.clone());
         }
-        set(&mut answer, &arrival.cookie)?;
+        set(&mut answer, &arrival.cookies)?;
         Ok(answer)
     };
     coming.await.unwrap_or_else(|error: ApiError| form(&admin, error.status, "", "", Some(&error)))
 }
 
-fn set(answer: &mut HttpResponse, cookie: &str) -> Result<(), ApiError> {
-    let value = HeaderValue::from_str(cookie).map_err(|error| ApiError::internal(error.to_string()))?;
-    answer.headers_mut().append(SET_COOKIE, value);
+pub(super) fn set(answer: &mut HttpResponse, cookies: &[String]) -> Result<(), ApiError> {
+    for cookie in cookies {
+        let value = HeaderValue::from_str(cookie).map_err(|error| ApiError::internal(error.to_string()))?;
+        answer.headers_mut().append(SET_COOKIE, value);
+    }
     Ok(())
 }
 
