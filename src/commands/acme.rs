@@ -62,6 +62,9 @@ pub(crate) struct AcmeOrderArguments {
     /// How the CA checks the names.
     #[arg(long, value_enum, default_value_t)]
     pub(crate) challenge: AcmeChallengeArgument,
+    /// A profile of the CA, such as shortlived. [default: the CA's own; with an IP address, shortlived if the CA has it]
+    #[arg(long, value_name = "NAME")]
+    pub(crate) certificate_profile: Option<String>,
     /// Key ID of an external account, for CAs that require one.
     #[arg(long, value_name = "ID", requires = "external_account_key")]
     pub(crate) external_account: Option<String>,
@@ -121,7 +124,9 @@ async fn order(arguments: AcmeOrderArguments, format: Format) -> Result<()> {
         AcmeChallengeArgument::TlsAlpn01 => AcmeChallengeName::TlsAlpn01,
         AcmeChallengeArgument::Http01 => AcmeChallengeName::Http01,
     };
-    let request = AcmeCertificateRequest { directory_url: directory, names, contacts, challenge, external_account };
+    let profile = arguments.certificate_profile;
+    let request =
+        AcmeCertificateRequest { directory_url: directory, names, contacts, challenge, external_account, profile };
     let done = call(connect(&connection)?.order_acme_certificate(&alias, &request).await)?;
     answer(format, &done, |_| format!("the certificate {alias} is being ordered: flotilla acme show {alias}"))
 }
@@ -156,6 +161,9 @@ fn one(view: &AcmeCertificateView) -> String {
         or_dash(view.fingerprint.as_ref()),
         or_dash(Some(nodes.join(" ")).filter(|text| !text.is_empty())),
     );
+    if let Some(profile) = &view.profile {
+        text += &format!("\nprofile    {profile}");
+    }
     if let Some(failure) = &view.failure {
         text += &format!(
             "\nfailures   {}, the last at {}\nreason     {}",

@@ -119,6 +119,12 @@ async fn a_certificate_is_renewed_in_time() -> Result<()> {
     let stage = Stage::start(1).await?;
     let pebble = stage.pebble(0, Options { lifetime_s: Some(30), ..Options::default() }).await?;
     let order = ["acme", "order", "--alias", "short", "--name", NAME, "--directory", &pebble.directory_url];
+    run(&stage.scene, 0, &[&order[..], &["--certificate-profile", "unheard-of"]].concat()).await?;
+    let failure = wait_until("the order fails", DEADLINE, async || Ok(stage.view("short").await?.failure)).await?;
+    assert!(failure.reason.contains("no profile") && failure.reason.contains("unheard-of"), "{failure:?}");
+    let view = stage.view("short").await?;
+    assert_eq!((view.profile.as_deref(), &view.directory_url), (Some("unheard-of"), &pebble.directory_url));
+
     run(&stage.scene, 0, &order).await?;
     let first = stage.issued("short", None).await?;
     stage.issued("short", Some(&first)).await.map(drop)

@@ -18,6 +18,8 @@ const PATIENCE: RetryPolicy =
     RetryPolicy::new().initial_delay(Duration::from_millis(250)).backoff(1.5).timeout(Duration::from_secs(180));
 /// The CA does not know the account: its database is another one by now, or the account was closed.
 const NO_ACCOUNT: &str = "urn:ietf:params:acme:error:accountDoesNotExist";
+/// Let's Encrypt issues certificates for IP addresses only with this profile.
+const ADDRESS_PROFILE: &str = "shortlived";
 
 /// How the CA is shown that the names are ours.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -48,6 +50,8 @@ pub struct OrderRequest<'a> {
     pub names: &'a [String],
     /// How they are proven.
     pub challenge: ChallengeKind,
+    /// The kind of certificate, among those that the CA offers.
+    pub profile: Option<&'a str>,
     /// The account of the order before, as [`Keeping::keep_account`] got it.
     pub account: Option<&'a str>,
     /// For a new account.
@@ -103,16 +107,14 @@ async fn carry_out(
     request: &OrderRequest<'_>,
     keeping: &dyn Keeping,
 ) -> Result<Issued, OrderFailure> {
-    let identifiers: Vec<Identifier> = request.names.iter().map(|name| identifier(name)).collect();
-    let wanted = NewOrder::new(&identifiers);
     let mut order = match known_account(client(), request).await? {
-        Some(account) => match account.new_order(&wanted).await {
+        Some(account) => match new_order(&account, request).await {
             Err(Error::Api(problem)) if problem.r#type.as_deref() == Some(NO_ACCOUNT) => {
-                new_account(client(), request, keeping).await?.new_order(&wanted).await?
+                new_order(&new_account(client(), request, keeping).await?, request).await?
             }
             order => order?,
         },
-        None => new_account(client(), request, keeping).await?.new_order(&wanted).await?,
+        None => new_order(&new_account(client(), request, keeping).await?, request).await?,
     };
     let answers = answers(&mut order, request.challenge).await?;
     if !answers.is_empty() {
@@ -124,6 +126,34 @@ async fn carry_out(
     let key_pem = Zeroizing::new(order.finalize().await?);
     let chain_pem = order.poll_certificate(&PATIENCE).await?;
     Ok(Issued { chain_pem, key_pem })
+}
+
+async fn new_order(account: &Account, request: &OrderRequest<'_>) -> Result<Order, Error> {
+    let identifiers: Vec<Identifier> = request.names.iter().map(|name| identifier(name)).collect();
+    let offered: Vec<&str> = account.profiles().map(|profile| profile.name).collect();
+    let wanted = NewOrder::new(&identifiers);
+    match choose_profile(request.profile, request.names, offered).map_err(|reason| Error::Other(reason.into()))? {
+        Some(profile) => account.new_order(&wanted.profile(profile)).await,
+        None => account.new_order(&wanted).await,
+    }
+}
+
+/// `None`: the CA's default. A CA without profiles would ignore a wanted one in silence.
+fn choose_profile<'a>(
+    wanted: Option<&'a str>,
+    names: &[String],
+    mut offered: Vec<&str>,
+) -> Result<Option<&'a str>, String> {
+    offered.sort_unstable();
+    let has_address = names.iter().any(|name| name.parse::<IpAddr>().is_ok());
+    match wanted {
+        None => Ok((has_address && offered.contains(&ADDRESS_PROFILE)).then_some(ADDRESS_PROFILE)),
+        Some(profile) if offered.contains(&profile) => Ok(wanted),
+        Some(profile) if offered.is_empty() => {
+            Err(format!("the CA has no profiles: order without the profile {profile}"))
+        }
+        Some(profile) => Err(format!("the CA has no profile {profile}: choose one of {}", offered.join(", "))),
+    }
 }
 
 fn identifier(name: &str) -> Identifier {
@@ -216,4 +246,30 @@ async fn refusal(order: &mut Order) -> Option<String> {
         }
     }
     None
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn addresses_get_the_short_lived_profile_unless_another_is_wanted() {
+        let offered = ["shortlived", "classic"];
+        for (wanted, name, offered, expected) in [
+            (None, "a.example.org", &offered[..], Ok(None)),
+            (None, "192.0.2.1", &offered, Ok(Some("shortlived"))),
+            (None, "2001:db8::1", &offered, Ok(Some("shortlived"))),
+            (None, "192.0.2.1", &[], Ok(None)),
+            (Some("classic"), "192.0.2.1", &offered, Ok(Some("classic"))),
+            (
+                Some("short"),
+                "a.example.org",
+                &offered,
+                Err("the CA has no profile short: choose one of classic, shortlived"),
+            ),
+        ] {
+            let names = ["b.example.org", name].map(str::to_owned);
+            assert_eq!(choose_profile(wanted, &names, offered.to_vec()), expected.map_err(str::to_owned));
+        }
+    }
 }

@@ -57,6 +57,7 @@ fn request<'a>(pebble: &'a Pebble, names: &'a [String], challenge: ChallengeKind
         contacts: &[],
         names,
         challenge,
+        profile: None,
         account: None,
         external_account: None,
     }

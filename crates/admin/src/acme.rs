@@ -16,10 +16,29 @@ use crate::error::ApiError;
 /// As many as Let's Encrypt takes.
 const NAMES_MAX: usize = 100;
 const CONTACTS_MAX: usize = 8;
+const PROFILE_BYTES_MAX: usize = 64;
+/// The profile is stored as the fragment of the directory's address. So the row keeps its format, and a new profile starts a new order.
+const PROFILE_MARK: &str = "#profile=";
 
 /// The context under which the values of a certificate's row are sealed: moved to another row, they open no more.
 pub fn acme_context(alias: &str) -> Vec<u8> {
     [b"flotilla v1 acme certificate ", alias.as_bytes()].concat()
+}
+
+/// Splits the stored address into that of the CA's directory and the profile.
+pub fn acme_directory_and_profile(settings: &AcmeSettings) -> (&str, Option<&str>) {
+    let stored = settings.directory_url.as_str();
+    stored.split_once(PROFILE_MARK).map_or((stored, None), |(url, profile)| (url, Some(profile)))
+}
+
+fn stored_address(mut directory_url: reqwest::Url, profile: Option<&str>) -> Result<String, ApiError> {
+    directory_url.set_fragment(None);
+    let Some(profile) = profile else { return Ok(directory_url.to_string()) };
+    if !(1..=PROFILE_BYTES_MAX).contains(&profile.len()) || !profile.bytes().all(|byte| byte.is_ascii_graphic()) {
+        return Err(ApiError::invalid("profile", format!("{profile:?} is not the name of a profile"))
+            .mend("write a name that the CA lists, such as shortlived"));
+    }
+    Ok(format!("{directory_url}{PROFILE_MARK}{profile}"))
 }
 
 /// Validates a request and converts it to the ACME settings that the log stores.
@@ -52,7 +71,7 @@ pub(crate) fn settings(
     }
     let external = request.external_account.as_ref();
     Ok(AcmeSettings {
-        directory_url: directory_url.to_string(),
+        directory_url: stored_address(directory_url, request.profile.as_deref())?,
         contacts: request.contacts.clone(),
         names,
         challenge: match request.challenge {
@@ -117,9 +136,11 @@ pub(crate) fn describe(state: &State, alias: &str, row: &AcmeCertificate) -> Acm
         let record = state.certificates.get(&(*node, alias.to_owned()));
         record.zip(issue).is_some_and(|(record, issue)| record.fingerprint == issue.fingerprint)
     };
+    let (directory_url, profile) = acme_directory_and_profile(settings);
     AcmeCertificateView {
         alias: alias.to_owned(),
-        directory_url: settings.directory_url.clone(),
+        directory_url: directory_url.to_owned(),
+        profile: profile.map(str::to_owned),
         names: settings.names.clone(),
         contacts: settings.contacts.clone(),
         challenge: match settings.challenge {

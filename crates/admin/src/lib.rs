@@ -41,7 +41,7 @@ mod statistics;
 mod statuses;
 mod webhook;
 
-pub use acme::acme_context;
+pub use acme::{acme_context, acme_directory_and_profile};
 pub use ports::{ContentSource, ContentStream, NodeFacts, PeerFacts, SyncFacts, WantedContent};
 pub use problems::reference_page as problems_page;
 pub use second_factor::second_factor_context;

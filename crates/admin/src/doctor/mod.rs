@@ -35,6 +35,8 @@ pub(crate) struct Examined {
     /// This node's clock in the middle of the question, and how long that took: the answer's time is known to half of it.
     pub(crate) asked_ms: u64,
     pub(crate) round_trip_ms: u64,
+    /// Aliases of the certificates that the cluster renews at a public CA. Some of those live only for days.
+    pub(crate) renewed_aliases: Vec<String>,
 }
 
 /// Judges everything. `nodes` are all members, each as it was examined.

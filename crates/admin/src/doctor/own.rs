@@ -99,7 +99,13 @@ fn port_certificate(one: &Examined, found: &Examination, port: &PortFacts) -> Op
         let mend = Some("flotilla cert generate with a key of another kind, and switch the alias");
         return Some(warning(one.node, "certificates", detail, mend));
     }
-    if port.alias == found.alias { None } else { expiring(one, &format!("certificate for {name}"), &port.certificate) }
+    // Another check reports an order that fails.
+    let is_renewed = one.renewed_aliases.contains(shown) && port.certificate.not_after_ms > one.asked_ms;
+    if port.alias == found.alias || is_renewed {
+        None
+    } else {
+        expiring(one, &format!("certificate for {name}"), &port.certificate)
+    }
 }
 
 fn expiring(one: &Examined, what: &str, certificate: &CertificateFacts) -> Option<Finding> {

@@ -92,7 +92,7 @@ fn behind_proxy(connects: Result<(), &str>) -> TargetFacts {
 }
 
 fn examined(node: u64, found: Result<Examination, String>) -> Examined {
-    Examined { node: NodeId(node), found, asked_ms: NOW_MS, round_trip_ms: 10 }
+    Examined { node: NodeId(node), found, asked_ms: NOW_MS, round_trip_ms: 10, renewed_aliases: Vec::new() }
 }
 
 /// The findings when node 1 is changed so, and nodes 2 and 3 are well.
@@ -285,6 +285,17 @@ fn the_node_whose_state_differs_from_the_others_is_named() {
 #[test]
 fn a_restored_node_without_a_vote_is_told_of() {
     let found = Ok(Examination { is_restored: true, ..well() });
-    let found = diagnose(&[Examined { node: NodeId(2), found, asked_ms: NOW_MS, round_trip_ms: 0 }]);
+    let found = diagnose(&[Examined { round_trip_ms: 0, ..examined(2, found) }]);
     assert!(found.iter().any(|finding| finding.check == "vote" && finding.level == FindingLevel::Warning), "{found:?}");
+}
+
+#[test]
+fn a_short_lived_certificate_that_the_cluster_renews_is_reported_only_when_it_has_ended() {
+    for (not_after_ms, levels) in [(NOW_MS + 3 * DAY_MS, &[][..]), (NOW_MS, &[Failed])] {
+        let mut found = well();
+        found.ports[0].certificate.not_after_ms = not_after_ms;
+        let findings = diagnose(&[Examined { renewed_aliases: vec!["site".to_owned()], ..examined(1, Ok(found)) }]);
+        let of_port = findings.iter().filter(|finding| finding.detail.contains("certificate for partners"));
+        assert_eq!(of_port.map(|finding| finding.level).collect::<Vec<_>>(), levels);
+    }
 }

@@ -3,7 +3,7 @@
 use actix_web::web;
 use flotilla_client::api::{AcmeCertificateRequest, AcmeCertificateView, Done, Page};
 use flotilla_config::parameters::Parameters;
-use flotilla_model::{AcmeChange, Command, State};
+use flotilla_model::{AcmeChange, Command, Feature, State};
 use flotilla_pki::{Alias, AliasError};
 
 use super::done;
@@ -64,6 +64,12 @@ async fn put(
     if shows_to_nodes(&admin.view().state, alias.as_str()) {
         let detail = format!("the nodes show the certificate {alias} to each other: a public CA's is not for that");
         return Err(ApiError::new(Code::CertificateInUse, detail).mend("order it under another alias"));
+    }
+    // A primary of 0.8 would order without the profile.
+    if request.profile.is_some() && !admin.view().state.formats().has(Feature::ServiceSettings) {
+        return Err(ApiError::new(Code::WrongState, "profiles are new in 0.9")
+            .at("profile")
+            .mend("finish the upgrade first"));
     }
     let settings = settings(alias.as_str(), &request, &admin.parts().secrets.current())?;
     change(&admin, &caller, alias.as_str(), AcmeChange::Configure(settings)).await

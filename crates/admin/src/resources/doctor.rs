@@ -55,8 +55,9 @@ async fn ask(admin: &Admin, node: NodeId) -> Examined {
         Ok(_) => Err("it answered something else".to_owned()),
         Err(error) => Err(error.detail),
     };
+    let renewed_aliases = admin.view().state.acme_certificates.iter().map(|(alias, _)| alias.clone()).collect();
     // The node reads its clock at the very end of its look.
-    Examined { node, found, asked_ms: begun_ms + took_ms, round_trip_ms: ROUND_TRIP_MS.min(took_ms) }
+    Examined { node, found, asked_ms: begun_ms + took_ms, round_trip_ms: ROUND_TRIP_MS.min(took_ms), renewed_aliases }
 }
 
 /// The way of the answer takes no longer between nodes of one cluster.

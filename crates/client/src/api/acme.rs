@@ -43,6 +43,9 @@ pub struct AcmeCertificateRequest {
     pub challenge: AcmeChallengeName,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub external_account: Option<AcmeExternalAccountRequest>,
+    /// A profile of the CA, such as `shortlived`. Default: the CA's own; with an IP address, `shortlived` if the CA has it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub profile: Option<String>,
 }
 
 /// A certificate that the cluster orders and renews.
@@ -53,6 +56,9 @@ pub struct AcmeCertificateView {
     pub names: Vec<String>,
     pub contacts: Vec<String>,
     pub challenge: AcmeChallengeName,
+    /// The profile of the CA, if one was asked for.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub profile: Option<String>,
     /// Key id of the external account, if there is one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub external_account_key_id: Option<String>,

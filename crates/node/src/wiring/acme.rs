@@ -8,7 +8,7 @@ use flotilla_acme::{Answer, ChallengeKind, ExternalAccount, Issued, Keeping, Ord
 use flotilla_actors::certificates::alias_in_force;
 use flotilla_actors::failover::Beats;
 use flotilla_actors::ports::{CertificateOrders, Clock, OrderRefusal, ReplicatedLog};
-use flotilla_admin::acme_context;
+use flotilla_admin::{acme_context, acme_directory_and_profile};
 use flotilla_clock::now_ms;
 use flotilla_config::parameters::TlsPort;
 use flotilla_consensus::Consensus;
@@ -86,8 +86,10 @@ impl AcmeProtocol {
         let external =
             external.map(|external| self.open(alias, &external.key).map(|key| (&external.key_id, key))).transpose();
         let external = external.map_err(|error| refused(format!("the key of the external account: {error}")))?;
+        let (directory_url, profile) = acme_directory_and_profile(settings);
         let request = OrderRequest {
-            directory_url: &settings.directory_url,
+            directory_url,
+            profile,
             contacts: &settings.contacts,
             names: &settings.names,
             challenge: match settings.challenge {
