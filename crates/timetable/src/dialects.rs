@@ -184,8 +184,7 @@ fn hashed_values(words: &[&str]) -> Option<String> {
 fn trailing_command(words: &[&str]) -> Option<String> {
     let (times, command) = words.split_at_checked(5)?;
     let line = times.join(" ");
-    let has_path = command.iter().any(|word| word.contains('/') && word.contains(char::is_alphabetic));
-    let is_weekday = |word: &&str| DayRule::of_week(&normalised(word), WeekdayNumbering::Crontab).is_ok();
-    (has_path && !command.first().is_some_and(is_weekday) && is_valid(&CronLine::split(&line).ok()?))
+    let has_path = command.iter().any(|word| ["/", "./", "~/"].iter().any(|start| word.starts_with(start)));
+    (has_path && is_valid(&CronLine::split(&line).ok()?))
         .then(|| format!("a cron line has no command; write \"{line}\" and put the work into steps"))
 }
