@@ -45,6 +45,16 @@ struct RoutesFile {
     routes: BTreeMap<String, BTreeMap<String, RouteChange>>,
 }
 
+/// The cluster would refuse a new ambiguous line only in the middle of the import.
+fn check_cron_line(route: &RouteChange, former: Option<&RouteChange>) -> Result<()> {
+    let first_step = |route: &RouteChange| match route.steps.first() {
+        Some(StepChange::Action(action)) => flotilla_routes::step_of(action).ok(),
+        _ => None,
+    };
+    let (new, former, formats) = (first_step(route), former.and_then(first_step), flotilla_model::Release::newest());
+    Ok(flotilla_routes::check_new_cron_line(new.as_slice(), former.as_slice(), formats, flotilla_clock::now_ms())?)
+}
+
 /// Scanners, mail servers and private keys belong to one cluster; routes only name them.
 fn is_exchanged(view: &IntegrationView) -> bool {
     match view.service {
@@ -108,6 +118,7 @@ impl RoutesFile {
         }
         for (account, kind, route) in self.all_routes() {
             ensure!(has_account(account), "there is no account {account}: add it first");
+            check_cron_line(route, present.route(account, kind)).with_context(|| format!("{kind} of {account}"))?;
             KindPattern::parse(kind).with_context(|| format!("{kind:?} of {account}"))?;
             for step in &route.steps {
                 let StepChange::Action(action) = step else { continue };
