@@ -7,9 +7,11 @@
 //! | `selection` | the files of `select` and `wait-for` |
 //! | `fetching` | markers, and the folder for fetched files |
 //! | `schedule` | times, and missed runs |
+//! | `cron_lines` | new and ambiguous cron lines |
 //! | `plan` | the dry run |
 
 mod check;
+mod cron_lines;
 mod fetching;
 mod names;
 mod placeholders;
@@ -18,6 +20,7 @@ mod schedule;
 mod selection;
 
 pub use check::{Reference, action_of, check_order, references, step_of};
+pub use cron_lines::{check_new_cron_line, cron_warning};
 pub use fetching::{Marker, archive_of};
 pub use names::Naming;
 pub use placeholders::Placeholders;

@@ -7,12 +7,14 @@
 //! | `agreement`, `states`, `chains` | findings between nodes |
 //! | `public_certificates` | orders from public CAs |
 //! | `rules` | stored rules on folders that limit nothing |
+//! | `schedules` | stored cron lines that are ambiguous |
 
 mod agreement;
 mod chains;
 mod own;
 mod public_certificates;
 mod rules;
+mod schedules;
 mod states;
 mod storage;
 mod targets;
@@ -22,6 +24,7 @@ use flotilla_model::NodeId;
 
 pub(crate) use public_certificates::public_certificates;
 pub(crate) use rules::misread_rules;
+pub(crate) use schedules::ambiguous_schedules;
 
 use crate::nodes::Examination;
 
@@ -32,6 +35,8 @@ pub(crate) struct Examined {
     /// This node's clock in the middle of the question, and how long that took: the answer's time is known to half of it.
     pub(crate) asked_ms: u64,
     pub(crate) round_trip_ms: u64,
+    /// Aliases of the certificates that the cluster renews at a public CA. Some of those live only for days.
+    pub(crate) renewed_aliases: Vec<String>,
 }
 
 /// Judges everything. `nodes` are all members, each as it was examined.
