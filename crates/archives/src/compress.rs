@@ -1,10 +1,16 @@
 //! Writing archives to an output that cannot seek, at each format's default level.
 
-use std::io::{self, BufWriter, Read, Write};
+use std::{
+    cell::Cell,
+    io::{self, BufWriter, Read, Write},
+};
 
 use flate2::{Compression, GzBuilder};
 use jiff::{Timestamp, tz::Offset};
-use zip::{CompressionMethod, DateTime, ZipWriter, write::SimpleFileOptions};
+use zip::{
+    CompressionMethod, DateTime, ZipWriter,
+    write::{SimpleFileOptions, StreamWriter},
+};
 
 use crate::{ArchiveError, names::Names};
 
@@ -79,18 +85,53 @@ pub fn compress<'a>(
     Ok(output.flush()?)
 }
 
-fn write_zip(inputs: &mut dyn Iterator<Item = Input<'_>>, output: &mut dyn Write) -> Result<(), ArchiveError> {
-    let (mut zip, mut names) = (ZipWriter::new_stream(output), Names::default());
-    for input in inputs {
-        let options = SimpleFileOptions::default()
-            .compression_method(CompressionMethod::Deflated)
-            .large_file(input.length > ZIP32_BYTES_MAX)
-            .last_modified_time(zip_time(input.modified_ms));
-        zip.start_file(names.add(&input.name)?, options).map_err(io::Error::from)?;
-        input.copy_to(&mut zip)?;
+/// The output of [`stream_zip`]. It discards everything after a failure.
+pub struct ZipOutput<'a> {
+    output: &'a mut dyn Write,
+    is_abandoned: &'a Cell<bool>,
+}
+
+impl Write for ZipOutput<'_> {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        if !self.is_abandoned.get() {
+            self.output.write_all(bytes).inspect_err(|_| self.is_abandoned.set(true))?;
+        }
+        Ok(bytes.len())
     }
+
+    /// The caller flushes the output.
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+/// Writes a zip archive whose entries `fill` adds. After a failure the archive gets no directory.
+///
+/// The library would finish the archive when it is dropped, and print a failure of that to standard error, which is the node's log.
+pub fn stream_zip<E: From<io::Error>>(
+    output: &mut dyn Write,
+    fill: impl FnOnce(&mut ZipWriter<StreamWriter<ZipOutput<'_>>>) -> Result<(), E>,
+) -> Result<(), E> {
+    let is_abandoned = Cell::new(false);
+    let mut zip = ZipWriter::new_stream(ZipOutput { output, is_abandoned: &is_abandoned });
+    fill(&mut zip).inspect_err(|_| is_abandoned.set(true))?;
     zip.finish().map_err(io::Error::from)?;
-    Ok(())
+    if is_abandoned.get() { Err(io::Error::other("the archive is incomplete").into()) } else { Ok(()) }
+}
+
+fn write_zip(inputs: &mut dyn Iterator<Item = Input<'_>>, output: &mut dyn Write) -> Result<(), ArchiveError> {
+    let mut names = Names::default();
+    stream_zip(output, |zip| {
+        for input in inputs {
+            let options = SimpleFileOptions::default()
+                .compression_method(CompressionMethod::Deflated)
+                .large_file(input.length > ZIP32_BYTES_MAX)
+                .last_modified_time(zip_time(input.modified_ms));
+            zip.start_file(names.add(&input.name)?, options).map_err(io::Error::from)?;
+            input.copy_to(zip)?;
+        }
+        Ok(())
+    })
 }
 
 /// The nearest time that zip can express. Zip has no time zones, so the time is UTC, and no years outside 1980 to 2107.

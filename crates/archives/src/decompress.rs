@@ -5,9 +5,7 @@ use std::{
     io::{self, Read, Seek},
 };
 
-use flate2::read::MultiGzDecoder;
-
-use crate::{ArchiveError, ReadSeek, blocks::Blocks, names::without_extension, unzip::unzip};
+use crate::{ArchiveError, ReadSeek, blocks::Blocks, members::Members, names::without_extension, unzip::unzip};
 
 /// Small files can have any ratio without harm.
 const RATIO_FREE_BYTES: u64 = 1 << 20;
@@ -27,35 +25,42 @@ pub struct Limits {
 type Each<'a> = dyn FnMut(&str, &mut dyn Read) -> io::Result<()> + 'a;
 
 /// Calls `each` with the safe relative path and the contents of every file; contents left unread are still checked.
-/// The first bytes decide the format. The file in gzip or zstd is called `name` without its folder and extension.
+/// The first bytes decide the format. The file in gzip, bzip2 or zstd is called `name` without its folder and extension.
+/// `code_page` is for names in a zip archive that are not UTF-8.
+///
+/// Returns a phrase for each part of the input that is in no file, such as "52 bytes of padding".
 pub fn decompress(
     name: &str,
     input: &mut dyn ReadSeek,
     limits: &Limits,
+    code_page: u32,
     each: &mut Each<'_>,
-) -> Result<(), ArchiveError> {
+) -> Result<Vec<String>, ArchiveError> {
     let allowance = Cell::new(u64::MAX);
     let mut input = Blocks::new(input, &allowance)?;
     let magic = input.bytes_at(0, 4)?;
     input.rewind()?;
     let mut budget = Budget { limits: *limits, archive_bytes: input.length, output_bytes: 0 };
-    let mut contents: Box<dyn Read> = match magic[..] {
-        [b'P', b'K', 3, 4] | [b'P', b'K', 5, 6] => {
-            return unzip(input, limits.files_max, &mut |path, contents| budget.deliver(path, contents, each));
+    let mut deliver_only_file = |contents: &mut dyn Read| match limits.files_max {
+        0 => Err(ArchiveError::TooManyFiles(0)),
+        _ => budget.deliver(&without_extension(name)?, contents, each),
+    };
+    match magic[..] {
+        [0x1f, 0x8b, ..] | [b'B', b'Z', b'h', b'1'..=b'9'] => {
+            let mut members = Members::new(input)?;
+            deliver_only_file(&mut members)?;
+            let padding = members.padding_bytes;
+            Ok((padding > 0).then(|| format!("{padding} bytes of padding")).into_iter().collect())
         }
-        [0x1f, 0x8b, ..] => Box::new(MultiGzDecoder::new(input)),
         // The second pattern is a skippable frame, with which pzstd begins.
         [0x28, 0xb5, 0x2f, 0xfd] | [0x50..=0x5f, 0x2a, 0x4d, 0x18] => {
             let mut decoder = zstd::Decoder::new(input)?;
             decoder.window_log_max(ZSTD_WINDOW_LOG_MAX)?;
-            Box::new(decoder)
+            deliver_only_file(&mut decoder).map(|()| Vec::new())
         }
-        _ => return Err(ArchiveError::UnknownFormat),
-    };
-    if limits.files_max == 0 {
-        return Err(ArchiveError::TooManyFiles(0));
+        // A zip archive is recognised by its end, and may begin with a program.
+        _ => unzip(input, limits.files_max, code_page, &mut |path, contents| budget.deliver(path, contents, each)),
     }
-    budget.deliver(&without_extension(name)?, &mut contents, each)
 }
 
 struct Budget {
@@ -103,10 +108,10 @@ impl Read for BudgetReader<'_> {
 }
 
 fn decoding_error(error: io::Error) -> ArchiveError {
-    // The zstd library reports only a text.
-    if error.to_string().contains("too much memory") {
-        ArchiveError::WindowTooLarge
-    } else {
-        ArchiveError::damaged(error)
+    match error.downcast::<ArchiveError>() {
+        Ok(error) => error,
+        // The zstd library reports only a text.
+        Err(error) if error.to_string().contains("too much memory") => ArchiveError::WindowTooLarge,
+        Err(error) => ArchiveError::damaged(error),
     }
 }

@@ -8,8 +8,18 @@ pub enum ArchiveError {
     NotOneInput,
     #[error("{0:?} does not have its announced length")]
     WrongLength(String),
-    #[error("the file is not in zip, gzip or zstd format")]
+    #[error("the file is not in zip, gzip, bzip2 or zstd format")]
     UnknownFormat,
+    #[error("other data follows the compressed data and would be lost; ask the sender to send the file again")]
+    TrailingData,
+    #[error(
+        "the file has {0} bytes of other data before a zip archive, which would be lost; ask the sender for the archive alone"
+    )]
+    LeadingData(u64),
+    #[error("the file is one part of a split archive; ask the sender for an archive in one part")]
+    Split,
+    #[error("the name {0:?} is neither UTF-8 nor in code page {1}; set code_page to that of the sender")]
+    WrongCodePage(String, u32),
     #[error("the archive is damaged or incomplete ({0}); ask the sender to send it again")]
     Damaged(String),
     #[error("the archive is protected by a password, which is not supported; use OpenPGP instead")]

@@ -8,20 +8,26 @@
 //! | `compress` | writing the three formats |
 //! | `decompress` | recognising the format; the limits against bombs |
 //! | `unzip` | checking the directory of a zip archive, and reading its entries |
+//! | `leftovers` | the bytes of a zip archive that belong to no entry |
+//! | `members` | the members of a gzip or bzip2 file, and their padding |
+//! | `code_page` | names that are not UTF-8 |
 //! | `names` | safe and distinct paths |
 //! | `blocks` | reading an input with few seeks |
 //! | `error` | errors |
 
 mod blocks;
+mod code_page;
 mod compress;
 mod decompress;
 mod error;
+mod leftovers;
+mod members;
 mod names;
 mod unzip;
 
 pub use self::{
     blocks::ReadSeek,
-    compress::{Format, Input, compress, zip_time},
+    compress::{Format, Input, ZipOutput, compress, stream_zip, zip_time},
     decompress::{Limits, decompress},
     error::ArchiveError,
 };

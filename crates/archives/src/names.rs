@@ -37,13 +37,13 @@ fn safe_path(name: &str) -> Result<String, ArchiveError> {
     Ok(parts.join("/"))
 }
 
-/// The name for the contents of a gzip or zstd file. Like gunzip, ignores a name in the header.
+/// The name for the contents of a gzip, bzip2 or zstd file. Like gunzip, ignores a name in the header.
 pub(crate) fn without_extension(archive: &str) -> Result<String, ArchiveError> {
     let name = archive.rsplit(['/', '\\']).next().unwrap_or(archive);
     let (stem, extension) = name.rsplit_once('.').filter(|(stem, _)| !stem.is_empty()).unwrap_or((name, ""));
     match extension.to_ascii_lowercase().as_str() {
-        "gz" | "gzip" | "zst" | "zstd" => safe_path(stem),
-        "tgz" | "tzst" => safe_path(&format!("{stem}.tar")),
+        "gz" | "gzip" | "bz2" | "zst" | "zstd" => safe_path(stem),
+        "tgz" | "tbz" | "tbz2" | "tzst" => safe_path(&format!("{stem}.tar")),
         _ => safe_path(name),
     }
 }

@@ -19,6 +19,8 @@ macro_rules! assert_error {
     }};
 }
 
+mod as_sent;
+
 /// Runs `script` in a folder that has the file "data".
 fn shell(script: &str, data: &[u8]) -> Vec<u8> {
     let folder = tempfile::tempdir().unwrap();
@@ -38,15 +40,22 @@ fn packed(format: Format, names: &[&str], data: &[u8]) -> Result<Vec<u8>, Archiv
     compress(format, &mut names.iter().map(|name| input(name, data.len() as u64, data)), &mut output).map(|()| output)
 }
 
-fn unpacked(archive: &[u8], limits: Limits) -> Result<Vec<(String, Vec<u8>)>, ArchiveError> {
+type Files = Vec<(String, Vec<u8>)>;
+
+/// The files, and what is left out.
+fn read(archive: &[u8], limits: Limits, code_page: u32) -> Result<(Files, String), ArchiveError> {
     let mut files = Vec::new();
-    decompress("in/data.GZ", &mut Cursor::new(archive), &limits, &mut |path, contents| {
+    let left_out = decompress("in/data.GZ", &mut Cursor::new(archive), &limits, code_page, &mut |path, contents| {
         let mut bytes = Vec::new();
         contents.read_to_end(&mut bytes).map_err(|_| io::Error::other("generic"))?;
         files.push((path.to_owned(), bytes));
         Ok(())
     })?;
-    Ok(files)
+    Ok((files, left_out.join(", ")))
+}
+
+fn unpacked(archive: &[u8], limits: Limits) -> Result<Files, ArchiveError> {
+    read(archive, limits, 437).map(|(files, _)| files)
 }
 
 fn positions(bytes: &[u8], text: &[u8]) -> Vec<usize> {
@@ -101,7 +110,7 @@ fn damage_is_found_even_if_the_contents_are_not_read() {
             assert_error!(unpacked(&archive[..length], LIMITS), Damaged(_));
         }
         archive[200] ^= 1;
-        assert_error!(decompress("a", &mut Cursor::new(archive), &LIMITS, &mut |_, _| Ok(())), Damaged(_));
+        assert_error!(decompress("a", &mut Cursor::new(archive), &LIMITS, 437, &mut |_, _| Ok(())), Damaged(_));
     }
     for inner in [&[][..], &["a"]] {
         let outer = shell("zip -q0 a data; head -c-30 a.zip", &packed(Format::Zip, inner, b"x").unwrap());
@@ -136,7 +145,10 @@ fn unsupported_features_are_named() {
     let made = |script| unpacked(&shell(script, &vec![0; 300_000]), LIMITS);
     assert_error!(made("cat data"), UnknownFormat);
     assert_error!(made("zip -q -P secret - data"), Encrypted);
-    assert_error!(made("zip -q -Z bzip2 - data"), UnsupportedMethod(_));
+    let mut lzma = packed(Format::Zip, &["a"], b"x").unwrap();
+    let method = positions(&lzma, b"PK\x01\x02")[0] + 10;
+    lzma[method] = 14;
+    assert_error!(unpacked(&lzma, LIMITS), UnsupportedMethod(_));
     assert_error!(made("ln -s data link; zip -qy a link; cat a.zip"), NotAFile(_));
     assert_error!(made("cat data | zstd --long=27"), WindowTooLarge);
 }
@@ -178,7 +190,7 @@ impl Seek for CountedSeeks {
 #[test]
 fn hundreds_of_files_need_few_seeks() {
     let mut archive = CountedSeeks(Cursor::new(shell("split -n500 data; zip -q0 - x*", &vec![0; 5 << 20])), 0);
-    decompress("a", &mut archive, &LIMITS, &mut |_, _| Ok(())).unwrap();
+    decompress("a", &mut archive, &LIMITS, 437, &mut |_, _| Ok(())).unwrap();
     assert!(archive.1 <= 8, "{} seeks", archive.1);
 }
 
@@ -195,7 +207,7 @@ fn memory_does_not_grow_with_the_contents() {
             let length = if format == Format::Zstd { (4 << 20) + 8 * length } else { length };
             let mut file = tempfile::tempfile().unwrap();
             compress(format, &mut [input("a", length, io::repeat(0).take(length))].into_iter(), &mut file).unwrap();
-            decompress("a", &mut file, &LIMITS, &mut |_, _| Ok(())).unwrap();
+            decompress("a", &mut file, &LIMITS, 437, &mut |_, _| Ok(())).unwrap();
         }
         let status = fs::read_to_string("/proc/self/status").unwrap();
         status.split_whitespace().skip_while(|word| *word != "VmHWM:").nth(1).unwrap().parse::<u64>().unwrap()
@@ -208,5 +220,20 @@ fn times_outside_the_range_of_zip_become_the_nearest_one() {
     for (time_ms, expected) in [(0, (1980, 1, 1)), (1_769_846_400_000, (2026, 1, 31)), (u64::MAX, (2107, 12, 31))] {
         let time = flotilla_archives::zip_time(time_ms);
         assert_eq!((time.year(), time.month(), time.day()), expected);
+    }
+}
+
+#[test]
+fn a_failed_zip_archive_prints_nothing() {
+    // The library prints past the capture of tests.
+    if std::env::var_os("IS_CHILD").is_none() {
+        let alone = ["--exact", "a_failed_zip_archive_prints_nothing"];
+        let output = Command::new(std::env::current_exe().unwrap()).args(alone).env("IS_CHILD", "1").output().unwrap();
+        return assert_eq!((output.status.success(), String::from_utf8_lossy(&output.stderr).as_ref()), (true, ""));
+    }
+    let data = shell("head -c 200k /dev/urandom", b"");
+    for (room, length) in [(0, data.len()), (100_000, data.len()), (204_800, data.len()), (150_000, 140_000)] {
+        let mut inputs = [input("a", length as u64, &data[..])].into_iter();
+        assert!(compress(Format::Zip, &mut inputs, &mut &mut vec![0; room][..]).is_err());
     }
 }

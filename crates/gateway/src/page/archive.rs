@@ -7,11 +7,11 @@ use actix_web::HttpResponse;
 use actix_web::http::header;
 use actix_web::web::Payload;
 use bytes::Bytes;
-use flotilla_archives::zip_time;
+use flotilla_archives::{stream_zip, zip_time};
 use futures::{StreamExt, stream};
 use tokio::sync::{mpsc, oneshot};
+use zip::CompressionMethod;
 use zip::write::SimpleFileOptions;
-use zip::{CompressionMethod, ZipWriter};
 
 use crate::access::Session;
 use crate::context::Context;
@@ -152,26 +152,25 @@ impl Archive {
 }
 
 fn pack(mut pieces: mpsc::Receiver<Piece>, out: &mut Out) -> io::Result<()> {
-    let mut zip = ZipWriter::new_stream(&mut *out);
-    while let Some(piece) = pieces.blocking_recv() {
-        match piece {
-            Piece::Folder(name) => zip.add_directory(name, SimpleFileOptions::default())?,
-            Piece::File { name, length, modified_ms } => {
-                let options = SimpleFileOptions::default()
-                    .compression_method(CompressionMethod::Deflated)
-                    .compression_level(Some(COMPRESSION))
-                    .large_file(length > PLAIN_BYTES_MAX)
-                    .last_modified_time(zip_time(modified_ms));
-                zip.start_file(name, options)?;
-            }
-            Piece::Bytes(bytes) => zip.write_all(&bytes)?,
-            Piece::End => {
-                zip.finish()?;
-                return out.flush();
+    stream_zip(out, |zip| {
+        while let Some(piece) = pieces.blocking_recv() {
+            match piece {
+                Piece::Folder(name) => zip.add_directory(name, SimpleFileOptions::default())?,
+                Piece::File { name, length, modified_ms } => {
+                    let options = SimpleFileOptions::default()
+                        .compression_method(CompressionMethod::Deflated)
+                        .compression_level(Some(COMPRESSION))
+                        .large_file(length > PLAIN_BYTES_MAX)
+                        .last_modified_time(zip_time(modified_ms));
+                    zip.start_file(name, options)?;
+                }
+                Piece::Bytes(bytes) => zip.write_all(&bytes)?,
+                Piece::End => return Ok(()),
             }
         }
-    }
-    Err(io::Error::other("not all files could be read"))
+        Err(io::Error::other("not all files could be read"))
+    })?;
+    out.flush()
 }
 
 /// The archive on its way to the connection.
