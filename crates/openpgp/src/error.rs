@@ -26,12 +26,24 @@ pub enum PgpError {
     Revoked(String),
     #[error("key {0} encrypts with ElGamal, which is not supported; add an RSA or Curve25519 subkey to it")]
     ElGamal(String),
+    #[error("key {0} encrypts with an algorithm that is not supported; add an RSA or Curve25519 subkey to it")]
+    UnsupportedAlgorithm(String),
+    #[error("key {0} can neither decrypt nor sign; its secret parts may be on a smart card")]
+    NoSecret(String),
     #[error("key {fingerprint} may not {purpose}; add a subkey for that, or choose another key")]
     Unfit { fingerprint: String, purpose: &'static str },
     #[error("there is no key to encrypt to; name at least one")]
     NoRecipient,
     #[error("the file is not an OpenPGP message, or its beginning is damaged")]
     NotAMessage,
+    #[error("the file contains several messages; ask the sender to send each in a file of its own")]
+    SeveralMessages,
+    #[error("other data follows the armoured message and would be lost; ask the sender to send the file again")]
+    DataOutsideArmor,
+    #[error(
+        "the message has no integrity protection (MDC); ask the sender to use the defaults of a current GnuPG, or set accepts_unprotected"
+    )]
+    Unprotected,
     #[error("the message is not encrypted; ask the sender to encrypt it, or only verify it")]
     NotEncrypted,
     #[error("the message is encrypted; decrypt it instead of verifying it")]

@@ -1,4 +1,4 @@
-//! Unwrapping a message: armour, encryption, compression.
+//! Unwrapping a message: encryption and compression.
 //!
 //! The library streams contents, but collects all other packets in memory, and compression can hide gigabytes of those.
 //! So each layer is parsed here as a message of its own, through a reader that limits the bytes read without output.
@@ -18,7 +18,7 @@ use crate::PgpError;
 
 /// The allowance of the innermost layer, for session keys and signatures: enough for hundreds of recipients.
 const PACKETS_BYTES_MAX: usize = 256 << 10;
-/// The allowance of outer layers, which are read in blocks: at most two AEAD chunks of 4 MiB, armoured.
+/// The allowance of outer layers, which are read in blocks: at most two AEAD chunks of 4 MiB.
 const BLOCK_BYTES_MAX: usize = 12 << 20;
 /// The file, its encryption, and two compressions.
 const LAYERS_MAX: usize = 4;
@@ -39,11 +39,8 @@ impl Layers {
         self.0.push(allowance.clone());
         self.renew();
         let source = BufReader::new(Metered { source: Box::new(source), allowance, ended: false });
-        if self.0.len() == 1 {
-            Message::from_reader(source).map(|(message, _)| message).map_err(|_| PgpError::NotAMessage)
-        } else {
-            Message::from_bytes(source).map_err(|_| PgpError::Damaged)
-        }
+        Message::from_bytes(source)
+            .map_err(|_| if self.0.len() == 1 { PgpError::NotAMessage } else { PgpError::Damaged })
     }
 
     pub(crate) fn decompress<'a>(&mut self, mut message: Message<'a>) -> Result<Message<'a>, PgpError> {

@@ -10,14 +10,23 @@
 //! | `private_key` | importing and generating our own keys |
 //! | `validity` | which key or subkey may do what, and when |
 //! | `write` | encrypting and signing |
+//! | `packets` | the packets of a message that is being written |
 //! | `read` | decrypting and verifying |
+//! | `armor`, `utf16` | ASCII armour as mail programs and editors leave it |
+//! | `cleartext` | the text of a cleartext-signed message |
+//! | `unix_lines` | LF for CRLF in contents that are text |
 //! | `layers` | unwrapping a hostile message within limits |
 
+mod armor;
+mod cleartext;
 mod error;
 mod layers;
+mod packets;
 mod private_key;
 mod public_key;
 mod read;
+mod unix_lines;
+mod utf16;
 mod validity;
 mod write;
 
@@ -25,6 +34,6 @@ pub use self::{
     error::PgpError,
     private_key::{PrivateKey, is_private_key},
     public_key::PublicKey,
-    read::{decrypt, verify, verify_detached},
+    read::{Opened, ReadOptions, decrypt, verify, verify_detached},
     write::{encrypt, sign},
 };

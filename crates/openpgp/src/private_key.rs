@@ -17,8 +17,9 @@ use zeroize::Zeroizing;
 
 use crate::{
     PgpError, PublicKey,
+    armor::position,
     error::guarded,
-    public_key::{occurrences, read_key},
+    public_key::read_key,
     validity::{Component, Purpose, timestamp},
 };
 
@@ -32,7 +33,7 @@ pub struct PrivateKey {
 /// Whether `bytes` look like a private key, armoured or binary, even a damaged one.
 pub fn is_private_key(bytes: &[u8]) -> bool {
     // The header of a secret key packet, in the old and the new format.
-    matches!(bytes.first(), Some(0x94..=0x97 | 0xc5)) || occurrences(bytes, b"-----BEGIN PGP PRIVATE KEY BLOCK") > 0
+    matches!(bytes.first(), Some(0x94..=0x97 | 0xc5)) || position(bytes, b"-----BEGIN PGP PRIVATE KEY BLOCK").is_some()
 }
 
 impl PrivateKey {
@@ -99,6 +100,17 @@ impl PrivateKey {
 
     pub fn public(&self) -> PublicKey {
         self.public.clone()
+    }
+
+    /// Like [`PublicKey::check_usable`], but an expired or revoked key still decrypts, and the secret parts must be present.
+    pub fn check_usable(&self, now_ms: u64) -> Result<(), PgpError> {
+        let mut encrypting = self.public.validity.serving(Purpose::Encrypt);
+        let decrypts = encrypting.any(|component| !component.is_elgamal && self.secret(component).is_some());
+        match self.public.check_usable(now_ms) {
+            Ok(()) | Err(PgpError::Expired(_) | PgpError::Revoked(_)) if decrypts => Ok(()),
+            Ok(()) => self.signing_key(now_ms).map(drop).map_err(|_| PgpError::NoSecret(self.public.fingerprint())),
+            refused => refused,
+        }
     }
 
     pub(crate) fn signing_key(&self, now_ms: u64) -> Result<&dyn SigningKey, PgpError> {

@@ -1,11 +1,19 @@
 //! Key files as people send them, and public keys.
 
-use std::{fmt, sync::Arc};
+use std::{
+    fmt,
+    io::{self, Read},
+    slice,
+    sync::Arc,
+};
 
 use pgp::composed::{ArmorOptions, PublicOrSecret, SignedPublicKey};
+use zeroize::Zeroizing;
 
 use crate::{
     PgpError,
+    armor::{Armor, Block},
+    encrypt,
     error::guarded,
     is_private_key,
     validity::{NEVER, Purpose, Validity},
@@ -63,6 +71,23 @@ impl PublicKey {
     pub fn is_revoked(&self) -> bool {
         self.validity.primary.revoked_ms != NEVER
     }
+
+    /// Encrypts an empty file, because only the library knows which curves and sizes it supports.
+    pub fn check_encrypts(&self, now_ms: u64) -> Result<(), PgpError> {
+        encrypt(&mut io::empty(), &mut io::sink(), "", slice::from_ref(self), None, false, now_ms)
+    }
+
+    pub fn check_signs(&self, now_ms: u64) -> Result<(), PgpError> {
+        self.validity.choose(Purpose::Sign, now_ms, &|_| true).map(drop)
+    }
+
+    /// A key that is made for encryption must be able to encrypt now. Any other key must be able to sign.
+    pub fn check_usable(&self, now_ms: u64) -> Result<(), PgpError> {
+        match self.check_encrypts(now_ms) {
+            Err(PgpError::Unfit { .. }) => self.check_signs(now_ms),
+            result => result,
+        }
+    }
 }
 
 impl fmt::Debug for PublicKey {
@@ -71,27 +96,23 @@ impl fmt::Debug for PublicKey {
     }
 }
 
-pub(crate) fn read_key(bytes: &[u8]) -> Result<PublicOrSecret, PgpError> {
+pub(crate) fn read_key(mut bytes: &[u8]) -> Result<PublicOrSecret, PgpError> {
     if bytes.len() > KEY_BYTES_MAX {
         return Err(PgpError::NotAKey);
     }
-    // The library ignores all armoured blocks but the first.
-    if occurrences(bytes, b"-----BEGIN PGP ") > 1 {
+    // A buffer that grows would leave copies behind.
+    let mut packets = Zeroizing::new(Vec::with_capacity(bytes.len() + 32));
+    let mut armor = Armor::new(&mut bytes)?;
+    if !matches!(armor.next_block(), Ok(Some(Block::Binary | Block::Key))) || armor.read_to_end(&mut packets).is_err() {
+        return Err(PgpError::NotAKey);
+    }
+    if armor.next_block().map_err(|_| PgpError::NotAKey)?.is_some() {
         return Err(PgpError::SeveralKeys);
     }
-    let (mut keys, _) = PublicOrSecret::from_reader_many_buf(trim_start(bytes)).map_err(|_| PgpError::NotAKey)?;
+    let (mut keys, _) = PublicOrSecret::from_reader_many_buf(packets.as_slice()).map_err(|_| PgpError::NotAKey)?;
     match (keys.next(), keys.next()) {
         (Some(Ok(key)), None) => Ok(key),
         (Some(Ok(_)), Some(Ok(_))) => Err(PgpError::SeveralKeys),
         _ => Err(PgpError::NotAKey),
     }
-}
-
-pub(crate) fn occurrences(bytes: &[u8], text: &[u8]) -> usize {
-    bytes.windows(text.len()).filter(|window| *window == text).count()
-}
-
-/// Skips the byte order mark and the blank lines that editors add. No binary OpenPGP data begins with either.
-pub(crate) fn trim_start(bytes: &[u8]) -> &[u8] {
-    bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(bytes).trim_ascii_start()
 }

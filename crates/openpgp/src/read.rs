@@ -1,112 +1,172 @@
 //! Decrypting and verifying. A signature counts if its key was valid when it was made; expired keys still decrypt.
 
-use std::io::{Read, Write};
+use std::io::{self, Read, Write};
 
 use pgp::{
-    composed::{
-        CleartextSignedMessage, DecryptionOptions, Deserializable, DetachedSignature, Edata, Esk, Message,
-        PlainSessionKey,
-    },
+    composed::{DecryptionOptions, Deserializable, DetachedSignature, Edata, Esk, Message, PlainSessionKey},
     crypto::hash::HashAlgorithm,
-    packet::{PublicKeyEncryptedSessionKey, Signature},
+    packet::{DataMode, PublicKeyEncryptedSessionKey, Signature},
     types::{DecryptionKey, EskType, Password, PkeskVersion, Seipdv1ReadMode, VerifyingKey},
 };
 
 use crate::{
     PgpError, PrivateKey, PublicKey,
+    armor::{Armor, Block},
+    cleartext::Cleartext,
     error::guarded,
     layers::{Layers, SIGNATURES_MAX},
-    public_key::trim_start,
+    unix_lines::UnixLines,
     validity::{Component, Purpose, is_elgamal, signed_ms},
 };
 
-/// The library holds a cleartext-signed message in memory, about four times.
-const CLEARTEXT_BYTES_MAX: u64 = 8 << 20;
 const DETACHED_BYTES_MAX: usize = 256 << 10;
 /// Hidden recipients make every key a candidate, and each attempt costs a private-key operation.
 const ATTEMPTS_MAX: usize = 64;
 
-/// Decrypts with any of `keys`. Unless `signed_by` is empty, requires a signature by one of those keys and returns that
-/// key's fingerprint.
+/// How a message is read.
+#[derive(Clone, Copy, Debug)]
+pub struct ReadOptions {
+    /// The limit for the contents.
+    pub bytes_max: u64,
+    /// Decrypt a message without integrity protection, which may have been altered.
+    pub accepts_unprotected: bool,
+    /// Write LF for each CRLF of contents that the sender has marked as text.
+    pub unix_line_ends: bool,
+}
+
+/// The facts about a message that was read completely.
+#[derive(Debug, Default)]
+pub struct Opened {
+    /// The fingerprint of the key, if a signature was required.
+    pub signer: Option<String>,
+    /// A phrase for each part of the input that is not in the output, such as "2 lines of text outside the message".
+    pub left_out: Vec<String>,
+}
+
+/// Decrypts with any of `keys`. Unless `signed_by` is empty, requires a signature by one of those keys.
 pub fn decrypt(
     input: &mut (dyn Read + Send),
     output: &mut dyn Write,
     keys: &[PrivateKey],
     signed_by: &[PublicKey],
-    bytes_max: u64,
-) -> Result<Option<String>, PgpError> {
-    guarded(|| {
-        let start = read_start(input)?;
-        if is_cleartext(&start) {
+    options: ReadOptions,
+) -> Result<Opened, PgpError> {
+    read_only_message(input, |armor, block| {
+        if block == Block::Cleartext {
             return Err(PgpError::NotEncrypted);
         }
         let mut layers = Layers::default();
-        let mut message = layers.enter(start.as_slice().chain(input))?;
+        let mut message = layers.enter(armor)?;
         let Message::Encrypted { esk, edata, .. } = &mut message else { return Err(PgpError::NotEncrypted) };
-        if matches!(edata, Edata::SymEncryptedData { .. }) {
-            return Err(PgpError::Unsupported("is encrypted without integrity protection (MDC)"));
+        if matches!(edata, Edata::SymEncryptedData { .. }) && !options.accepts_unprotected {
+            return Err(PgpError::Unprotected);
         }
-        let options = DecryptionOptions::new().enable_gnupg_aead().set_seipdv1_read_mode(Seipdv1ReadMode::Streaming);
-        edata.decrypt_with_options(&session_key(esk, keys)?, options).map_err(|_| PgpError::Damaged)?;
+        let formats = DecryptionOptions::new().enable_legacy().enable_gnupg_aead();
+        let formats = formats.set_seipdv1_read_mode(Seipdv1ReadMode::Streaming);
+        edata.decrypt_with_options(&session_key(esk, keys)?, formats).map_err(|_| PgpError::Damaged)?;
         let message = layers.enter(message)?;
         let mut message = layers.decompress(message)?;
-        layers.copy(&mut message, output, bytes_max)?;
-        if signed_by.is_empty() { Ok(None) } else { verify_inline(&message, signed_by).map(Some) }
+        write_contents(&layers, &mut message, output, options)?;
+        let signer = if signed_by.is_empty() { None } else { Some(verify_inline(&message, signed_by)?) };
+        Ok(Opened { signer, ..Opened::default() })
     })
 }
 
-/// Writes the contents of a signed or cleartext-signed message, and returns the signer's fingerprint.
+/// Writes the contents of a signed or cleartext-signed message.
 pub fn verify(
     input: &mut (dyn Read + Send),
     output: &mut dyn Write,
     signed_by: &[PublicKey],
-    bytes_max: u64,
-) -> Result<String, PgpError> {
-    guarded(|| {
-        let start = read_start(input)?;
-        let mut input = start.as_slice().chain(input);
-        if is_cleartext(&start) {
-            return verify_cleartext(&mut input, output, signed_by, bytes_max);
+    options: ReadOptions,
+) -> Result<Opened, PgpError> {
+    read_only_message(input, |armor, block| {
+        if block == Block::Cleartext {
+            return verify_cleartext(armor, output, signed_by, options);
         }
         let mut layers = Layers::default();
-        let message = layers.enter(input)?;
+        let message = layers.enter(armor)?;
         let mut message = layers.decompress(message)?;
         if message.is_encrypted() {
             return Err(PgpError::Encrypted);
         }
-        layers.copy(&mut message, output, bytes_max)?;
-        verify_inline(&message, signed_by)
+        write_contents(&layers, &mut message, output, options)?;
+        Ok(Opened { signer: Some(verify_inline(&message, signed_by)?), ..Opened::default() })
     })
 }
 
-/// Checks `input` against a separate signature, armoured or binary, and returns the signer's fingerprint.
+/// Checks `input` against separate signatures, armoured or binary, and returns the signer's fingerprint.
 pub fn verify_detached(
     input: &mut (dyn Read + Send),
-    signature: &[u8],
+    mut signature: &[u8],
     signed_by: &[PublicKey],
 ) -> Result<String, PgpError> {
     if signature.len() > DETACHED_BYTES_MAX {
         return Err(PgpError::NotASignature);
     }
     guarded(|| {
-        let (parsed, _) =
-            DetachedSignature::from_reader_many_buf(trim_start(signature)).map_err(|_| PgpError::NotASignature)?;
-        let signatures: Vec<_> = parsed.take(SIGNATURES_MAX).flatten().map(|detached| detached.signature).collect();
-        if signatures.is_empty() {
-            return Err(PgpError::NotASignature);
+        let (mut armor, mut packets) = (Armor::new(&mut signature)?, Vec::new());
+        while let Some(block) = armor.next_block().map_err(|_| PgpError::NotASignature)? {
+            if matches!(block, Block::Cleartext | Block::Key) {
+                return Err(PgpError::NotASignature);
+            }
+            armor.read_to_end(&mut packets).map_err(|_| PgpError::NotASignature)?;
         }
-        verify_contents(input, &signatures, signed_by)
+        verify_contents(input, &signatures(&packets).ok_or(PgpError::NotASignature)?, signed_by)
     })
 }
 
-fn read_start(input: &mut dyn Read) -> Result<Vec<u8>, PgpError> {
-    let mut start = Vec::new();
-    input.take(1024).read_to_end(&mut start).map_err(|_| PgpError::Damaged)?;
-    Ok(trim_start(&start).to_vec())
+fn signatures(packets: &[u8]) -> Option<Vec<Signature>> {
+    let parsed = DetachedSignature::from_bytes_many(packets).ok()?;
+    let signatures: Vec<_> = parsed.take(SIGNATURES_MAX).flatten().map(|detached| detached.signature).collect();
+    Some(signatures).filter(|signatures| !signatures.is_empty())
 }
 
-fn is_cleartext(start: &[u8]) -> bool {
-    start.starts_with(b"-----BEGIN PGP SIGNED MESSAGE-----")
+/// Lets `read` read the message, and accounts for the rest of the input. Like GnuPG, refuses a second message.
+fn read_only_message(
+    input: &mut (dyn Read + Send),
+    read: impl FnOnce(&mut Armor<'_>, Block) -> Result<Opened, PgpError>,
+) -> Result<Opened, PgpError> {
+    guarded(|| {
+        let (mut armor, mut has_key) = (Armor::new(input)?, false);
+        let mut next_message = |armor: &mut Armor<'_>| loop {
+            match armor.next_block()? {
+                // Mail programs attach the sender's key.
+                Some(Block::Key) => {
+                    io::copy(armor, &mut io::sink()).map_err(|_| PgpError::Damaged)?;
+                    has_key = true;
+                }
+                block => return Ok::<_, PgpError>(block),
+            }
+        };
+        let Ok(Some(block)) = next_message(&mut armor) else { return Err(PgpError::NotAMessage) };
+        let mut opened = read(&mut armor, block)?;
+        if next_message(&mut armor)?.is_some() {
+            return Err(PgpError::SeveralMessages);
+        }
+        let outside = armor.outside_lines;
+        opened.left_out.extend((outside > 0).then(|| format!("{} of text outside the message", lines(outside))));
+        opened.left_out.extend(has_key.then(|| "an attached key".to_owned()));
+        Ok(opened)
+    })
+}
+
+fn lines(count: u64) -> String {
+    if count == 1 { "1 line".to_owned() } else { format!("{count} lines") }
+}
+
+fn write_contents(
+    layers: &Layers,
+    message: &mut Message<'_>,
+    output: &mut dyn Write,
+    options: ReadOptions,
+) -> Result<(), PgpError> {
+    let mode = message.literal_data_header().ok().flatten().map(|header| header.mode());
+    if !options.unix_line_ends || !matches!(mode, Some(DataMode::Text | DataMode::Utf8)) {
+        return layers.copy(message, output, options.bytes_max);
+    }
+    let mut output = UnixLines::new(output);
+    layers.copy(message, &mut output, options.bytes_max)?;
+    output.finish().map_err(PgpError::Output)
 }
 
 fn session_key(packets: &[Esk], keys: &[PrivateKey]) -> Result<PlainSessionKey, PgpError> {
@@ -147,31 +207,22 @@ fn addressed<'a>(
 }
 
 fn verify_cleartext(
-    input: &mut dyn Read,
+    armor: &mut Armor<'_>,
     output: &mut dyn Write,
     signed_by: &[PublicKey],
-    bytes_max: u64,
-) -> Result<String, PgpError> {
-    let mut bytes = Vec::new();
-    if input.take(CLEARTEXT_BYTES_MAX + 1).read_to_end(&mut bytes).map_err(|_| PgpError::Damaged)? as u64
-        > CLEARTEXT_BYTES_MAX
-    {
-        return Err(PgpError::Unsupported("is cleartext-signed and larger than 8 MiB"));
+    options: ReadOptions,
+) -> Result<Opened, PgpError> {
+    let (cleartext, mut packets) = (Cleartext::read(armor, options.unix_line_ends)?, Vec::new());
+    armor.take(DETACHED_BYTES_MAX as u64).read_to_end(&mut packets).map_err(|_| PgpError::Damaged)?;
+    let signatures = signatures(&packets).ok_or(PgpError::Damaged)?;
+    let signer = verify_contents(&mut cleartext.signed.as_slice(), &signatures, signed_by)?;
+    if cleartext.text.len() as u64 > options.bytes_max {
+        return Err(PgpError::TooLarge(options.bytes_max));
     }
-    let armored = String::from_utf8(bytes).map_err(|_| PgpError::Unsupported("is cleartext-signed and not UTF-8"))?;
-    if armored.find("\n-----").is_none_or(|signatures| armored.len() - signatures > DETACHED_BYTES_MAX) {
-        return Err(PgpError::Damaged);
-    }
-    let (message, _) = CleartextSignedMessage::from_string(&armored).map_err(|_| PgpError::Damaged)?;
-    let signed = message.signed_text();
-    let signer = verify_contents(&mut signed.as_bytes(), message.signatures(), signed_by)?;
-    // The signed form always has CRLF and lacks the last line end; the result has the sender's line ends.
-    let text = if armored.contains("\r\n-----") { signed + "\r\n" } else { signed.replace("\r\n", "\n") + "\n" };
-    if text.len() as u64 > bytes_max {
-        return Err(PgpError::TooLarge(bytes_max));
-    }
-    output.write_all(text.as_bytes()).map_err(PgpError::Output)?;
-    Ok(signer)
+    output.write_all(&cleartext.text).map_err(PgpError::Output)?;
+    let trimmed = cleartext.trimmed_lines;
+    let left_out = (trimmed > 0).then(|| format!("unsigned blanks at the end of {}", lines(trimmed)));
+    Ok(Opened { signer: Some(signer), left_out: left_out.into_iter().collect() })
 }
 
 fn verify_contents(

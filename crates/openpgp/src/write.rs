@@ -1,24 +1,33 @@
 //! Encrypting and signing, in the formats that every GnuPG reads: version 1 of integrity-protected data, with AES.
 
-use std::io::{BufWriter, Read, Write};
+use std::{
+    cell::RefCell,
+    io::{self, BufWriter, Read, Write},
+};
 
+use flate2::{Compression, read::ZlibEncoder};
 use pgp::{
-    composed::{ArmorOptions, DetachedSignature, Encryption, MessageBuilder, SubpacketConfig},
+    armor::{self, BlockType},
+    composed::{ArmorOptions, DetachedSignature},
     crypto::sym::SymmetricKeyAlgorithm::{AES128, AES256},
-    packet::{Signature, SignatureConfig, SignatureType, Subpacket, SubpacketData},
+    packet::{
+        PacketTrait, PublicKeyEncryptedSessionKey, Signature, SignatureConfig, SignatureType, Subpacket, SubpacketData,
+    },
     ser::Serialize,
-    types::{CompressionAlgorithm::ZLIB, KeyVersion, Password, SigningKey},
+    types::{CompressionAlgorithm::ZLIB, KeyVersion, Password, SigningKey, Tag},
 };
 use rand_core_06::OsRng;
 
 use crate::{
     PgpError, PrivateKey, PublicKey,
     error::guarded,
+    packets::{Contents, Packet},
     validity::{Purpose, timestamp},
 };
 
 /// How ZIP, gzip and zstd files begin. Compressing them again gains nothing and takes two thirds of the time.
 const COMPRESSED_BEGINNINGS: [&[u8]; 3] = [b"PK\x03\x04", b"\x1f\x8b\x08", b"\x28\xb5\x2f\xfd"];
+const PROTECTED_DATA_VERSION: u8 = 1;
 
 /// Encrypts `input` so that each key of `to` can read it. Refuses expired and revoked keys before it writes.
 pub fn encrypt(
@@ -37,22 +46,31 @@ pub fn encrypt(
         let all_accept =
             |accepts: fn(&Signature) -> bool| to.iter().all(|key| key.validity.preferences.iter().any(accepts));
         let cipher = if all_accept(|key| key.preferred_symmetric_algs().contains(&AES256)) { AES256 } else { AES128 };
+        let (session_key, mut recipients) = (cipher.new_session_key(OsRng), Vec::new());
+        for key in to {
+            let primary = &key.signed.primary_key;
+            let packet = match &key.validity.choose(Purpose::Encrypt, now_ms, &|_| true)?.subkey {
+                Some(subkey) => {
+                    PublicKeyEncryptedSessionKey::from_session_key_v3(OsRng, &session_key, cipher, subkey, false)
+                }
+                None => PublicKeyEncryptedSessionKey::from_session_key_v3(OsRng, &session_key, cipher, primary, false),
+            };
+            let packet = packet.map_err(|_| PgpError::UnsupportedAlgorithm(key.fingerprint()))?;
+            packet.to_writer_with_header(&mut recipients).map_err(PgpError::create)?;
+        }
         let mut beginning = Vec::new();
         input.take(4).read_to_end(&mut beginning).map_err(PgpError::create)?;
         let is_compressed = COMPRESSED_BEGINNINGS.iter().any(|known| beginning.starts_with(known));
-        let input = beginning.as_slice().chain(input);
-        let mut builder = MessageBuilder::from_reader(literal_name(name), input).seipd_v1(OsRng, cipher);
+        let signer = signer.map(|key| signing(key, now_ms)).transpose()?;
+        let mut plain: Box<dyn Read> =
+            Box::new(Contents::new(beginning.as_slice().chain(input), name, signer, now_ms)?);
         if !is_compressed && all_accept(|key| key.preferred_compression_algs().contains(&ZLIB)) {
-            builder.compression(ZLIB);
+            let compressed = ZlibEncoder::new(plain, Compression::default());
+            plain = Box::new(Packet::new(Tag::CompressedData, vec![ZLIB.into()], compressed));
         }
-        for key in to {
-            match &key.validity.choose(Purpose::Encrypt, now_ms, &|_| true)?.subkey {
-                Some(subkey) => builder.encrypt_to_key(OsRng, subkey),
-                None => builder.encrypt_to_key(OsRng, &key.signed.primary_key),
-            }
-            .map_err(PgpError::create)?;
-        }
-        write_message(builder, output, signer, armor, now_ms)
+        let encrypted = cipher.stream_encryptor(OsRng, session_key.as_ref(), plain).map_err(PgpError::create)?;
+        let encrypted = Packet::new(Tag::SymEncryptedProtectedData, vec![PROTECTED_DATA_VERSION], encrypted);
+        write_message(recipients.as_slice().chain(encrypted), output, armor)
     })
 }
 
@@ -67,49 +85,49 @@ pub fn sign(
     now_ms: u64,
 ) -> Result<(), PgpError> {
     guarded(|| {
+        let (key, config) = signing(key, now_ms)?;
         if !detached {
-            return write_message(
-                MessageBuilder::from_reader(literal_name(name), input),
-                output,
-                Some(key),
-                armor,
-                now_ms,
-            );
+            return write_message(Contents::new(input, name, Some((key, config)), now_ms)?, output, armor);
         }
-        // The library implements its trait for this box, but not for the bare reference.
-        let key = Box::new(key.signing_key(now_ms)?);
-        let mut config = SignatureConfig::from_key(OsRng, &key, SignatureType::Binary).map_err(PgpError::create)?;
-        config.hashed_subpackets = subpackets(*key, now_ms)?;
-        let signature = DetachedSignature::new(config.sign(&key, &Password::empty(), input).map_err(PgpError::create)?);
+        let signature = config.sign(&Box::new(key), &Password::empty(), input).map_err(PgpError::create)?;
+        let signature = DetachedSignature::new(signature);
         let bytes = if armor { signature.to_armored_bytes(ArmorOptions::default()) } else { signature.to_bytes() };
         output.write_all(&bytes.map_err(PgpError::create)?).map_err(PgpError::Output)
     })
 }
 
-fn write_message<'a>(
-    mut builder: MessageBuilder<'a, impl Read, impl Encryption>,
-    output: &mut dyn Write,
-    signer: Option<&'a PrivateKey>,
-    armor: bool,
-    now_ms: u64,
-) -> Result<(), PgpError> {
-    if let Some(signer) = signer {
-        let key = signer.signing_key(now_ms)?;
-        let subpackets = SubpacketConfig::UserDefined { hashed: subpackets(key, now_ms)?, unhashed: Vec::new() };
-        builder.sign_with_subpackets(key, Password::empty(), key.hash_alg(), subpackets);
+/// A stream in the form that the library's writer of armour takes.
+struct Streamed<R>(RefCell<R>);
+
+impl<R: Read> Serialize for Streamed<R> {
+    fn to_writer<W: Write>(&self, output: &mut W) -> pgp::errors::Result<()> {
+        io::copy(&mut *self.0.borrow_mut(), output)?;
+        Ok(())
     }
+
+    /// The length is unknown, and armour does not need it.
+    fn write_len(&self) -> usize {
+        0
+    }
+}
+
+fn write_message(packets: impl Read, output: &mut dyn Write, armor: bool) -> Result<(), PgpError> {
     // Armour arrives line by line.
-    let mut output = BufWriter::with_capacity(64 << 10, output);
+    let (packets, mut output) = (Streamed(RefCell::new(packets)), BufWriter::with_capacity(64 << 10, output));
     let written = if armor {
-        builder.to_armored_writer(OsRng, ArmorOptions::default(), &mut output)
+        armor::write(&packets, BlockType::Message, &mut output, None, true)
     } else {
-        builder.to_writer(OsRng, &mut output)
+        packets.to_writer(&mut output)
     };
     written.map_err(PgpError::create)?;
     output.flush().map_err(PgpError::Output)
 }
 
-fn subpackets(key: &dyn SigningKey, now_ms: u64) -> Result<Vec<Subpacket>, PgpError> {
+fn signing(key: &PrivateKey, now_ms: u64) -> Result<(&dyn SigningKey, SignatureConfig), PgpError> {
+    let key = key.signing_key(now_ms)?;
+    // The library implements its trait for this box, but not for the bare reference.
+    let mut config =
+        SignatureConfig::from_key(OsRng, &Box::new(key), SignatureType::Binary).map_err(PgpError::create)?;
     // A signature that is older than its key is invalid, and the key may come from a clock that is ahead.
     let time = timestamp(now_ms.max(u64::from(key.created_at().as_secs()) * 1000));
     let mut data =
@@ -117,10 +135,7 @@ fn subpackets(key: &dyn SigningKey, now_ms: u64) -> Result<Vec<Subpacket>, PgpEr
     if key.version() == KeyVersion::V4 {
         data.push(SubpacketData::IssuerKeyId(key.legacy_key_id()));
     }
-    data.into_iter().map(|data| Subpacket::regular(data).map_err(PgpError::create)).collect()
-}
-
-/// The format has room for 255 bytes. Version 0.22 of the library accepts the name, but writes an empty one.
-fn literal_name(name: &str) -> String {
-    name[..name.floor_char_boundary(255)].to_owned()
+    config.hashed_subpackets =
+        data.into_iter().map(Subpacket::regular).collect::<Result<_, _>>().map_err(PgpError::create)?;
+    Ok((key, config))
 }

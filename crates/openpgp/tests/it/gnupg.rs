@@ -1,6 +1,9 @@
 //! The real GnuPG, with a home of its own and a clock that the test sets.
 
-use std::{fs, process::Command};
+use std::{
+    fs,
+    process::{Command, Output},
+};
 
 use flotilla_openpgp::{PrivateKey, PublicKey};
 
@@ -23,9 +26,9 @@ impl Gnupg {
         fs::write(self.home.path().join(name), bytes).unwrap();
     }
 
-    pub(crate) fn run(&self, arguments: &str, input: &[u8]) -> Vec<u8> {
+    pub(crate) fn attempt(&self, arguments: &str, input: &[u8]) -> Output {
         self.write("input", input);
-        let output = Command::new("gpg")
+        Command::new("gpg")
             .env("GNUPGHOME", self.home.path())
             .current_dir(self.home.path())
             .args("--batch --no-tty --yes --disable-dirmngr --trust-model always --pinentry-mode loopback".split(' '))
@@ -33,7 +36,11 @@ impl Gnupg {
             .args(arguments.split_whitespace())
             .stdin(fs::File::open(self.home.path().join("input")).unwrap())
             .output()
-            .expect("the package gnupg is installed");
+            .expect("the package gnupg is installed")
+    }
+
+    pub(crate) fn run(&self, arguments: &str, input: &[u8]) -> Vec<u8> {
+        let output = self.attempt(arguments, input);
         assert!(output.status.success(), "gpg {arguments}: {}", String::from_utf8_lossy(&output.stderr));
         output.stdout
     }

@@ -14,6 +14,8 @@ fn key_files_are_read_as_people_send_them() {
         format!("\u{feff}{}", armored.replace('\n', "\r\n")),
         format!("Hello,\n\n{armored}\nRegards"),
         armored.trim().into(),
+        armored.lines().map(|line| format!("> {line} \r\n")).collect(),
+        armored.replace('\n', " "),
     ] {
         assert_eq!(PublicKey::parse(text.as_bytes()).unwrap().fingerprint(), key.fingerprint());
     }
@@ -86,4 +88,24 @@ fn elgamal_is_named_as_the_cause_and_dsa_still_verifies() {
     assert_error!(encrypted(&key, NOW_MS), ElGamal(_));
     assert_error!(decrypted(&gpg.run("-e -r partner", TEXT), &gpg.private(), &[]), ElGamal(_));
     verified(&gpg.run("-s", TEXT), &key).unwrap();
+    assert_error!(key.check_usable(NOW_MS), ElGamal(_));
+    assert_error!(gpg.private().check_usable(NOW_MS), ElGamal(_));
+    let signing_part = PublicKey::parse(&gpg.run(&format!("--export {}!", key.fingerprint()), b"")).unwrap();
+    signing_part.check_usable(NOW_MS).unwrap();
+    assert_error!(signing_part.check_encrypts(NOW_MS), Unfit { .. });
+    verified(&gpg.run("-s", TEXT), &signing_part).unwrap();
+}
+
+#[test]
+fn keys_that_cannot_be_used_are_recognised() {
+    let gpg = Gnupg::new();
+    let key = gpg.generate("ed25519 sign 30d", &["cv25519 encr 10d"]);
+    key.check_usable(NOW_MS).unwrap();
+    assert_error!(key.check_usable(NOW_MS + 10 * DAY_MS), Expired(_));
+    gpg.private().check_usable(NOW_MS + 40 * DAY_MS).unwrap();
+    let stub = gpg.run(&format!("--export-secret-subkeys {}!", key.fingerprint()), b"");
+    assert_error!(PrivateKey::parse(&stub, None).unwrap().check_usable(NOW_MS), NoSecret(_));
+    let brainpool = Gnupg::new().generate("ed25519 sign never", &["brainpoolP256r1 encr never"]);
+    assert_error!(brainpool.check_usable(NOW_MS), UnsupportedAlgorithm(_));
+    assert_error!(Gnupg::new().generate("ed25519 cert never", &[]).check_usable(NOW_MS), Unfit { .. });
 }

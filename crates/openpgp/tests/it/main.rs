@@ -8,17 +8,19 @@ macro_rules! assert_error {
     }};
 }
 
+mod as_sent;
 mod gnupg;
 mod keys;
 mod messages;
 
 use std::slice::from_ref;
 
-use flotilla_openpgp::{PgpError, PrivateKey, PublicKey, decrypt, encrypt, sign, verify};
+use flotilla_openpgp::{PgpError, PrivateKey, PublicKey, ReadOptions, decrypt, encrypt, sign, verify};
 
 const NOW_MS: u64 = 1_750_000_000_000;
 const DAY_MS: u64 = 86_400_000;
 const TEXT: &[u8] = b"invoice 17\n- total: 12\n";
+const OPTIONS: ReadOptions = ReadOptions { bytes_max: 1 << 20, accepts_unprotected: false, unix_line_ends: false };
 
 fn encrypted(to: &PublicKey, now_ms: u64) -> Result<Vec<u8>, PgpError> {
     let mut output = Vec::new();
@@ -32,13 +34,13 @@ fn signed(key: &PrivateKey, detached: bool, armor: bool, now_ms: u64) -> Result<
 
 fn decrypted(mut message: &[u8], key: &PrivateKey, signed_by: &[PublicKey]) -> Result<Vec<u8>, PgpError> {
     let mut output = Vec::new();
-    let signer = decrypt(&mut message, &mut output, from_ref(key), signed_by, 1 << 20)?;
+    let signer = decrypt(&mut message, &mut output, from_ref(key), signed_by, OPTIONS)?.signer;
     assert_eq!(signer, signed_by.last().map(PublicKey::fingerprint));
     Ok(output)
 }
 
 fn verified(mut message: &[u8], key: &PublicKey) -> Result<Vec<u8>, PgpError> {
     let mut output = Vec::new();
-    assert_eq!(verify(&mut message, &mut output, from_ref(key), 1 << 20)?, key.fingerprint());
+    assert_eq!(verify(&mut message, &mut output, from_ref(key), OPTIONS)?.signer, Some(key.fingerprint()));
     Ok(output)
 }

@@ -11,7 +11,7 @@ use flotilla_openpgp::{PgpError::*, verify_detached};
 use crate::{gnupg::Gnupg, *};
 
 /// A GnuPG that has the generated key "partner".
-fn with_generated_key() -> (Gnupg, PrivateKey) {
+pub(crate) fn with_generated_key() -> (Gnupg, PrivateKey) {
     let (gpg, key) = (Gnupg::new(), PrivateKey::generate("partner", NOW_MS).unwrap());
     gpg.run("--import", key.armored().unwrap().as_bytes());
     (gpg, key)
@@ -26,7 +26,7 @@ fn exchange(gpg: &Gnupg, key: &PrivateKey) {
             assert_eq!(message.starts_with(b"-----"), armor);
             assert_eq!(gpg.run("--status-file status -d", &message), TEXT);
             let status = fs::read_to_string(gpg.home.path().join("status")).unwrap();
-            assert!(status.contains("GOODSIG"), "{status}");
+            assert!(status.contains("GOODSIG") && status.contains(" a.txt\n"), "{status}");
         }
         gpg.write("signature", &signed(key, true, armor, NOW_MS).unwrap());
         gpg.run("--verify signature -", TEXT);
@@ -107,7 +107,7 @@ fn refusals_name_their_cause() {
     assert_error!(decrypted(&unsigned, &key, &[key.public()]), NotSigned);
     assert_error!(decrypted(&gpg.run("-se -r partner", TEXT), &key, &[other.public()]), UnknownSigner(_));
     assert_error!(decrypted(&gpg.run("-s", TEXT), &key, &[]), NotEncrypted);
-    assert_error!(decrypted(&gpg.run("--rfc2440 --cipher-algo CAST5 -e -r partner", TEXT), &key, &[]), Unsupported(_));
+    assert_error!(decrypted(&gpg.run("--rfc2440 --cipher-algo CAST5 -e -r partner", TEXT), &key, &[]), Unprotected);
     assert_error!(decrypted(TEXT, &key, &[]), NotAMessage);
     assert_error!(verified(&unsigned, &key.public()), Encrypted);
     assert_error!(verified(&gpg.run("--store", TEXT), &key.public()), NotSigned);
@@ -170,7 +170,14 @@ fn memory_does_not_grow_with_the_message() {
         let mut file = fs::File::create(&path).unwrap();
         encrypt(&mut io::repeat(0).take(length), &mut file, "a", &public, private.first(), false, NOW_MS).unwrap();
         assert!(file.metadata().unwrap().len() > length);
-        decrypt(&mut fs::File::open(&path).unwrap(), &mut io::sink(), &private, &public, length).unwrap();
+        decrypt(
+            &mut fs::File::open(&path).unwrap(),
+            &mut io::sink(),
+            &private,
+            &public,
+            ReadOptions { bytes_max: length, ..OPTIONS },
+        )
+        .unwrap();
         peak_memory_kib()
     });
     assert!(large < small + 3000, "from {small} to {large} KiB");
@@ -184,6 +191,22 @@ fn a_large_armored_message_for_a_key_of_gnupg_is_read() {
     gpg.generate("ed25519 sign never", &["cv25519 encr never"]);
     let (contents, mut output) = (vec![7; 9 << 20], Vec::new());
     let message = gpg.run("-z0 -ae -r partner", &contents);
-    decrypt(&mut &message[..], &mut output, &[gpg.private()], &[], u64::MAX).unwrap();
+    decrypt(&mut &message[..], &mut output, &[gpg.private()], &[], ReadOptions { bytes_max: u64::MAX, ..OPTIONS })
+        .unwrap();
     assert!(output == contents);
+}
+
+/// A packet is written in parts of 64 KiB, which also hold its header and the integrity check.
+#[test]
+fn lengths_around_the_end_of_a_part_are_written_correctly() {
+    let (gpg, key) = with_generated_key();
+    for length in [65_476, 65_477, 65_524, 65_525, 65_526, 131_061] {
+        let (contents, mut message) = ([b"PK\x03\x04", &vec![7; length - 4][..]].concat(), Vec::new());
+        encrypt(&mut &contents[..], &mut message, "a.zip", &[key.public()], None, false, NOW_MS).unwrap();
+        assert!(gpg.run("-d", &message) == contents, "{length}");
+    }
+    let mut message = Vec::new();
+    sign(&mut &*TEXT, &mut message, &"ä".repeat(200), &key, false, false, NOW_MS).unwrap();
+    gpg.run("--use-embedded-filename", &message);
+    assert_eq!(fs::read(gpg.home.path().join("ä".repeat(127))).unwrap(), TEXT);
 }
