@@ -1,18 +1,45 @@
-//! Times as people write them: `90`, `120 s`, `2m`, `1h30m`, `2 min`, `1 day`.
+//! Times as people write them: `90`, `120 s`, `2m`, `1h30m`, `2 min`, `1 day`, `3 months`.
 //!
-//! `m` is a minute. A day has 24 hours; months and years differ in length and are refused.
+//! `m` is a minute, and `M` is refused. A day has 24 hours. A month has 30 days and a year 365, unless the time counts back from a date.
 
 use std::time::Duration;
 
-use jiff::{Span, SpanRelativeTo};
+use jiff::{Span, SpanRelativeTo, Timestamp, tz::TimeZone};
 
 use crate::Mismatch;
 
-const MEND: &str = "write a number and its unit, such as 90s, 2m, 1h30m or 7d";
+const MEND: &str = "write a number and its unit, such as 90s, 2m, 1h30m, 7d, 2 weeks, 3 months or 1 year";
+const DAY_S: u64 = 86_400;
 
 /// A time with its unit.
 pub fn parse_duration(text: &str) -> Result<Duration, Mismatch> {
-    read(text).ok_or_else(|| Mismatch::new(format!("\"{text}\" is not a time"), MEND))
+    check_unambiguous(text)?;
+    read(text).and_then(length).ok_or_else(|| Mismatch::new(format!("\"{text}\" is not a time"), MEND))
+}
+
+/// Whether a time has months or years, whose length depends on the date.
+pub fn has_months(text: &str) -> bool {
+    read(text).is_some_and(|span| span.get_years() != 0 || span.get_months() != 0)
+}
+
+/// The time that lies `text` before `now_ms`, by the calendar in UTC; nothing if that is before 1970.
+pub(crate) fn before_ms(text: &str, now_ms: u64) -> Option<u64> {
+    let now = Timestamp::from_millisecond(now_ms.try_into().ok()?).ok()?.to_zoned(TimeZone::UTC);
+    now.checked_sub(read(text)?).ok()?.timestamp().as_millisecond().try_into().ok()
+}
+
+/// Many programs write `M` for months, and `1y6m` has the same look. Behind days or hours, both letters are minutes.
+pub(crate) fn check_unambiguous(text: &str) -> Result<(), Mismatch> {
+    let units: Vec<_> = text.split(|letter: char| !letter.is_alphabetic()).filter(|unit| !unit.is_empty()).collect();
+    let is_ambiguous = |(position, unit): (usize, &&str)| {
+        let follows = |letters: &[char]| position > 0 && units[position - 1].starts_with(letters);
+        *unit == "M" && !follows(&['d', 'D', 'h', 'H']) || *unit == "m" && follows(&['y', 'Y'])
+    };
+    if units.iter().enumerate().any(is_ambiguous) && text.contains(|letter: char| letter.is_ascii_digit()) {
+        let message = format!("\"{text}\" is ambiguous, because its M can mean minutes or months");
+        return Err(Mismatch::new(message, "write the unit as \"min\" or \"months\""));
+    }
+    Ok(())
 }
 
 /// Whole seconds; a number without a unit is one of seconds.
@@ -44,15 +71,19 @@ fn number(text: &str) -> Option<u64> {
     text.parse().ok().filter(|_| text.bytes().all(|byte| byte.is_ascii_digit()))
 }
 
-fn read(text: &str) -> Option<Duration> {
+fn read(text: &str) -> Option<Span> {
     let plain = text.trim().replace(char::is_whitespace, " ").to_lowercase();
     // `1,000 s` is a second to some and a quarter of an hour to others.
     let is_ambiguous = plain.split(',').skip(1).any(|rest| rest.starts_with(|next: char| next.is_ascii_digit()));
     // The format knows times in the past, too.
     let is_ahead = plain.starts_with(|first: char| first.is_ascii_digit()) && !plain.ends_with("ago");
-    let span: Span = (is_ahead && !is_ambiguous).then(|| plain.parse().ok())??;
-    let duration = span.to_duration(SpanRelativeTo::days_are_24_hours()).ok()?;
-    Duration::try_from(duration).ok()
+    (is_ahead && !is_ambiguous).then(|| plain.parse().ok())?
+}
+
+fn length(span: Span) -> Option<Duration> {
+    let months = u64::try_from(i32::from(span.get_years()) * 12 + span.get_months()).ok()?;
+    let rest = span.years(0).months(0).to_duration(SpanRelativeTo::days_are_24_hours()).ok()?;
+    Some(Duration::try_from(rest).ok()? + Duration::from_secs((months / 12 * 365 + months % 12 * 30) * DAY_S))
 }
 
 #[cfg(test)]
@@ -70,7 +101,8 @@ mod tests {
             ("120 s", 120),
             ("120\u{a0}s", 120),
             ("2m", 120),
-            ("2M", 120),
+            ("2 MIN", 120),
+            ("1H30M", 5400),
             ("2 min", 120),
             ("2 minutes", 120),
             ("1h30m", 5400),
@@ -81,6 +113,12 @@ mod tests {
             ("7d", 604_800),
             ("1 day", 86_400),
             ("2w", 1_209_600),
+            ("2 weeks", 14 * DAY_S),
+            ("1mo", 30 * DAY_S),
+            ("3 Months", 90 * DAY_S),
+            ("12 months", 365 * DAY_S),
+            ("1y", 365 * DAY_S),
+            ("2 years, 1 month, 1 day", 761 * DAY_S),
             ("3650d", 315_360_000),
         ] {
             assert_eq!(parse_seconds(text), Ok(seconds), "{text}");
@@ -104,8 +142,7 @@ mod tests {
             "1,000 s",
             "5 parsecs",
             "5ä",
-            "1mo",
-            "1y",
+            "1.5 years",
             "2m30",
             "1500ms",
             "soon",
@@ -118,5 +155,26 @@ mod tests {
         }
         assert!(parse_milliseconds("1.5ms").is_err());
         assert!(parse_duration("90").is_err(), "no unit is implied");
+    }
+
+    #[test]
+    fn a_letter_for_minutes_or_months_is_refused() {
+        for text in ["3M", "3 M", " 3M ", "1Y6M", "1y6m", "3M 2d", "P3M"] {
+            assert!(parse_seconds(text).unwrap_err().message.contains("ambiguous"), "{text}");
+        }
+    }
+
+    #[test]
+    fn ages_follow_the_calendar() {
+        let ms = |date: &str| format!("{date}T06:00Z").parse::<Timestamp>().unwrap().as_millisecond() as u64;
+        for (age, now, then) in [
+            ("3 months", "2026-09-30", "2026-06-30"),
+            ("1 month", "2026-03-31", "2026-02-28"),
+            ("10 years", "2026-01-01", "2016-01-01"),
+            ("2 weeks", "2026-01-01", "2025-12-18"),
+        ] {
+            assert_eq!(before_ms(age, ms(now)), Some(ms(then)), "{age}");
+        }
+        assert_eq!(before_ms("100 years", ms("2026-01-01")), None);
     }
 }

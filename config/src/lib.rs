@@ -36,7 +36,7 @@ mod toml_text;
 pub use directory::{
     DirectoryKind, DirectoryServer, DirectorySettings, PartnerMapping, RoleMapping, SignOnSettings, check_dn,
 };
-pub use duration::{parse_duration, parse_milliseconds, parse_seconds};
+pub use duration::{has_months, parse_duration, parse_milliseconds, parse_seconds};
 pub use edge::{EdgeNetwork, EdgePort, EdgeService, EdgeSettings};
 pub use host::{HostPort, check_host, check_https_url};
 pub use node_config::{

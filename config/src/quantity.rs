@@ -7,14 +7,15 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use crate::{Mismatch, parse_duration, parse_size};
+use crate::duration::before_ms;
+use crate::{Mismatch, has_months, parse_duration, parse_size};
 
 /// A size with its unit, such as `500MB` or `1.5 GiB`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(try_from = "String")]
 pub struct Size(String);
 
-/// A time with its unit, such as `90s`, `2m` or `7d`.
+/// A time with its unit, such as `90s`, `2m`, `7d` or `3 months`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(try_from = "String")]
 pub struct TimeSpan(String);
@@ -32,6 +33,15 @@ impl TimeSpan {
 
     pub fn milliseconds(&self) -> u64 {
         u64::try_from(self.duration().as_millis()).unwrap_or(u64::MAX)
+    }
+
+    pub fn has_months(&self) -> bool {
+        has_months(&self.0)
+    }
+
+    /// The time that lies this long before `now_ms`, or 0. Months and years follow the calendar, so that no file is deleted days too early.
+    pub fn before_ms(&self, now_ms: u64) -> u64 {
+        before_ms(&self.0, now_ms).unwrap_or(0)
     }
 }
 

@@ -5,7 +5,7 @@ use std::fmt;
 use thiserror::Error;
 
 use super::catalogue::{self, Kind, Parameter, Unit};
-use crate::duration::{parse_milliseconds, parse_seconds};
+use crate::duration::{check_unambiguous, parse_milliseconds, parse_seconds};
 use crate::problem;
 use crate::size::{parse_rate, parse_size};
 
@@ -40,6 +40,12 @@ pub struct ParameterError {
 /// Checks `text` against the catalogue.
 pub fn validate(name: &str, text: &str) -> Result<Value, ParameterError> {
     let Some(parameter) = catalogue::find(name) else { return Err(unknown(name)) };
+    if matches!(parameter.unit, Unit::Seconds | Unit::Milliseconds)
+        && let Err(ambiguity) = check_unambiguous(&shortened(text))
+    {
+        let (problem, mend) = (ambiguity.message, ambiguity.mend);
+        return Err(ParameterError { name: name.to_owned(), problem, mend, is_unknown: false });
+    }
     parse(parameter, text.trim()).ok_or_else(|| ParameterError {
         name: name.to_owned(),
         problem: format!("\"{}\" is not accepted", shortened(text)),
@@ -197,6 +203,7 @@ mod tests {
             ("Cluster.Crypto.Alias", "..", "write 1 to 64 letters, digits, -, _ or ."),
             ("Admin.Crypto.Alias", "a/b", "write up to 64 letters, digits, -, _ or ."),
             ("EventQueue.retryDelayInterval", "2d", "write 0 to 86400 s, also as 90s, 2m or 1h30m"),
+            ("EventQueue.retryDelayInterval", "3M", "write the unit as \"min\" or \"months\""),
             ("EventQueue.retryDelayInterval", "1500ms", "write 0 to 86400 s, also as 90s, 2m or 1h30m"),
             ("Files.maxSize", "5 parsecs", "write 1 to 1125899906842624 bytes, also as 500MB, 10 GB or 5GiB"),
             ("Cluster.failback", "yes", "write manual or auto"),

@@ -12,6 +12,7 @@
 //! | `member_login` | [`MemberLogin`]: the same at the other nodes, while that node is down |
 //! | `parameter_file` | parameters as a file: export, comparison, import |
 //! | `settings` | settings of steps and services as people type them |
+//! | `stored_times` | times in stored settings, which release 0.8 reads differently |
 //! | `json_text` | indented JSON with the original digits and order of keys |
 
 pub mod alerts;
@@ -22,6 +23,7 @@ mod local_token;
 mod member_login;
 pub mod parameter_file;
 pub mod settings;
+pub mod stored_times;
 
 pub use client::{AnswerReader, Client, ClientError, Endpoints, Login};
 pub use local_token::{LocalToken, LocalTokenError};

@@ -146,7 +146,7 @@ pub(crate) struct FilterArguments {
     /// Only events of this kind, or of all kinds with a prefix: 'order.*'.
     #[arg(long)]
     pub(crate) kind: Option<String>,
-    /// Published longer ago than this: 90s, 15m, 2h, 7d.
+    /// Published longer ago than this: 90s, 15m, 2h, 7d, '3 months'.
     #[arg(long, value_name = "AGE", value_parser = parse_age)]
     pub(crate) older_than: Option<Duration>,
     /// Only events whose reason contains this text, ignoring case.

@@ -118,7 +118,7 @@ pub enum Service {
 impl Service {
     /// `None` for an integration of another kind.
     pub fn of(row: &Integration) -> Option<Self> {
-        serde_json::from_str(&row.settings).ok().filter(|service: &Self| service.kind() == row.kind)
+        crate::stored_times::read_stored(&row.settings).filter(|service: &Self| service.kind() == row.kind)
     }
 
     pub fn kind(&self) -> &'static str {

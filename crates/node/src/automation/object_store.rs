@@ -110,7 +110,7 @@ fn tasks(
     now_ms: u64,
 ) -> BTreeSet<(Task, BlobId)> {
     let keep_ms = rule.keep_local.as_ref().map_or(KEEP_LOCAL_MS, |time| time.milliseconds());
-    let until_ms = now_ms.saturating_sub(rule.older_than.as_ref().map_or(0, |time| time.milliseconds()));
+    let until_ms = rule.older_than.as_ref().map_or(now_ms, |age| age.before_ms(now_ms));
     let least_bytes = rule.larger_than.as_ref().map_or(0, |size| size.bytes()).max(1);
     let files = all_files(state).filter(|file| file.arrived_ms <= until_ms && file.length >= least_bytes);
     let is_new =
