@@ -2,9 +2,10 @@
 
 use flotilla_client::api::{Action, OnFailureStep, ScanStep, Service, WhenStep};
 use flotilla_client::settings::{SettingError, without_defaults};
+use flotilla_client::stored_times::{check_months, read_stored};
 use flotilla_model::{
-    AccountName, ActionKind, BlobId, FilePath, FileSubject, Integration, KindPattern, RUN_FILES_MAX, Selector, Sha256,
-    State, Step, TimeWindow, TransferId, WorkFile,
+    AccountName, ActionKind, BlobId, Feature, FilePath, FileSubject, Integration, KindPattern, RUN_FILES_MAX, Release,
+    Selector, Sha256, State, Step, TimeWindow, TransferId, WorkFile,
 };
 
 use crate::schedule::zone;
@@ -15,11 +16,15 @@ const SETTINGS_BYTES_MAX: usize = 8 << 10;
 const DAYS: [&str; 7] = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"];
 /// A worker waits through this time.
 const STABLE_MS_MAX: u64 = 600_000;
+/// The code pages that `flotilla-archives` decodes.
+const CODE_PAGES: [u32; 15] = [437, 737, 850, 852, 857, 862, 866, 874, 932, 936, 949, 950, 1250, 1251, 1252];
+/// A node of 0.8 cannot read a step that has one of these.
+const SETTINGS_OF_0_9: [&str; 3] = ["accepts_unprotected", "code_page", "unix_line_ends"];
 
 /// The step as people have written it; `None` for the basic kinds.
 pub fn action_of(step: &Step) -> Option<Action> {
     match step {
-        Step::Action { settings, .. } | Step::When { settings, .. } => serde_json::from_str(settings).ok(),
+        Step::Action { settings, .. } | Step::When { settings, .. } => read_stored(settings),
         Step::Scan { scanner } => Some(Action::Scan(ScanStep { scanner: scanner.to_string() })),
         Step::OnFailure => Some(Action::OnFailure(OnFailureStep {})),
         _ => None,
@@ -70,6 +75,9 @@ fn name_at(field: &str, name: &str) -> Result<AccountName, SettingError> {
 
 fn check_values(action: &Action) -> Result<(), SettingError> {
     let (field, message) = match action {
+        Action::Schedule(step) if step.every.as_ref().is_some_and(|every| every.has_months()) => {
+            ("every", "months differ in length; use cron, such as '0 6 1 * *' for the first day of each month")
+        }
         Action::Schedule(step) => return Times::new(step, Default::default()).map(drop),
         Action::WaitFor(step) if step.names.is_empty() => ("names", "name at least one file"),
         Action::Encrypt(step) if step.to.is_empty() => ("to", "name at least one key"),
@@ -86,6 +94,12 @@ fn check_values(action: &Action) -> Result<(), SettingError> {
         Action::Verify(step) if step.signature.is_some() && step.deletes_original => {
             ("deletes_original", "the file itself is the result")
         }
+        Action::Verify(step) if step.signature.is_some() && step.unix_line_ends => {
+            ("unix_line_ends", "the file itself is the result")
+        }
+        Action::Decompress(step) if step.code_page.is_some_and(|page| !CODE_PAGES.contains(&page)) => {
+            return Err(SettingError::new("code_page", format!("the code pages are {CODE_PAGES:?}")));
+        }
         Action::Decompress(step) if step.max_files > Some(RUN_FILES_MAX as u32) => {
             ("max_files", "at most 10000 are possible")
         }
@@ -95,6 +109,17 @@ fn check_values(action: &Action) -> Result<(), SettingError> {
         _ => return Ok(()),
     };
     Err(SettingError::new(field, message))
+}
+
+/// Refuses the settings that nodes of the former release cannot read, until the upgrade is finished.
+pub fn check_release(action: &Action, formats: Release) -> Result<(), SettingError> {
+    let pairs = action.pairs();
+    match pairs.iter().find(|(name, _)| SETTINGS_OF_0_9.contains(&name.as_str())) {
+        Some((name, _)) if !formats.has(Feature::ServiceSettings) => {
+            Err(SettingError::new(name, "this setting is new in 0.9; finish the upgrade first"))
+        }
+        _ => check_months(&pairs, formats),
+    }
 }
 
 pub(crate) fn example(path: &str) -> Option<WorkFile> {
@@ -276,8 +301,27 @@ mod tests {
             (json!({"type": "when", "names": ["in/*.csv"]}), "names"),
             (json!({"type": "schedule", "cron": "61 * * * *"}), "cron"),
             (json!({"type": "schedule", "every": "1m", "time_zone": "Berlin"}), "time_zone"),
+            (json!({"type": "schedule", "every": "1 month"}), "every"),
+            (json!({"type": "decompress", "code_page": 851}), "code_page"),
         ] {
             assert_eq!(step(value.clone()).unwrap_err().field, field, "{value}");
+        }
+    }
+
+    #[test]
+    fn new_settings_wait_for_the_end_of_the_upgrade() {
+        for (value, field) in [
+            (json!({"type": "select", "older_than": "3 months"}), Some("older_than")),
+            (json!({"type": "select", "older_than": "2 weeks", "folder": "1y"}), None),
+            (json!({"type": "decompress", "code_page": 850}), Some("code_page")),
+            (json!({"type": "decrypt", "accepts_unprotected": true}), Some("accepts_unprotected")),
+            (json!({"type": "verify", "unix_line_ends": true}), Some("unix_line_ends")),
+            (json!({"type": "decrypt", "unix_line_ends": false}), None),
+        ] {
+            let action = serde_json::from_value(value).unwrap();
+            let refused = check_release(&action, Release::parse("0.8").unwrap()).err();
+            assert_eq!(refused.map(|error| error.field).as_deref(), field, "{action:?}");
+            assert_eq!(check_release(&action, Release::newest()), Ok(()));
         }
     }
 

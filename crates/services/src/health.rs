@@ -115,7 +115,7 @@ impl Services {
                 let verb = if at_ms <= now_ms() { "expired" } else { "expires" };
                 Err(format!("the key {verb} on {}", from_ms(at_ms).strftime("%Y-%m-%d")))
             }
-            _ => Ok(()),
+            _ => key.check_usable(now_ms()).map_err(|error| error.to_string()),
         }
     }
 }

@@ -8,4 +8,4 @@ mod settings;
 
 pub use clients::{ServiceError, Services};
 pub use flotilla_mail::check_address;
-pub use settings::{check_service, detail, hosts};
+pub use settings::{check_keys, check_service, detail, hosts};

@@ -1,9 +1,11 @@
 //! Settings of services: checked before they are stored, and described for people.
 
-use flotilla_client::api::{Service, from_ms};
+use flotilla_client::api::{Action, Service, from_ms};
 use flotilla_client::settings::SettingError;
+use flotilla_client::stored_times::check_months;
+use flotilla_clock::now_ms;
 use flotilla_model::{AccountName, Integration, State};
-use flotilla_openpgp::{PrivateKey, PublicKey};
+use flotilla_openpgp::{PgpError, PrivateKey, PublicKey};
 use flotilla_timetable::Holidays;
 
 /// Checks new settings, and completes those of a key. `former` is the row whose secret stays if no new one is given.
@@ -41,6 +43,7 @@ pub fn check_service(
                 .ok_or(("site", format!("{:?} is not a site with one s3:// address", settings.site)))
         }
     };
+    check_months(&service.pairs(), state.formats())?;
     checked.map_err(|(field, message)| SettingError::new(field, message))
 }
 
@@ -50,12 +53,18 @@ fn public_key(row: &Integration) -> Option<PublicKey> {
 }
 
 fn complete_key(armored: &mut String, secret: Option<&str>, former: Option<&Integration>) -> Result<(), SettingError> {
-    let key = match secret {
+    let field = if secret.is_some() { "password" } else { "public_key" };
+    let read = match secret {
         Some(secret) => {
-            PrivateKey::parse(secret.as_bytes(), None).map_err(|error| SettingError::new("password", error))?.public()
+            PrivateKey::parse(secret.as_bytes(), None).map(|key| (key.public(), key.check_usable(now_ms())))
         }
-        None => PublicKey::parse(armored.as_bytes()).map_err(|error| SettingError::new("public_key", error))?,
+        None => PublicKey::parse(armored.as_bytes()).map(|key| (key.clone(), key.check_usable(now_ms()))),
     };
+    let (key, usable) = read.map_err(|error| SettingError::new(field, error))?;
+    // A new version of a stored key is always accepted, because that is how a revocation arrives.
+    if former.and_then(public_key).is_none_or(|old| old.fingerprint() != key.fingerprint()) {
+        usable.map_err(|error| SettingError::new(field, why_unusable(&key, &error)))?;
+    }
     // A private key cannot be read back, and files that were encrypted to it need it.
     if former
         .filter(|row| row.secret.is_some())
@@ -69,6 +78,33 @@ fn complete_key(armored: &mut String, secret: Option<&str>, former: Option<&Inte
     }
     *armored = key.armored().map_err(|error| SettingError::new("public_key", error))?;
     Ok(())
+}
+
+fn why_unusable(key: &PublicKey, error: &PgpError) -> String {
+    let fingerprint = key.fingerprint();
+    match key.check_signs(now_ms()) {
+        Ok(()) if !matches!(error, PgpError::NoSecret(_)) => {
+            format!(
+                "{error}. To use the key for signatures only, export it without subkeys: gpg --export '{fingerprint}!'"
+            )
+        }
+        _ => error.to_string(),
+    }
+}
+
+/// Whether the keys with which a step encrypts or signs can do so now.
+pub fn check_keys(state: &State, action: &Action) -> Result<(), SettingError> {
+    let key = |name: &String| public_key(state.integrations.get(&AccountName::parse(name).ok()?)?);
+    let (recipients, field, signer) = match action {
+        Action::Encrypt(step) => (step.to.as_slice(), "sign_with", step.sign_with.as_ref()),
+        Action::Sign(step) => (&[][..], "key", Some(&step.key)),
+        _ => return Ok(()),
+    };
+    for recipient in recipients.iter().filter_map(key) {
+        recipient.check_encrypts(now_ms()).map_err(|error| SettingError::new("to", error))?;
+    }
+    let signs = signer.and_then(key).map_or(Ok(()), |signer| signer.check_signs(now_ms()));
+    signs.map_err(|error| SettingError::new(field, error))
 }
 
 /// Facts about a service that its settings do not show.

@@ -32,6 +32,16 @@ async fn gnupg_and_zip_are_understood_in_both_directions() -> Result<()> {
     assert!(scene.process("unsigned.gpg", unsigned).await?.contains("sign"));
     assert_eq!(scene.paths("alice").await?, ["changed.gpg", "plain/d/a.txt", "plain/empty", "unsigned.gpg"]);
 
+    let armored = shell(folder, &format!("{gpg} -aser bank@example.org < x.zip")).await?;
+    assert!(scene.process("two.asc", armored.repeat(2)).await?.contains("several messages"));
+    assert_eq!(scene.get(0, "alice", "two.asc").await?.1, armored.repeat(2));
+    let finder = "echo x > .DS_Store; zip -q y.zip .DS_Store";
+    let mail = shell(folder, &format!("{finder}; echo Hello; {gpg} -aser bank@example.org < y.zip")).await?;
+    let ended = scene.ended(0, scene.upload(0, "alice", "y.zip.asc", mail).await?).await?;
+    for part in ["y.zip.asc: 1 line of text outside the message", "y.zip: macOS metadata (.DS_Store)"] {
+        assert!(format!("{:?}", ended.steps).contains(&format!("left out of {part}; wrote")), "{:?}", ended.steps);
+    }
+
     let steps = "--step 'compress name=all.zip' --step 'encrypt to=theirs sign_with=ours' --step 'sign key=ours detached' --step 'move folder=/'";
     scene
         .run(&format!("schedule set alice out --every 1h --paused --step 'select folder=plain recursive' {steps}"))
@@ -56,6 +66,23 @@ async fn gnupg_and_zip_are_understood_in_both_directions() -> Result<()> {
     assert_eq!(scene.process("yes.txt", "yes").await?, "");
     assert!(scene.process("no.txt", "no").await?.starts_with("verify: "));
     scene.converged().await
+}
+
+#[tokio::test]
+async fn a_key_that_cannot_be_used_is_refused_before_the_first_file() -> Result<()> {
+    let (scene, home) = (Scene::automated(1, &[]).await?, tempfile::tempdir()?);
+    let (folder, gpg) = (home.path(), "gpg --batch");
+    let lapsed = "--faked-system-time 20200101T000000 --passphrase '' --quick-gen-key old future-default default 1d";
+    let signing = "--passphrase '' --quick-gen-key signer ed25519 sign";
+    shell(
+        folder,
+        &format!("{gpg} {lapsed}; {gpg} {signing}; {gpg} --export old > old; {gpg} --export signer > signer; gpgconf --kill all"),
+    )
+    .await?;
+    assert!(scene.refusal(&format!("pgp import old {}/old", folder.display())).await?.contains("has expired"));
+    scene.run(&format!("pgp import signer {}/signer", folder.display())).await?;
+    assert!(scene.refusal("route set alice --step 'encrypt to=signer'").await?.contains("may not encrypt"));
+    Ok(())
 }
 
 #[tokio::test]

@@ -195,8 +195,11 @@ pub(super) const NEEDS: &[Need<'static>] = &[
         name: "GnuPG",
         source: Source::Debian(&[program("gpg", "gnupg"), program("gpg-agent", "gnupg")]),
         tests: &[
-            cluster(&["automation::contents::gnupg_and_zip_are_understood_in_both_directions"]),
-            Tests::of("flotilla-openpgp", &["keys::", "messages::"]),
+            cluster(&[
+                "automation::contents::a_key_that_cannot_be_used_is_refused_before_the_first_file",
+                "automation::contents::gnupg_and_zip_are_understood_in_both_directions",
+            ]),
+            Tests::of("flotilla-openpgp", &["as_sent::", "keys::", "messages::"]),
         ],
     },
     // Archives and manual pages.
@@ -213,6 +216,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
                 "flotilla-archives",
                 &[
                     "archives_of_real_programs_are_read",
+                    "as_sent::",
                     "bombs_are_stopped",
                     "damage_is_found_even_if_the_contents_are_not_read",
                     "hundreds_of_files_need_few_seeks",
@@ -227,7 +231,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
         source: Source::Debian(&[program("unzip", "unzip")]),
         tests: &[
             cluster(&["automation::contents::gnupg_and_zip_are_understood_in_both_directions"]),
-            Tests::of("flotilla-archives", &["real_programs_read_our_archives"]),
+            Tests::of("flotilla-archives", &["as_sent::", "real_programs_read_our_archives"]),
         ],
     },
     Need {
@@ -237,6 +241,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
             "flotilla-archives",
             &[
                 "archives_of_real_programs_are_read",
+                "as_sent::input_that_would_be_dropped_fails",
                 "bombs_are_stopped",
                 "real_programs_read_our_archives",
                 "unsupported_features_are_named",
@@ -253,17 +258,30 @@ pub(super) const NEEDS: &[Need<'static>] = &[
             ]),
             Tests::of(
                 "flotilla-archives",
-                &["archives_of_real_programs_are_read", "bombs_are_stopped", "real_programs_read_our_archives"],
+                &[
+                    "archives_of_real_programs_are_read",
+                    "as_sent::",
+                    "bombs_are_stopped",
+                    "real_programs_read_our_archives",
+                ],
             ),
             Tests::of("flotilla-openpgp", &["messages::compressed_files_are_not_compressed_again"]),
         ],
     },
     Need {
+        name: "bzip2",
+        source: Source::Debian(&[program("bzip2", "bzip2")]),
+        tests: &[Tests::of("flotilla-archives", &["as_sent::"])],
+    },
+    Need {
         name: "tar",
         source: Source::Debian(&[program("tar", "tar")]),
-        tests: &[cluster(&[
-            "upgrade::a_node_of_the_first_release_keeps_its_data_and_its_formats_until_the_upgrade_is_finished",
-        ])],
+        tests: &[
+            cluster(&[
+                "upgrade::a_node_of_the_first_release_keeps_its_data_and_its_formats_until_the_upgrade_is_finished",
+            ]),
+            Tests::of("flotilla-archives", &["as_sent::input_that_would_be_dropped_fails"]),
+        ],
     },
     Need {
         name: "groff",

@@ -107,7 +107,7 @@ pub(crate) async fn change(
     let priority = change.priority.map(priority).transpose()?;
     let former = keys_kept(&admin, &change.steps, (&account, &kind), expected_version).await?;
     let steps = steps::read_all(change.steps, &former, &admin.parts().secrets)?;
-    check_steps(&admin, &kind, &steps).await?;
+    check_steps(&admin, &account, &kind, &steps).await?;
     let count = steps.len();
     let command =
         Command::PutKindRoute { account: account.clone(), kind: kind.clone(), steps, lane, priority, expected_version };
@@ -131,7 +131,7 @@ async fn patch(
     let former = keys_kept(&admin, given, (&account, &kind), expected_version).await?;
     let steps = patch.steps.map(|steps| steps::read_all(steps, &former, &admin.parts().secrets)).transpose()?;
     if let Some(steps) = &steps {
-        check_steps(&admin, &kind, steps).await?;
+        check_steps(&admin, &account, &kind, steps).await?;
         if steps.is_empty() {
             return Err(ApiError::invalid("steps", "a route needs at least one step").mend("DELETE the route"));
         }
@@ -206,12 +206,16 @@ fn priority(value: u8) -> Result<Priority, ApiError> {
         .ok_or_else(|| ApiError::invalid("priority", format!("a priority is 0 to {}, {0} goes first", Priority::MAX)))
 }
 
-async fn check_steps(admin: &Admin, kind: &KindPattern, steps: &[Step]) -> Result<(), ApiError> {
+async fn check_steps(admin: &Admin, account: &AccountName, kind: &KindPattern, steps: &[Step]) -> Result<(), ApiError> {
     let order = flotilla_routes::check_order(kind, steps);
     order.map_err(|(position, detail)| ApiError::invalid(format!("steps[{position}].type"), detail))?;
     if steps.iter().any(Step::is_automation) {
         let state = admin.fresh_view().await?.state;
         for (position, step) in steps.iter().enumerate() {
+            // A schedule whose key has expired can still be paused.
+            if !find(&state, account, kind).is_ok_and(|route| route.steps.contains(step)) {
+                steps::check_new(&state, step).map_err(|error| steps::at_step(position, error))?;
+            }
             steps::check_references(&state, step).map_err(|error| steps::at_step(position, error))?;
         }
     }

@@ -4,7 +4,7 @@ use flotilla_client::api::{Action, StepChange, StepView};
 use flotilla_client::settings::SettingError;
 use flotilla_model::{AccountName, Sealed, State, Step, Webhook};
 use flotilla_pki::{Purpose, ReceiverAuthorities, SecretHandle};
-use flotilla_routes::{action_of, references, step_of};
+use flotilla_routes::{action_of, check_release, references, step_of};
 
 use crate::WEBHOOK_KEY_CONTEXT;
 use crate::error::ApiError;
@@ -130,6 +130,13 @@ pub(crate) fn at_step(position: usize, error: SettingError) -> ApiError {
 /// Whether the accounts and integrations exist that a step names.
 pub(super) fn check_references(state: &State, step: &Step) -> Result<(), SettingError> {
     action_of(step).iter().flat_map(references).try_for_each(|reference| reference.check(state))
+}
+
+/// Whether all nodes can read a step, and its keys can be used.
+pub(super) fn check_new(state: &State, step: &Step) -> Result<(), SettingError> {
+    let Some(action) = action_of(step) else { return Ok(()) };
+    check_release(&action, state.formats())?;
+    flotilla_services::check_keys(state, &action)
 }
 
 pub(super) fn describe(step: &Step) -> StepView {

@@ -107,7 +107,7 @@ pub struct SelectStep {
     pub names: Vec<String>,
     /// Include subfolders.
     pub recursive: bool,
-    /// Only files that arrived at least this long ago.
+    /// Only files that arrived at least this long ago, such as `90d` or `3 months`.
     pub older_than: Option<TimeSpan>,
     /// Only files that a partner downloaded at least this long ago, such as `0s`.
     pub fetched_before: Option<TimeSpan>,
@@ -169,7 +169,7 @@ pub struct CompressStep {
     pub deletes_original: bool,
 }
 
-/// Unpacks ZIP, gzip and zstd.
+/// Unpacks ZIP, gzip, bzip2 and zstd.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct DecompressStep {
@@ -181,6 +181,9 @@ pub struct DecompressStep {
     pub max_size: Option<Size>,
     /// How many times larger than the archive its files may be. Default: 1000.
     pub max_ratio: Option<u32>,
+    /// For names in ZIP files that are not UTF-8, such as 850 (Western Europe), 866 (Cyrillic) or 932 (Japanese). Default: 437.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub code_page: Option<u32>,
     /// Delete the original when the results appear.
     pub deletes_original: bool,
 }
@@ -211,6 +214,12 @@ pub struct DecryptStep {
     pub signed_by: Vec<String>,
     /// Name of the result, with placeholders. Default: the name without `.pgp`, `.gpg` or `.asc`.
     pub name: Option<String>,
+    /// Accept messages of old programs that have no integrity protection (MDC). Without `signed_by`, an altered message is not noticed.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub accepts_unprotected: bool,
+    /// Write LF instead of CRLF if the sender has marked the contents as text, as GnuPG does on Linux.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub unix_line_ends: bool,
     /// Delete the original when the results appear.
     pub deletes_original: bool,
 }
@@ -237,6 +246,9 @@ pub struct VerifyStep {
     pub signed_by: Vec<String>,
     /// Name of a detached signature in the same folder, such as `{name}.sig`.
     pub signature: Option<String>,
+    /// Write LF instead of CRLF if the sender has marked the contents as text, as GnuPG does on Linux.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub unix_line_ends: bool,
     /// Delete the original when the results appear.
     pub deletes_original: bool,
 }

@@ -10,15 +10,17 @@ use flotilla_client::api::{
 };
 use flotilla_clock::now_ms;
 use flotilla_model::{FilePath, Inputs, RUN_FILES_MAX};
-use flotilla_openpgp::{PrivateKey, PublicKey};
+use flotilla_openpgp::{Opened, PrivateKey, PublicKey, ReadOptions};
 use flotilla_routes::Naming;
 
 use super::results::{InputFile, Made, Results};
-use super::{Report, StepFailure, StepRun};
+use super::{Report, StepFailure, StepRun, listed};
 use crate::steps::command::Order;
 
 const UNPACKED_BYTES_MAX: u64 = 10_000_000_000;
 const RATIO_MAX: u32 = 1000;
+/// The code page that the ZIP format prescribes.
+const CODE_PAGE: u32 = 437;
 const SIGNATURE_BYTES_MAX: usize = 64 << 10;
 
 fn originals(are_deleted: bool) -> Inputs {
@@ -34,6 +36,16 @@ fn with_signers(detail: String, mut signers: Vec<String>) -> String {
     signers.sort();
     signers.dedup();
     if signers.is_empty() { detail } else { format!("{detail}, signed by {}", signers.join(", ")) }
+}
+
+/// The remark about one input, if a part of it is in no result.
+fn left_out_of(name: &str, parts: &[String]) -> Option<String> {
+    (!parts.is_empty()).then(|| format!("{name}: {}", parts.join(", ")))
+}
+
+/// The remarks come first: long reports are cut.
+fn with_left_out(detail: String, remarks: &[String]) -> String {
+    if remarks.is_empty() { detail } else { format!("left out of {}; {detail}", listed(remarks.iter())) }
 }
 
 /// Names within an archive: below the deepest folder that all files share.
@@ -74,23 +86,25 @@ fn write_folder(results: &Results, input: usize, directory: &Path, folder: &str)
 }
 
 impl StepRun<'_> {
-    /// One result for each file. `make` gives the signer that it has found, if any.
+    /// One result for each file.
     async fn one_each(
         &self,
         paths: Vec<FilePath>,
         inputs: Inputs,
-        make: impl Fn(InputFile, &str, &mut dyn Write) -> Made<Option<String>> + Send + 'static,
+        make: impl Fn(InputFile, &str, &mut dyn Write) -> Made<Opened> + Send + 'static,
     ) -> Report {
         let making = self.make(move |files, results| {
-            let mut signers = Vec::new();
+            let (mut signers, mut remarks) = (Vec::new(), Vec::new());
             for (index, (input, path)) in files.into_iter().zip(paths).enumerate() {
                 let name = input.file.path.file_name().to_owned();
-                signers.extend(results.write(index, path, |output| make(input, &name, output))?);
+                let opened = results.write(index, path, |output| make(input, &name, output))?;
+                signers.extend(opened.signer);
+                remarks.extend(left_out_of(&name, &opened.left_out));
             }
-            Ok(signers)
+            Ok((signers, remarks))
         });
-        let signers = making.await?;
-        Ok(with_signers(self.release(inputs).await?, signers))
+        let (signers, remarks) = making.await?;
+        Ok(with_left_out(with_signers(self.release(inputs).await?, signers), &remarks))
     }
 
     pub(super) async fn compress(&self, step: &CompressStep, paths: Vec<FilePath>) -> Report {
@@ -129,11 +143,12 @@ impl StepRun<'_> {
             bytes_max: step.max_size.as_ref().map_or(UNPACKED_BYTES_MAX, |size| size.bytes()).min(quota),
             ratio_max: step.max_ratio.unwrap_or(RATIO_MAX),
         };
-        let pattern = naming.folder.to_owned();
+        let (pattern, code_page) = (naming.folder.to_owned(), step.code_page.unwrap_or(CODE_PAGE));
         let filling =
             self.computed(move |_, values| (0..values.files.len()).map(|at| values.folder(&pattern, at)).collect());
         let folders: Vec<String> = filling.await?;
         let making = self.make(move |files, results| {
+            let mut remarks = Vec::new();
             for (index, (mut input, folder)) in files.into_iter().zip(folders).enumerate() {
                 let mut each = |name: &str, contents: &mut dyn Read| {
                     let path = FilePath::parse(&format!("{folder}/{name}")).map_err(io::Error::other)?;
@@ -143,12 +158,13 @@ impl StepRun<'_> {
                         .map_err(io::Error::other)
                 };
                 let name = input.file.path.file_name().to_owned();
-                flotilla_archives::decompress(&name, &mut input, &limits, &mut each)?;
+                let left_out = flotilla_archives::decompress(&name, &mut input, &limits, code_page, &mut each)?;
+                remarks.extend(left_out_of(&name, &left_out));
             }
-            Ok(())
+            Ok(remarks)
         });
-        making.await?;
-        self.release(originals(step.deletes_original)).await
+        let remarks = making.await?;
+        Ok(with_left_out(self.release(originals(step.deletes_original)).await?, &remarks))
     }
 
     fn public_keys(&self, names: &[String]) -> Result<Vec<PublicKey>, StepFailure> {
@@ -164,16 +180,17 @@ impl StepRun<'_> {
             (self.public_keys(&step.to)?, self.private_keys(step.sign_with.as_slice())?, step.armor);
         let encrypt = move |mut input: InputFile, name: &str, output: &mut dyn Write| {
             flotilla_openpgp::encrypt(&mut input, output, name, &to, signer.first(), armor, now_ms())?;
-            Ok(None)
+            Ok(Opened::default())
         };
         self.one_each(paths, originals(step.deletes_original), encrypt).await
     }
 
     pub(super) async fn decrypt(&self, step: &DecryptStep, paths: Vec<FilePath>) -> Report {
         let (keys, signed_by) = (self.private_keys(&step.keys)?, self.public_keys(&step.signed_by)?);
+        let DecryptStep { accepts_unprotected, unix_line_ends, .. } = *step;
         let decrypt = move |mut input: InputFile, _: &str, output: &mut dyn Write| {
-            let bytes_max = plain_bytes_max(&input);
-            Ok(flotilla_openpgp::decrypt(&mut input, output, &keys, &signed_by, bytes_max)?)
+            let options = ReadOptions { bytes_max: plain_bytes_max(&input), accepts_unprotected, unix_line_ends };
+            Ok(flotilla_openpgp::decrypt(&mut input, output, &keys, &signed_by, options)?)
         };
         self.one_each(paths, originals(step.deletes_original), decrypt).await
     }
@@ -183,7 +200,7 @@ impl StepRun<'_> {
         let SignStep { detached, armor, .. } = *step;
         let sign = move |mut input: InputFile, name: &str, output: &mut dyn Write| {
             flotilla_openpgp::sign(&mut input, output, name, &key, detached, armor, now_ms())?;
-            Ok(None)
+            Ok(Opened::default())
         };
         self.one_each(paths, if detached { Inputs::Included } else { originals(step.deletes_original) }, sign).await
     }
@@ -194,9 +211,11 @@ impl StepRun<'_> {
         if step.signature.is_some() {
             return self.verify_detached(signed_by, &paths).await;
         }
+        let unix_line_ends = step.unix_line_ends;
         let verify = move |mut input: InputFile, _: &str, output: &mut dyn Write| {
-            let bytes_max = plain_bytes_max(&input);
-            Ok(Some(flotilla_openpgp::verify(&mut input, output, &signed_by, bytes_max)?))
+            let options =
+                ReadOptions { bytes_max: plain_bytes_max(&input), accepts_unprotected: false, unix_line_ends };
+            Ok(flotilla_openpgp::verify(&mut input, output, &signed_by, options)?)
         };
         self.one_each(paths, originals(step.deletes_original), verify).await
     }
