@@ -2,7 +2,7 @@
 
 use anyhow::{Context, Result};
 use clap::{ArgGroup, Args, Subcommand};
-use flotilla_client::api::{Action, DryRunRequest, RouteChange, ScheduleView, StepChange};
+use flotilla_client::api::{Action, Deletions, DryRunRequest, RouteChange, ScheduleView, StepChange};
 use flotilla_model::KindPattern;
 
 use super::route::arguments::StepArguments;
@@ -83,10 +83,11 @@ impl ScheduleName {
         format!("{}{}", KindPattern::SCHEDULE, self.name)
     }
 
-    async fn show(&self, format: Format) -> Result<()> {
+    async fn show(&self, deletes: Option<Deletions>, format: Format) -> Result<()> {
         let all = call(connect(&self.connection)?.schedules(Some(self.account.clone())).await)?;
-        let row = all.iter().find(|row| row.name == self.name);
-        answer(format, row.with_context(|| format!("the account {} has no schedule {}", self.account, self.name))?, one)
+        let row = all.into_iter().find(|row| row.name == self.name);
+        let row = row.with_context(|| format!("the account {} has no schedule {}", self.account, self.name))?;
+        answer(format, &ScheduleView { deletes, ..row }, |row| one(row) + &route::deletions_line(deletes))
     }
 
     async fn set_paused(&self, paused: bool, format: Format) -> Result<()> {
@@ -98,9 +99,10 @@ impl ScheduleName {
         {
             times.paused = paused;
         }
+        let deletes = if paused { None } else { route::deletions(&client, &self.account, &route.kind, &steps).await? };
         let change = RouteChange { steps, lane: route.lane, priority: route.priority };
         call(client.put_route(&self.account, Some(&route.kind), &change, Some(route.version)).await)?;
-        self.show(format).await
+        self.show(deletes, format).await
     }
 }
 
@@ -119,8 +121,8 @@ async fn set(arguments: ScheduleArguments, format: Format) -> Result<()> {
         Action::from_pairs("schedule", &pairs.map(|(name, value)| (name.to_owned(), value.unwrap_or_default())))?;
     let steps = [vec![StepChange::Action(Box::new(times))], route::read_steps(&steps)?].concat();
     let change = RouteChange { steps, ..RouteChange::default() };
-    route::set(&connect(&schedule.connection)?, &schedule.account, &schedule.kind(), change).await?;
-    schedule.show(format).await
+    let (_, deletes) = route::set(&connect(&schedule.connection)?, &schedule.account, &schedule.kind(), change).await?;
+    schedule.show(deletes, format).await
 }
 
 pub(super) async fn run(command: ScheduleCommand, format: Format) -> Result<()> {
@@ -130,7 +132,7 @@ pub(super) async fn run(command: ScheduleCommand, format: Format) -> Result<()> 
             let rows = call(connect(&connection)?.schedules(account).await)?;
             answer(format, &rows, |rows| table(["account", "schedule", "next run", "last run"], rows.iter().map(line)))
         }
-        ScheduleCommand::Show(schedule) => schedule.show(format).await,
+        ScheduleCommand::Show(schedule) => schedule.show(None, format).await,
         ScheduleCommand::Set(arguments) => set(*arguments, format).await,
         ScheduleCommand::Preview { schedule, steps } => {
             let steps = Some(route::read_steps(&steps)?).filter(|steps| !steps.is_empty());
@@ -143,7 +145,10 @@ pub(super) async fn run(command: ScheduleCommand, format: Format) -> Result<()> 
         }
         ScheduleCommand::Run(ScheduleName { connection, account, name }) => {
             let row = call(connect(&connection)?.run_schedule(&account, &name).await)?;
-            answer(format, &row, |_| format!("the run has started; see 'flotilla schedule show {account} {name}'"))
+            let deletes = route::deletions_line(row.deletes);
+            answer(format, &row, |_| {
+                format!("the run has started; see 'flotilla schedule show {account} {name}'{deletes}")
+            })
         }
         ScheduleCommand::Pause(schedule) => schedule.set_paused(true, format).await,
         ScheduleCommand::Resume(schedule) => schedule.set_paused(false, format).await,

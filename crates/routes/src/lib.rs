@@ -4,18 +4,21 @@
 //! |---|---|
 //! | `check` | settings, order and references of steps |
 //! | `placeholders`, `names` | the names of results |
+//! | `deletions` | the number of files that a schedule would delete |
 //! | `selection` | the files of `select` and `wait-for` |
 //! | `schedule` | times, and missed runs |
 //! | `plan` | the dry run |
 
 mod check;
+mod deletions;
 mod names;
 mod placeholders;
 mod plan;
 mod schedule;
 mod selection;
 
-pub use check::{Reference, action_of, check_order, references, step_of};
+pub use check::{Reference, action_of, check_order, check_release, references, step_of};
+pub use deletions::deletions;
 pub use names::Naming;
 pub use placeholders::Placeholders;
 pub use plan::Plan;

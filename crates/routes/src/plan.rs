@@ -13,6 +13,8 @@ pub struct Plan<'a> {
     at_ms: u64,
     /// The files for the next step. Results keep the size of their originals.
     pub files: Vec<WorkFile>,
+    /// The files that the last `select` has left for later runs.
+    pub(crate) remaining: usize,
 }
 
 impl<'a> Plan<'a> {
@@ -23,7 +25,7 @@ impl<'a> Plan<'a> {
         (event, at_ms): (u64, u64),
     ) -> Self {
         let files = file.into_iter().map(|file| WorkFile { account: account.clone(), file }).collect();
-        Self { state, account, event, at_ms, files }
+        Self { state, account, event, at_ms, files, remaining: 0 }
     }
 
     /// Gives what the step does, its files on a line each, and why it would fail.
@@ -56,11 +58,14 @@ impl<'a> Plan<'a> {
                 ("ends the route; the steps below run only after a failure".to_owned(), Vec::new(), false)
             }
             Action::Select(step) => {
-                let Selection { files, left_out, .. } = selected(self.state, self.account, step, &values, at_ms)?;
+                let Selection { files, remaining, left_out, .. } =
+                    selected(self.state, self.account, step, &values, at_ms)?;
+                self.remaining = remaining;
                 (format!("takes {{files}}{}", remark(left_out)), files, true)
             }
             Action::WaitFor(step) => {
-                let Selection { files: found, missing, left_out } = awaited(self.state, self.account, step, &values)?;
+                let Selection { files: found, missing, left_out, .. } =
+                    awaited(self.state, self.account, step, &values)?;
                 self.files.extend(found.iter().filter(|one| step.include && !files.contains(one)).cloned());
                 let waits =
                     if missing.is_empty() { String::new() } else { format!(" and waits for {}", missing.join(", ")) };

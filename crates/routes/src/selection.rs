@@ -19,6 +19,8 @@ const PATTERNS_BYTES_MAX: usize = 4 << 20;
 #[derive(Debug, Default)]
 pub struct Selection {
     pub files: Vec<WorkFile>,
+    /// The number of further files that match, but do not fit into the run.
+    pub remaining: usize,
     /// The patterns of a `wait-for` that no file matches.
     pub missing: Vec<String>,
     /// A sentence about files that no step can take, because their paths are too long.
@@ -115,7 +117,8 @@ impl<'a> Collector<'a> {
                 "files left out because their paths are too long: {count}, the first at {path}; move their folder up"
             )
         });
-        Selection { files: files.collect(), missing: Vec::new(), left_out }
+        let files: Vec<_> = files.collect();
+        Selection { remaining: self.offered - files.len(), files, missing: Vec::new(), left_out }
     }
 }
 
@@ -128,8 +131,8 @@ pub fn selected(
     now_ms: u64,
 ) -> Result<Selection, String> {
     let names = values.patterns(&step.names)?;
-    let [arrived_until_ms, fetched_until_ms] = [&step.older_than, &step.fetched_before]
-        .map(|age| age.as_ref().map(|age| now_ms.saturating_sub(age.milliseconds())));
+    let [arrived_until_ms, fetched_until_ms] =
+        [&step.older_than, &step.fetched_before].map(|age| age.as_ref().map(|age| age.before_ms(now_ms)));
     let temporary = state.temporary_names();
     // A pattern such as `*.part` asks for leftovers by name.
     let takes_temporary =

@@ -126,6 +126,11 @@ impl RoutesFile {
                     );
                 }
             }
+            if present.route(account, kind) != Some(route)
+                && let Some(deletions) = super::deletions(client, account, kind, &route.steps).await?
+            {
+                remark(&format!("{kind} of {account}: {deletions}"));
+            }
         }
         Ok(())
     }

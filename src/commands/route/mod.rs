@@ -7,7 +7,7 @@ use std::path::Path;
 
 use anyhow::{Context, Result, bail, ensure};
 use flotilla_client::Client;
-use flotilla_client::api::{Action, DryRun, DryRunRequest, RouteChange, RouteView, StepChange, StepView};
+use flotilla_client::api::{Action, Deletions, DryRun, DryRunRequest, RouteChange, RouteView, StepChange, StepView};
 use flotilla_model::{EventId, KindPattern, TransferId};
 use flotilla_pki::ReceiverAuthorities;
 
@@ -36,8 +36,8 @@ pub(super) async fn run(command: RouteCommand, format: Format) -> Result<()> {
         RouteCommand::Set { connection, account, kind, name, lane, priority, steps } => {
             let kind = named(kind, name);
             let change = RouteChange { steps: read_steps(&steps)?, lane, priority };
-            let done = set(&connect(&connection)?, &account, &kind, change).await?;
-            answer(format, &done, |_| format!("the route of {account} for {kind} is set"))
+            let (done, deletes) = set(&connect(&connection)?, &account, &kind, change).await?;
+            answer(format, &done, |_| format!("the route of {account} for {kind} is set{}", deletions_line(deletes)))
         }
         RouteCommand::DryRun { connection, account, transfer, event, file, size, steps } => {
             let steps = read_steps(&steps)?;
@@ -68,18 +68,36 @@ fn named(kind: String, name: Option<String>) -> String {
     name.map_or(kind, |name| format!("{}{name}", KindPattern::NAMED_ROUTE))
 }
 
-/// Sets a route, and reports the keys and CAs that its webhooks lose.
+/// The files that a schedule with these steps would delete now; nothing for other routes.
+pub(super) async fn deletions(
+    client: &Client,
+    account: &str,
+    kind: &str,
+    steps: &[StepChange],
+) -> Result<Option<Deletions>> {
+    let Some(name) = kind.strip_prefix(KindPattern::SCHEDULE) else { return Ok(None) };
+    let request = DryRunRequest { schedule: Some(name.to_owned()), steps: Some(steps.to_vec()), ..Default::default() };
+    Ok(call(client.dry_run_route(account, &request).await)?.deletes)
+}
+
+/// A further line, or nothing.
+pub(super) fn deletions_line(deletes: Option<Deletions>) -> String {
+    deletes.map(|deletes| format!("\n{deletes}")).unwrap_or_default()
+}
+
+/// Sets a route, and reports the keys and CAs that its webhooks lose. A schedule's deletions are counted first, because it may run immediately.
 pub(super) async fn set(
     client: &Client,
     account: &str,
     kind: &str,
     change: RouteChange,
-) -> Result<flotilla_client::api::Done> {
+) -> Result<(flotilla_client::api::Done, Option<Deletions>)> {
     let RouteChange { mut steps, lane, priority } = change;
     let former = former_steps(client, account, kind, &steps).await?;
     keep_known_keys(&former, &mut steps);
     let forgotten = no_longer_signed(&former, &steps);
     let distrusted = no_longer_trusted(&former, &steps);
+    let deletes = deletions(client, account, kind, &steps).await?;
     let change = RouteChange { steps, lane, priority };
     let done = call(client.put_route(account, Some(kind), &change, None).await)?;
     for url in forgotten {
@@ -91,7 +109,7 @@ pub(super) async fn set(
     for url in distrusted {
         remark(&format!("the CA that {url} was trusted by is gone from the route: give it again with --webhook-ca"));
     }
-    Ok(done)
+    Ok((done, deletes))
 }
 
 /// The steps that the route has now, if webhooks among the new ones could lack what those have.
@@ -245,7 +263,7 @@ pub(super) fn rehearsal(found: &DryRun) -> String {
             text += &format!("\n   would fail: {problem}");
         }
     }
-    text + "\nNothing was run."
+    text + &deletions_line(found.deletes) + "\nNothing was run."
 }
 
 fn texts(routes: &[RouteView]) -> String {

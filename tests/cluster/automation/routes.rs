@@ -99,6 +99,13 @@ async fn retention_does_what_its_preview_shows() -> Result<()> {
     scene
         .run("schedule set alice old --cron @daily --paused --step 'select recursive older_than=1d' --step delete")
         .await?;
+    let purge = "schedule set alice purge --cron @daily --paused --step";
+    assert!(scene.refusal(&format!("{purge} 'select older_than=3M' --step delete")).await?.contains("ambiguous"));
+    for (select, files) in [("folder=out", 2), ("recursive older_than=\"3 months\"", 0)] {
+        let answer = scene.run(&format!("{purge} 'select {select}' --step delete")).await?;
+        assert_eq!(answer["deletes"], json!({"files": files, "files_later": 0, "files_total": 3}));
+    }
+    assert_eq!(scene.run("schedule run alice purge").await?["deletes"]["files_total"], 3);
     scene.shows("schedule preview alice fetched", "moves to archive/out/fetched").await?;
     assert_eq!(scene.run("schedule run alice old").await?["repeats_files"], false);
     scene.shows("schedule show alice old", "selected no files").await?;

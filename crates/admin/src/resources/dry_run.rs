@@ -9,7 +9,7 @@ use flotilla_model::{
     AccountName, Arrival, BlobId, EventId, EventKind, FilePath, FileSubject, KindPattern, LaneName, Payload, Protocol,
     Route, Sha256, State, Step, TransferId,
 };
-use flotilla_routes::{Plan, action_of};
+use flotilla_routes::{Plan, action_of, deletions};
 
 use super::{name_in_path, steps};
 use crate::error::ApiError;
@@ -45,10 +45,12 @@ pub(crate) async fn dry_run(
     let (path, size_bytes) = (subject.file.as_ref().map(|file| file.path.to_string()), subject.length());
     let (lane, name) = (lane(route.as_deref(), &account), account.to_string());
     // A `select` may walk through all files of the account.
-    let steps = web::block(move || rehearse_all(&state, &account, subject, &steps))
-        .await
-        .map_err(|error| ApiError::internal(error.to_string()))?;
-    Ok(web::Json(DryRun { account: name, path, size_bytes, lane, steps, kind }))
+    let rehearse = move || {
+        let deletes = request.schedule.and_then(|_| deletions(&state, &account, &steps, now_ms()));
+        (rehearse_all(&state, &account, subject, &steps), deletes)
+    };
+    let (steps, deletes) = web::block(rehearse).await.map_err(|error| ApiError::internal(error.to_string()))?;
+    Ok(web::Json(DryRun { account: name, path, size_bytes, lane, steps, kind, deletes }))
 }
 
 fn rehearse_all(state: &State, account: &AccountName, mut subject: Subject, steps: &[Step]) -> Vec<DryStep> {

@@ -53,6 +53,11 @@ pub(crate) async fn run(
         );
         return Err(error.mend("wait for it, or retry or cancel the event"));
     }
+    let counting = {
+        let key = key.clone();
+        move || flotilla_routes::deletions(&state, &key.0, &state.kind_routes.get(&key)?.steps, now_ms())
+    };
+    let deletes = web::block(counting).await.map_err(|error| ApiError::internal(error.to_string()))?;
     let node = admin.parts().facts.status().node;
     admin
         .change(
@@ -60,7 +65,7 @@ pub(crate) async fn run(
             Command::FireSchedule { account: account.clone(), kind, firing: Firing::Now, node, now_ms: now_ms() },
         )
         .await?;
-    describe(&admin.view().state, &key).map(web::Json).ok_or_else(missing)
+    describe(&admin.view().state, &key).map(|view| web::Json(ScheduleView { deletes, ..view })).ok_or_else(missing)
 }
 
 fn describe(state: &State, key: &(AccountName, KindPattern)) -> Option<ScheduleView> {
@@ -81,6 +86,7 @@ fn describe(state: &State, key: &(AccountName, KindPattern)) -> Option<ScheduleV
         repeats_files: flotilla_routes::repeats_files(route),
         runs_total: row.runs_total,
         last_run: row.last_run.as_ref().map(|run| describe_run(state, run)),
+        deletes: None,
     })
 }
 

@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 
 use flotilla_client::api::{RouteChange, StepChange};
-use flotilla_model::{Account, AccountName, Command, PutAccount};
+use flotilla_model::{Account, AccountName, Command, FilePath, FileStored, PutAccount};
 use reqwest::{Response, StatusCode};
 
-use crate::delegates::scene;
+use crate::delegates::{scene, stored};
 use crate::harness::{Harness, NOW_MS, PASSWORD, passwords};
 use crate::queue::{add_account, bury, event, publish};
 use crate::sessions::Browser;
@@ -236,5 +236,42 @@ async fn a_route_that_is_set_as_it_was_shown_stays_the_same() {
     ];
     assert_eq!(root.send("/console/routes/edit", &fields).await.status(), StatusCode::OK);
     assert_eq!(steps(), before);
+    harness.stop().await;
+}
+
+#[actix_web::test]
+async fn a_schedule_that_deletes_is_saved_and_run_only_after_a_question() {
+    let harness = Harness::start().await;
+    add_account(&harness.log, "ann");
+    let store = |blob: u128| {
+        let Command::FileStored(file) = stored("ann", blob) else { unreachable!() };
+        harness
+            .log
+            .apply(Command::FileStored(FileStored { path: FilePath::parse(&blob.to_string()).unwrap(), ..file }));
+    };
+    store(1);
+    let root = Console::of(&harness, "root").await;
+    let runs = || harness.log.state().schedules.values().next().map(|row| row.runs_total);
+    let answer = async |path: &str, form: &[(&str, &str)], more: &[(&str, &str)]| {
+        root.send(path, &[form, more].concat()).await.text().await.unwrap()
+    };
+    let editor = "/console/routes/edit";
+    let steps = [("kind.0", "schedule"), ("every.0", "1h"), ("kind.1", "select"), ("kind.2", "delete")];
+    let form = [&[("account", "ann"), ("kind", "file.scheduled.purge"), ("version", "0")], &steps[..]].concat();
+    assert!(answer(editor, &form, &[("do", "set"), ("older_than.1", "3M")]).await.contains("ambiguous"));
+    let question = answer(editor, &form, &[("do", "set")]).await;
+    assert!(question.contains("This deletes 1 of 1 file now.") && value(&question, "deletes") == "1");
+    store(2);
+    assert!(answer(editor, &form, &[("deletes", "1")]).await.contains("This deletes 2 of 2 files now."));
+    assert_eq!(runs(), None);
+    answer(editor, &form, &[("deletes", "2")]).await;
+
+    let form = [("account", "ann"), ("name", "purge")];
+    for confirmed in [&[][..], &[("deletes", "1")]] {
+        assert!(answer("/console/schedules", &form, confirmed).await.contains("This deletes 2 of 2 files now."));
+        assert_eq!(runs(), Some(0));
+    }
+    answer("/console/schedules", &form, &[("deletes", "2")]).await;
+    assert_eq!(runs(), Some(1));
     harness.stop().await;
 }

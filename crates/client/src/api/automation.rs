@@ -4,7 +4,7 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
-use super::StepView;
+use super::{Deletions, StepView};
 
 /// A route of the kind `file.scheduled.NAME`, with its runs.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -21,6 +21,9 @@ pub struct ScheduleView {
     pub repeats_files: bool,
     pub runs_total: u64,
     pub last_run: Option<ScheduleRunView>,
+    /// Only in the answer that starts a run of a schedule that deletes files. A dry run gives the number beforehand.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub deletes: Option<Deletions>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]

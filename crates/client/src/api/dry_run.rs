@@ -1,5 +1,7 @@
 //! Dry run of a route.
 
+use std::fmt;
+
 use flotilla_model::{EventId, TransferId};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -43,6 +45,30 @@ pub struct DryRun {
     pub lane: String,
     /// In order. A real run ends at the first that fails.
     pub steps: Vec<DryStep>,
+    /// Only for a schedule that deletes files.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub deletes: Option<Deletions>,
+}
+
+/// The files that a run of a schedule would delete now, by `delete` or `deletes_original`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct Deletions {
+    pub files: u64,
+    /// Further files that are selected but do not fit into one run. The following runs delete them.
+    pub files_later: u64,
+    /// All files of the account.
+    pub files_total: u64,
+}
+
+impl fmt::Display for Deletions {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let noun = if self.files_total == 1 { "file" } else { "files" };
+        write!(formatter, "This deletes {} of {} {noun} now", self.files, self.files_total)?;
+        match self.files_later {
+            0 => formatter.write_str("."),
+            later => write!(formatter, ", and {later} more in the following runs."),
+        }
+    }
 }
 
 /// The action that one step would perform.

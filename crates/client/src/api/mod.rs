@@ -91,7 +91,7 @@ pub use cluster::{
     PromotionView, UpgradeView, label,
 };
 pub use doctor::{Diagnosis, DoctorQuery, Finding, FindingLevel};
-pub use dry_run::{DryRun, DryRunRequest, DryStep};
+pub use dry_run::{Deletions, DryRun, DryRunRequest, DryStep};
 pub use event::{
     CHANGED_EVENTS_MAX, CauseView, EventQuery, EventSelection, EventView, EventsChanged, RefusedEvent, Resolution,
     ResolveManyRequest, ResolveRequest, RetryManyRequest,

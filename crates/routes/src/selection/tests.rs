@@ -1,5 +1,7 @@
 //! Selection in a state whose formats are those of 0.8, where a move can make paths of any length.
 
+use flotilla_client::api::Action;
+use flotilla_client::settings::Settings;
 use flotilla_model::{
     AdmitMember, Authority, Command, FileStored, MemberRole, MoveEntry, NodeId, Protocol, PutAccount, PutCondition,
     Replaces, Sha256, parameter_names,
@@ -102,4 +104,40 @@ fn each_awaited_file_is_found_once_and_missing_names_keep_their_order() {
     let found = awaited(&state, &ann(), &step, &Placeholders { files: &files, ..Placeholders::default() }).unwrap();
     assert_eq!(paths(&found), ["in/A.ok", "in/b.idx"]);
     assert_eq!(found.missing, ["b.ok", "a.idx"]);
+}
+
+fn deleted(state: &State, steps: &str) -> Option<String> {
+    let step = |text: &str| {
+        let words: Vec<_> = text.split(' ').map(str::to_owned).collect();
+        let pairs = Settings::of(&words[0]).unwrap().pairs(&words[1..]).unwrap();
+        crate::step_of(&Action::from_pairs(&words[0], &pairs).unwrap()).unwrap()
+    };
+    let steps: Vec<_> = steps.split("; ").map(step).collect();
+    crate::deletions(state, &ann(), &steps, 86_400_000).map(|count| count.to_string())
+}
+
+#[test]
+fn only_present_files_that_a_run_deletes_are_counted() {
+    let state = with_files(["a.csv", "a.done", "in/b.csv", "in/c.csv"].map(str::to_owned));
+    for (steps, files) in [
+        ("select recursive older_than=3m; delete", Some(4)),
+        ("select recursive older_than=3mo; delete", Some(0)),
+        ("select folder=in; move folder=old; send site=bank; delete", Some(2)),
+        ("select folder=in; compress deletes_original; delete", Some(2)),
+        ("select folder=in; sign key=ours detached; delete", Some(2)),
+        ("select names=*.csv; wait-for names={stem}.done include; delete", Some(2)),
+        ("select folder=in; delete; select recursive names=*.csv; delete", Some(3)),
+        ("select folder=in; copy folder=old; select names=*.done; delete", Some(1)),
+        ("select folder=in; compress; send site=bank; delete", None),
+        ("select folder=in; move folder=old; on-failure; delete", None),
+    ] {
+        assert_eq!(
+            deleted(&state, steps),
+            files.map(|files| format!("This deletes {files} of 4 files now.")),
+            "{steps}"
+        );
+    }
+    let many = with_files((0..SELECTED_MAX + 50).map(|number| number.to_string()));
+    let expected = "This deletes 2000 of 2050 files now, and 50 more in the following runs.";
+    assert_eq!(deleted(&many, "select; delete").unwrap(), expected);
 }

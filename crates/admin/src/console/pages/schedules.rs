@@ -2,14 +2,16 @@
 
 use actix_web::web;
 use askama::Template;
-use flotilla_client::api::{ScheduleView, SchedulesQuery, to_ms};
+use flotilla_client::api::{Deletions, DryRunRequest, ScheduleView, SchedulesQuery, to_ms};
 use serde::Deserialize;
 
 use super::routes::steps_text;
 use crate::console::listed::{ListRequest, Pager, table};
 use crate::console::{Answer, Form, Frame, Section, Visitor, filters, page, see_other};
+use crate::error::ApiError;
 use crate::listing::{SortKey, select};
-use crate::resources::schedules;
+use crate::resources::{dry_run, schedules};
+use crate::server::Body;
 
 pub(super) fn configure(config: &mut web::ServiceConfig) {
     config.service(web::resource("/schedules").get(list).post(run));
@@ -24,11 +26,21 @@ struct SchedulesPage {
     pager: Pager,
 }
 
+#[derive(Template)]
+#[template(path = "schedule_run.html")]
+struct RunQuestionPage {
+    frame: Frame,
+    schedule: WhichSchedule,
+    deletions: Deletions,
+}
+
 #[derive(Default, Deserialize)]
 #[serde(default)]
 struct WhichSchedule {
     account: String,
     name: String,
+    /// The number of files whose deletion the visitor has confirmed.
+    deletes: String,
 }
 
 async fn list(visitor: Visitor, list: ListRequest, which: web::Query<WhichSchedule>) -> Answer {
@@ -59,7 +71,25 @@ fn cells(row: ScheduleView) -> [String; 6] {
     [row.account, row.name, steps_text(&row.steps), next_run, last_run, last_state]
 }
 
+/// The deletions to ask about: all of them, unless the visitor has `confirmed` at least as many.
+pub(super) async fn unconfirmed_deletions(
+    visitor: &Visitor,
+    account: &str,
+    request: DryRunRequest,
+    confirmed: &str,
+) -> Result<Option<Deletions>, ApiError> {
+    let account = web::Path::from(account.to_owned());
+    let found = dry_run::dry_run(visitor.admin.clone(), visitor.read()?, account, Body(request)).await?;
+    Ok(found.deletes.filter(|deletions| confirmed.parse().ok() < Some(deletions.files)))
+}
+
 async fn run(Form { visitor, fields }: Form<WhichSchedule>) -> Answer {
-    schedules::run(visitor.admin.clone(), visitor.operate()?, web::Path::from((fields.account, fields.name))).await?;
+    let operator = visitor.operate()?;
+    let request = DryRunRequest { schedule: Some(fields.name.clone()), ..DryRunRequest::default() };
+    if let Some(deletions) = unconfirmed_deletions(&visitor, &fields.account, request, &fields.deletes).await? {
+        let frame = visitor.frame(format!("Run {} of {}", fields.name, fields.account), Section::Schedules);
+        return Ok(page(&RunQuestionPage { frame, schedule: fields, deletions }));
+    }
+    schedules::run(visitor.admin.clone(), operator, web::Path::from((fields.account, fields.name))).await?;
     Ok(see_other("/console/schedules?done=schedule-started"))
 }

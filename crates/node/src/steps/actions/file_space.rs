@@ -29,7 +29,7 @@ impl StepRun<'_> {
     pub(super) async fn wait_for(&self, step: &WaitForStep) -> Report {
         let event = &self.work.event;
         let (account, own) = (event.account.clone(), step.clone());
-        let Selection { files: found, missing, left_out } =
+        let Selection { files: found, missing, left_out, .. } =
             self.computed(move |state, values| awaited(state, &account, &own, values)).await?;
         let remarked = |report| with_remark(left_out.as_deref(), report);
         let wait = |names: String| {

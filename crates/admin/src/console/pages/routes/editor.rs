@@ -5,7 +5,7 @@ use actix_web::http::StatusCode;
 use actix_web::web;
 use askama::Template;
 use flotilla_client::api::{
-    AccountView, DryRun, DryRunRequest, EventQuery, RouteChange, RouteQuery, StepChange, TransferQuery,
+    AccountView, Deletions, DryRun, DryRunRequest, EventQuery, RouteChange, RouteQuery, StepChange, TransferQuery,
 };
 use flotilla_model::{EventId, EventKind, KindPattern, TransferId};
 use serde::Deserialize;
@@ -13,6 +13,7 @@ use serde::Deserialize;
 use super::draft::{Draft, DraftStep, kinds};
 use crate::console::form::{Checks, filled};
 use crate::console::pages::accounts::quota::read_megabytes;
+use crate::console::pages::schedules::unconfirmed_deletions;
 use crate::console::refusal::{Refusal, html, in_words};
 use crate::console::{Answer, Form, Frame, Section, Visitor, filters, see_other};
 use crate::error::ApiError;
@@ -40,6 +41,8 @@ struct RoutePage {
     /// With the names that their fields have in the form.
     errors: Vec<ApiError>,
     rehearsal: Option<DryRun>,
+    /// The question before a schedule that deletes files is saved.
+    deletions: Option<Deletions>,
 }
 
 impl RoutePage {
@@ -92,6 +95,7 @@ fn in_form(error: &ApiError) -> ApiError {
 struct Trial {
     subject: String,
     size: String,
+    deletions: Option<Deletions>,
 }
 
 fn is_of_files(kind: &str) -> bool {
@@ -148,6 +152,7 @@ async fn show(visitor: &Visitor, draft: Draft, trial: Trial, outcome: Result<Opt
         size: trial.size,
         errors,
         rehearsal,
+        deletions: trial.deletions,
     };
     Ok(html(status, &page))
 }
@@ -173,12 +178,14 @@ async fn act(Form { visitor, fields }: Form<Vec<(String, String)>>) -> Answer {
     let mut draft = Draft::of_fields(&fields);
     let value = |name: &str| fields.iter().find(|(field, _)| field == name).map(|(_, value)| value.as_str());
     let [subject, size] = ["subject", "size"].map(|name| value(name).unwrap_or_default().to_owned());
-    let trial = Trial { subject, size };
+    let trial = Trial { subject, size, deletions: None };
     // The last one: the first is there for the Enter key.
     let deed = fields.iter().rev().find(|(field, _)| field == "do").map_or("", |(_, value)| value.as_str());
-    match deed {
-        SET => match set(&visitor, &draft).await {
-            Ok(answer) => Ok(answer),
+    let confirmed = value("deletes");
+    match if confirmed.is_some() { SET } else { deed } {
+        SET => match set(&visitor, &draft, confirmed.unwrap_or_default()).await {
+            Ok(None) => Ok(see_other(&format!("{}?done=route-set", list_of(&draft)))),
+            Ok(deletions) => show(&visitor, draft, Trial { deletions, ..trial }, Ok(None)).await,
             Err(error) => show(&visitor, draft, trial, Err(error)).await,
         },
         REMOVE => remove(&visitor, draft).await,
@@ -212,18 +219,26 @@ fn checked(visitor: &Visitor, draft: &Draft) -> Result<Vec<StepChange>, Refusal>
     Ok(draft.changes()?)
 }
 
-async fn set(visitor: &Visitor, draft: &Draft) -> Answer {
-    let steps = checked(visitor, draft)?;
+/// Saves the route, or returns the deletions that the visitor has to confirm first.
+async fn set(visitor: &Visitor, draft: &Draft, confirmed: &str) -> Result<Option<Deletions>, Refusal> {
+    let (administrator, steps) = (visitor.administer()?, checked(visitor, draft)?);
     if steps.is_empty() {
         return Err(ApiError::invalid("steps", "a route needs at least one step")
             .mend("add one, or remove the route")
             .into());
     }
+    if let Some(name) = draft.kind.strip_prefix(KindPattern::SCHEDULE) {
+        let request =
+            DryRunRequest { schedule: Some(name.to_owned()), steps: Some(steps.clone()), ..Default::default() };
+        if let Some(deletions) = unconfirmed_deletions(visitor, &draft.account, request, confirmed).await? {
+            return Ok(Some(deletions));
+        }
+    }
     let body = Body(RouteChange { steps, lane: draft.lane(), priority: draft.priority()? });
     let (admin, account) = (visitor.admin.clone(), web::Path::from(draft.account.clone()));
     let expected = Precondition(Some(draft.version));
-    routes::change(admin, visitor.administer()?, account, query(draft), expected, body).await?;
-    Ok(see_other(&format!("{}?done=route-set", list_of(draft))))
+    routes::change(admin, administrator, account, query(draft), expected, body).await?;
+    Ok(None)
 }
 
 async fn remove(visitor: &Visitor, draft: Draft) -> Answer {
@@ -232,7 +247,7 @@ async fn remove(visitor: &Visitor, draft: Draft) -> Answer {
     Ok(see_other(&format!("{}?done=route-removed", list_of(&draft))))
 }
 
-async fn rehearse(visitor: &Visitor, draft: &Draft, Trial { subject, size }: &Trial) -> Result<DryRun, Refusal> {
+async fn rehearse(visitor: &Visitor, draft: &Draft, Trial { subject, size, .. }: &Trial) -> Result<DryRun, Refusal> {
     let (steps, size_bytes) = (Some(checked(visitor, draft)?), read_megabytes("size", size)?);
     let wanted = DryRunRequest { steps, ..DryRunRequest::default() };
     let schedule = draft.kind.strip_prefix(KindPattern::SCHEDULE).map(str::to_owned);

@@ -1,0 +1,54 @@
+//! The number of files that a schedule would delete if it ran now, so that a wrong age or folder shows before the files are gone.
+
+use std::collections::BTreeSet;
+
+use flotilla_client::api::{Action, Deletions};
+use flotilla_model::{AccountName, State, Step};
+
+use crate::{Plan, action_of};
+
+fn deletes(action: &Action) -> bool {
+    matches!(action, Action::Delete(_)) || action.pairs().iter().any(|(name, _)| name == "deletes_original")
+}
+
+/// Whether the next steps work on new files instead of the present ones.
+fn makes_files(action: &Action) -> bool {
+    match action {
+        Action::Sign(step) => !step.detached,
+        Action::Verify(step) => step.signature.is_none(),
+        _ => matches!(action, Action::Compress(_) | Action::Decompress(_) | Action::Encrypt(_) | Action::Decrypt(_)),
+    }
+}
+
+/// Counts the files that exist now and that a successful run deletes. Returns nothing if the steps delete no such files, whatever they select.
+/// It may walk through all files of the account.
+pub fn deletions(state: &State, account: &AccountName, steps: &[Step], now_ms: u64) -> Option<Deletions> {
+    let steps = steps.split(|step| *step == Step::OnFailure).next()?;
+    if !steps.iter().filter_map(action_of).any(|action| deletes(&action)) {
+        return None;
+    }
+    let mut plan = Plan::new(state, account, None, (0, now_ms));
+    // The files of the run under their present paths, which a move does not change; absent while the run works on its own results.
+    let (mut taken, mut deleted, mut later) = (None::<Vec<_>>, None::<BTreeSet<_>>, 0);
+    for step in steps {
+        let Some(action) = action_of(step) else {
+            taken.take_if(|_| matches!(step, Step::CommandWithFiles { .. }));
+            continue;
+        };
+        if matches!(action, Action::Select(_)) {
+            (plan.files, plan.remaining, taken) = (Vec::new(), 0, None);
+        }
+        let known = plan.files.len();
+        plan.advance(&action);
+        if matches!(&action, Action::Select(_)) || matches!(&action, Action::WaitFor(step) if step.include) {
+            taken.get_or_insert_default().extend(plan.files[known..].iter().map(|one| one.file.path.clone()));
+        }
+        if let Some(paths) = taken.take_if(|_| deletes(&action) || makes_files(&action)).filter(|_| deletes(&action)) {
+            deleted.get_or_insert_default().extend(paths);
+            later += std::mem::take(&mut plan.remaining) as u64;
+        }
+    }
+    let files = deleted?.len() as u64;
+    // Files in a folder that another account shares count for that account.
+    Some(Deletions { files, files_later: later, files_total: state.usage(account).files.max(files + later) })
+}
