@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `check` | settings, order and references of steps |
 //! | `placeholders`, `names` | the names of results |
+//! | `deletions` | the number of files that a schedule would delete |
 //! | `selection` | the files of `select` and `wait-for` |
 //! | `fetching` | markers, and the folder for fetched files |
 //! | `schedule` | times, and missed runs |
@@ -13,13 +14,15 @@
 mod check;
 mod cron_lines;
 mod fetching;
+mod deletions;
 mod names;
 mod placeholders;
 mod plan;
 mod schedule;
 mod selection;
 
-pub use check::{Reference, action_of, check_order, references, step_of};
+pub use check::{Reference, action_of, check_order, check_release, references, step_of};
+pub use deletions::deletions;
 pub use cron_lines::{check_new_cron_line, cron_warning};
 pub use fetching::{Marker, archive_of};
 pub use names::Naming;

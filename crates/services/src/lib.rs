@@ -11,5 +11,5 @@ mod sites;
 pub use clients::{ServiceError, Services};
 pub use flotilla_mail::check_address;
 pub use secrets::{NewSecrets, SecretParts};
-pub use settings::{check_service, detail, hosts};
+pub use settings::{check_keys, check_service, detail, hosts};
 pub use sites::ConnectError;

@@ -171,6 +171,11 @@ impl RoutesFile {
                     );
                 }
             }
+            if present.route(account, kind) != Some(route)
+                && let Some(deletions) = super::deletions(client, account, kind, &route.steps).await?
+            {
+                remark(&format!("{kind} of {account}: {deletions}"));
+            }
         }
         Ok(())
     }

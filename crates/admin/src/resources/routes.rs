@@ -212,6 +212,10 @@ async fn check_steps(admin: &Admin, account: &AccountName, kind: &KindPattern, s
     if steps.iter().any(Step::is_automation) {
         let state = admin.fresh_view().await?.state;
         for (position, step) in steps.iter().enumerate() {
+            // A schedule whose key has expired can still be paused.
+            if !find(&state, account, kind).is_ok_and(|route| route.steps.contains(step)) {
+                steps::check_new(&state, step).map_err(|error| steps::at_step(position, error))?;
+            }
             steps::check_references(&state, step).map_err(|error| steps::at_step(position, error))?;
         }
         let former = find(&state, account, kind).map_or(&[][..], |route| &route.steps[..]);
