@@ -30,7 +30,7 @@ pub(crate) struct PageArguments {
 
 #[derive(Debug, Args)]
 pub(crate) struct SearchArguments {
-    /// Only files whose path contains this text.
+    /// Only files with this text in their path, or in a name that they have had or were delivered under.
     #[arg(long)]
     contains: Option<String>,
     /// Only from addresses that contain this text.
@@ -103,7 +103,7 @@ fn rows(page: &Page<TransferView>) -> String {
             row.id.to_string(),
             row.stored_at.to_string(),
             row.account.clone(),
-            row.path.clone(),
+            row.names.iter().fold(row.path.clone(), |text, name| format!("{text} (also {})", name.path)),
             bytes(row.size_bytes),
             row.state.clone(),
             row.node.to_string(),
@@ -131,6 +131,10 @@ fn one(row: &TransferView) -> String {
             step.detail.clone(),
         ]
     });
+    let event = row.event.map(|event| format!("event     {event}\n"));
+    let names = row.names.iter().map(|name| format!("name      {}, {}\n", name.path, name.place()));
+    let downloads =
+        row.deliveries.iter().map(|done| format!("fetched   {} by {} from {}\n", done.at, done.account, done.remote));
     format!(
         "transfer  {}\naccount   {}\npath      {}\nsize      {} ({} bytes)\nSHA-256   {}\nprotocol  {} from {}\n\
          in        node {}, {} to {}\nreplicas  nodes {}\nstate     {}{}\nended     {}\nworker    {} on node {}\n\
@@ -153,10 +157,7 @@ fn one(row: &TransferView) -> String {
         or_dash(row.worker),
         or_dash(row.worker_node),
         row.trace,
-        row.deliveries
-            .iter()
-            .map(|done| format!("fetched   {} by {} from {}\n", done.at, done.account, done.remote))
-            .collect::<String>(),
+        event.into_iter().chain(names).chain(downloads).collect::<String>(),
         table(["step", "attempt", "node/worker", "started", "took", "result", "detail"], steps)
     )
 }

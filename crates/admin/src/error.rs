@@ -152,9 +152,12 @@ fn code_of(rejection: &Rejection) -> Code {
         R::RequestRepeated | R::ImportIncomplete | R::ImportRefused { .. } => Code::WrongState,
         R::RequestKeyReused => Code::IdempotencyKeyReused,
         R::LastMember | R::LastAdministrator => Code::LastOfItsKind,
-        R::WrongEventState { .. } | R::ContentsGone { .. } | R::NoRoute { .. } | R::FormerAccount { .. } => {
-            Code::WrongState
-        }
+        R::WrongEventState { .. }
+        | R::ContentsGone { .. }
+        | R::NoRoute { .. }
+        | R::FormerAccount { .. }
+        | R::NoCurrentRoute { .. }
+        | R::WouldDeliverAgain { .. } => Code::WrongState,
         R::NoCluster | R::QueueFull { .. } | R::QueueBytesFull { .. } | R::TooFewReplicas { .. } | R::BacklogFull => {
             Code::Unavailable
         }

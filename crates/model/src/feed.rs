@@ -8,7 +8,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::activity::Activity;
 use crate::audit::AuditRecord;
-use crate::transfer::Transfer;
+use crate::names::FilePath;
+use crate::transfer::{Transfer, TransferState};
 use crate::work::StepReport;
 
 /// One entry of the feed.
@@ -52,9 +53,28 @@ pub enum TransferChange {
     /// An operator has retried, resolved or resubmitted the transfer.
     Resumed,
     Quarantined,
+    /// A `send` step has delivered the file, or a file that was made from it.
+    Sent(Box<SentFile>),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct SentFile {
+    pub site: String,
+    /// The file's name at the site.
+    pub path: FilePath,
 }
 
 impl TransferChange {
+    /// The change that reports a new state.
+    pub(crate) fn leading_to(state: TransferState) -> Self {
+        match state {
+            TransferState::InProgress => Self::Resumed,
+            TransferState::Processed => Self::Processed,
+            TransferState::Failed | TransferState::FailedSubtransmission => Self::Failed,
+            TransferState::Paused => Self::OutcomeUnknown,
+        }
+    }
+
     /// The name that readers of the feed see.
     pub fn name(&self) -> &'static str {
         match self {
@@ -68,6 +88,7 @@ impl TransferChange {
             Self::OutcomeUnknown => "unknown",
             Self::Resumed => "resumed",
             Self::Quarantined => "quarantined",
+            Self::Sent(_) => "sent",
         }
     }
 }

@@ -11,11 +11,12 @@ use std::fmt;
 
 use crate::account_option::AccountOption;
 use crate::activity::ActivityKind;
-use crate::command::{Command, EventAction, OpenUpload, PutCondition, PutPartnerGroup};
+use crate::command::{ChangeRun, Command, EventAction, OpenUpload, PutCondition, PutPartnerGroup};
 use crate::integration::Integration;
 use crate::member::Member;
 use crate::outcome::Rejection;
 use crate::party::Step;
+use crate::route_run::RunChange;
 use crate::state::{State, parameter_names};
 use crate::upload::LENGTH_UNKNOWN;
 use crate::work::WorkEnd;
@@ -69,6 +70,8 @@ pub enum Feature {
     AccountImports,
     /// Settings of integrations and steps that nodes of the former release cannot read.
     ServiceSettings,
+    /// [`Transfer::notes`](crate::Transfer::notes), [`RunChange::NameAtSite`] and [`EventAction::RetryWithCurrentRoute`].
+    TransferNotes,
 }
 
 /// A feature, the release that brought it, and its name for people.
@@ -92,6 +95,11 @@ const FEATURES: &[(Feature, Release, &str)] = &[
     (Feature::KeysOnly, Release::new(0, 9), "accounts that are limited to keys"),
     (Feature::AccountImports, Release::new(0, 9), "imports that create all accounts or none"),
     (Feature::ServiceSettings, Release::new(0, 9), "further settings of sites, mail servers and steps"),
+    (
+        Feature::TransferNotes,
+        Release::new(0, 9),
+        "failed runs and further names in the transfer log, and retries with the current route",
+    ),
 ];
 
 /// The form of snapshots from each release on.
@@ -212,6 +220,14 @@ impl Command {
         matches!(condition, Attempt(_) | Lapsed(_) | Extends(_) | Continues(_))
     }
 
+    pub(crate) fn needs_transfer_notes(&self) -> bool {
+        matches!(
+            self,
+            Self::ChangeRun(ChangeRun { change: RunChange::NameAtSite { .. }, .. })
+                | Self::ChangeEvents { action: EventAction::RetryWithCurrentRoute, .. }
+        )
+    }
+
     pub(crate) fn needs_automation(&self) -> bool {
         match self {
             Self::ChangeRun(_)
@@ -245,6 +261,7 @@ impl Command {
             {
                 Some(Feature::KeysOnly)
             }
+            command if command.needs_transfer_notes() => Some(Feature::TransferNotes),
             command if command.needs_automation() => Some(Feature::Automation),
             command if command.needs_attempts() => Some(Feature::Attempts),
             Self::StoreFile { file: command, .. } | Self::WithContents { command, .. }

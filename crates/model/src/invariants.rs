@@ -375,7 +375,12 @@ impl State {
             ensure(waits == transfer.ended_ms.is_none(), || {
                 format!("transfer {id} and its event disagree on the end")
             })?;
-            ensure(self.ended_transfers.contains(id) != waits, || format!("transfer {id} is in the wrong index"))?;
+            ensure(transfer.open_runs().all(|event| self.events.contains(&event)) || self.has_backlog(), || {
+                format!("transfer {id} waits for a run that has ended")
+            })?;
+            ensure(self.ended_transfers.contains(id) == transfer.is_finished(), || {
+                format!("transfer {id} is in the wrong index")
+            })?;
             ensure(self.transfer_of_blob.get(&transfer.blob) == Some(id), || format!("transfer {id} is not indexed"))?;
         }
         ensure(self.ended_transfers.iter().all(|id| self.transfers.contains(id)), || {

@@ -6,7 +6,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `command`, `outcome`, `apply` | commands, their answers, and what they do |
-//! | `state`, `table`, `ordered_map`, `shared`, `snapshot`, `formats`, `limits`, `invariants` | the state, its bytes and its rules |
+//! | `state`, `table`, `ordered_map`, `shared`, `added`, `snapshot`, `formats`, `limits`, `invariants` | the state, its bytes and its rules |
 //! | `member`, `trust`, `acme`, `former_cluster` | members and their certificates |
 //! | `party`, `account_option`, `ssh`, `partner_session`, `integration` | accounts, routes, parameters, and the company's systems |
 //! | `login`, `access`, `request` | logins and requests of administrators |
@@ -14,7 +14,7 @@
 //! | `contents`, `recount` | contents and their copies |
 //! | `event`, `new_event`, `payload`, `lane`, `queue`, `deduplication`, `journal` | the event queue |
 //! | `work`, `route_run`, `action`, `selector`, `webhook` | steps and their runs |
-//! | `transfer`, `activity`, `audit`, `audit_chain`, `feed` | logs |
+//! | `transfer`, `standing`, `file_names`, `activity`, `audit`, `audit_chain`, `feed` | logs |
 //! | `ids`, `names`, `mix`, `planted` | identifiers, checked names, mixed numbers, bugs for the simulation |
 
 mod access;
@@ -22,6 +22,7 @@ mod account_option;
 mod acme;
 mod action;
 mod activity;
+mod added;
 mod apply;
 mod attempt;
 mod audit;
@@ -32,6 +33,7 @@ mod deduplication;
 mod event;
 mod feed;
 mod file;
+mod file_names;
 mod file_tree;
 mod folder;
 mod formats;
@@ -64,6 +66,7 @@ mod shared;
 mod shared_folder;
 mod snapshot;
 mod ssh;
+mod standing;
 mod state;
 mod table;
 mod temporary_names;
@@ -82,6 +85,7 @@ pub use acme::{
 };
 pub use action::ActionKind;
 pub use activity::{Activity, ActivityKind};
+pub use added::Added;
 pub use apply::{
     CLOCK_TOLERANCE_MS, Firing, NewHome, ObjectChange, QuarantinedFile, REST_MS, Schedule, ScheduleRun, StoredObject,
 };
@@ -98,8 +102,9 @@ pub use deduplication::RememberedKey;
 pub use event::{
     EventHeader, EventKind, EventOptions, EventRecord, EventState, EventTable, FileSubject, Lease, OfEvent, Subject,
 };
-pub use feed::{FeedEntry, FeedFact, TransferChange};
+pub use feed::{FeedEntry, FeedFact, SentFile, TransferChange};
 pub use file::{BlobRecord, FileRecord, Properties, TIME_MAX_MS, Usage};
+pub use file_names::{DeliveryId, KnownName, NamePlace};
 pub use file_tree::FileTree;
 pub use folder::{Entry, Folder, FolderRecord};
 pub use formats::{Feature, Release};
@@ -128,6 +133,7 @@ pub use selector::{Arrival, Selector, TimeWindow, matches_pattern};
 pub use shared_folder::SharedFolder;
 pub use snapshot::{PlacePayload, SnapshotError};
 pub use ssh::{PartnerFactor, SshAccessChange, SshHostKey, SshHostKeyChange, SshKey};
+pub use standing::{Standing, TransferNotes};
 pub use state::{State, parameter_names};
 pub use table::Table;
 pub use temporary_names::TemporaryNames;

@@ -338,6 +338,13 @@ pub enum Rejection {
     ImportTooLarge { accounts: u64, keys: u64, bytes: u64 },
     #[error("no account was created, because {name} was refused: {reason}")]
     ImportRefused { name: AccountName, reason: String },
+    #[error("no route applies to event {event} now: set one, or retry the event with its own steps")]
+    NoCurrentRoute { event: EventId },
+    #[error(
+        "the route has changed before the failed step of event {event}, and starting again would repeat the delivery of step {number}: \
+         retry the event with its own steps or with the remaining ones, or resubmit its transfer"
+    )]
+    WouldDeliverAgain { event: EventId, number: u64 },
 }
 
 fn how_to_finish(older: &[String]) -> String {

@@ -2,13 +2,17 @@
 //!
 //! Most events have none of these rows: their steps work on the file that came in.
 
-use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+use crate::added::{Added, OptionWith};
 use crate::audit::EncodedCommand;
 use crate::event::{EventRecord, FileSubject};
-use crate::ids::{BlobId, EventId, NodeId, Sha256};
+use crate::ids::{BlobId, EventId, NodeId, Sha256, TransferId};
 use crate::names::{AccountName, FilePath};
 use crate::state::State;
+use crate::work::StepReport;
 
 /// Most files of one run: a command names them all.
 pub const RUN_FILES_MAX: usize = 10_000;
@@ -41,12 +45,42 @@ pub struct RunFailure {
     pub attempt: u32,
 }
 
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct RouteRun {
     pub(crate) progress: StepProgress,
     pub(crate) failure: Option<RunFailure>,
     /// Selected files stay reserved when results have taken their place in the run.
     pub(crate) selected: std::sync::Arc<Vec<(FilePath, BlobId)>>,
+    pub(crate) notes: Added<RunNotes>,
+}
+
+/// The fields of a run that came with [`crate::Feature::TransferNotes`].
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub(crate) struct RunNotes {
+    /// The transfers of all selected files, also of those that results have replaced.
+    pub(crate) transfers: BTreeSet<TransferId>,
+    /// The transfer of a joint result, such as an archive, and the other transfers whose files are in it.
+    pub(crate) merged: Option<(TransferId, BTreeSet<TransferId>)>,
+    /// The row that stands for the run in the transfer log, if the run has failed without a file.
+    pub(crate) row: Option<TransferId>,
+    /// The reason why the last attempt failed or waits.
+    pub(crate) reason: Option<String>,
+    /// Spare reports of the steps that the present attempt has ended.
+    pub(crate) unreported: Vec<StepReport>,
+}
+
+impl Serialize for RouteRun {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        (&self.progress, self.notes.stored_with(&self.failure), &self.selected).serialize(serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for RouteRun {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let (progress, failure, selected) = Deserialize::deserialize(deserializer)?;
+        let (failure, notes) = OptionWith::split(failure);
+        Ok(Self { progress, failure, selected, notes })
+    }
 }
 
 /// The fate of the files from which a step has made its results.
@@ -85,6 +119,8 @@ pub enum RunChange {
     Fetched { source: Sha256, name: Sha256, version: Sha256, modified_ms: Option<u64>, file: EncodedCommand },
     /// News of fetched files. Each is named with the contents that it became, so that a newer row stays as it is.
     SeenAtSite { source: Sha256, files: Vec<(Sha256, BlobId)>, fate: RemoteFate },
+    /// The names under which a `send` step will deliver its files from position `first` on. `Progress` then reports each delivery.
+    NameAtSite { site: String, first: u32, paths: Vec<FilePath> },
 }
 
 /// The state of a fetched file at its site.
@@ -130,7 +166,7 @@ impl State {
     }
 
     /// Files of the account that unfinished runs work on. No other run selects them: they may have been delivered.
-    pub fn reserved_files(&self, account: &AccountName) -> std::collections::BTreeSet<(FilePath, BlobId)> {
+    pub fn reserved_files(&self, account: &AccountName) -> BTreeSet<(FilePath, BlobId)> {
         self.reservations(account).map(|(path, blob)| (path.clone(), blob)).collect()
     }
 

@@ -1,9 +1,11 @@
 //! The transfer log: one row for each file that came in, with all that was done with it.
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
+use crate::added::{Added, OptionWith};
 use crate::ids::{BlobId, EventId, NodeId, Sha256, TransferId, WorkerId};
 use crate::names::{AccountName, FilePath};
+use crate::standing::TransferNotes;
 use crate::work::{StepReport, StepResult};
 
 /// How a file came in.
@@ -40,6 +42,7 @@ pub enum TransferState {
     #[serde(rename = "In progress")]
     InProgress,
     Processed,
+    /// A run of a schedule failed without a file.
     Failed,
     /// The file arrived, what follows failed.
     #[serde(rename = "Failed subtransmission")]
@@ -63,8 +66,8 @@ impl TransferState {
     }
 }
 
-/// A row of the transfer log.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+/// A row of the transfer log. `ended_ms`, `state`, `event` and `failure` are those of the file's own route; people see [`Transfer::standing`].
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Transfer {
     pub id: TransferId,
     pub account: AccountName,
@@ -91,6 +94,50 @@ pub struct Transfer {
     pub steps: Vec<StepReport>,
     /// Why it failed, as far as it did.
     pub failure: Option<String>,
+    pub notes: Added<TransferNotes>,
+}
+
+/// The order of the fields is the format. The tuples add no bytes.
+impl Serialize for Transfer {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let Self { id, account, path, protocol, remote, length, sha256, blob, node, replicas, .. } = self;
+        let Self { started_ms, stored_ms, ended_ms, state, event, worker, steps, failure, notes, .. } = self;
+        let file = (id, account, path, protocol, remote, length, sha256, blob, node, replicas);
+        let work = (started_ms, stored_ms, ended_ms, state, event, worker, steps);
+        (file, work, notes.stored_with(failure)).serialize(serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for Transfer {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let (
+            (id, account, path, protocol, remote, length, sha256, blob, node, replicas),
+            (started_ms, stored_ms, ended_ms, state, event, worker, steps),
+            last,
+        ) = Deserialize::deserialize(deserializer)?;
+        let (failure, notes) = OptionWith::split(last);
+        Ok(Self {
+            id,
+            account,
+            path,
+            protocol,
+            remote,
+            length,
+            sha256,
+            blob,
+            node,
+            replicas,
+            started_ms,
+            stored_ms,
+            ended_ms,
+            state,
+            event,
+            worker,
+            steps,
+            failure,
+            notes,
+        })
+    }
 }
 
 impl Transfer {

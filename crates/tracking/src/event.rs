@@ -14,8 +14,10 @@ pub fn cloud_event(cluster: &str, position: u64, entry: &FeedEntry) -> Value {
     let (subject, data) = match &entry.fact {
         FeedFact::Transfer { change, row } => {
             let mut data = transfer_fields(row);
-            if let TransferChange::StepEnded(report) = change {
-                data["step"] = step_fields(report);
+            match change {
+                TransferChange::StepEnded(report) => data["step"] = step_fields(report),
+                TransferChange::Sent(file) => data["sent"] = json!({ "site": file.site, "path": file.path.as_str() }),
+                _ => {}
             }
             (row.id.to_string(), data)
         }
@@ -72,22 +74,25 @@ pub(crate) fn gap_fields(lost: &RangeInclusive<u64>) -> Value {
 }
 
 pub(crate) fn transfer_fields(row: &Transfer) -> Value {
+    let standing = row.standing();
+    // A run without files has no contents, and the columns cannot be null.
+    let of_contents = |text: String| if row.is_run() { String::new() } else { text };
     json!({
         "id": row.id.0,
         "account": row.account.to_string(),
         "path": row.path.to_string(),
-        "protocol": row.protocol.name(),
+        "protocol": row.protocol_name(),
         "remote": row.remote,
         "bytes": row.length,
-        "sha256": row.sha256.to_string(),
-        "content_id": row.blob.to_string(),
+        "sha256": of_contents(row.sha256.to_string()),
+        "content_id": of_contents(row.blob.to_string()),
         "node": row.node.0,
-        "state": row.state.name(),
+        "state": standing.state.name(),
         "started_at": time(row.started_ms),
         "stored_at": time(row.stored_ms),
-        "ended_at": row.ended_ms.map(time),
-        "event": row.event.map(|event| event.0),
-        "failure": row.failure,
+        "ended_at": standing.ended_ms.map(time),
+        "event": standing.event.map(|event| event.0),
+        "failure": standing.failure,
     })
 }
 

@@ -32,7 +32,8 @@ pub fn check_tracker(urls: &[String], settings: &TrackingSettings) -> Result<(),
 fn known_types() -> Vec<String> {
     use TransferChange::*;
     let changes = [Received, Renamed, Retrying, Waiting, Processed, Failed, OutcomeUnknown, Resumed, Quarantined];
-    let changes = changes.iter().map(TransferChange::name).chain(["step.ended"]).map(|name| format!("transfer.{name}"));
+    let changes =
+        changes.iter().map(TransferChange::name).chain(["step.ended", "sent"]).map(|name| format!("transfer.{name}"));
     let kinds = ActivityKind::ALL.map(|kind| format!("activity.{}", kind.name()));
     changes.chain(kinds).chain(["audit", "gap"].map(String::from)).collect()
 }

@@ -56,6 +56,10 @@ pub(crate) enum QueueCommand {
         connection: ConnectionArguments,
         #[command(flatten)]
         selection: SelectionArguments,
+        /// Use each event's route as it is now, after you have corrected it. The event continues at its failed step, or starts again if
+        /// an earlier step has changed. An event that would repeat a delivery is refused.
+        #[arg(long, conflicts_with = "steps")]
+        current_route: bool,
         #[command(flatten)]
         steps: StepArguments,
     },
@@ -78,12 +82,14 @@ pub(crate) enum QueueCommand {
         selection: SelectionArguments,
     },
     /// Answer for events that have a step whose outcome is unknown.
+    ///
+    /// With --all: every such event that matches the filters.
     #[command(after_help = exit_codes::CHANGES)]
     Resolve {
         #[command(flatten)]
         connection: ConnectionArguments,
-        #[arg(required = true)]
-        ids: Vec<u64>,
+        #[command(flatten)]
+        selection: SelectionArguments,
         #[command(flatten)]
         answer: AnswerArguments,
     },
@@ -226,6 +232,8 @@ mod tests {
             &["cancel", "--all", "--kind", "order.*", "--limit", "5"],
             &["resolve", "1", "2", "--happened"],
             &["resolve", "1", "--do-it-again"],
+            &["resolve", "--all", "--reason", "503", "--happened", "--yes"],
+            &["retry", "--all", "--current-route"],
         ] {
             assert!(queue(taken).is_ok(), "{taken:?}: {:?}", queue(taken));
         }
@@ -238,6 +246,8 @@ mod tests {
             &["cancel", "1", "--limit", "5"],
             &["discard", "x"],
             &["resolve", "1"],
+            &["resolve", "--all"],
+            &["retry", "1", "--current-route", "--step", "checksum"],
             &["resolve", "--happened"],
             &["resolve", "1", "--happened", "--do-it-again"],
             &["weight", "alice", "0"],

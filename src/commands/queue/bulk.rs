@@ -21,6 +21,7 @@ const REFUSED_SHOWN: usize = 20;
 
 pub(super) enum Operation {
     Retry { steps: Option<Vec<StepChange>> },
+    RetryWithCurrentRoute,
     Cancel,
     Discard,
     Resolve(Resolution),
@@ -42,6 +43,7 @@ impl Operation {
     async fn request(&self, client: &Client, ids: &[u64]) -> Result<EventsChanged, ClientError> {
         match self {
             Self::Retry { steps } => client.retry_events(ids, steps.clone()).await,
+            Self::RetryWithCurrentRoute => client.retry_with_current_route(ids).await,
             Self::Cancel => client.cancel_events(ids).await,
             Self::Discard => client.discard_events(ids).await,
             Self::Resolve(answer) => client.resolve_events(ids, *answer).await,
@@ -51,8 +53,9 @@ impl Operation {
     /// The default state filter: retry and discard apply to dead letters unless a state is given.
     fn usual_state(&self) -> Option<String> {
         match self {
-            Self::Retry { .. } | Self::Discard => Some("dead".to_owned()),
-            Self::Cancel | Self::Resolve(_) => None,
+            Self::Retry { .. } | Self::RetryWithCurrentRoute | Self::Discard => Some("dead".to_owned()),
+            Self::Resolve(_) => Some("outcome-unknown".to_owned()),
+            Self::Cancel => None,
         }
     }
 
@@ -61,7 +64,9 @@ impl Operation {
             Self::Retry { .. } => "tried again",
             Self::Cancel => "cancelled",
             Self::Discard => "given up",
-            Self::Resolve(_) => "let go on",
+            Self::RetryWithCurrentRoute => "tried again with the current route",
+            Self::Resolve(Resolution::Happened) => "confirmed as arrived",
+            Self::Resolve(Resolution::DoItAgain) => "sent again",
         }
     }
 }
@@ -94,7 +99,7 @@ pub(super) async fn run(
 }
 
 /// Changes events in as many requests as it takes, prints what became of them, and fails if one was refused or not reached.
-pub(super) async fn change(client: &Client, operation: &Operation, ids: &[u64], format: Format) -> Result<()> {
+async fn change(client: &Client, operation: &Operation, ids: &[u64], format: Format) -> Result<()> {
     let mut changes = Changes { selected: ids.len() as u64, ..Changes::default() };
     let progress = bar(ids.len());
     let done = in_parts(client, operation, ids, &mut changes, &progress).await;

@@ -50,7 +50,10 @@ pub(super) async fn run(command: QueueCommand, format: Format) -> Result<()> {
             let client = connect(&connection)?;
             watch::show(&watch, format, &client, async || call(client.event(id).await), show::text).await
         }
-        Q::Retry { connection, selection, steps } => {
+        Q::Retry { connection, selection, current_route: true, .. } => {
+            bulk::run(&connect(&connection)?, Operation::RetryWithCurrentRoute, &selection, format).await
+        }
+        Q::Retry { connection, selection, steps, .. } => {
             let client = connect(&connection)?;
             let steps = if steps.steps.is_empty() { None } else { Some(read_steps(&steps)?) };
             bulk::run(&client, Operation::Retry { steps }, &selection, format).await
@@ -61,9 +64,9 @@ pub(super) async fn run(command: QueueCommand, format: Format) -> Result<()> {
         Q::Discard { connection, selection } => {
             bulk::run(&connect(&connection)?, Operation::Discard, &selection, format).await
         }
-        Q::Resolve { connection, ids, answer } => {
+        Q::Resolve { connection, selection, answer } => {
             let resolution = if answer.happened { Resolution::Happened } else { Resolution::DoItAgain };
-            bulk::change(&connect(&connection)?, &Operation::Resolve(resolution), &ids, format).await
+            bulk::run(&connect(&connection)?, Operation::Resolve(resolution), &selection, format).await
         }
         Q::Lanes { connection, watch, all, limit } => {
             let client = connect(&connection)?;

@@ -6,9 +6,11 @@
 //! | `contents` | archives, OpenPGP, programs, and their memory |
 //! | `sites` | schedules and monitors while nodes die |
 //! | `scanning`, `tracking`, `object_store` | the company's other systems |
+//! | `failures` | each kind of failure in each place that reports it |
 //! | `recover` | a recovery of files that only an object store has |
 
 mod contents;
+mod failures;
 mod object_store;
 mod recover;
 mod routes;

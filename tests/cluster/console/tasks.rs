@@ -56,6 +56,49 @@ async fn a_lost_file_is_found_by_its_name_and_a_group_is_retried_at_once() -> Re
 }
 
 #[tokio::test]
+async fn unclear_deliveries_are_decided_together_and_failed_files_get_the_corrected_route() -> Result<()> {
+    let scene = Scene::with_administrator(1, "operator").await?;
+    let receiver = Receiver::start(0, Behaviour::HangUp)?;
+    let steps = ["rename name=PAY-{name}", &format!("webhook={}", receiver.url)];
+    scene.partner("alice", &steps).await?;
+    for file in ["one", "two"] {
+        scene.upload(0, "alice", file, file.into()).await?;
+    }
+    let waiting = async |unknown, dead| {
+        wait_until("the events wait for an operator", DEADLINE, async || {
+            let queue = scene.event_statistics(0).await?.queue;
+            Ok((queue.outcome_unknown == unknown && queue.dead == dead).then_some(()))
+        })
+        .await
+    };
+    waiting(2, 0).await?;
+    let browser = at(&scene, 0, "files?state=Failed").await?;
+    browser.reads("main section header", "2 failed").await?;
+    let decide = async |deed: &str, done: &str| {
+        browser.open(&console(&scene, 0, "attention")).await?;
+        browser.click(&format!(".cause a[href*='deed={deed}']")).await?;
+        browser.reads(".count", "2 events").await?;
+        browser.click("main form button").await?;
+        browser.reads("h1", done).await
+    };
+    receiver.behave(Behaviour::Answer("404 Not Found"));
+    decide("do-it-again", "2 events will be sent again").await?;
+    waiting(0, 2).await?;
+    let other = Receiver::start(0, Behaviour::HangUp)?;
+    scene.run(&format!("route set alice --step '{}' --step webhook={}", steps[0], other.url)).await?;
+    decide("current-route", "2 events will be retried with the current route").await?;
+    waiting(2, 0).await?;
+    decide("happened", "2 events confirmed as arrived").await?;
+    scene.drained(0).await?;
+    assert_eq!((receiver.requests().len(), other.requests().len()), (4, 2));
+    browser.open(&console(&scene, 0, "files?state=Processed&contains=alice+pay-two")).await?;
+    browser.reads("#found", "1 file").await?;
+    browser.click("main tbody .long a").await?;
+    browser.reads("[aria-labelledby=details]", "PAY-two").await?;
+    browser.close().await
+}
+
+#[tokio::test]
 async fn a_partner_is_added_with_a_drawn_password_and_logs_in_with_it() -> Result<()> {
     let scene = Scene::with_administrator(1, "administrator").await?;
     // On a telephone, in the dark.

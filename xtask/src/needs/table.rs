@@ -387,7 +387,10 @@ pub(super) const NEEDS: &[Need<'static>] = &[
         name: "PostgreSQL",
         source: Source::Debian(&[file("/usr/lib/postgresql/*/bin/initdb", "postgresql")]),
         tests: &[
-            cluster(&["automation::tracking::readers_miss_nothing_while_nodes_and_the_database_fail"]),
+            cluster(&[
+                "automation::failures::each_kind_of_failure_is_a_failure_everywhere_until_it_is_settled",
+                "automation::tracking::readers_miss_nothing_while_nodes_and_the_database_fail",
+            ]),
             Tests::of("flotilla-tracking", &["database::"]),
         ],
     },
@@ -395,7 +398,10 @@ pub(super) const NEEDS: &[Need<'static>] = &[
         name: "rsyslog",
         source: Source::Debian(&[file("/usr/lib/*/rsyslog/lmnsd_gtls.so", "rsyslog-gnutls")]),
         tests: &[
-            cluster(&["automation::tracking::readers_miss_nothing_while_nodes_and_the_database_fail"]),
+            cluster(&[
+                "automation::failures::each_kind_of_failure_is_a_failure_everywhere_until_it_is_settled",
+                "automation::tracking::readers_miss_nothing_while_nodes_and_the_database_fail",
+            ]),
             Tests::of(
                 "flotilla-tracking",
                 &[

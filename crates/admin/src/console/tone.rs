@@ -67,7 +67,6 @@ impl Tone for TransferView {
         match self.state.as_str() {
             "Processed" => "ok",
             "In progress" => "busy",
-            "Paused" => "warn",
             _ => "bad",
         }
     }

@@ -146,7 +146,7 @@ impl Subject {
     }
 
     fn of_transfer(state: &State, account: &AccountName, id: TransferId) -> Result<Self, ApiError> {
-        let row = state.transfers.get(&id).filter(|row| row.account == *account);
+        let row = state.transfers.get(&id).filter(|row| row.account == *account && !row.is_run());
         let row = row.ok_or_else(|| ApiError::not_found(format!("the account {account} has no transfer {id}")))?;
         let file = FileSubject {
             path: row.path.clone(),

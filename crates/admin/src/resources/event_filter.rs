@@ -4,7 +4,6 @@ use flotilla_client::api::{EventQuery, to_ms};
 use flotilla_model::{AccountName, EventId, EventRecord, EventState, KindPattern, LaneName, State};
 
 use super::SCANNED_ROWS_MAX;
-use super::event_view::reason_of;
 use crate::error::ApiError;
 use crate::server::Scope;
 
@@ -41,7 +40,7 @@ impl EventFilter {
     pub(super) fn matches(&self, state: &State, row: &EventRecord) -> bool {
         let is_in_lane = |name: &LaneName| state.lanes.get(&row.lane).is_some_and(|lane| lane.name == *name);
         let has_reason =
-            |part: &String| reason_of(state, row).is_some_and(|reason| reason.to_lowercase().contains(part));
+            |part: &String| state.reason_of(row).is_some_and(|reason| reason.to_lowercase().contains(part));
         self.scope.covers(&row.account)
             && self.state.is_none_or(|name| row.state.name() == name)
             && self.account.as_ref().is_none_or(|account| row.account == *account)

@@ -21,7 +21,8 @@ pub(super) fn add(routes: &mut Routes) {
     routes
         .post("/events/operations/retry", retry_many)
         .named("retryEvents", "Tries dead or waiting events now")
-        .explained("From their failed step; with `steps` another route from its beginning, which takes an `administrator`. Each \
+        .explained("From their failed step; with `steps` another route from its beginning, which takes an `administrator`; with \
+            `current_route` the route as it is now. Each \
             event changes or is refused for itself.")
         .refuses(&[Code::Forbidden, Code::WrongState]);
     routes
@@ -88,6 +89,13 @@ pub(crate) async fn retry_many(
     OperateOf(caller, scope): OperateOf,
     Body(request): Body<RetryManyRequest>,
 ) -> ManyDone {
+    if request.current_route {
+        if request.steps.is_some() {
+            return Err(ApiError::invalid("current_route", "a retry uses either the current route or the given steps")
+                .mend("leave one of them out"));
+        }
+        return change_many(&admin, (&caller, &scope), request.ids, EventAction::RetryWithCurrentRoute).await;
+    }
     let steps = match request.steps {
         Some(given) => {
             // Steps call other systems in the cluster's name: who may set routes may do that.
@@ -119,7 +127,7 @@ pub(crate) async fn cancel_many(
     change_many(&admin, (&caller, &scope), request.ids, EventAction::Cancel).await
 }
 
-async fn resolve_many(
+pub(crate) async fn resolve_many(
     admin: web::Data<Admin>,
     OperateOf(caller, scope): OperateOf,
     Body(request): Body<ResolveManyRequest>,
@@ -209,6 +217,7 @@ fn name(action: &EventAction) -> &'static str {
     match action {
         EventAction::Retry { steps: None } => "retry",
         EventAction::Retry { steps: Some(_) } => "retry with another route",
+        EventAction::RetryWithCurrentRoute => "retry with the current route",
         EventAction::Discard => "discard",
         EventAction::Cancel => "cancel",
         EventAction::Resolve(ResolveAnswer::Happened) => "resolve: it happened",

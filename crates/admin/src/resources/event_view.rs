@@ -3,26 +3,11 @@
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use flotilla_client::api::{EventView, from_ms};
-use flotilla_model::{EventRecord, EventState, State, StepResult};
+use flotilla_model::{EventRecord, EventState, State};
 use serde_json::value::RawValue;
 
 use super::{steps, transfers};
 use crate::error::ApiError;
-
-/// Why it is dead or its outcome is unknown, or why its last try failed.
-pub(super) fn reason_of<'a>(state: &'a State, row: &'a EventRecord) -> Option<&'a str> {
-    match &row.state {
-        EventState::Dead { reason, .. } | EventState::OutcomeUnknown { reason, .. } => Some(reason),
-        _ if row.failures == 0 => None,
-        _ => match row.file() {
-            Some(file) => state.transfers.get(&file.transfer)?.failure.as_deref(),
-            None => row.steps().iter().rev().find_map(|run| match &run.result {
-                StepResult::Failed { message } => Some(message.as_str()),
-                StepResult::Succeeded { .. } => None,
-            }),
-        },
-    }
-}
 
 /// As a row of a list.
 pub(super) fn describe(state: &State, row: &EventRecord) -> EventView {
@@ -46,7 +31,7 @@ pub(super) fn describe(state: &State, row: &EventRecord) -> EventView {
         created_at: from_ms(row.created_ms),
         state: row.state.name().to_owned(),
         state_at: from_ms(state_ms(&row.state)),
-        reason: reason_of(state, row).map(str::to_owned),
+        reason: state.reason_of(row).map(String::from),
         doubtful_step: match row.state {
             EventState::OutcomeUnknown { step, .. } => Some(step),
             _ => None,

@@ -196,6 +196,8 @@ fn cluster(registry: &mut Registry, view: &View) {
     );
     gauge(registry, "files", "Files of all accounts", view.state.files.len());
     gauge(registry, "transfer_records", "Rows of the transfer log", view.state.transfers.len());
+    let failed = view.state.transfers.values().filter(|row| row.standing().state.is_failure()).count();
+    gauge(registry, "transfers_failed", "Rows of the transfer log that have failed or have an unknown outcome", failed);
 }
 
 fn links(registry: &mut Registry, peers: &[PeerFacts]) {

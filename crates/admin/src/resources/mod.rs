@@ -6,7 +6,7 @@
 //! | `files`, `account_sessions`, `account_uploads`, `quarantine` | their files, sessions and unfinished uploads |
 //! | `routes`, `steps`, `dry_run`, `schedules`, `integrations`, `mappings` | what is done with files |
 //! | `events`, `event_filter`, `event_view`, `event_operations`, `causes`, `queue`, `lanes`, `transaction_manager` | the event queue |
-//! | `transfers`, `activity`, `audit`, `tracking`, `server_log`, `changes` | logs and feeds |
+//! | `transfers`, `transfer_filter`, `activity`, `audit`, `tracking`, `server_log`, `changes` | logs and feeds |
 //! | `administrators`, `sessions`, `second_factor`, `api_tokens`, `administrator_certificates` | who may use this interface |
 //! | `cluster`, `servers`, `primary`, `join`, `join_tokens`, `upgrade`, `backup`, `sync`, `parameters` | members and settings |
 //! | `certificates`, `shared_certificate`, `certificate_authorities`, `acme`, `ssh_host_keys`, `secret` | keys and trust |
@@ -71,6 +71,7 @@ pub(crate) mod steps;
 pub(crate) mod sync;
 mod tracking;
 pub(crate) mod transaction_manager;
+mod transfer_filter;
 pub(crate) mod transfers;
 mod upgrade;
 

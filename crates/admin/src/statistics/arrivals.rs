@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use flotilla_model::{AccountName, State, TransferState};
+use flotilla_model::{AccountName, State};
 
 use super::CLOCKS_DIFFER_MS;
+use super::counts::is_counted;
 
 /// Files of one step.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -24,9 +25,9 @@ pub(crate) fn arrivals(
     let mut found: BTreeMap<u64, Arrivals> = BTreeMap::new();
     let earliest_ms = since_ms.saturating_sub(CLOCKS_DIFFER_MS);
     let rows = state.transfers.iter().rev().map(|(_, row)| row).take_while(|row| row.stored_ms >= earliest_ms);
-    for row in rows.filter(|row| row.stored_ms >= since_ms && is_wanted(&row.account)) {
+    for row in rows.filter(|row| row.stored_ms >= since_ms && is_wanted(&row.account) && is_counted(row)) {
         let step = found.entry(row.stored_ms - row.stored_ms % step_ms).or_default();
-        let has_failed = matches!(row.state, TransferState::Failed | TransferState::FailedSubtransmission);
+        let has_failed = row.standing().state.is_failure();
         step.failed += u64::from(has_failed);
         step.others += u64::from(!has_failed);
         step.bytes += row.length;

@@ -3,13 +3,18 @@
 use flotilla_client::api::{EventCounts, TransferStatistics};
 use flotilla_model::{EventEnd, JournalEntry, Transfer, TransferState};
 
+/// A run without files counts only until a retry succeeds: the files that it then fetches have rows of their own.
+pub(super) fn is_counted(row: &Transfer) -> bool {
+    !row.is_run() || row.standing().state != TransferState::Processed
+}
+
 pub(super) fn count_transfer(sum: &mut TransferStatistics, row: &Transfer) {
     sum.count += 1;
     sum.bytes += row.length;
-    match row.state {
+    match row.standing().state {
         TransferState::Processed => sum.processed += 1,
-        TransferState::Failed | TransferState::FailedSubtransmission => sum.failed += 1,
-        TransferState::InProgress | TransferState::Paused => sum.open += 1,
+        state if state.is_failure() => sum.failed += 1,
+        _ => sum.open += 1,
     }
 }
 
@@ -21,14 +26,14 @@ pub(super) fn add_transfers(sum: &mut TransferStatistics, other: &TransferStatis
     sum.open += other.open;
 }
 
-pub(super) fn count_event(sum: &mut EventCounts, entry: &JournalEntry, is_dead: bool) {
+pub(super) fn count_event(sum: &mut EventCounts, entry: &JournalEntry, needs_person: bool) {
     sum.published += 1;
     match entry.ended {
         Some((EventEnd::Completed, _)) => sum.completed += 1,
         Some((EventEnd::Discarded, _)) => sum.discarded += 1,
         Some((EventEnd::Expired, _)) => sum.expired += 1,
         Some((EventEnd::Cancelled, _)) => sum.cancelled += 1,
-        None if is_dead => sum.failed += 1,
+        None if needs_person => sum.failed += 1,
         None => sum.open += 1,
     }
 }

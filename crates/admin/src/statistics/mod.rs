@@ -10,7 +10,7 @@ use flotilla_client::api::{EventCounts, Statistics, StatisticsView, TransferStat
 use flotilla_model::{AccountName, EventState, JournalEntry, State, Transfer, TransferId};
 
 pub(crate) use arrivals::{Arrivals, arrivals};
-use counts::{add_events, add_transfers, count_event, count_transfer};
+use counts::{add_events, add_transfers, count_event, count_transfer, is_counted};
 
 /// How much time one row is for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -75,15 +75,18 @@ pub(crate) fn count(
     let earliest_ms = wanted.since_ms.saturating_sub(CLOCKS_DIFFER_MS);
     let transfers = state.transfers.iter().rev().map(|(_, row)| row);
     let transfers = transfers.take_while(|row| row.stored_ms >= earliest_ms);
-    for row in transfers.filter(|row| is_within(row.stored_ms) && is_wanted(&row.account)) {
+    for row in transfers.filter(|row| is_within(row.stored_ms) && is_wanted(&row.account) && is_counted(row)) {
         count_transfer(&mut counted.entry((key(row.stored_ms), &row.account)).or_default().0, row);
         if counted.len() > ROWS_MAX {
             return Err(TooManyRows { limit: ROWS_MAX });
         }
     }
     for entry in state.journal.iter().filter(|entry| is_within(entry.published_ms) && is_wanted(&entry.account)) {
-        let is_dead = state.events.get(&entry.id).is_some_and(|event| matches!(event.state, EventState::Dead { .. }));
-        count_event(&mut counted.entry((key(entry.published_ms), &entry.account)).or_default().1, entry, is_dead);
+        let needs_person = state
+            .events
+            .get(&entry.id)
+            .is_some_and(|event| matches!(event.state, EventState::Dead { .. } | EventState::OutcomeUnknown { .. }));
+        count_event(&mut counted.entry((key(entry.published_ms), &entry.account)).or_default().1, entry, needs_person);
         if counted.len() > ROWS_MAX {
             return Err(TooManyRows { limit: ROWS_MAX });
         }

@@ -45,7 +45,7 @@ pub struct EventView {
     pub state: String,
     /// Since when, or until when it waits.
     pub state_at: Timestamp,
-    /// Why it is dead or its outcome is unknown, or why its last try failed.
+    /// Why it is dead or its outcome is unknown, why its last try failed, or what it waits for.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
     /// The step, counted from 0, that may or may not have happened.
@@ -161,6 +161,10 @@ pub struct RetryManyRequest {
     /// Another route, run from its beginning; absent: go on at the failed step.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub steps: Option<Vec<StepChange>>,
+    /// Use each event's route as it is now: from the failed step if the steps before it are unchanged, otherwise from the beginning. An
+    /// event that would repeat a delivery is refused. Not together with `steps`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub current_route: bool,
 }
 
 /// Body of `POST events/operations/resolve`.

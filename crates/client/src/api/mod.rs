@@ -125,7 +125,7 @@ pub use status::{
 pub use sync::{DigestView, RepairRequest, Repaired, SyncStatus, SyncView, Verification};
 pub use time::{from_ms, from_us, to_ms, to_us};
 pub use transaction_manager::{ManagerOperation, ManagerState, ManagerView};
-pub use transfer::{DeliveryView, Resubmitted, StepRunView, TransferQuery, TransferView};
+pub use transfer::{DeliveryView, NameView, Resubmitted, StepRunView, TransferQuery, TransferView};
 
 use serde::{Deserialize, Deserializer, Serialize};
 use utoipa::ToSchema;

@@ -21,9 +21,10 @@ pub struct TransferStatistics {
     /// Their sizes together.
     pub bytes: u64,
     pub processed: u64,
-    /// In the state `Failed` or `Failed subtransmission`.
+    /// In the state `Failed`, `Failed subtransmission` or `Paused`. A run of a schedule that failed without a file counts as one
+    /// transfer until a retry succeeds.
     pub failed: u64,
-    /// In progress, or paused.
+    /// In progress.
     pub open: u64,
 }
 
@@ -32,12 +33,12 @@ pub struct TransferStatistics {
 pub struct EventCounts {
     pub published: u64,
     pub completed: u64,
-    /// Dead letters that need attention.
+    /// Dead letters and unknown outcomes.
     pub failed: u64,
     pub discarded: u64,
     pub expired: u64,
     pub cancelled: u64,
-    /// Events that have not ended and are not dead letters.
+    /// Events that have not ended and need no person.
     pub open: u64,
 }
 

@@ -12,7 +12,8 @@ pub struct TransferView {
     pub id: TransferId,
     pub account: String,
     pub path: String,
-    /// `https`, `webdav` or `sftp`.
+    /// `https`, `webdav`, `sftp`, `ftps`, `ftp` or `fetch`. `schedule` marks a run that failed without a file: its `path` names the
+    /// schedule, and `sha256`, `blob` and `trace` are empty.
     pub protocol: String,
     pub remote: String,
     pub size_bytes: u64,
@@ -21,7 +22,8 @@ pub struct TransferView {
     /// The id of the file's trace: the same 128 bits in hexadecimal digits.
     #[serde(default)]
     pub trace: String,
-    /// In the words of the field: `In progress`, `Processed`, `Failed`, `Failed subtransmission`, `Paused`.
+    /// In the words of the field: `In progress`, `Processed`, `Failed`, `Failed subtransmission`, `Paused`. It is the worst state of
+    /// the file's own route and of the runs that have selected the file.
     pub state: String,
     /// The node that took the file.
     #[schema(value_type = u64)]
@@ -33,6 +35,7 @@ pub struct TransferView {
     pub stored_at: Timestamp,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ended_at: Option<Timestamp>,
+    /// The event that causes the state.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub event: Option<u64>,
     /// Where it was processed.
@@ -47,9 +50,41 @@ pub struct TransferView {
     /// Complete downloads of the file, under any name. Returned for a single transfer only.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub deliveries: Vec<DeliveryView>,
+    /// Further names of the file and of files that were made from it, oldest first. A list has only the first few that match `contains`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub names: Vec<NameView>,
+}
+
+/// A name in an account, or at a site.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct NameView {
+    pub path: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub account: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub site: Option<String>,
+    /// The time of the delivery to the site. Absent while the file is not known to have arrived.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sent_at: Option<Timestamp>,
+}
+
+impl NameView {
+    /// The place of the name, in words that follow the path.
+    pub fn place(&self) -> String {
+        match (&self.site, self.sent_at) {
+            (Some(site), Some(_)) => format!("sent to {site}"),
+            (Some(site), None) => format!("for {site}, delivery not confirmed"),
+            (None, _) => format!("of {}", self.account.as_deref().unwrap_or_default()),
+        }
+    }
 }
 
 impl TransferView {
+    /// Whether the row stands for a run of a schedule that failed without a file.
+    pub fn is_run(&self) -> bool {
+        self.protocol == "schedule"
+    }
+
     /// The name of the file without its folder.
     pub fn name(&self) -> &str {
         self.path.rsplit('/').next().unwrap_or_default()
@@ -111,7 +146,7 @@ pub struct TransferQuery {
     /// `Failed subtransmission` and `Paused` too.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub state: Option<String>,
-    /// Part of the path, without regard to case.
+    /// Part of the path, or of any name that the file has had or was delivered under, without regard to case.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub contains: Option<String>,
     /// Part of the sender's address.

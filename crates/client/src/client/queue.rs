@@ -64,7 +64,13 @@ impl Client {
         ids: &[u64],
         steps: Option<Vec<StepChange>>,
     ) -> Result<EventsChanged, ClientError> {
-        let request = RetryManyRequest { ids: event_ids(ids), steps };
+        let request = RetryManyRequest { ids: event_ids(ids), steps, current_route: false };
+        self.send(Method::POST, "events/operations/retry", &request, None).await
+    }
+
+    /// Retries events with their routes as they are now.
+    pub async fn retry_with_current_route(&self, ids: &[u64]) -> Result<EventsChanged, ClientError> {
+        let request = RetryManyRequest { ids: event_ids(ids), steps: None, current_route: true };
         self.send(Method::POST, "events/operations/retry", &request, None).await
     }
 

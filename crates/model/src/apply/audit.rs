@@ -45,7 +45,7 @@ fn kinds(steps: &[Step]) -> String {
 
 fn action_name(action: &EventAction) -> &'static str {
     match action {
-        EventAction::Retry { .. } => "event.retry",
+        EventAction::Retry { .. } | EventAction::RetryWithCurrentRoute => "event.retry",
         EventAction::Discard => "event.discard",
         EventAction::Cancel => "event.cancel",
         EventAction::Resolve(_) => "event.resolve",

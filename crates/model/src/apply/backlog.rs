@@ -15,6 +15,7 @@ use crate::state::State;
 use crate::work::StepReport;
 
 use super::account_import::ImportPart;
+use super::transfer_notes::AddressedNote;
 
 /// Rows of listed references that a tick counts in the formats of release 0.8.
 const ROWS_PER_TICK: usize = 16;
@@ -35,6 +36,8 @@ pub(crate) enum Job {
     DropKeys { account: AccountName, up_to: EventId, after: Option<EventKey> },
     /// Waits for the command that finishes its import. Other commands pass it by.
     ImportPart(ImportPart),
+    /// Gives the transfers of a run's files their notes, the last one first.
+    Notes(Vec<AddressedNote>),
 }
 
 impl Job {
@@ -104,6 +107,7 @@ impl State {
                 Job::DropHolders { after } => self.drop_holders(after, &mut items),
                 Job::DropNames { blobs, after } => self.drop_names(blobs, after, &mut items),
                 Job::DropKeys { account, up_to, after } => self.drop_keys(account, up_to, after, &mut items),
+                Job::Notes(notes) => self.work_on_notes(notes, &mut items),
                 part @ Job::ImportPart(_) => Some(part),
                 Job::Report { mut transfers, worker, reports } => {
                     while let Some(transfer) = transfers.pop_if(|_| items > 0) {

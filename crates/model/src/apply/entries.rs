@@ -6,6 +6,7 @@ use crate::command::{ChangeProperties, CopyEntry, MoveEntry, Replaces};
 use crate::event::FileSubject;
 use crate::feed::TransferChange;
 use crate::file::{FileRecord, Properties, property_bytes};
+use crate::file_names::NameBound;
 use crate::folder::{Entry, Folder, Keeping};
 use crate::ids::TransferId;
 use crate::names::{AccountName, FilePath, LaneName};
@@ -177,7 +178,10 @@ impl State {
         self.advance_clock(*now_ms);
         // The contents must not lose their last reference in between.
         match &entry {
-            Entry::File(file) => self.blobs.refer_to(file.blob),
+            Entry::File(file) => {
+                self.blobs.refer_to(file.blob);
+                self.note_name(file.transfer, account, to, NameBound::OF_PARTNERS);
+            }
             Entry::Folder(folder) => self.count_folder(Change::Added, folder),
         }
         if let Some(former) = self.replace(&new, Some(entry)) {
@@ -286,7 +290,7 @@ impl State {
         now_ms: u64,
     ) {
         if !self.comes_in_by_name(from, to, file.transfer) {
-            return;
+            return self.note_name(file.transfer, account, to, NameBound::OF_PARTNERS);
         }
         let Some(origin) = self.transfers.get(&file.transfer).map(|row| row.node) else { return };
         let route = self.route_by_name(account, to, file, now_ms);
@@ -304,6 +308,7 @@ impl State {
                 row.ended_ms = None;
             }
         });
+        self.note_name(file.transfer, account, from, NameBound::OF_PARTNERS);
         self.track(file.transfer, TransferChange::Renamed);
         if event.is_some() {
             self.ended_transfers.remove(&file.transfer);

@@ -8,6 +8,7 @@ use crate::state::{State, parameter_names};
 use crate::transfer::TransferState;
 
 use super::delay::Cause;
+use super::run_states::both_reasons;
 
 /// How a lease ended without a report.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -40,6 +41,7 @@ impl State {
         let Some(event) = self.events.get(&id).cloned() else { return };
         let EventState::Leased(lease) = event.state else { return };
         self.header.totals.leases_lost += 1;
+        self.record_spare_reports(&event);
         self.drop_results(id);
         if let Some(step) = event.doubtful_step() {
             self.hold_event(id, step, &format!("the step was begun on node {} and {}", lease.node, loss.in_words()));
@@ -66,6 +68,10 @@ impl State {
         let is_resubmitted = transfer.is_some_and(|row| row.event != Some(id));
         if !is_resubmitted || self.run_files.contains(&id) {
             self.quarantine_unscanned(&event);
+        }
+        match end {
+            EventEnd::Completed => self.spread_success(&event),
+            _ => self.abandon_transfers(&event, failure.unwrap_or("discarded"), None),
         }
         self.forget_run(id);
         self.note_scheduled_run(&event, |run| run.end = Some(end));
@@ -146,12 +152,14 @@ impl State {
             row.state = state;
             row.ended_ms = Some(now_ms);
             row.failure = failure.map(str::to_owned);
+            // The file is not processed while another run has trouble with it.
+            if state == TransferState::Processed { row.standing().state } else { state }
         });
         // A dead letter's may have left the log of transfers already.
-        if ended.is_some() {
-            self.ended_transfers.insert(file.transfer);
-            let is_processed = state == TransferState::Processed;
-            self.track(file.transfer, if is_processed { TransferChange::Processed } else { TransferChange::Failed });
+        let Some(shown) = ended else { return };
+        self.index_transfer(file.transfer);
+        if shown != TransferState::InProgress {
+            self.track(file.transfer, TransferChange::leading_to(shown));
         }
     }
 
@@ -179,16 +187,31 @@ impl State {
         });
         self.header.totals.events_retried += 1;
         self.count_in_lane(event.lane, |lane| lane.retried += 1);
+        self.report_retry(&event, reason);
+    }
+
+    fn report_retry(&mut self, event: &EventRecord, reason: &str) {
+        // The run has failed for good. That must not stay hidden while its steps for failures, such as a mail, are retried.
+        let first = self.run_failure(event.id).filter(|_| self.has_transfer_notes());
+        let has_failed = first.is_some();
+        let reason = first.map_or_else(|| reason.to_owned(), |first| both_reasons(&first.reason, reason));
+        let change = if has_failed && event.failures == 0 { TransferChange::Failed } else { TransferChange::Retrying };
+        let state = if has_failed { TransferState::FailedSubtransmission } else { TransferState::InProgress };
         if let Some(file) = event.file() {
-            self.transfers.update(&file.transfer, |row| row.failure = Some(reason.to_owned()));
-            self.track(file.transfer, TransferChange::Retrying);
+            self.transfers.update(&file.transfer, |row| {
+                row.state = if has_failed { state } else { row.state };
+                row.failure = Some(reason.clone());
+            });
+            self.track(file.transfer, change.clone());
         }
+        self.spread_state(event.id, (state, change), Some(&reason));
     }
 
     /// A step runs again later, without having failed.
     pub(super) fn let_event_wait(&mut self, id: EventId, reason: &str, delay_ms: u64) {
         let not_before_ms = self.header.clock_ms.saturating_add(delay_ms);
         self.set_event_state(id, |event| event.state = EventState::Waiting { not_before_ms });
+        self.spread_state(id, (TransferState::InProgress, TransferChange::Waiting), Some(reason));
         let Some(transfer) = self.events.get(&id).and_then(EventRecord::file).map(|file| file.transfer) else { return };
         if self.transfers.get(&transfer).is_some_and(|row| row.failure.as_deref() != Some(reason)) {
             self.transfers.update(&transfer, |row| row.failure = Some(reason.to_owned()));
@@ -206,7 +229,7 @@ impl State {
             );
         }
         match self.end_failure_branch(id) {
-            Some(first) => self.bury_event(id, &format!("{first}; the steps for failures failed too: {reason}")),
+            Some(first) => self.bury_event(id, &both_reasons(&first, reason)),
             None if self.begin_failure_branch(id, reason) => {}
             None => self.bury_event(id, reason),
         }
@@ -221,6 +244,7 @@ impl State {
             self.count_in_lane(event.lane, |lane| lane.failed += 1);
             self.end_transfer(&event, TransferState::FailedSubtransmission, Some(reason));
         }
+        self.spread_state(id, (TransferState::FailedSubtransmission, TransferChange::Failed), Some(reason));
     }
 
     /// The event waits for a person's word.
@@ -228,16 +252,18 @@ impl State {
         let since_ms = self.header.clock_ms;
         let reason = reason.to_owned();
         let Some(event) = self.events.get(&id) else { return };
+        // People count from 1. Nodes before release 0.8 count from 0, and all nodes must store the same text.
+        let number = step.saturating_add(u32::from(self.formats().has(crate::Feature::Automation)));
+        let failure = format!("outcome of step {number} unknown: {reason}");
         if let Some(transfer) = event.file().map(|file| file.transfer) {
-            // People count from 1. Nodes before release 0.8 count from 0, and all nodes must store the same text.
-            let number = step.saturating_add(u32::from(self.formats().has(crate::Feature::Automation)));
             self.transfers.update(&transfer, |row| {
                 row.state = TransferState::Paused;
-                row.failure = Some(format!("outcome of step {number} unknown: {reason}"));
+                row.failure = Some(failure.clone());
             });
             self.track(transfer, TransferChange::OutcomeUnknown);
         }
         self.set_event_state(id, |event| event.state = EventState::OutcomeUnknown { since_ms, step, reason });
+        self.spread_state(id, (TransferState::Paused, TransferChange::OutcomeUnknown), Some(&failure));
     }
 }
 

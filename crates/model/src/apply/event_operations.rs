@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use crate::command::{EventAction, ResolveAnswer};
-use crate::event::{EventRecord, EventState, FileSubject};
+use crate::event::{EventKind, EventRecord, EventState, FileSubject};
 use crate::feed::TransferChange;
 use crate::ids::{EventId, NodeId, TransferId};
 use crate::journal::EventEnd;
@@ -15,6 +15,8 @@ use crate::route_run::StepProgress;
 use crate::selector::Arrival;
 use crate::state::State;
 use crate::transfer::TransferState;
+
+use super::transfer_notes::TransferNote;
 
 /// Most events that one command changes.
 pub(crate) const MAX_CHANGED: usize = 1024;
@@ -42,6 +44,7 @@ impl State {
         let mut ended_files = 0;
         for id in events {
             let files = self.run_files.get(id).map_or(0, Vec::len);
+            let files = files.max(self.run_notes(*id).map_or(0, |notes| notes.transfers.len()));
             if files > 0 && ended_files >= self.limits.ended_run_files && self.has_limits() {
                 refused.push((*id, Rejection::BacklogFull));
                 continue;
@@ -49,7 +52,8 @@ impl State {
             match self.change_event(*id, action, route.as_ref()) {
                 Ok(()) => {
                     changed += 1;
-                    ended_files += if self.run_files.contains(id) { 0 } else { files };
+                    // With notes, every change of a run reaches the transfers of its files.
+                    ended_files += if self.run_files.contains(id) && !self.has_transfer_notes() { 0 } else { files };
                 }
                 Err(rejection) => refused.push((*id, rejection)),
             }
@@ -69,6 +73,9 @@ impl State {
             (EventAction::Retry { .. }, S::Dead { .. } | S::Waiting { .. }) => {
                 self.revive_event(&event, if route.is_some() { 0 } else { event.next_step }, route);
             }
+            (EventAction::RetryWithCurrentRoute, S::Dead { .. } | S::Waiting { .. }) => {
+                self.retry_with_current_route(&event)?;
+            }
             (EventAction::Discard, S::Dead { reason, .. } | S::OutcomeUnknown { reason, .. }) => {
                 self.finish_event(id, EventEnd::Discarded, Some(&format!("discarded: {reason}")));
             }
@@ -81,11 +88,16 @@ impl State {
             // Its worker is stopped, what it reports is refused; not in a step that may have had an effect.
             (EventAction::Cancel, S::Leased(_)) if event.doubtful_step().is_none() => {
                 self.header.totals.leases_lost += 1;
+                self.record_spare_reports(&event);
                 self.finish_event(id, EventEnd::Cancelled, Some("cancelled"));
             }
             (EventAction::Resolve(answer), S::OutcomeUnknown { step, .. }) => {
                 let (happened, progress) =
                     (u32::from(*answer == ResolveAnswer::Happened), self.step_progress(id, *step));
+                if happened == 1 {
+                    let end = if progress.is_in_doubt { progress.done + 1 } else { u32::MAX };
+                    self.note_sent(&event, *step, progress.done..end);
+                }
                 // The answer is about the one file in doubt: the step continues with its other files.
                 if progress.is_in_doubt {
                     self.set_progress(
@@ -105,7 +117,7 @@ impl State {
             if self.run_files.contains(&event.id) {
                 self.quarantine_unscanned(event);
             }
-            self.forget_run(event.id);
+            self.restart_run(event);
         }
         let since_ms = self.header.clock_ms;
         self.set_event_state(event.id, |row| {
@@ -117,6 +129,7 @@ impl State {
             row.lost_leases = 0;
             row.state = EventState::Ready { since_ms };
         });
+        self.spread_state(event.id, (TransferState::InProgress, TransferChange::Resumed), None);
         let Some(file) = event.file() else { return };
         self.transfers.update(&file.transfer, |row| {
             row.state = TransferState::InProgress;
@@ -205,6 +218,9 @@ impl State {
             self.finish_event(former, EventEnd::Discarded, None);
         }
         self.ended_transfers.remove(&id);
+        // The new event also replaces a discarded run that another file of the same set has started.
+        let route = (row.account, EventKind::FILE_RECEIVED.to_owned());
+        self.take_note(id, &TransferNote::Completed { event, route });
         self.quarantine.update(&row.blob, |held| held.event = event);
         self.track(id, TransferChange::Resumed);
         Ok(Outcome::Resubmitted { event })

@@ -3,8 +3,9 @@
 use crate::audit::EncodedCommand;
 use crate::command::{Command, FileStored};
 use crate::event::{EventRecord, EventState};
+use crate::file_names::NameBound;
 use crate::ids::{BlobId, Sha256};
-use crate::outcome::Rejection;
+use crate::outcome::{Outcome, Rejection};
 use crate::route_run::{FetchedFile, RemoteFate};
 use crate::state::State;
 
@@ -42,7 +43,10 @@ impl State {
         *path = self.unused_name(&mut Numbering::default(), (&account, &wanted), *blob)?;
         let target = self.check_file_named(&command, &wanted, 0, false)?;
         let modified_ms = modified_ms.filter(|time_ms| self.check_time(Some(*time_ms)).is_ok());
-        self.record_file(&command, target.completed().modified_at(modified_ms));
+        let stored = self.record_file(&command, target.completed().modified_at(modified_ms));
+        if let Outcome::FileStored { transfer, .. } = stored {
+            self.note_name(transfer, &account, &wanted, NameBound::OF_STEPS);
+        }
         Ok(())
     }
 

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use crate::added::Added;
 use crate::audit::EncodedCommand;
 use crate::command::{Command, FileStored, PutCondition};
 use crate::event::{EventHeader, EventKind, EventRecord, EventState, FileSubject, Subject};
@@ -338,6 +339,7 @@ impl State {
             worker: None,
             steps: Vec::new(),
             failure: None,
+            notes: Added::default(),
         };
         self.transfers.insert(id, row);
         self.transfer_of_blob.insert(*blob, id);
@@ -352,7 +354,7 @@ impl State {
     }
 
     /// Keeps the log of transfers within its bound: the oldest ended ones go.
-    fn prune_transfers(&mut self) {
+    pub(super) fn prune_transfers(&mut self) {
         let limit = self.number(parameter_names::MAX_TRANSFERS, 200_000) as usize;
         // Two a command catch up with a lowered bound without one long pause.
         for _ in 0..2 {

@@ -8,7 +8,8 @@
 //! | `files`, `entries`, `locks`, `uploads`, `attempts`, `carried`, `object_store`, `quarantine`, `numbering` | files and their contents |
 //! | `routes`, `schedules`, `publish` | what starts events |
 //! | `work`, `route_runs`, `fetched`, `event_ends`, `delay` | work on events, and its ends |
-//! | `event_operations` | what people do with events |
+//! | `run_states`, `run_names`, `lost_reports`, `transfer_notes` | what a run records in the transfers of its files |
+//! | `event_operations`, `current_route` | what people do with events |
 //! | `audit`, `audit_retention`, `activity`, `tracking` | logs |
 //! | `budget`, `backlog` | limits of an account; work that is spread over several commands |
 //! | `clock` | what becomes due with time |
@@ -24,6 +25,7 @@ mod backlog;
 mod budget;
 mod carried;
 mod clock;
+mod current_route;
 mod delay;
 mod entries;
 mod event_ends;
@@ -33,6 +35,7 @@ mod files;
 mod integrations;
 mod locks;
 mod login;
+mod lost_reports;
 mod members;
 mod numbering;
 mod object_store;
@@ -45,10 +48,13 @@ mod quarantine;
 mod restored;
 mod route_runs;
 mod routes;
+mod run_names;
+mod run_states;
 mod schedules;
 mod secret;
 mod ssh;
 mod tracking;
+mod transfer_notes;
 mod trust;
 mod uploads;
 mod work;
@@ -101,7 +107,7 @@ impl State {
                 | C::RemoveIntegration { .. }
                 | C::SealIntegration { .. }
                 | C::DirectoryAnswered { .. }
-        );
+        ) || command.needs_transfer_notes();
         if command.needs_folders() || command.needs_automation() || command.needs_attempts() || makes_new_rows {
             self.check_formats(command)?;
         }

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::event::{EventRecord, EventState};
 use crate::feed::TransferChange;
+use crate::file_names::NameBound;
 use crate::ids::{BlobId, EventId};
 use crate::journal::EventEnd;
 use crate::names::AccountName;
@@ -15,6 +16,7 @@ use crate::outcome::{Outcome, Rejection};
 use crate::party::Step;
 use crate::route_run::WorkFile;
 use crate::state::{State, parameter_names};
+use crate::transfer::TransferState;
 
 use super::route_runs::Naming;
 
@@ -109,7 +111,11 @@ impl State {
         let (transfer, since_ms) = (one.file.transfer, self.header.clock_ms);
         self.quarantine
             .insert(blob, QuarantinedFile { original: one, event: event.id, reason: reason.to_owned(), since_ms });
-        self.transfers.update(&transfer, |row| row.failure = Some(reason.to_owned()));
+        let counted = u32::from(self.has_transfer_notes());
+        self.transfers.update(&transfer, |row| {
+            row.failure = Some(reason.to_owned());
+            row.notes.change(|notes| notes.quarantined += counted);
+        });
         self.track(transfer, TransferChange::Quarantined);
         (has_names && has_limits).then_some(blob)
     }
@@ -118,6 +124,8 @@ impl State {
         if let Some(row) = self.quarantine.get(&blob).cloned() {
             self.check_same_account(&row.original.account, row.since_ms)?;
             let placed = self.give_name(row.original.clone(), None, false, naming)?;
+            self.note_name(placed.file.transfer, &placed.account, &placed.file.path, NameBound::OF_STEPS);
+            self.leave_quarantine(&row, None);
             // A newer file has taken its name meanwhile.
             if placed != row.original {
                 renamed.entry(row.event).or_default().insert(row.original, placed);
@@ -131,6 +139,23 @@ impl State {
         }
         self.blobs.held.remove(&blob);
         Ok(())
+    }
+
+    /// The transfer stops counting a file as quarantined. A file that is deleted has a `failure`, which its event records if it still has one.
+    fn leave_quarantine(&mut self, file: &QuarantinedFile, failure: Option<&str>) {
+        if !self.has_transfer_notes() {
+            return;
+        }
+        let id = file.original.file.transfer;
+        let (before, has_event) = (self.shown_state(id), self.events.contains(&file.event));
+        self.transfers.update(&id, |row| {
+            row.notes.change(|notes| notes.quarantined = notes.quarantined.saturating_sub(1));
+            if row.state == TransferState::Processed {
+                row.failure = failure.filter(|_| !has_event).map(str::to_owned);
+                row.state = if row.failure.is_some() { TransferState::FailedSubtransmission } else { row.state };
+            }
+        });
+        self.track_if_changed(id, before);
     }
 
     fn rename_in_runs(&mut self, renamed: &mut Renamed) -> Result<(), Rejection> {
@@ -151,6 +176,8 @@ impl State {
         }
         if !releases {
             let failure = format!("deleted from the quarantine: {}", row.reason);
+            let row = row.clone();
+            self.leave_quarantine(&row, Some(&failure));
             self.finish_event(row.event, EventEnd::Discarded, Some(&failure));
             self.quarantine.remove(&blob);
             self.release_content(blob);

@@ -47,6 +47,9 @@ impl State {
             change,
             RunChange::ReleaseResults { .. } | RunChange::Place { .. } | RunChange::Delete | RunChange::Select { .. }
         );
+        if ends_step {
+            self.keep_spare_report(&event, command);
+        }
         let next_step = step.saturating_add(u32::from(ends_step));
         self.events.update(&event.id, |row| {
             row.next_step = next_step;
@@ -85,6 +88,7 @@ impl State {
             RunChange::Progress { done, is_in_doubt }
                 if (*done, *is_in_doubt) > (progress.done, progress.is_in_doubt) =>
             {
+                self.note_sent(event, step, progress.done..*done);
                 (progress.done, progress.is_in_doubt) = (*done, *is_in_doubt);
             }
             RunChange::TakeNumbers { pattern, count } if progress.first_number.is_none() => {
@@ -104,6 +108,7 @@ impl State {
                 }
             }
             RunChange::SeenAtSite { source, files, fate } => self.seen_at_site(*source, files, *fate),
+            RunChange::NameAtSite { site, first, paths } => self.name_at_site(event, step, (site, *first, paths))?,
         }
         self.set_progress(event.id, progress);
         Ok(())
@@ -113,7 +118,7 @@ impl State {
         self.update_run(event, |run| run.progress = progress);
     }
 
-    fn update_run(&mut self, event: EventId, change: impl FnOnce(&mut RouteRun)) {
+    pub(super) fn update_run(&mut self, event: EventId, change: impl FnOnce(&mut RouteRun)) {
         let mut run = self.runs.get(&event).cloned().unwrap_or_default();
         change(&mut run);
         self.runs.insert(event, run);
@@ -160,12 +165,14 @@ impl State {
         let results = self.run_results.range((event.id, 0)..=(event.id, u32::MAX));
         let results: Vec<_> = results.map(|(_, result)| result.clone()).collect();
         self.check_run_paths(files.iter().chain(&results).map(|one| &one.file.path))?;
+        let kept = files.len();
         for result in results {
             if let Some(Step::Scan { scanner }) = event.route.steps.get(step as usize + 1) {
                 self.blobs.held.insert(result.file.blob, scanner.clone());
             }
             files.push(self.give_name(result, None, false, naming)?);
         }
+        self.note_results(event, &files[kept..], inputs != Inputs::Included);
         self.set_work_files(event.id, files)?;
         self.drop_results(event.id);
         Ok(())
@@ -200,6 +207,7 @@ impl State {
             taken.extend(replaces.then(|| one.file.path.clone()));
             placed.push(one);
         }
+        self.note_placed(event.id, &placed);
         if moves { self.set_work_files(event.id, placed) } else { Ok(()) }
     }
 
@@ -229,6 +237,7 @@ impl State {
             files.extend(file.map(|file| WorkFile { account: event.account.clone(), file }));
         }
         self.reserve(event.id, &files)?;
+        self.note_selection(event.id, &files, adds);
         self.set_work_files(event.id, files)
     }
 

@@ -1,5 +1,7 @@
 //! The tracking feed grows with each change, and loses its oldest entries once all readers have them.
 
+use std::sync::Arc;
+
 use crate::feed::{FeedEntry, FeedFact, TransferChange};
 use crate::formats::Feature;
 use crate::ids::TransferId;
@@ -11,6 +13,8 @@ use crate::state::{State, parameter_names};
 const TRIM_EVERY: u64 = 64;
 /// Most entries that go at once.
 const TRIMMED_MAX: u64 = 4096;
+/// Readers of the feed do not get a row's further names. With more than these, a copy without them is cheaper than sharing the row.
+const SHARED_NAMES_MAX: usize = 8;
 
 impl State {
     /// The position of the newest entry; 0 before the first.
@@ -19,7 +23,10 @@ impl State {
     }
 
     pub(super) fn track(&mut self, transfer: TransferId, change: TransferChange) {
-        if let Some(row) = self.transfers.shared(&transfer).cloned() {
+        if let Some(mut row) = self.transfers.shared(&transfer).cloned() {
+            if row.names().len() > SHARED_NAMES_MAX {
+                Arc::make_mut(&mut row).notes.change(|notes| notes.names = Vec::new());
+            }
             self.add_to_feed(FeedFact::Transfer { change, row });
         }
     }

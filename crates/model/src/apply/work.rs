@@ -4,6 +4,7 @@ use crate::command::PublishFile;
 use crate::event::{EventRecord, EventState, FileSubject, Lease, Run};
 use crate::feed::TransferChange;
 use crate::file::FileRecord;
+use crate::file_names::NameBound;
 use crate::folder::Entry;
 use crate::ids::{EventId, NodeId, SessionId, TransferId, WorkerId};
 use crate::journal::EventEnd;
@@ -179,6 +180,7 @@ impl State {
                 properties: None,
             };
             self.put_file(target_account, &place, record);
+            self.note_name(transfer, target_account, &place, NameBound::OF_STEPS);
             placed = Some(place);
         }
         // Publishing implies that the earlier steps are done. Record that progress, so that if this attempt ends early, the file is not
@@ -274,23 +276,19 @@ impl State {
     }
 
     /// The transfers of all files that the steps have worked on get the reports.
-    fn record_reports(&mut self, event: &EventRecord, node: NodeId, result: &WorkResult) {
+    pub(super) fn record_reports(&mut self, event: &EventRecord, worker: (NodeId, WorkerId), reports: &[StepReport]) {
         let own = event.file().map(|file| file.transfer);
-        let selected = self.run_files.get(&event.id).into_iter().flatten().map(|one| one.file.transfer);
-        let mut transfers: Vec<_> = own.into_iter().chain(selected).collect();
-        transfers.sort_unstable();
-        transfers.dedup();
-        let worker = (node, result.worker);
-        // Reports that wait already come first.
-        let is_waiting = || self.jobs.values().any(|job| matches!(job, Job::Report { .. }));
-        let is_large = transfers.len() * (1 + result.steps.len()) > self.limits.counted_at_once;
-        if transfers.iter().any(|transfer| Some(*transfer) != own) && (is_large || is_waiting()) && self.has_limits() {
-            let later = transfers.iter().rev().copied().filter(|transfer| Some(*transfer) != own).collect();
-            self.queue_job(Job::Report { transfers: later, worker, reports: result.steps.clone() });
-            transfers = own.into_iter().collect();
+        let mut transfers = self.other_transfers(event);
+        let is_large =
+            (transfers.len() + usize::from(own.is_some())) * (1 + reports.len()) > self.limits.counted_at_once;
+        if !transfers.is_empty() && (is_large || self.has_waiting_notes()) && self.has_limits() {
+            let later = transfers.drain(..).rev().collect();
+            self.queue_job(Job::Report { transfers: later, worker, reports: reports.to_vec() });
         }
-        transfers.into_iter().for_each(|transfer| self.report_to_transfer(transfer, worker, &result.steps));
-        self.note_scheduled_run(event, |run| keep_reports(&mut run.steps, &result.steps, MAX_REPORTS));
+        transfers.extend(own);
+        transfers.sort_unstable();
+        transfers.into_iter().for_each(|transfer| self.report_to_transfer(transfer, worker, reports));
+        self.note_scheduled_run(event, |run| keep_reports(&mut run.steps, reports, MAX_REPORTS));
     }
 
     pub(super) fn report_to_transfer(
@@ -310,7 +308,8 @@ impl State {
 
     fn take_result(&mut self, node: NodeId, result: &WorkResult) {
         let Some(event) = self.events.get(&result.event).cloned() else { return };
-        self.record_reports(&event, node, result);
+        let reports = self.with_spare_reports(result.event, &result.steps);
+        self.record_reports(&event, (node, result.worker), &reports);
         self.drop_results(result.event);
         if result.end == WorkEnd::Done {
             return match self.end_failure_branch(result.event) {
@@ -322,8 +321,8 @@ impl State {
         let reached = result.steps.iter().filter(succeeded).map(|step| step.step + 1).max();
         self.set_event_state(result.event, |row| {
             row.next_step = row.next_step.max(reached.unwrap_or(0));
-            if row.data().is_some() && !result.steps.is_empty() {
-                keep_reports(&mut row.options.get_or_insert_default().steps, &result.steps, MAX_OWN_REPORTS);
+            if row.data().is_some() && !reports.is_empty() {
+                keep_reports(&mut row.options.get_or_insert_default().steps, &reports, MAX_OWN_REPORTS);
             }
         });
         match &result.end {

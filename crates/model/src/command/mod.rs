@@ -76,6 +76,8 @@ pub enum EventAction {
     Cancel,
     /// The step whose outcome is unknown has happened, or is to be done again.
     Resolve(ResolveAnswer),
+    /// A retry with the route as it is now: from the failed step if the steps before it are unchanged, otherwise from the beginning.
+    RetryWithCurrentRoute,
 }
 
 /// One parameter of a change of many.

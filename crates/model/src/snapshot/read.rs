@@ -193,7 +193,7 @@ impl State {
             }
         }
         self.transfer_of_blob = self.transfers.iter().map(|(id, transfer)| (transfer.blob, *id)).collect();
-        let ended = |(id, row): (&_, &Transfer)| row.ended_ms.is_some().then_some(*id);
+        let ended = |(id, row): (&_, &Transfer)| row.is_finished().then_some(*id);
         self.ended_transfers = self.transfers.iter().filter_map(ended).collect();
         self.audit_index = AuditIndex::of(self.audit.values());
         self.activity_index = ActivityIndex::of(self.activity.iter());

@@ -446,13 +446,15 @@ fn drawn_command(state: &State, (kind, pick): (u8, usize), new: u128) -> Option<
         12 => Some(Command::EndQuarantine { blob: BlobId(blob), releases: even }),
         13 => Some(Command::ResubmitTransfer { transfer: TransferId(pick as u64 % 5), node, now_ms }),
         14 => Some(Command::MoveFile { account: name("a"), from: path(file), to: path("y"), overwrite: true, now_ms }),
+        15 => Some(operate(event?.id, [EventAction::RetryWithCurrentRoute, EventAction::Discard][pick % 2].clone())),
+        16 => change(RunChange::NameAtSite { site: "site".to_owned(), first: 0, paths: vec![path(file)] }),
         _ => Some([started(1, new as u64), fire(Firing::Now), hold("a")][pick % 3].clone()),
     }
 }
 
 proptest! {
     #[test]
-    fn any_order_of_changes_keeps_the_invariants(draws in prop::collection::vec((0..16_u8, 0..840_usize), 150)) {
+    fn any_order_of_changes_keeps_the_invariants(draws in prop::collection::vec((0..18_u8, 0..840_usize), 150)) {
         let scan = Step::Scan { scanner: name("scanner") };
         let mut state = cluster(vec![action(ActionKind::Decompress), scan, Step::OnFailure, action(ActionKind::Move)]);
         for (draw, new) in draws.into_iter().zip(10..) {

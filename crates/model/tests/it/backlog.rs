@@ -7,11 +7,11 @@ use crate::common::*;
 use crate::folders::sent;
 use crate::limits::{before_the_upgrade, copy, make, reloaded, relocate, remove};
 
-const SMALL: fn() -> Limits =
+pub(crate) const SMALL: fn() -> Limits =
     || Limits { counted_at_once: 4, backlog_per_command: 2, backlog_per_tick: 8, ..Limits::default() };
 
 /// Ticks until nothing is left, with a restart before each tick, beside a node that keeps running. Returns the number of ticks.
-fn work_off(state: &mut State) -> usize {
+pub(crate) fn work_off(state: &mut State) -> usize {
     let mut ticks = 0;
     while state.has_backlog() {
         assert_eq!(state.next_deadline_ms().map(|at_ms| at_ms <= state.clock_ms()), Some(true));
@@ -115,7 +115,7 @@ fn other_names_of_a_refused_file_are_hidden_and_then_removed() {
 }
 
 /// A run of account `a` that has selected so many files, which it has not started itself.
-fn run_of(state: &mut State, blobs: std::ops::Range<u128>) -> EventId {
+pub(crate) fn run_of(state: &mut State, blobs: std::ops::Range<u128>) -> EventId {
     apply(state, blobs.clone().map(|blob| stored("a", &blob.to_string(), blob, 1)).chain([fire(Firing::Now)]));
     let event = claimed(state, 1, 1)[0];
     let files = blobs.map(|blob| (path(&blob.to_string()), BlobId(blob))).collect();

@@ -151,6 +151,9 @@ fn steps_and_ends_of_work_keep_their_form() {
     keeps(WorkEnd::Failed { reason: "no".to_owned(), retryable: true }, "01026e6f01");
     keeps(WorkEnd::Postponed { reason: "no".to_owned(), delay_ms: 300 }, "05026e6fac02");
     keeps(WorkEnd::Waiting { reason: "no".to_owned(), delay_ms: 300 }, "06026e6fac02");
+    keeps(EventAction::RetryWithCurrentRoute, "04");
+    let paths = vec![FilePath::parse("p").unwrap()];
+    keeps(RunChange::NameAtSite { site: "s".to_owned(), first: 2, paths }, "0b017302010170");
     keeps(Step::Scan { scanner: name("a") }, "0a0161");
     keeps(Step::Action { kind: ActionKind::Notify, settings: "{}".to_owned() }, "080f027b7d");
     keeps(

@@ -7,7 +7,8 @@
 //! | `limits`, `drawn_limits`, `backlog`, `deep_trees` | limits, work that is spread over commands, and states from before the limits |
 //! | `files`, `folders`, `shared_folders`, `uploads`, `attempts`, `copies`, `carried` | files and contents |
 //! | `queue`, `lanes`, `ordering`, `times`, `publishing`, `deduplication`, `journal`, `listing` | the event queue |
-//! | `operators`, `resubmission`, `automation` | what people and routes do with events |
+//! | `operators`, `resubmission`, `current_route`, `automation` | what people and routes do with events |
+//! | `standing`, `file_names` | the state and the names of a file in the transfer log |
 //! | `account_options`, `account_import`, `ssh`, `partner_sessions`, `activity`, `integrations` | partners |
 //! | `login`, `api_tokens`, `disabling`, `people_of_accounts`, `audit` | administrators |
 //! | `setup`, `acme` | members, parameters and certificates |
@@ -26,11 +27,13 @@ mod backlog;
 mod carried;
 mod common;
 mod copies;
+mod current_route;
 mod deduplication;
 mod deep_trees;
 mod disabling;
 mod drawn;
 mod drawn_limits;
+mod file_names;
 mod files;
 mod folders;
 mod formats;
@@ -54,5 +57,6 @@ mod setup;
 mod shared_folders;
 mod snapshots;
 mod ssh;
+mod standing;
 mod times;
 mod uploads;

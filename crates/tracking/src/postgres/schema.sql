@@ -14,7 +14,7 @@ create table if not exists flotilla_position (
     primary key (cluster)
 );
 
--- Each received file, in its latest state.
+-- Each received file, in its latest state. A row with the protocol 'schedule' is a run that failed without a file.
 create table if not exists flotilla_transfers (
     cluster text not null,
     id bigint not null,
@@ -127,14 +127,15 @@ create index if not exists flotilla_events_by_subject on flotilla_events (subjec
 
 -- How many files and bytes did each account send per day (UTC)?
 create or replace view flotilla_daily_volume as
-select cluster, (stored_at at time zone 'UTC')::date as day, account, protocol, count(*) as files, sum(bytes) as bytes,
-    count(*) filter (where state like 'Failed%') as failed
+select cluster, (stored_at at time zone 'UTC')::date as day, account, protocol,
+    count(*) filter (where protocol <> 'schedule') as files, sum(bytes) as bytes,
+    count(*) filter (where state like 'Failed%' or state = 'Paused') as failed
 from flotilla_transfers group by 1, 2, 3, 4;
 
--- Which transfers have failed, and why?
+-- Which transfers have failed or have an unknown outcome, and why?
 create or replace view flotilla_failed_transfers as
 select cluster, id, account, path, state, stored_at, ended_at, failure
-from flotilla_transfers where state like 'Failed%';
+from flotilla_transfers where state like 'Failed%' or state = 'Paused';
 
 -- Which transfers are unfinished, and for how long?
 create or replace view flotilla_open_transfers as
@@ -145,21 +146,28 @@ from flotilla_transfers where state in ('In progress', 'Paused');
 create or replace view flotilla_transfer_history as
 select cluster, (data->>'id')::bigint as transfer, position, at, replace(type, 'org.flotilla.transfer.', '') as change,
     data->>'account' as account, data->>'path' as path, data->'step'->>'kind' as step,
-    coalesce(data->'step'->>'detail', data->>'failure') as detail
+    coalesce(data->'step'->>'detail', (data->'sent'->>'site') || ': ' || (data->'sent'->>'path'), data->>'failure') as detail
 from flotilla_events where type like 'org.flotilla.transfer.%';
 
--- Who has downloaded a file completely? Without a download, `fetched_at` is null.
+-- Who has downloaded a file completely, and which site was it sent to? Without either, `fetched_at` is null.
 create or replace view flotilla_deliveries as
-select t.cluster, t.id as transfer, t.account, t.path, t.stored_at, a.account as fetched_by, a.at as fetched_at, a.remote
+select t.cluster, t.id as transfer, t.account, t.path, t.stored_at, d.fetched_by, d.fetched_at, d.remote, d.kind, d.delivered_as
 from flotilla_transfers t
-left join flotilla_activity a on a.cluster = t.cluster and a.content_id = t.content_id and a.kind = 'download';
+left join lateral (
+    select a.account as fetched_by, a.at as fetched_at, a.remote, a.kind, a.path as delivered_as
+    from flotilla_activity a where a.cluster = t.cluster and a.content_id = t.content_id and a.kind = 'download'
+    union all
+    select e.data->'sent'->>'site', e.at, null, 'send', e.data->'sent'->>'path'
+    from flotilla_events e where e.cluster = t.cluster and e.subject = t.id::text and e.type = 'org.flotilla.transfer.sent'
+) d on true
+where t.protocol <> 'schedule';
 
 -- How long does processing take per account and day?
 create or replace view flotilla_processing_times as
 select cluster, (stored_at at time zone 'UTC')::date as day, account, count(*) as files,
     percentile_cont(0.5) within group (order by ended_at - stored_at) as median,
     percentile_cont(0.95) within group (order by ended_at - stored_at) as p95, max(ended_at - stored_at) as longest
-from flotilla_transfers where state = 'Processed' group by 1, 2, 3;
+from flotilla_transfers where state = 'Processed' and protocol <> 'schedule' group by 1, 2, 3;
 
 -- Which kinds of steps are slow or fail?
 create or replace view flotilla_step_statistics as
@@ -172,7 +180,7 @@ create or replace view flotilla_last_seen as
 select cluster, account, max(at) filter (where kind = 'login') as login_at,
     max(at) filter (where kind = 'upload') as upload_at, max(at) filter (where kind = 'download') as download_at
 from (select cluster, account, kind, at from flotilla_activity where failure is null
-    union all select cluster, account, 'upload', stored_at from flotilla_transfers) actions
+    union all select cluster, account, 'upload', stored_at from flotilla_transfers where protocol <> 'schedule') actions
 group by 1, 2;
 
 -- Which logins failed, and from where? A row whose failure begins with a count stands for that many attempts.

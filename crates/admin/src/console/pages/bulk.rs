@@ -3,7 +3,8 @@
 use actix_web::web;
 use askama::Template;
 use flotilla_client::api::{
-    CHANGED_EVENTS_MAX, EventQuery, EventSelection, EventsChanged, RefusedEvent, RetryManyRequest,
+    CHANGED_EVENTS_MAX, EventQuery, EventSelection, EventsChanged, RefusedEvent, Resolution, ResolveManyRequest,
+    RetryManyRequest,
 };
 use ring::digest::{Context, SHA256};
 use serde::Deserialize;
@@ -26,8 +27,11 @@ pub(super) fn configure(config: &mut web::ServiceConfig) {
 #[serde(rename_all = "kebab-case")]
 enum Deed {
     Retry,
+    CurrentRoute,
     Discard,
     Cancel,
+    Happened,
+    DoItAgain,
 }
 
 impl Deed {
@@ -36,13 +40,22 @@ impl Deed {
             Self::Retry => "retry",
             Self::Discard => "discard",
             Self::Cancel => "cancel",
+            Self::CurrentRoute => "current-route",
+            Self::Happened => "happened",
+            Self::DoItAgain => "do-it-again",
         }
+    }
+
+    fn ends_events(self) -> bool {
+        matches!(self, Self::Discard | Self::Cancel)
     }
 
     /// On the button.
     fn verb(self) -> &'static str {
         match self {
-            Self::Retry => "Retry",
+            Self::Retry | Self::CurrentRoute => "Retry",
+            Self::Happened => "Confirm the arrival of",
+            Self::DoItAgain => "Resend",
             Self::Discard => "Discard",
             Self::Cancel => "Cancel",
         }
@@ -51,6 +64,13 @@ impl Deed {
     fn effect(self) -> &'static str {
         match self {
             Self::Retry => "Each event continues at its failed step. Steps that succeeded are not run again.",
+            Self::CurrentRoute => {
+                "Each event gets its route as it is now. It continues at its failed step, or starts again if an earlier step has changed. An event that would repeat a delivery is left alone."
+            }
+            Self::Happened => {
+                "Confirm only if the receiver has all of them. Each event continues behind the unclear delivery, and a file that did not arrive is not sent again."
+            }
+            Self::DoItAgain => "Each unclear delivery is repeated. If it had arrived, the receiver gets it twice.",
             Self::Discard => {
                 "The remaining steps will never run. This cannot be undone, but you can run all steps again for a file that still exists."
             }
@@ -61,6 +81,9 @@ impl Deed {
     fn done(self) -> &'static str {
         match self {
             Self::Retry => "will be retried",
+            Self::CurrentRoute => "will be retried with the current route",
+            Self::Happened => "confirmed as arrived",
+            Self::DoItAgain => "will be sent again",
             Self::Discard => "discarded",
             Self::Cancel => "cancelled",
         }
@@ -215,7 +238,14 @@ async fn change(visitor: &Visitor, deed: Deed, part: &[u64]) -> Result<EventsCha
     let ids = part.iter().copied().map(flotilla_model::EventId).collect();
     let (admin, operate) = (visitor.admin.clone(), visitor.operate_of()?);
     let done = match deed {
-        Deed::Retry => event_operations::retry_many(admin, operate, Body(RetryManyRequest { ids, steps: None })).await,
+        Deed::Retry | Deed::CurrentRoute => {
+            let request = RetryManyRequest { ids, steps: None, current_route: deed == Deed::CurrentRoute };
+            event_operations::retry_many(admin, operate, Body(request)).await
+        }
+        Deed::Happened | Deed::DoItAgain => {
+            let answer = if deed == Deed::Happened { Resolution::Happened } else { Resolution::DoItAgain };
+            event_operations::resolve_many(admin, operate, Body(ResolveManyRequest { ids, answer })).await
+        }
         Deed::Discard => event_operations::discard_many(admin, operate, Body(EventSelection { ids })).await,
         Deed::Cancel => event_operations::cancel_many(admin, operate, Body(EventSelection { ids })).await,
     };

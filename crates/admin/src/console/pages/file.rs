@@ -64,6 +64,11 @@ impl Live {
         self.event.as_ref().is_some_and(|event| event.state == state)
     }
 
+    /// Whether the state comes from a schedule's run, which the account's route for uploads cannot repeat.
+    fn is_of_schedule(&self) -> bool {
+        self.transfer.is_run() || self.event.as_ref().is_some_and(|event| event.transfer.is_none())
+    }
+
     fn failed_step(&self) -> u32 {
         self.event.as_ref().map_or(0, |event| event.doubtful_step.unwrap_or(event.next_step)) + 1
     }

@@ -184,8 +184,14 @@ impl Filter {
     /// The bulk actions that apply to all matching events: those allowed in the filter's state, or in every state that it covers.
     fn deeds(&self) -> &'static [(&'static str, &'static str)] {
         match self.state.as_str() {
-            "dead" => &[("retry", "Retry all"), ("discard", "Discard all")],
-            "outcome-unknown" => &[("discard", "Discard all")],
+            "dead" => &[
+                ("retry", "Retry all"),
+                ("current-route", "Retry all with the current route"),
+                ("discard", "Discard all"),
+            ],
+            "outcome-unknown" => {
+                &[("happened", "All arrived"), ("do-it-again", "Send all again"), ("discard", "Discard all")]
+            }
             "waiting" => &[("retry", "Retry all now"), ("cancel", "Cancel all")],
             "ready" | "blocked" => &[("cancel", "Cancel all")],
             _ => &[],

@@ -23,7 +23,7 @@ use flotilla_actors::ports::{Progress, ProposalError};
 use flotilla_client::api::{Action, PlaceStep};
 use flotilla_clock::now_ms;
 use flotilla_model::{
-    ChangeRun, Command, EventRecord, RunChange, State, Step, StepProgress, Subject, WorkFile, WorkItem,
+    ChangeRun, Command, EventRecord, FilePath, RunChange, State, Step, StepProgress, Subject, WorkFile, WorkItem,
 };
 use flotilla_routes::{Naming, Placeholders, action_of};
 
@@ -34,6 +34,8 @@ use super::{SPARE_TIMEOUT, StepFailure, Steps};
 const PROPOSAL_PAUSE: Duration = Duration::from_millis(100);
 /// Files that a report names.
 const NAMED_MAX: usize = 5;
+/// Names at a site that one command records. With the longest paths they still fit into an entry of the log.
+const SITE_NAMES_PER_COMMAND: usize = 100;
 /// Steps that neither read the contents nor pass them on.
 const FOR_HELD_FILES: [&str; 6] = ["scan", "when", "notify", "log", "webhook", "delete"];
 
@@ -119,11 +121,23 @@ impl<'a> StepRun<'a> {
             Action::Decrypt(step) => self.decrypt(step, paths().await?).await,
             Action::Sign(step) => self.sign(step, paths().await?).await,
             Action::Verify(step) => self.verify(step, paths().await?).await,
-            Action::Send(step) => self.send(step, paths().await?).await,
+            Action::Send(step) => self.send(step, self.named_at_site(&step.site, paths().await?).await?).await,
             Action::Fetch(step) => self.fetch(step, naming).await,
             Action::Scan(step) => self.scan(&step.scanner).await,
             Action::Notify(step) => self.notify(step).await,
         }
+    }
+
+    /// Records the names before the first delivery, so that a search also finds a file whose outcome is unknown.
+    async fn named_at_site(&self, site: &str, paths: Vec<FilePath>) -> Result<Vec<FilePath>, StepFailure> {
+        if self.state().has_transfer_notes() {
+            let done = self.noted().done;
+            let parts = paths.get(done as usize..).unwrap_or_default().chunks(SITE_NAMES_PER_COMMAND);
+            for (first, part) in (done..).step_by(SITE_NAMES_PER_COMMAND).zip(parts) {
+                self.change(RunChange::NameAtSite { site: site.to_owned(), first, paths: part.to_vec() }).await?;
+            }
+        }
+        Ok(paths)
     }
 
     /// Runs a basic step as if each file had come in by itself.

@@ -157,7 +157,7 @@ async fn subjects(visitor: &Visitor, draft: &Draft) -> Result<Vec<(u64, String)>
     if is_of_files(&draft.kind) {
         let query = web::Query(TransferQuery { limit, account, ..TransferQuery::default() });
         let found = transfers::list(admin, visitor.read_of()?, query).await?.into_inner().items;
-        return Ok(found.into_iter().map(|row| (row.id.0, row.path)).collect());
+        return Ok(found.into_iter().filter(|row| !row.is_run()).map(|row| (row.id.0, row.path)).collect());
     }
     let query = web::Query(EventQuery { limit, account, kind: Some(draft.kind.clone()), ..EventQuery::default() });
     let found = events::list(admin, visitor.read_of()?, query).await?.into_inner().items;

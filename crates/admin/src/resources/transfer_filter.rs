@@ -1,0 +1,150 @@
+//! The search in the transfer log: which rows a query means.
+
+use flotilla_client::api::{TransferQuery, to_ms};
+use flotilla_model::{AccountName, KnownName, NamePlace, State, StepReport, StepResult, Transfer, TransferState};
+
+use crate::error::ApiError;
+use crate::server::Scope;
+
+/// Fewer hexadecimal digits are a part of a name.
+const HASH_DIGITS_MIN: usize = 8;
+
+/// All conditions of the query must hold.
+pub(super) struct TransferFilter {
+    pub(super) query: TransferQuery,
+    /// Empty for all.
+    states: Vec<TransferState>,
+    /// In lower case.
+    contains: String,
+    sha256: String,
+    scope: Scope,
+    /// The console's search also takes the number of a transfer, the beginning of a SHA-256, and words from the file's story.
+    is_for_people: bool,
+    /// In lower case. People may enter a part of an account's name.
+    part_of_account: Option<String>,
+}
+
+/// The further names of a file, without those in accounts that the caller may not see.
+pub(super) fn visible_names<'a>(row: &'a Transfer, scope: &'a Scope) -> impl Iterator<Item = &'a KnownName> {
+    row.names().iter().filter(|name| match &name.place {
+        NamePlace::Account(account) => scope.covers(account),
+        NamePlace::Site { .. } => true,
+    })
+}
+
+fn has(text: &str, lower_part: &str) -> bool {
+    text.to_lowercase().contains(lower_part)
+}
+
+impl TransferFilter {
+    pub(super) fn new(query: TransferQuery, scope: Scope) -> Result<Self, ApiError> {
+        let states = query.state.as_deref().map(parse_states).transpose()?.unwrap_or_default();
+        let lower = |text: &Option<String>| text.as_deref().unwrap_or_default().trim().to_lowercase();
+        let (contains, sha256) = (lower(&query.contains), lower(&query.sha256));
+        if !sha256.bytes().all(|byte| byte.is_ascii_hexdigit()) {
+            return Err(ApiError::invalid("sha256", "a SHA-256 has hexadecimal digits only"));
+        }
+        Ok(Self { query, states, contains, sha256, scope, is_for_people: false, part_of_account: None })
+    }
+
+    pub(super) fn for_people(mut self, state: &State) -> Self {
+        let is_account = |name: &str| {
+            AccountName::parse(name).is_ok_and(|name| state.accounts.contains(&name) && self.scope.covers(&name))
+        };
+        if !self.query.account.as_deref().is_some_and(is_account) {
+            self.part_of_account = self.query.account.take().map(|part| part.to_lowercase());
+        }
+        Self { is_for_people: true, ..self }
+    }
+
+    /// The cheapest conditions come first.
+    pub(super) fn fits(&self, row: &Transfer) -> bool {
+        let query = &self.query;
+        (self.states.is_empty() || self.states.contains(&row.standing().state))
+            && query.since.is_none_or(|since| row.stored_ms >= to_ms(since))
+            && query.until.is_none_or(|until| row.stored_ms < to_ms(until))
+            && query.account.as_deref().is_none_or(|account| row.account.as_str() == account)
+            && self.scope.covers(&row.account)
+            && self.part_of_account.as_deref().is_none_or(|part| has(row.account.as_str(), part))
+            && query.remote.as_deref().is_none_or(|part| row.remote.contains(part))
+            && (self.sha256.is_empty() || has_hash(row, &self.sha256))
+            && (self.contains.is_empty()
+                || has(row.path.as_str(), &self.contains)
+                || self.matching_names(row).next().is_some()
+                || (self.is_for_people && self.is_described(row)))
+    }
+
+    /// The further names that contain the searched text.
+    pub(super) fn matching_names<'a>(&'a self, row: &'a Transfer) -> impl Iterator<Item = &'a KnownName> {
+        let matches = |name: &&KnownName| !self.contains.is_empty() && has(name.path.as_str(), &self.contains);
+        visible_names(row, &self.scope).filter(matches)
+    }
+
+    fn is_described(&self, row: &Transfer) -> bool {
+        (self.contains.len() >= HASH_DIGITS_MIN && has_hash(row, &self.contains))
+            || self.contains == row.id.to_string()
+            || self.contains.split_whitespace().all(|word| self.is_in_story(row, word))
+    }
+
+    fn is_in_story(&self, row: &Transfer, word: &str) -> bool {
+        let is_in_name = |name: &KnownName| {
+            has(name.path.as_str(), word) || matches!(&name.place, NamePlace::Site { site, .. } if has(site, word))
+        };
+        // Rows of release 0.8 have their further names only in the reports, which also name the other files of a run.
+        let is_in_report = |report: &StepReport| match (&report.result, report.kind.as_str()) {
+            (StepResult::Succeeded { detail }, "send" | "move" | "rename") => {
+                row.names().is_empty() && has(detail, word)
+            }
+            _ => false,
+        };
+        has(row.path.as_str(), word)
+            || has(row.account.as_str(), word)
+            || visible_names(row, &self.scope).any(is_in_name)
+            || row.standing().failure.is_some_and(|failure| has(failure, word))
+            || row.steps.iter().any(|report| is_about(report, word) || is_in_report(report))
+    }
+}
+
+fn has_hash(row: &Transfer, digits: &str) -> bool {
+    !row.is_run() && row.sha256.to_string().starts_with(digits)
+}
+
+/// Whether a word names the step, or the usual subject of such steps.
+fn is_about(report: &StepReport, word: &str) -> bool {
+    let has_failed = matches!(report.result, StepResult::Failed { .. });
+    match (report.kind.as_str(), word) {
+        ("encrypt" | "decrypt" | "sign" | "verify", "pgp" | "openpgp" | "gpg") => true,
+        ("scan", "virus") => has_failed,
+        (kind, word) => kind == word,
+    }
+}
+
+/// `in-progress` is `In progress`; `failed` is all that went wrong.
+fn parse_states(text: &str) -> Result<Vec<TransferState>, ApiError> {
+    let normal = |text: &str| text.to_lowercase().replace(['-', '_'], " ");
+    let found = TransferState::ALL.into_iter().find(|state| normal(state.name()) == normal(text));
+    match found {
+        Some(TransferState::Failed) => Ok(TransferState::ALL.into_iter().filter(|state| state.is_failure()).collect()),
+        Some(state) => Ok(vec![state]),
+        None => {
+            let names = TransferState::ALL.map(TransferState::name).join(", ");
+            let error = ApiError::invalid("state", "transfers do not have this state");
+            Err(error.mend(format!("write one of {names}")))
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn states_are_found_however_they_are_written() {
+        for text in ["Failed subtransmission", "failed-subtransmission", "FAILED_SUBTRANSMISSION"] {
+            assert_eq!(parse_states(text), Ok(vec![TransferState::FailedSubtransmission]));
+        }
+        assert_eq!(parse_states("failed").unwrap().len(), 3, "everything that went wrong");
+        let error = parse_states("done").unwrap_err();
+        assert!(error.mend.unwrap().contains("Processed"));
+    }
+}

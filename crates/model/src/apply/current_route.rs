@@ -1,0 +1,77 @@
+//! A failed event is retried with its route as it is now, without repeating a delivery.
+
+use std::sync::Arc;
+
+use crate::event::{EventKind, EventRecord};
+use crate::outcome::Rejection;
+use crate::party::{Route, Step};
+use crate::route_run::StepProgress;
+use crate::selector::Arrival;
+use crate::state::State;
+
+/// Whether a step that has run need not run again for the other one.
+fn is_same_work(former: &Step, current: &Step) -> bool {
+    match (former.webhook(), current.webhook()) {
+        // The sealed form of a key changes whenever the key is entered.
+        (Some(former), Some(current)) => former.url == current.url,
+        _ => former == current || (former.kind() == current.kind() && matches!(former.kind(), "when" | "schedule")),
+    }
+}
+
+/// Whether somebody would get a file or a call twice if the step ran again.
+fn delivers(step: &Step) -> bool {
+    !step.is_idempotent() || matches!(step.kind(), "send" | "publish" | "copy" | "webhook")
+}
+
+impl State {
+    /// The event continues at its failed step if the steps before it are unchanged. Otherwise it starts from the beginning.
+    pub(super) fn retry_with_current_route(&mut self, event: &EventRecord) -> Result<(), Rejection> {
+        self.check_same_account(&event.account, event.created_ms)?;
+        let route = self.current_route(event)?;
+        let failed = self.run_failure(event.id).map(|failure| failure.progress);
+        let progress = failed.unwrap_or_else(|| self.step_progress(event.id, event.next_step));
+        let (at, steps) = (progress.step as usize, &event.route.steps);
+        let is_kept =
+            |(index, former): (usize, &Step)| route.steps.get(index).is_some_and(|step| is_same_work(former, step));
+        let (former, current) = (steps.get(at), route.steps.get(at));
+        // A new step of the same kind may have pushed the failed one back.
+        let is_moved = former != current && route.steps.iter().skip(at + 1).any(|later| Some(later) == former);
+        let is_same_step = former.map(Step::kind) == current.map(Step::kind) && !is_moved;
+        let has_begun_to_deliver = progress.done > 0 && former.is_some_and(delivers);
+        if !steps.iter().take(at).enumerate().all(is_kept) || (has_begun_to_deliver && !is_same_step) {
+            if let Some(step) = steps.iter().take(at + usize::from(has_begun_to_deliver)).position(delivers) {
+                return Err(Rejection::WouldDeliverAgain { event: event.id, number: step as u64 + 1 });
+            }
+            self.revive_event(event, 0, Some(&route));
+            return Ok(());
+        }
+        self.end_failure_branch(event.id);
+        if former != current && self.runs.contains(&event.id) {
+            // Another pattern of names has another counter.
+            let done = if is_same_step { progress.done } else { 0 };
+            self.set_progress(event.id, StepProgress { step: progress.step, done, ..StepProgress::default() });
+        }
+        self.set_event_state(event.id, |row| row.set_route(&route));
+        self.revive_event(event, progress.step, None);
+        Ok(())
+    }
+
+    fn current_route(&self, event: &EventRecord) -> Result<Arc<Route>, Rejection> {
+        let account = &event.account;
+        let route = match (&event.kind, event.file()) {
+            (EventKind::Scheduled { kind, .. }, _) => self.kind_routes.get(&(account.clone(), kind.clone())).cloned(),
+            (kind, None) => self.kind_route(account, kind.name()).cloned(),
+            (_, Some(file)) => {
+                let transfer = file.transfer;
+                let row = self.transfers.get(&transfer).ok_or(Rejection::NoSuchTransfer { transfer })?;
+                let properties = self.file(account, &row.path).map_or(&None, |file| &file.properties);
+                // The account's hold has put a scan in front of the route, also if that scan has released the file since.
+                let was_scanned_first = event.route.steps.first().and_then(Step::scanner).is_some();
+                let scanner =
+                    self.blobs.held.get(&file.blob).or(self.scanner_of(account).filter(|_| was_scanned_first));
+                self.route_for(account, &Arrival { properties, ..row.arrival() }, scanner)
+            }
+        };
+        route.ok_or(Rejection::NoCurrentRoute { event: event.id })
+    }
+}

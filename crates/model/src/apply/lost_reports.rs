@@ -1,0 +1,72 @@
+//! Reports of steps that took effect but were never reported.
+//!
+//! A step that changes files ends with a command of its own, while its report comes with the end of the attempt. If the attempt is lost or
+//! recalled in between, the next one starts behind the step. So the command leaves a report that is used if the worker's never comes.
+
+use std::borrow::Cow;
+
+use crate::command::ChangeRun;
+use crate::event::{EventRecord, EventState};
+use crate::ids::{EventId, WorkerId};
+use crate::route_run::RunChange;
+use crate::state::State;
+use crate::work::{StepReport, StepResult};
+
+impl State {
+    /// The command has ended its step.
+    pub(super) fn keep_spare_report(&mut self, event: &EventRecord, command: &ChangeRun) {
+        let Some(step) = event.route.steps.get(command.step as usize).filter(|_| self.has_transfer_notes()) else {
+            return;
+        };
+        let verb = match command.change {
+            RunChange::Delete => "deleted",
+            RunChange::Select { .. } => "selected",
+            RunChange::Place { moves: true, .. } => "moved",
+            RunChange::Place { .. } => "copied",
+            _ => "made",
+        };
+        let files = match self.run_files.get(&event.id).map_or(usize::from(event.file().is_some()), Vec::len) {
+            1 => "1 file".to_owned(),
+            count => format!("{count} files"),
+        };
+        let report = StepReport {
+            step: command.step,
+            kind: step.kind().to_owned(),
+            attempt: command.attempt,
+            node: command.node,
+            worker: WorkerId(0),
+            started_ms: command.now_ms,
+            duration_us: 0,
+            result: StepResult::Succeeded { detail: format!("{verb} {files}; the worker's own report was lost") },
+        };
+        self.change_run_notes(event.id, |notes| notes.unreported.push(report));
+    }
+
+    /// The worker's reports, and the spare ones of steps whose success is not among them.
+    pub(super) fn with_spare_reports<'a>(
+        &mut self,
+        event: EventId,
+        reports: &'a [StepReport],
+    ) -> Cow<'a, [StepReport]> {
+        let Some(spare) = self.run_notes(event).map(|notes| &notes.unreported).filter(|spare| !spare.is_empty()) else {
+            return reports.into();
+        };
+        let is_reported = |spare: &StepReport| {
+            let is_same = |report: &&StepReport| (report.attempt, report.step) == (spare.attempt, spare.step);
+            reports.iter().filter(is_same).any(|report| matches!(report.result, StepResult::Succeeded { .. }))
+        };
+        let mut all: Vec<_> = reports.iter().chain(spare.iter().filter(|spare| !is_reported(spare))).cloned().collect();
+        all.sort_by_key(|report| (report.attempt, report.step));
+        self.change_run_notes(event, |notes| notes.unreported.clear());
+        all.into()
+    }
+
+    /// The event's lease ends without a result.
+    pub(super) fn record_spare_reports(&mut self, event: &EventRecord) {
+        let EventState::Leased(lease) = event.state else { return };
+        let reports = self.with_spare_reports(event.id, &[]);
+        if !reports.is_empty() {
+            self.record_reports(event, (lease.node, WorkerId(0)), &reports);
+        }
+    }
+}

@@ -1,0 +1,126 @@
+//! Steps and partners give a file further names, and its transfer records them.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+
+use crate::action::ActionKind;
+use crate::event::EventRecord;
+use crate::file_names::{DeliveryId, KnownName, NameBound, NamePlace};
+use crate::ids::{EventId, TransferId};
+use crate::names::{AccountName, FilePath};
+use crate::outcome::Rejection;
+use crate::party::Step;
+use crate::route_run::WorkFile;
+use crate::state::State;
+
+use super::transfer_notes::{AddressedNote, TransferNote};
+
+impl State {
+    /// Records one name of one file, outside a run's order of notes.
+    pub(super) fn note_name(&mut self, id: TransferId, account: &AccountName, path: &FilePath, bound: NameBound) {
+        if self.has_transfer_notes() {
+            self.transfers.update(&id, |row| row.add_names(&[KnownName::in_account(account, path)], bound));
+        }
+    }
+
+    /// The run works on the selected files from now on.
+    pub(super) fn note_selection(&mut self, event: EventId, files: &[WorkFile], adds: bool) {
+        if self.has_transfer_notes() {
+            self.change_run_notes(event, |notes| {
+                notes.transfers.extend(files.iter().map(|one| one.file.transfer));
+                if !adds {
+                    notes.merged = None;
+                }
+            });
+        }
+    }
+
+    /// A step has made `results` from the run's present files. If they all belong to one transfer, as an archive does, they stand for the
+    /// other inputs too.
+    pub(super) fn note_results(&mut self, event: &EventRecord, results: &[WorkFile], replaces_inputs: bool) {
+        if !self.has_transfer_notes() {
+            return;
+        }
+        let carrier = results.first().map(|one| one.file.transfer);
+        let is_joint =
+            |carrier: &TransferId| replaces_inputs && results.iter().all(|one| one.file.transfer == *carrier);
+        if let Some(carrier) = carrier.filter(is_joint) {
+            let inputs: BTreeSet<_> = self.work_files(event).iter().map(|one| one.file.transfer).collect();
+            let mut all: BTreeSet<_> = inputs.iter().flat_map(|input| self.carried_by(event.id, *input)).collect();
+            all.remove(&carrier);
+            if !all.is_empty() {
+                self.change_run_notes(event.id, |notes| notes.merged = Some((carrier, all)));
+            }
+        }
+        self.note_placed(event.id, results);
+    }
+
+    /// The files have got their present names.
+    pub(super) fn note_placed(&mut self, event: EventId, files: &[WorkFile]) {
+        if self.has_transfer_notes() {
+            let name = |one: &WorkFile| (one.file.transfer, KnownName::in_account(&one.account, &one.file.path));
+            self.send_names(event, files.iter().map(name));
+        }
+    }
+
+    /// The files from position `first` on are about to be sent under these names.
+    pub(super) fn name_at_site(
+        &mut self,
+        event: &EventRecord,
+        step: u32,
+        (site, first, paths): (&str, u32, &[FilePath]),
+    ) -> Result<(), Rejection> {
+        let done = self.step_progress(event.id, step).done;
+        let mut names = Vec::new();
+        for (position, path) in (first..u32::MAX).zip(paths).filter(|(position, _)| *position >= done) {
+            let transfer = self.transfer_at(event, position).ok_or(Rejection::ConditionFailed)?;
+            let delivery = DeliveryId { event: event.id, step, position };
+            let place = NamePlace::Site { site: site.to_owned(), delivery, sent_ms: None };
+            names.push((transfer, KnownName { path: path.clone(), place }));
+        }
+        self.send_names(event.id, names.into_iter());
+        Ok(())
+    }
+
+    /// The step has finished the files at these positions. If it is a `send`, they have arrived.
+    pub(super) fn note_sent(&mut self, event: &EventRecord, step: u32, positions: Range<u32>) {
+        let is_send = matches!(event.route.steps.get(step as usize), Some(Step::Action { kind: ActionKind::Send, .. }));
+        if !is_send || !self.has_transfer_notes() {
+            return;
+        }
+        let note = |position| -> Option<AddressedNote> {
+            let delivery = DeliveryId { event: event.id, step, position };
+            let transfers = self.carried_by(event.id, self.transfer_at(event, position)?);
+            Some((transfers, TransferNote::Sent { delivery, at_ms: self.header.clock_ms }))
+        };
+        let notes = positions.map_while(note).collect();
+        self.send_notes(notes);
+    }
+
+    fn send_names(&mut self, event: EventId, names: impl Iterator<Item = (TransferId, KnownName)>) {
+        let mut by_transfer: BTreeMap<TransferId, Vec<KnownName>> = BTreeMap::new();
+        for (transfer, name) in names {
+            let names = by_transfer.entry(transfer).or_default();
+            if names.len() < NameBound::OF_STEPS.names {
+                names.push(name);
+            }
+        }
+        let note = |(transfer, names)| (self.carried_by(event, transfer), TransferNote::Names(names));
+        let notes = by_transfer.into_iter().map(note).collect();
+        self.send_notes(notes);
+    }
+
+    fn transfer_at(&self, event: &EventRecord, position: u32) -> Option<TransferId> {
+        match self.run_files.get(&event.id) {
+            Some(files) => files.get(position as usize).map(|one| one.file.transfer),
+            None => event.file().filter(|_| position == 0).map(|file| file.transfer),
+        }
+    }
+
+    /// A transfer of the run, and those whose files have become part of its file.
+    fn carried_by(&self, event: EventId, transfer: TransferId) -> Vec<TransferId> {
+        let merged = self.run_notes(event).and_then(|notes| notes.merged.as_ref());
+        let others = merged.filter(|(carrier, _)| *carrier == transfer).into_iter().flat_map(|(_, others)| others);
+        std::iter::once(transfer).chain(others.copied()).collect()
+    }
+}

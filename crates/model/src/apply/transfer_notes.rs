@@ -1,0 +1,129 @@
+//! Changes that a run makes in the transfers of its files. A large run's changes join the backlog, and keep their order there.
+
+use serde::{Deserialize, Serialize};
+
+use crate::feed::TransferChange;
+use crate::file_names::{DeliveryId, KnownName, NameBound};
+use crate::formats::Feature;
+use crate::ids::{EventId, TransferId};
+use crate::names::AccountName;
+use crate::standing::OtherRun;
+use crate::state::State;
+use crate::transfer::TransferState;
+
+use super::backlog::Job;
+
+/// Notes of one job. Each command that works on a job hashes all of it.
+const NOTES_PER_JOB: usize = 256;
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub(crate) enum TransferNote {
+    /// Without a `change`, the feed gets an entry only if the transfer's standing changes.
+    Run {
+        run: OtherRun,
+        change: Option<TransferChange>,
+    },
+    /// The run has succeeded, which also settles the ended runs of its route.
+    Completed {
+        event: EventId,
+        route: (AccountName, String),
+    },
+    Names(Vec<KnownName>),
+    Sent {
+        delivery: DeliveryId,
+        at_ms: u64,
+    },
+}
+
+/// A note, and the transfers that get it.
+pub(crate) type AddressedNote = (Vec<TransferId>, TransferNote);
+
+impl State {
+    /// Whether transfers record other runs, the quarantine and further names. Nodes of release 0.8 do not.
+    pub fn has_transfer_notes(&self) -> bool {
+        self.formats().has(Feature::TransferNotes)
+    }
+
+    /// Whether reports or notes wait in the backlog. Later ones must not overtake them.
+    pub(super) fn has_waiting_notes(&self) -> bool {
+        self.jobs.values().any(|job| matches!(job, Job::Report { .. } | Job::Notes(_)))
+    }
+
+    pub(super) fn send_notes(&mut self, mut notes: Vec<AddressedNote>) {
+        notes.retain(|(transfers, _)| !transfers.is_empty());
+        let rows: usize = notes.iter().map(|(transfers, _)| transfers.len()).sum();
+        if rows > self.limits.counted_at_once || self.has_waiting_notes() {
+            // A job is worked off from its end.
+            notes.iter_mut().for_each(|(transfers, _)| transfers.reverse());
+            for part in notes.chunks(NOTES_PER_JOB) {
+                self.queue_job(Job::Notes(part.iter().rev().cloned().collect()));
+            }
+            return;
+        }
+        for (transfers, note) in notes {
+            transfers.into_iter().for_each(|transfer| self.take_note(transfer, &note));
+        }
+    }
+
+    /// Works on a job for so many items, and returns its rest.
+    pub(super) fn work_on_notes(&mut self, mut notes: Vec<AddressedNote>, items: &mut usize) -> Option<Job> {
+        while *items > 0 {
+            let (transfers, note) = notes.last_mut()?;
+            if let Some(transfer) = transfers.pop() {
+                self.take_note(transfer, note);
+                *items = items.saturating_sub(4);
+            }
+            notes.pop_if(|(transfers, _)| transfers.is_empty());
+        }
+        (!notes.is_empty()).then_some(Job::Notes(notes))
+    }
+
+    pub(super) fn take_note(&mut self, id: TransferId, note: &TransferNote) {
+        let before = self.shown_state(id);
+        let change = self.transfers.update(&id, |row| match note {
+            TransferNote::Run { run, change } => {
+                row.notes.change(|notes| notes.set_run(run));
+                change.clone()
+            }
+            TransferNote::Completed { event, route } => {
+                let is_settled = |run: &OtherRun| run.event == *event || (run.is_over && run.route == *route);
+                row.notes.change(|notes| notes.runs.retain(|run| !is_settled(run)));
+                None
+            }
+            TransferNote::Names(names) => {
+                row.add_names(names, NameBound::OF_STEPS);
+                None
+            }
+            TransferNote::Sent { delivery, at_ms } => {
+                let sent = row.notes.change(|notes| notes.note_sent(*delivery, *at_ms));
+                sent.map(|file| TransferChange::Sent(Box::new(file)))
+            }
+        });
+        self.index_transfer(id);
+        match change.flatten() {
+            Some(change) => self.track(id, change),
+            None => self.track_if_changed(id, before),
+        }
+    }
+
+    /// The state and failure of a transfer, for [`State::track_if_changed`].
+    pub(super) fn shown_state(&self, id: TransferId) -> Option<(TransferState, Option<String>)> {
+        let standing = self.transfers.get(&id)?.standing();
+        Some((standing.state, standing.failure.map(str::to_owned)))
+    }
+
+    pub(super) fn track_if_changed(&mut self, id: TransferId, before: Option<(TransferState, Option<String>)>) {
+        if let Some((state, _)) = self.shown_state(id).filter(|after| Some(after) != before.as_ref()) {
+            self.track(id, TransferChange::leading_to(state));
+        }
+    }
+
+    /// Keeps a row among those that may leave a full log, or out of them.
+    pub(super) fn index_transfer(&mut self, id: TransferId) {
+        if self.transfers.get(&id).is_some_and(|row| row.is_finished()) {
+            self.ended_transfers.insert(id);
+        } else {
+            self.ended_transfers.remove(&id);
+        }
+    }
+}

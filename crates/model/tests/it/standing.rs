@@ -1,0 +1,243 @@
+//! A file's state follows every run that works on it, and the feed reports each change of it.
+
+use flotilla_model::TransferState::{Failed, FailedSubtransmission, InProgress, Paused, Processed};
+use flotilla_model::*;
+
+use crate::automation::{action, apply, arrives, change, cluster, failed, fire, hold, operate, refused, result, route};
+use crate::backlog::{SMALL, run_of, work_off};
+use crate::common::*;
+use crate::limits::reloaded;
+
+pub(crate) fn schedule(kinds: &[ActionKind]) -> Command {
+    route("a", "file.scheduled.s", kinds.iter().copied().map(action).collect())
+}
+
+/// Uploads of account `a` have no route; its schedule selects and sends.
+pub(crate) fn sending() -> State {
+    let mut state = cluster(Vec::new());
+    apply(&mut state, [schedule(&[ActionKind::Select, ActionKind::Send])]);
+    state
+}
+
+pub(crate) fn retry(state: &mut State, event: EventId) {
+    apply(state, [operate(event, EventAction::Retry { steps: None })]);
+    assert_eq!(claimed(state, 1, 1), [event]);
+}
+
+fn end(state: &mut State, event: EventId, end: WorkEnd) {
+    ended(state, event, end);
+    state.check_invariants().unwrap();
+    assert_eq!(reloaded(state).digest(), state.digest());
+}
+
+pub(crate) fn states(state: &State) -> Vec<TransferState> {
+    state.transfers.values().map(|row| row.standing().state).collect()
+}
+
+/// The feed's entries about one transfer, without those of steps.
+pub(crate) fn story(state: &State, id: u64) -> Vec<(&'static str, TransferState)> {
+    let entries = state.feed.values().filter_map(|entry| match &entry.fact {
+        FeedFact::Transfer { change, row } if row.id.0 == id => Some((change.name(), row.standing().state)),
+        _ => None,
+    });
+    entries.filter(|(name, _)| *name != "step.ended").collect()
+}
+
+fn again() -> WorkEnd {
+    WorkEnd::Failed { reason: "down".to_owned(), retryable: true }
+}
+
+fn row(state: &State, id: u64) -> &Transfer {
+    state.transfers.get(&TransferId(id)).unwrap()
+}
+
+#[test]
+fn all_selected_files_follow_their_run_until_it_succeeds() {
+    let mut state = sending();
+    let event = run_of(&mut state, 1..4);
+    end(&mut state, event, again());
+    assert_eq!(states(&state), [InProgress; 3]);
+    retry(&mut state, event);
+    end(&mut state, event, failed());
+    let standing = row(&state, 3).standing();
+    assert_eq!((standing.state, standing.failure, standing.event), (FailedSubtransmission, Some("no"), Some(event)));
+    retry(&mut state, event);
+    end(&mut state, event, WorkEnd::OutcomeUnknown { step: 1, reason: "lost".to_owned() });
+    assert_eq!(states(&state), [Paused; 3]);
+    apply(&mut state, [operate(event, EventAction::Resolve(ResolveAnswer::Happened))]);
+    claimed(&mut state, 1, 1);
+    end(&mut state, event, WorkEnd::Done);
+    let (resumed, processed) = (("resumed", InProgress), ("processed", Processed));
+    let failures = [("retrying", InProgress), resumed, ("failed", FailedSubtransmission), resumed, ("unknown", Paused)];
+    assert_eq!(story(&state, 3)[2..], [&failures[..], &[resumed, processed]].concat());
+    assert_eq!(row(&state, 3).standing().failure, None);
+}
+
+#[test]
+fn a_run_without_trouble_does_not_report_its_files_as_processed_again() {
+    let mut state = sending();
+    let event = run_of(&mut state, 1..2);
+    end(&mut state, event, WorkEnd::Done);
+    assert_eq!(story(&state, 1), [("received", Processed), ("processed", Processed)]);
+}
+
+#[test]
+fn files_in_an_archive_fail_with_the_archive() {
+    let mut state = sending();
+    let event = run_of(&mut state, 1..4);
+    change(&mut state, event, result("all.zip", 9));
+    change(&mut state, event, RunChange::ReleaseResults { inputs: Inputs::Removed });
+    end(&mut state, event, failed());
+    assert_eq!(states(&state), [FailedSubtransmission; 3]);
+}
+
+#[test]
+fn files_of_a_discarded_run_stay_failed_until_the_same_schedule_finishes_them() {
+    let mut state = sending();
+    let event = run_of(&mut state, 1..2);
+    end(&mut state, event, failed());
+    apply(&mut state, [operate(event, EventAction::Discard)]);
+    assert_eq!(row(&state, 1).standing().failure, Some("discarded: no"));
+    apply(&mut state, [route("a", "file.scheduled.purge", vec![action(ActionKind::Select)])]);
+    for (kind, expected) in [("file.scheduled.purge", FailedSubtransmission), ("file.scheduled.s", Processed)] {
+        let (account, kind) = (name("a"), KindPattern::parse(kind).unwrap());
+        apply(
+            &mut state,
+            [Command::FireSchedule { account, kind, firing: Firing::Now, node: NodeId(1), now_ms: CREATED_MS }],
+        );
+        let later = claimed(&mut state, 1, 1)[0];
+        change(&mut state, later, RunChange::Select { files: vec![(path("1"), BlobId(1))], adds: false });
+        end(&mut state, later, WorkEnd::Done);
+        assert_eq!((states(&state), story(&state, 1).last().unwrap().1), (vec![expected], expected));
+    }
+}
+
+#[test]
+fn a_run_that_fails_without_a_file_gets_one_row() {
+    let mut state = sending();
+    apply(&mut state, [fire(Firing::Now)]);
+    let event = claimed(&mut state, 1, 1)[0];
+    end(&mut state, event, again());
+    assert!(state.transfers.is_empty());
+    for action in [EventAction::Retry { steps: None }, EventAction::Retry { steps: Some(vec![Step::Checksum]) }] {
+        apply(&mut state, [operate(event, action)]);
+        claimed(&mut state, 1, 1);
+        end(&mut state, event, failed());
+        assert_eq!(states(&state), [Failed]);
+    }
+    assert_eq!((row(&state, 1).path.as_str(), row(&state, 1).protocol_name()), ("(schedule s)", "schedule"));
+    retry(&mut state, event);
+    end(&mut state, event, WorkEnd::Done);
+    let (failed, resumed) = (("failed", Failed), ("resumed", InProgress));
+    assert_eq!(story(&state, 1), [failed, resumed, failed, resumed, ("processed", Processed)]);
+}
+
+#[test]
+fn rows_of_a_failed_run_stay_in_a_full_log() {
+    let mut state = sending();
+    apply(&mut state, [set("TransferLog.maxRecords", 2)]);
+    let event = run_of(&mut state, 1..2);
+    end(&mut state, event, failed());
+    apply(&mut state, (2..6).map(|blob| stored("b", "x", blob, 1)));
+    assert_eq!(states(&state), [FailedSubtransmission, Processed]);
+    apply(&mut state, [operate(event, EventAction::Discard), stored("b", "x", 6, 1)]);
+    assert_eq!(states(&state), [Processed; 2]);
+}
+
+#[test]
+fn states_of_a_large_run_reach_its_files_in_their_order() {
+    let mut state = sending();
+    state.set_limits(SMALL());
+    let event = run_of(&mut state, 1..21);
+    end(&mut state, event, failed());
+    assert!(states(&state).contains(&Processed), "one command has changed all rows");
+    retry(&mut state, event);
+    end(&mut state, event, WorkEnd::Done);
+    work_off(&mut state);
+    for id in 1..21 {
+        let expected = [("failed", FailedSubtransmission), ("resumed", InProgress), ("processed", Processed)];
+        assert_eq!(story(&state, id)[2..], expected);
+    }
+}
+
+#[test]
+fn a_file_in_the_quarantine_is_a_failure_although_its_route_has_succeeded() {
+    for (releases, expected) in [(true, Processed), (false, FailedSubtransmission)] {
+        let mut state = cluster(Vec::new());
+        apply(&mut state, [hold("a")]);
+        let event = arrives(&mut state, "x", 1);
+        change(&mut state, event, refused(1));
+        assert_eq!(states(&state), [FailedSubtransmission]);
+        end(&mut state, event, WorkEnd::Done);
+        assert_eq!(story(&state, 1).last(), Some(&("failed", FailedSubtransmission)));
+        apply(&mut state, [Command::EndQuarantine { blob: BlobId(1), releases }]);
+        assert_eq!((states(&state), story(&state, 1).last().unwrap().1), (vec![expected], expected));
+    }
+}
+
+#[test]
+fn reasons_name_what_a_step_waits_for_and_the_failure_behind_a_failed_mail() {
+    let steps = vec![action(ActionKind::Send), Step::OnFailure, action(ActionKind::Notify)];
+    for is_scheduled in [false, true] {
+        let mut state = cluster(steps.clone());
+        let start = if is_scheduled { fire(Firing::Now) } else { stored("a", "x", 1, 1) };
+        apply(&mut state, [route("a", "file.scheduled.s", steps.clone()), start]);
+        let event = claimed(&mut state, 1, 1)[0];
+        let reason = |state: &State| state.reason_of(state.events.get(&event).unwrap()).map(String::from);
+        end(&mut state, event, WorkEnd::Waiting { reason: "waiting for av".to_owned(), delay_ms: 9 });
+        assert_eq!(reason(&state).unwrap(), "waiting for av");
+        retry(&mut state, event);
+        end(&mut state, event, failed());
+        assert_eq!(reason(&state).unwrap(), "no");
+        claimed(&mut state, 1, 1);
+        end(&mut state, event, again());
+        assert_eq!(reason(&state).unwrap(), "no; the steps for failures failed too: down");
+        assert!(matches!(story(&state, 1).last(), Some(("failed", Failed | FailedSubtransmission))));
+    }
+}
+
+#[test]
+fn a_deletion_is_recorded_although_its_attempt_is_lost_or_recalled() {
+    for is_lost in [true, false] {
+        let mut state = sending();
+        apply(&mut state, [schedule(&[ActionKind::Select, ActionKind::Delete])]);
+        let event = run_of(&mut state, 1..3);
+        change(&mut state, event, RunChange::Delete);
+        if is_lost {
+            apply(&mut state, [started(1, 9), started(1, 1)]);
+        } else {
+            end(&mut state, event, WorkEnd::Returned);
+        }
+        claimed(&mut state, 1, 1);
+        end(&mut state, event, WorkEnd::Done);
+        let run = state.schedules.first().unwrap().1.last_run.as_ref().unwrap();
+        for reports in [&run.steps, &row(&state, 1).steps, &row(&state, 2).steps] {
+            assert_eq!(reports.iter().map(|report| report.kind.as_str()).collect::<Vec<_>>(), ["select", "delete"]);
+            assert!(
+                matches!(&reports[1].result, StepResult::Succeeded { detail } if detail.starts_with("deleted 2 files"))
+            );
+        }
+    }
+}
+
+#[test]
+fn nodes_of_the_former_release_get_the_rows_that_they_expect() {
+    let mut state = sending();
+    let former = state.use_formats(Release::parse("0.8").unwrap(), "test", CREATED_MS);
+    apply(&mut state, [former]);
+    let event = run_of(&mut state, 1..2);
+    let names = RunChange::NameAtSite { site: "site".to_owned(), first: 0, paths: vec![path("y")] };
+    for command in
+        [crate::automation::change_of(&state, event, names), operate(event, EventAction::RetryWithCurrentRoute)]
+    {
+        assert!(matches!(state.apply(&command), Err(Rejection::FeatureNotActive { .. })), "{command:?}");
+    }
+    change(&mut state, event, RunChange::Place { account: None, paths: vec![path("y")], moves: true, replaces: false });
+    end(&mut state, event, failed());
+    assert!(row(&state, 1).notes == Added::default() && row(&state, 1).steps.is_empty());
+    let upgrade = state.use_formats(Release::newest(), "test", CREATED_MS);
+    apply(&mut state, [upgrade]);
+    retry(&mut state, event);
+    end(&mut state, event, failed());
+    assert_eq!(states(&state), [FailedSubtransmission]);
+}
