@@ -72,6 +72,8 @@ pub enum Feature {
     ServiceSettings,
     /// [`Command::NoteSite`], [`RunChange::Downloading`], and their tables.
     SiteStates,
+    /// [`Transfer::notes`](crate::Transfer::notes), [`RunChange::NameAtSite`] and [`EventAction::RetryWithCurrentRoute`].
+    TransferNotes,
 }
 
 /// A feature, the release that brought it, and its name for people.
@@ -96,6 +98,11 @@ const FEATURES: &[(Feature, Release, &str)] = &[
     (Feature::AccountImports, Release::new(0, 9), "imports that create all accounts or none"),
     (Feature::ServiceSettings, Release::new(0, 9), "further settings of sites, mail servers and steps"),
     (Feature::SiteStates, Release::new(0, 9), "holding a site back after a rejected login"),
+    (
+        Feature::TransferNotes,
+        Release::new(0, 9),
+        "failed runs and further names in the transfer log, and retries with the current route",
+    ),
 ];
 
 /// The form of snapshots from each release on.
@@ -216,6 +223,14 @@ impl Command {
         matches!(condition, Attempt(_) | Lapsed(_) | Extends(_) | Continues(_))
     }
 
+    pub(crate) fn needs_transfer_notes(&self) -> bool {
+        matches!(
+            self,
+            Self::ChangeRun(ChangeRun { change: RunChange::NameAtSite { .. }, .. })
+                | Self::ChangeEvents { action: EventAction::RetryWithCurrentRoute, .. }
+        )
+    }
+
     pub(crate) fn needs_automation(&self) -> bool {
         match self {
             Self::ChangeRun(_)
@@ -252,6 +267,7 @@ impl Command {
             {
                 Some(Feature::KeysOnly)
             }
+            command if command.needs_transfer_notes() => Some(Feature::TransferNotes),
             command if command.needs_automation() => Some(Feature::Automation),
             command if command.needs_attempts() => Some(Feature::Attempts),
             Self::StoreFile { file: command, .. } | Self::WithContents { command, .. }

@@ -9,9 +9,11 @@
 //! | `fetching` | wrong passwords, unreadable files, markers, the probe |
 //! | `site_logins` | parts of secrets, proxies, client certificates |
 //! | `scanning`, `tracking`, `object_store` | the company's other systems |
+//! | `failures` | each kind of failure in each place that reports it |
 //! | `recover` | a recovery of files that only an object store has |
 
 mod contents;
+mod failures;
 mod fetching;
 mod habits;
 mod object_store;
