@@ -63,6 +63,8 @@ pub enum Feature {
     Attempts,
     /// [`ActivityKind::OtherLogin`] and [`ActivityKind::RefusedChange`].
     RefusedLogins,
+    /// Every node names its cluster to an Edge, so the Edge refuses nodes that do not.
+    NamedClusters,
     /// [`AccountOption::KeysOnly`].
     KeysOnly,
     /// [`Command::StageAccounts`] and [`Command::ImportAccounts`].
@@ -89,6 +91,7 @@ const FEATURES: &[(Feature, Release, &str)] = &[
     (Feature::Limits, Release::new(0, 9), "limits on the state of each account"),
     (Feature::Attempts, Release::new(0, 9), "strict appending and resuming, and further temporary names"),
     (Feature::RefusedLogins, Release::new(0, 9), "records of refused administrators and unknown names"),
+    (Feature::NamedClusters, Release::new(0, 9), "Edges that refuse copies restored by an earlier release"),
     (Feature::KeysOnly, Release::new(0, 9), "accounts that are limited to keys"),
     (Feature::AccountImports, Release::new(0, 9), "imports that create all accounts or none"),
     (Feature::ServiceSettings, Release::new(0, 9), "further settings of sites, mail servers and steps"),

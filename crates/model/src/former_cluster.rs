@@ -6,9 +6,10 @@
 use std::fmt;
 use std::str::FromStr;
 
+use crate::action::ActionKind;
 use crate::event::EventRecord;
 use crate::ids::EventId;
-use crate::party::Parameter;
+use crate::party::{Parameter, Step};
 use crate::state::{State, parameter_names};
 use crate::work::StepReport;
 
@@ -29,6 +30,12 @@ impl fmt::Display for FormerCluster {
         let steps = if self.holds_steps { "held" } else { "free" };
         write!(formatter, "{:032x}/{}/{}/{steps}", self.id, self.last_event, self.left_ms)
     }
+}
+
+impl FormerCluster {
+    /// The reason for which a step waits for a person after a restore.
+    pub const DOUBT: &str =
+        "the cluster was restored from a backup: the step may have been carried out after the backup was taken";
 }
 
 impl FromStr for FormerCluster {
@@ -64,15 +71,27 @@ impl State {
         !reports.iter().any(is_from_here)
     }
 
+    /// Whether a person has to decide about this step of the event before it runs.
+    pub fn waits_after_restore(&self, event: &EventRecord, index: u32) -> bool {
+        // The records of deliveries are as old as the backup.
+        let is_unsafe =
+            |step: &Step| !step.is_idempotent() || matches!(step, Step::Action { kind: ActionKind::Send, .. });
+        event.route.steps.get(index as usize).is_some_and(is_unsafe) && self.may_have_happened_before(event, index)
+    }
+
     pub(crate) fn note_former_cluster(&mut self, former: &FormerCluster) {
-        let name = parameter_names::FORMER_CLUSTERS.to_owned();
-        let earlier = self.parameter(&name, None).map(|row| row.value.clone()).unwrap_or_default();
+        self.append_restore_note(parameter_names::FORMER_CLUSTERS, &former.to_string());
+    }
+
+    /// Adds a word to a parameter outside the catalogue.
+    pub(crate) fn append_restore_note(&mut self, name: &str, note: &str) {
+        let earlier = self.parameter(name, None).map(|row| row.value.clone()).unwrap_or_default();
         let row = Parameter {
-            value: format!("{earlier} {former}").trim_start().to_owned(),
+            value: format!("{earlier} {note}").trim_start().to_owned(),
             version: self.next_version(),
             changed_by: "restore".to_owned(),
             changed_ms: self.header.clock_ms,
         };
-        self.parameters.insert((name, None), row);
+        self.parameters.insert((name.to_owned(), None), row);
     }
 }

@@ -7,7 +7,8 @@
 //! |---|---|
 //! | `command`, `outcome`, `apply` | commands, their answers, and what they do |
 //! | `state`, `table`, `ordered_map`, `shared`, `snapshot`, `formats`, `limits`, `invariants` | the state, its bytes and its rules |
-//! | `member`, `trust`, `acme`, `former_cluster` | members and their certificates |
+//! | `member`, `trust`, `acme` | members and their certificates |
+//! | `former_cluster`, `restore_point`, `isolation` | a cluster that was restored from a backup |
 //! | `party`, `account_option`, `ssh`, `partner_session`, `integration` | accounts, routes, parameters, and the company's systems |
 //! | `login`, `access`, `request` | logins and requests of administrators |
 //! | `file`, `folder`, `file_tree`, `shared_folder`, `lock`, `temporary_names`, `upload`, `attempt` | the name space |
@@ -39,6 +40,7 @@ mod former_cluster;
 mod ids;
 mod integration;
 mod invariants;
+mod isolation;
 mod journal;
 mod lane;
 mod limits;
@@ -58,6 +60,7 @@ mod planted;
 mod queue;
 mod recount;
 mod request;
+mod restore_point;
 mod route_run;
 mod selector;
 mod shared;
@@ -107,6 +110,7 @@ pub use former_cluster::FormerCluster;
 pub use ids::{BlobId, EventId, LaneId, NodeId, SessionId, Sha256, TransferId, WorkerId};
 pub use integration::{DirectoryPerson, DirectoryRefusals, Integration};
 pub use invariants::Violation;
+pub use isolation::Isolated;
 pub use journal::{EventEnd, Journal, JournalEntry, JournalHeader};
 pub use lane::{Lane, LaneCounts, LaneTotals, Priority};
 pub use limits::Limits;
@@ -123,6 +127,7 @@ pub use payload::{Payload, PayloadFile, WeakPayload};
 pub use planted::PlantedBug;
 pub use queue::{QueueBounds, QueueStatistics, Room};
 pub use request::RememberedRequest;
+pub use restore_point::RestorePoint;
 pub use route_run::{FetchedFile, Inputs, RUN_FILES_MAX, RemoteFate, RunChange, RunFailure, StepProgress, WorkFile};
 pub use selector::{Arrival, Selector, TimeWindow, matches_pattern};
 pub use shared_folder::SharedFolder;

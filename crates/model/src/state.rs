@@ -71,6 +71,10 @@ pub mod parameter_names {
     pub const QUOTED_KEYS_FROM: &str = "Webhooks.quotedKeysFrom";
     /// The clusters that this one was restored from. Like the former it is in no catalogue.
     pub const FORMER_CLUSTERS: &str = "Cluster.formerClusters";
+    /// See [`crate::RestorePoint`]. In no catalogue.
+    pub const RESTORE_POINTS: &str = "Cluster.restorePoints";
+    /// Exists while the cluster is [isolated](crate::Isolated). In no catalogue.
+    pub const ISOLATED: &str = "Cluster.isolated";
     /// The release whose formats the cluster uses, such as `0.2`: see [`crate::Release`]. Set when an upgrade is finished, and in no
     /// catalogue.
     pub const FORMATS: &str = "Cluster.formats";

@@ -6,15 +6,17 @@
 
 use crate::audit::{EncodedCommand, Origin};
 use crate::command::{AdmitMember, Command};
-use crate::event::EventState;
+use crate::event::{EventRecord, EventState};
 use crate::former_cluster::FormerCluster;
-use crate::ids::{EventId, NodeId};
+use crate::ids::{EventId, NodeId, WorkerId};
 use crate::member::{Authority, Member, MemberRole};
+use crate::names::AccountName;
 use crate::outcome::{Outcome, Rejection};
 use crate::partner_session::PartnerSessions;
 use crate::state::{Header, State};
 use crate::table::Table;
 use crate::trust::StoppedTm;
+use crate::work::{StepReport, StepResult, WorkEnd, WorkResult};
 
 /// More ids of one kind than any cluster gives out in a millisecond.
 const IDS_PER_MS: u64 = 100;
@@ -34,7 +36,7 @@ pub struct NewHome {
     pub authority: Authority,
     /// Steps that must not be repeated and were still to be done run without a question: the former cluster has done nothing since the backup.
     pub runs_pending_steps: bool,
-    /// The node works on no events until a person starts its Transaction Manager.
+    /// The cluster works on no events and is [isolated](crate::Isolated) until a person starts a Transaction Manager.
     pub is_stopped: bool,
     pub now_ms: u64,
 }
@@ -48,6 +50,7 @@ impl State {
             left_ms: self.header.clock_ms,
             holds_steps: !home.runs_pending_steps,
         };
+        self.note_restore_point(home.now_ms);
         let members: Vec<Member> = self.members.values().cloned().collect();
         for member in &members {
             self.leave_behind(member);
@@ -75,6 +78,7 @@ impl State {
             for event in self.runs.iter().map(|(event, _)| *event).collect::<Vec<_>>() {
                 self.runs.update(&event, |run| run.progress.is_in_doubt = false);
             }
+            self.hold_next_steps(node, former.left_ms);
         }
         let contents: Vec<_> = self.blobs.iter().map(|(id, _)| *id).collect();
         for content in contents {
@@ -83,7 +87,40 @@ impl State {
         if home.is_stopped {
             self.stopped_tms.insert(node, StoppedTm { since_ms: self.header.clock_ms });
         }
+        self.set_isolated(home.is_stopped);
         Ok(node)
+    }
+
+    /// Sets the last value of a `{counter}`. Like [`State::settle`], only before the new cluster has a log.
+    pub fn continue_counter(&mut self, account: &AccountName, pattern: &str, last: u64) {
+        self.counters.insert((account.clone(), pattern.to_owned()), last);
+    }
+
+    /// Lists the events whose next step needs a decision. A worker would do the same, but only at the event's next attempt. The report
+    /// records that a person was asked, so the worker does not ask again.
+    fn hold_next_steps(&mut self, node: NodeId, left_ms: u64) {
+        let started_ms = self.header.clock_ms.max(left_ms + 1);
+        let held = |event: &EventRecord| {
+            let has_no_files = self.run_files.get(&event.id).is_some_and(Vec::is_empty);
+            let (step, reason) = match &event.state {
+                EventState::OutcomeUnknown { step, reason, .. } => (*step, reason.as_str()),
+                EventState::Ready { .. } | EventState::Waiting { .. } if !has_no_files => {
+                    (event.next_step, FormerCluster::DOUBT)
+                }
+                _ => return None,
+            };
+            let kind = event.route.steps.get(step as usize).filter(|_| self.waits_after_restore(event, step))?.kind();
+            let (attempt, worker) = (event.attempt, WorkerId(0));
+            let result = StepResult::Failed { message: FormerCluster::DOUBT.to_owned() };
+            let report =
+                StepReport { step, kind: kind.to_owned(), attempt, node, worker, started_ms, duration_us: 0, result };
+            let end = WorkEnd::OutcomeUnknown { step, reason: reason.to_owned() };
+            Some(WorkResult { event: event.id, attempt, worker, steps: vec![report], end })
+        };
+        let results: Vec<WorkResult> = self.events.values().filter_map(held).collect();
+        for result in &results {
+            self.take_result(node, result);
+        }
     }
 
     fn leave_behind(&mut self, member: &Member) {

@@ -308,7 +308,7 @@ impl State {
         }
     }
 
-    fn take_result(&mut self, node: NodeId, result: &WorkResult) {
+    pub(super) fn take_result(&mut self, node: NodeId, result: &WorkResult) {
         let Some(event) = self.events.get(&result.event).cloned() else { return };
         self.record_reports(&event, node, result);
         self.drop_results(result.event);

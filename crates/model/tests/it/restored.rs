@@ -104,3 +104,47 @@ fn steps_that_may_have_happened_since_are_known() {
     state.apply(&complete).unwrap();
     assert!(!is_doubtful(&state, claimed));
 }
+
+#[test]
+fn a_step_that_waits_for_its_retry_is_listed_immediately_and_only_once() {
+    let mut state = at_work();
+    let [begun, waiting] = [0, 1].map(|index| state.events.values().nth(index).unwrap().id);
+    let succeeded = StepReport {
+        step: WEBHOOK - 1,
+        kind: "publish".to_owned(),
+        attempt: 1,
+        node: NodeId(1),
+        worker: WorkerId(1),
+        started_ms: CREATED_MS,
+        duration_us: 0,
+        result: StepResult::Succeeded { detail: String::new() },
+    };
+    let end = WorkEnd::Failed { reason: "the receiver is down".to_owned(), retryable: true };
+    let results = vec![WorkResult { event: waiting, attempt: 1, worker: WorkerId(1), steps: vec![succeeded], end }];
+    state.apply(&Command::Complete { node: NodeId(1), session: SessionId(1), results, now_ms: CREATED_MS }).unwrap();
+    assert_eq!(state_name(&state, waiting), "waiting");
+    let mut free = state.clone();
+    free.settle(&home(true)).unwrap();
+    assert_eq!(state_name(&free, waiting), "ready");
+    state.settle(&home(false)).unwrap();
+    state.check_invariants().unwrap();
+    for event in [begun, waiting] {
+        assert_eq!(state_name(&state, event), "outcome-unknown");
+        assert!(!state.waits_after_restore(state.events.get(&event).unwrap(), WEBHOOK));
+    }
+}
+
+#[test]
+fn a_stopped_copy_is_isolated_until_a_command_or_another_restore_ends_that() {
+    let mut state = at_work();
+    assert_eq!((state.check_contact(), state.end_of_isolation("ada", 1)), (Ok(()), None));
+    state.settle(&NewHome { is_stopped: true, ..home(false) }).unwrap();
+    assert_eq!((state.check_contact(), state.isolated_since_ms()), (Err(Isolated), Some(home(false).now_ms)));
+    let mut again = state.clone();
+    again.settle(&NewHome { cluster_id: 9, ..home(false) }).unwrap();
+    assert!(!again.is_isolated());
+    state.apply(&state.end_of_isolation("ada", state.clock_ms()).unwrap()).unwrap();
+    assert!(!state.is_isolated());
+    let points: Vec<_> = again.restore_points().iter().map(|point| (point.cluster, point.last_transfer.0)).collect();
+    assert_eq!(points, [(7, 3), (8, 10_000_000_000)]);
+}

@@ -1,0 +1,69 @@
+//! The place in the logs at which a restored cluster took over from the former one.
+//!
+//! Both clusters continue to count from there. Records up to that place belong to the former cluster, which may have exported them already.
+//! The points are text in a parameter outside the catalogue, so that the state keeps its form.
+
+use std::fmt;
+
+use crate::audit::AuditId;
+use crate::ids::TransferId;
+use crate::state::{State, parameter_names};
+
+/// The newest records of a cluster in the backup that was restored.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct RestorePoint {
+    /// The id of the former cluster.
+    pub cluster: u128,
+    pub feed_position: u64,
+    pub last_transfer: TransferId,
+    pub last_activity: u64,
+    pub last_audit: AuditId,
+    /// The time of the restore; never before a record of the backup.
+    pub restored_ms: u64,
+}
+
+impl fmt::Display for RestorePoint {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { cluster, feed_position, last_transfer, last_activity, last_audit, restored_ms } = self;
+        let (transfer, audit) = (last_transfer.0, last_audit.0);
+        write!(formatter, "{cluster:032x}/{feed_position}/{transfer}/{last_activity}/{audit}/{restored_ms}")
+    }
+}
+
+impl RestorePoint {
+    /// Ignores further parts, which a later release may add.
+    fn parse(text: &str) -> Option<Self> {
+        let mut parts = text.split('/');
+        let cluster = u128::from_str_radix(parts.next()?, 16).ok()?;
+        let mut number = || parts.next()?.parse::<u64>().ok();
+        Some(Self {
+            cluster,
+            feed_position: number()?,
+            last_transfer: TransferId(number()?),
+            last_activity: number()?,
+            last_audit: AuditId(number()?),
+            restored_ms: number()?,
+        })
+    }
+}
+
+impl State {
+    /// Oldest first. Restores by releases before 0.9 have left none.
+    pub fn restore_points(&self) -> Vec<RestorePoint> {
+        let text = self.parameter(parameter_names::RESTORE_POINTS, None).map_or("", |row| row.value.as_str());
+        text.split_whitespace().filter_map(RestorePoint::parse).collect()
+    }
+
+    /// To be called before a restore writes its first record.
+    pub(crate) fn note_restore_point(&mut self, now_ms: u64) {
+        let point = RestorePoint {
+            cluster: self.header.cluster.id,
+            feed_position: self.feed_position(),
+            last_transfer: TransferId(self.header.last_transfer),
+            last_activity: self.activity.last().map_or(0, |(number, _)| *number),
+            last_audit: self.audit.last().map_or(AuditId(0), |(id, _)| *id),
+            restored_ms: now_ms.max(self.header.clock_ms),
+        };
+        self.append_restore_note(parameter_names::RESTORE_POINTS, &point.to_string());
+    }
+}
