@@ -5,6 +5,7 @@
 //! | `tracker` | one reader, and the order of its servers |
 //! | `settings` | addresses, filters and their checks |
 //! | `batch` | the next entries of the feed, and gaps |
+//! | `lineage` | the cluster to which a record belongs after a restore |
 //! | `event` | entries as CloudEvents |
 //! | `http` | batches of CloudEvents |
 //! | `syslog` | RFC 5424 over TLS |
@@ -13,6 +14,7 @@
 mod batch;
 mod event;
 mod http;
+mod lineage;
 mod postgres;
 mod settings;
 mod syslog;
@@ -23,6 +25,7 @@ use std::time::Duration;
 
 pub use batch::Feed;
 pub use event::{cloud_event, gap_event};
+pub use lineage::Lineage;
 pub use postgres::SCHEMA;
 pub use settings::check_tracker;
 pub use tracker::Tracker;

@@ -4,6 +4,7 @@ use std::error::Error;
 use std::time::{Duration, Instant};
 
 use flotilla_config::TrackingSettings;
+use flotilla_model::State;
 use serde_json::Value;
 use tokio::sync::Mutex;
 use zeroize::Zeroizing;
@@ -12,7 +13,7 @@ use crate::batch::FeedBatch;
 use crate::event::short_type;
 use crate::postgres::{self, DatabaseSession};
 use crate::settings::{ReaderAddress, ReaderKind, parse_all, selects};
-use crate::{Cause, Feed, TrackingError, check_tracker, cloud_event, gap_event, http, syslog};
+use crate::{Cause, Feed, Lineage, TrackingError, check_tracker, cloud_event, gap_event, http, syslog};
 
 /// A server that failed is asked last for this long.
 const DEMOTION: Duration = Duration::from_secs(30);
@@ -104,7 +105,7 @@ impl Tracker {
             return postgres::advance(&self.access, &server.address, &mut server.session, feed).await;
         }
         let batch = FeedBatch::after(position, feed);
-        let events = self.events(&batch, feed.state().clock_ms());
+        let events = self.events(&batch, feed.state());
         match server.address.kind {
             _ if events.is_empty() => {}
             ReaderKind::Syslog => syslog::send(&self.access, &server.address, &events).await?,
@@ -114,13 +115,15 @@ impl Tracker {
     }
 
     /// A gap passes every filter, since the types of its entries are unknown.
-    fn events(&self, batch: &FeedBatch, now_ms: u64) -> Vec<Value> {
-        let cluster = &self.access.cluster;
-        let gap = batch.lost.clone().map(|lost| gap_event(cluster, lost, now_ms));
+    fn events(&self, batch: &FeedBatch, state: &State) -> Vec<Value> {
+        let lineage = Lineage::new(&self.access.cluster, state);
+        let gap = batch.lost.clone().map(|lost| gap_event(lineage.of_position(*lost.end()), lost, state.clock_ms()));
         let wanted = batch.entries.iter().filter(|(_, entry)| {
             self.types.is_empty() || self.types.iter().any(|pattern| selects(pattern, &short_type(entry)))
         });
-        gap.into_iter().chain(wanted.map(|(position, entry)| cloud_event(cluster, *position, entry))).collect()
+        gap.into_iter()
+            .chain(wanted.map(|(position, entry)| cloud_event(lineage.of_position(*position), *position, entry)))
+            .collect()
     }
 }
 

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use actix_web::{HttpRequest, HttpResponse, web};
 use flotilla_client::api::{FeedPage, FeedQuery};
 use flotilla_model::State;
-use flotilla_tracking::{cloud_event, gap_event};
+use flotilla_tracking::{Lineage, cloud_event, gap_event};
 use serde_json::Value;
 use tokio::sync::OwnedSemaphorePermit;
 
@@ -41,10 +41,14 @@ pub(super) fn add(routes: &mut Routes) {
 /// Events with their positions. A gap has that of its last entry.
 fn events(state: &State, after: Option<u64>, limit: usize) -> Vec<(u64, Value)> {
     let (cluster, next) = (format!("{:032x}", state.cluster().id), after.unwrap_or(0).saturating_add(1));
+    let lineage = Lineage::new(&cluster, state);
     let first = state.feed.first().filter(|(first, _)| after.is_some() && **first > next);
-    let gap = first.map(|(first, entry)| (first - 1, gap_event(&cluster, next..=first - 1, entry.at_ms)));
-    let entries =
-        state.feed.range(next..).map(|(position, entry)| (*position, cloud_event(&cluster, *position, entry)));
+    let gap = first
+        .map(|(first, entry)| (first - 1, gap_event(lineage.of_position(first - 1), next..=first - 1, entry.at_ms)));
+    let entries = state
+        .feed
+        .range(next..)
+        .map(|(position, entry)| (*position, cloud_event(lineage.of_position(*position), *position, entry)));
     gap.into_iter().chain(entries).take(limit).collect()
 }
 

@@ -10,7 +10,7 @@ pub(crate) use self::session::DatabaseSession;
 use crate::batch::{BATCH_MAX_ENTRIES, FeedBatch};
 use crate::settings::ReaderAddress;
 use crate::tracker::ReaderAccess;
-use crate::{Cause, Feed};
+use crate::{Cause, Feed, Lineage};
 
 /// Tables and views, as SQL that may be run repeatedly.
 pub const SCHEMA: &str = include_str!("schema.sql");
@@ -95,6 +95,18 @@ async fn read_position(session: &DatabaseSession, query: &str, cluster: &str) ->
     Ok((position.try_into()?, filled.map(u64::try_from).transpose()?))
 }
 
+/// A restored cluster starts where the former one had got to, but not behind the backup: later positions mean other entries in each.
+async fn add_position(session: &DatabaseSession, lineage: &Lineage<'_>) -> Result<(), Cause> {
+    let inherit = "insert into flotilla_position (cluster, position, filled_position)
+        select $1, least(position, $3::bigint), case when filled_position is not null then least(filled_position, $3::bigint) end
+        from flotilla_position where cluster = $2 on conflict do nothing";
+    for (point, former) in lineage.former().rev() {
+        session.query(inherit, &[lineage.own(), former, &point.feed_position.to_string()]).await?;
+    }
+    let begin = "insert into flotilla_position (cluster) values ($1) on conflict do nothing";
+    session.query(begin, &[lineage.own()]).await.map(drop)
+}
+
 async fn export(session: &DatabaseSession, cluster: &str, feed: &dyn Feed) -> Result<u64, Cause> {
     let last = feed.last_position();
     let is_current = |position: u64, filled: Option<u64>| position > last || (position == last && filled.is_some());
@@ -103,20 +115,21 @@ async fn export(session: &DatabaseSession, cluster: &str, feed: &dyn Feed) -> Re
         return Ok(position);
     }
     session.begin().await?;
-    session.query("insert into flotilla_position (cluster) values ($1) on conflict do nothing", &[cluster]).await?;
+    let lineage = Lineage::new(cluster, feed.state());
+    add_position(session, &lineage).await?;
     let (position, filled) = read_position(session, &format!("{POSITION} for update"), cluster).await?;
     if is_current(position, filled) {
         session.run("rollback").await?;
         return Ok(position);
     }
     let batch = FeedBatch::after(position, feed);
-    let mut rows = ExportRows::new(session, cluster);
+    let mut rows = ExportRows::new(session, &lineage);
     // A full feed loses further entries during a back-fill. That back-fill covers them, so they cause no second one.
     let filled = match filled {
         Some(filled) if batch.lost.as_ref().is_none_or(|lost| *lost.end() <= filled) => filled,
         _ => back_fill(&mut rows, feed.state(), last).await.map(|()| last)?,
     };
-    rows.add_batch(&batch);
+    rows.add_batch(&batch, feed.state());
     rows.flush().await?;
     let update = "update flotilla_position set position = $2::bigint, filled_position = $3::bigint, updated_at = now()
         where cluster = $1";
@@ -128,7 +141,7 @@ async fn export(session: &DatabaseSession, cluster: &str, feed: &dyn Feed) -> Re
 /// Transfers get the position of the state, so that older entries of the feed do not overwrite them.
 async fn back_fill(rows: &mut ExportRows<'_>, state: &State, position: u64) -> Result<(), Cause> {
     for (_, transfer) in state.transfers.iter() {
-        rows.add_transfer(position, transfer);
+        rows.fill_transfer(position, transfer);
         rows.flush_at(BATCH_MAX_ENTRIES).await?;
     }
     for (number, activity) in state.activity.iter() {

@@ -2,40 +2,56 @@
 
 use std::collections::BTreeMap;
 
-use flotilla_model::{Activity, AuditRecord, FeedFact, StepReport, Transfer, TransferChange};
+use flotilla_model::{Activity, AuditRecord, FeedFact, State, StepReport, Transfer, TransferChange};
 use serde_json::{Value, json};
 
 use super::DatabaseSession;
 use crate::batch::FeedBatch;
 use crate::event::{activity_fields, ascii_json, audit_fields, gap_fields, step_fields, transfer_fields};
-use crate::{Cause, cloud_event};
+use crate::{Cause, Lineage, cloud_event};
 
 const TRANSFERS: &str = "flotilla_transfers";
 
+/// The rule by which a transfer replaces its existing row.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Replacement {
+    /// The transfer has changed after a restore. The row may have a position of the former cluster, which cannot be compared.
+    AfterRestore,
+    ByPosition,
+}
+
 pub(super) struct ExportRows<'a> {
     session: &'a DatabaseSession,
-    cluster: &'a str,
+    lineage: &'a Lineage<'a>,
     /// Rows by table and key. A later version replaces an earlier one, since a statement may change a row only once.
-    tables: BTreeMap<&'static str, BTreeMap<Vec<u64>, Value>>,
+    tables: BTreeMap<(&'static str, Replacement), BTreeMap<Vec<u64>, Value>>,
 }
 
 impl<'a> ExportRows<'a> {
-    pub(super) fn new(session: &'a DatabaseSession, cluster: &'a str) -> Self {
-        Self { session, cluster, tables: BTreeMap::new() }
+    pub(super) fn new(session: &'a DatabaseSession, lineage: &'a Lineage<'a>) -> Self {
+        Self { session, lineage, tables: BTreeMap::new() }
     }
 
-    pub(super) fn add_batch(&mut self, batch: &FeedBatch) {
+    pub(super) fn add_batch(&mut self, batch: &FeedBatch, state: &State) {
+        let lineage = self.lineage;
         if let Some(lost) = &batch.lost {
-            self.add("flotilla_gaps", &[*lost.start()], gap_fields(lost));
+            self.add("flotilla_gaps", lineage.of_position(*lost.end()), &[*lost.start()], gap_fields(lost));
         }
         for (position, entry) in &batch.entries {
-            let mut event = cloud_event(self.cluster, *position, entry);
+            let cluster = lineage.of_position(*position);
+            let mut event = cloud_event(cluster, *position, entry);
             let mut row = json!({ "position": position, "at": event["time"], "type": event["type"], "subject": event["subject"] });
             row["data"] = event["data"].take();
-            self.add("flotilla_events", &[*position], row);
+            self.add("flotilla_events", cluster, &[*position], row);
             match &entry.fact {
                 FeedFact::Transfer { change, row } => {
-                    self.add_transfer(*position, row);
+                    if cluster == self.cluster_of(row) {
+                        self.add_transfer(Replacement::ByPosition, *position, row);
+                    } else {
+                        // The newest version, because no position keeps an older one from replacing the back-fill.
+                        let newest = state.transfers.get(&row.id).unwrap_or(row);
+                        self.add_transfer(Replacement::AfterRestore, *position, newest);
+                    }
                     if let TransferChange::StepEnded(report) = change {
                         self.add_step(row, report);
                     }
@@ -46,31 +62,55 @@ impl<'a> ExportRows<'a> {
         }
     }
 
-    pub(super) fn add_transfer(&mut self, position: u64, transfer: &Transfer) {
+    /// Adds a transfer of the state, which is at `position`.
+    pub(super) fn fill_transfer(&mut self, position: u64, transfer: &Transfer) {
+        let lineage = self.lineage;
+        match lineage.former().find(|(point, _)| transfer.id <= point.last_transfer) {
+            None => self.add_transfer(Replacement::ByPosition, position, transfer),
+            Some((point, _)) if transfer.ended_ms.is_some_and(|ended_ms| ended_ms > point.restored_ms) => {
+                self.add_transfer(Replacement::AfterRestore, position, transfer);
+            }
+            Some((point, _)) => self.add_transfer(Replacement::ByPosition, point.feed_position, transfer),
+        }
+    }
+
+    /// A transfer and its steps stay with the cluster that received the file.
+    fn cluster_of(&self, transfer: &Transfer) -> &'a str {
+        self.lineage.owner(|point| transfer.id <= point.last_transfer)
+    }
+
+    fn add_transfer(&mut self, replacement: Replacement, position: u64, transfer: &Transfer) {
         let mut row = transfer_fields(transfer);
         row["position"] = position.into();
-        self.add(TRANSFERS, &[transfer.id.0], row);
+        self.add_to((TRANSFERS, replacement), self.cluster_of(transfer), &[transfer.id.0], row);
         transfer.steps.iter().for_each(|report| self.add_step(transfer, report));
     }
 
     fn add_step(&mut self, transfer: &Transfer, report: &StepReport) {
         let mut row = step_fields(report);
         row["transfer"] = transfer.id.0.into();
-        self.add("flotilla_steps", &[transfer.id.0, report.started_ms, report.attempt.into(), report.step.into()], row);
+        let key = [transfer.id.0, report.started_ms, report.attempt.into(), report.step.into()];
+        self.add("flotilla_steps", self.cluster_of(transfer), &key, row);
     }
 
     pub(super) fn add_activity(&mut self, number: u64, activity: &Activity) {
-        self.add("flotilla_activity", &[number], activity_fields(number, activity));
+        let cluster = self.lineage.owner(|point| number <= point.last_activity);
+        self.add("flotilla_activity", cluster, &[number], activity_fields(number, activity));
     }
 
     pub(super) fn add_audit(&mut self, record: &AuditRecord) {
-        self.add("flotilla_audit", &[record.id.0], audit_fields(record));
+        let cluster = self.lineage.owner(|point| record.id <= point.last_audit);
+        self.add("flotilla_audit", cluster, &[record.id.0], audit_fields(record));
     }
 
-    fn add(&mut self, table: &'static str, key: &[u64], mut row: Value) {
-        row["cluster"] = self.cluster.into();
+    fn add(&mut self, table: &'static str, cluster: &str, key: &[u64], row: Value) {
+        self.add_to((table, Replacement::ByPosition), cluster, key, row);
+    }
+
+    fn add_to(&mut self, statement: (&'static str, Replacement), cluster: &str, key: &[u64], mut row: Value) {
+        row["cluster"] = cluster.into();
         replace_nul(&mut row);
-        self.tables.entry(table).or_default().insert(key.to_vec(), row);
+        self.tables.entry(statement).or_default().insert(key.to_vec(), row);
     }
 
     pub(super) async fn flush_at(&mut self, count: usize) -> Result<(), Cause> {
@@ -78,17 +118,17 @@ impl<'a> ExportRows<'a> {
     }
 
     pub(super) async fn flush(&mut self) -> Result<(), Cause> {
-        // The reverse order of names writes transfers before their steps.
-        while let Some((table, rows)) = self.tables.pop_last() {
-            self.write(table, &Vec::from_iter(rows.into_values())).await?;
+        // The reverse order of names writes transfers before their steps, and changes after a restore after the earlier ones.
+        while let Some(((table, replacement), rows)) = self.tables.pop_last() {
+            self.write(table, replacement, &Vec::from_iter(rows.into_values())).await?;
         }
         Ok(())
     }
 
     /// Finds refused rows by halving.
-    async fn write(&self, table: &str, rows: &[Value]) -> Result<(), Cause> {
+    async fn write(&self, table: &str, replacement: Replacement, rows: &[Value]) -> Result<(), Cause> {
         let Some(first) = rows.first() else { return Ok(()) };
-        let statement = insertion(table, first);
+        let statement = insertion(table, replacement, first);
         let mut parts = vec![rows];
         while let Some(part) = parts.pop() {
             self.session.run("savepoint part").await?;
@@ -101,7 +141,7 @@ impl<'a> ExportRows<'a> {
             if let [row] = part {
                 let set_aside = "insert into flotilla_refused (cluster, table_name, data, reason, digest)
                     values ($1, $2, $3, $4, sha256(convert_to($3, 'UTF8'))) on conflict do nothing";
-                self.session.query(set_aside, &[self.cluster, table, &ascii_json(row), &reason]).await?;
+                self.session.query(set_aside, &[self.lineage.own(), table, &ascii_json(row), &reason]).await?;
             } else {
                 let (earlier, later) = part.split_at(part.len() / 2);
                 parts.extend([later, earlier]);
@@ -112,14 +152,17 @@ impl<'a> ExportRows<'a> {
 }
 
 /// Names the columns, so that columns added by a DBA get their defaults.
-fn insertion(table: &str, row: &Value) -> String {
+fn insertion(table: &str, replacement: Replacement, row: &Value) -> String {
     let names = || row.as_object().into_iter().flat_map(|fields| fields.keys());
     let list = |prefix: &str| names().map(|name| format!("{prefix}\"{name}\"")).collect::<Vec<_>>().join(", ");
     let (columns, new) = (list(""), list("excluded."));
+    let condition = match replacement {
+        Replacement::ByPosition => format!("{table}.position < excluded.position"),
+        // The former cluster may have finished the transfer after the backup. That stands until this cluster finishes it too.
+        Replacement::AfterRestore => format!("{table}.state <> 'Processed' or excluded.ended_at is not null"),
+    };
     let conflict = match table {
-        TRANSFERS => {
-            format!("(cluster, id) do update set ({columns}) = ({new}) where {table}.position < excluded.position")
-        }
+        TRANSFERS => format!("(cluster, id) do update set ({columns}) = ({new}) where {condition}"),
         _ => "do nothing".to_owned(),
     };
     format!(

@@ -149,10 +149,11 @@ select cluster, (data->>'id')::bigint as transfer, position, at, replace(type, '
 from flotilla_events where type like 'org.flotilla.transfer.%';
 
 -- Who has downloaded a file completely? Without a download, `fetched_at` is null.
+-- Ids of contents are unique across clusters, and a restored cluster records downloads of older files under its own id.
 create or replace view flotilla_deliveries as
 select t.cluster, t.id as transfer, t.account, t.path, t.stored_at, a.account as fetched_by, a.at as fetched_at, a.remote
 from flotilla_transfers t
-left join flotilla_activity a on a.cluster = t.cluster and a.content_id = t.content_id and a.kind = 'download';
+left join flotilla_activity a on a.content_id = t.content_id and a.kind = 'download';
 
 -- How long does processing take per account and day?
 create or replace view flotilla_processing_times as
