@@ -62,9 +62,12 @@ pub(crate) struct RestoreArguments {
     /// the backup.
     #[arg(long)]
     pub(crate) run_pending_steps: bool,
-    /// Work on no events until `flotilla tm start`: for a look at the backup while the former cluster runs.
+    /// Work on no events and contact no other system until `flotilla tm start`: for a look at the backup while the former cluster runs.
     #[arg(long)]
     pub(crate) stopped: bool,
+    /// Let each counter in the names of files skip this many numbers, instead of an estimate of those that the former cluster has used.
+    #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u64).range(..=1_000_000_000_000))]
+    pub(crate) counter_gap: Option<u64>,
 }
 
 #[derive(Serialize)]

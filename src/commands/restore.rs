@@ -5,13 +5,13 @@ use std::sync::atomic::AtomicU64;
 
 use anyhow::Result;
 use flotilla_backup::Meter;
-use flotilla_node::setup::{FirstNode, RestoreOptions, restore};
+use flotilla_node::setup::{ContinuedCounter, FirstNode, RestoreOptions, restore};
 
 use super::backup::{password, source, told};
 use super::node::place;
 use crate::commands::backup::RestoreArguments;
 use crate::exit::{CHECK_FAILED, coded};
-use crate::output::{Format, answer};
+use crate::output::{Format, answer, table};
 use crate::progress::metered;
 
 pub(super) async fn run(arguments: &RestoreArguments, format: Format) -> Result<()> {
@@ -19,6 +19,7 @@ pub(super) async fn run(arguments: &RestoreArguments, format: Format) -> Result<
         place: place(&arguments.place),
         runs_pending_steps: arguments.run_pending_steps,
         is_stopped: arguments.stopped,
+        counter_gap: arguments.counter_gap,
     };
     let password = password(arguments.archive_password_file.as_deref())?;
     let (source, meter) = (source(&arguments.archive)?, Arc::new(Meter::default()));
@@ -34,11 +35,42 @@ pub(super) async fn run(arguments: &RestoreArguments, format: Format) -> Result<
 
 /// The addresses of the new node, and the commands that follow a restore or a recovery.
 pub(super) fn next_steps(made: &FirstNode) -> String {
-    let config = made.config_file.display();
+    let (config, follow_up) = (made.config_file.display(), &made.follow_up);
+    let mut lines = vec![
+        format!("internal CA    {}   (SHA-256)", made.authority_fingerprint),
+        format!("administration {}", made.admin_url),
+        format!("partners       {}\n", made.transfer_url),
+    ];
+    if !follow_up.counters.is_empty() {
+        lines.push(counters(&follow_up.counters));
+    }
+    if let Some(prefix) = &follow_up.former_object_prefix {
+        lines.push(format!(
+            "The objects below {prefix} in the bucket belong to the former cluster. The new cluster neither reads nor deletes them.\n"
+        ));
+    }
+    if follow_up.is_isolated {
+        lines.push("This copy is isolated: it processes no events and contacts no other system.\n".to_owned());
+    }
+    let step = |command: &str, purpose: &str| format!("  flotilla {command} --config {config}   # {purpose}");
+    lines.push(format!("Next:\n  flotilla run --config {config}"));
+    lines.push(step("queue list --state outcome-unknown", "steps that may have been carried out since"));
+    lines.push(step("token create", "for each further node"));
+    let condition = "only if the former cluster is gone";
+    if follow_up.is_isolated {
+        lines.push(step("tm start --all", &format!("ends the isolation; {condition}")));
+    }
+    lines.extend(follow_up.edges.iter().map(|edge| step(&format!("edge take-over {edge}"), condition)));
+    lines.join("\n")
+}
+
+fn counters(counters: &[ContinuedCounter]) -> String {
+    let line = |row: &ContinuedCounter| {
+        let note = if row.exceeds_width { "MORE DIGITS than the pattern has" } else { "" };
+        [row.account.clone(), row.pattern.clone(), row.last_known.to_string(), row.next.to_string(), note.to_owned()]
+    };
     format!(
-        "internal CA    {}   (SHA-256)\nadministration {}\npartners       {}\n\nNext:\n  flotilla run --config {config}\n  \
-         flotilla queue list --state outcome-unknown --config {config}   # steps that may have been carried out since\n  \
-         flotilla token create --config {config}   # for each further node",
-        made.authority_fingerprint, made.admin_url, made.transfer_url,
+        "Counters skip the numbers that the former cluster may have used. If it has got further, repeat this with --counter-gap.\n{}\n",
+        table(["account", "pattern", "last known", "next", "note"], counters.iter().map(line))
     )
 }

@@ -40,9 +40,12 @@ pub(crate) struct RecoverArguments {
     /// Run pending steps that are not safe to repeat, without asking. Only if the former cluster did nothing after the last recovered entry.
     #[arg(long)]
     pub(crate) run_pending_steps: bool,
-    /// Work on no events until `flotilla tm start`.
+    /// Work on no events and contact no other system until `flotilla tm start`.
     #[arg(long)]
     pub(crate) stopped: bool,
+    /// Let each counter in the names of files skip this many numbers, instead of an estimate of those that the former cluster has used.
+    #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u64).range(..=1_000_000_000_000))]
+    pub(crate) counter_gap: Option<u64>,
     /// Only report what would be missing. With --json the lists are complete.
     #[arg(long)]
     pub(crate) dry_run: bool,
@@ -115,6 +118,7 @@ fn options(arguments: &RecoverArguments) -> RecoverOptions {
             place: place(&arguments.place),
             runs_pending_steps: arguments.run_pending_steps,
             is_stopped: arguments.stopped,
+            counter_gap: arguments.counter_gap,
         },
     }
 }

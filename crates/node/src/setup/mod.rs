@@ -26,6 +26,8 @@ pub use recover::{
     ContentTotals, Findings, ListedEntry, Loss, MissingFile, RecoverError, RecoverOptions, Recovery, RecoveryPlan,
     rehearse_replay,
 };
-pub use restore::{FirstNode, RestoreError, RestoreOptions, RestoreReport, Room, Verified, restore, verify};
+pub use restore::{
+    ContinuedCounter, FirstNode, FollowUp, RestoreError, RestoreOptions, RestoreReport, Room, Verified, restore, verify,
+};
 pub use secret::{FolderSecretError, export_secret, folder_secret, import_secret};
 pub(crate) use trust::CLUSTER_ALIAS;

@@ -4,11 +4,13 @@
 //! |---|---|
 //! | `contents` | files go from the archive into the node's store |
 //! | `folder` | the folder belongs to the restore until it is whole, and to a node only then |
+//! | `follow_up` | counters, Edges and objects, about which the operator is told |
 //! | `sealed` | whether the secrets of the archive open what its state keeps sealed |
 //! | `verify` | everything but the folder: proves that an archive can be restored |
 
 mod contents;
 mod folder;
+mod follow_up;
 mod sealed;
 mod verify;
 
@@ -37,6 +39,7 @@ pub(super) use contents::ContentWriter;
 pub use folder::Room;
 pub(crate) use folder::check_finished;
 pub(super) use folder::{Unfinished, bytes_below};
+pub use follow_up::{ContinuedCounter, FollowUp};
 pub(super) use sealed::unopened;
 pub use verify::{Verified, verify};
 
@@ -48,6 +51,8 @@ pub struct RestoreOptions {
     pub runs_pending_steps: bool,
     /// See [`NewHome::is_stopped`].
     pub is_stopped: bool,
+    /// How many numbers each `{counter}` skips. `None`: an estimate for each.
+    pub counter_gap: Option<u64>,
 }
 
 /// The first node of a cluster that continues the state of a former one.
@@ -59,6 +64,8 @@ pub struct FirstNode {
     pub config_file: PathBuf,
     pub admin_url: String,
     pub transfer_url: String,
+    #[serde(flatten)]
+    pub follow_up: FollowUp,
 }
 
 /// The result of `restore`: the new node, and a summary of the archive.
@@ -168,6 +175,7 @@ pub(super) fn settle(
     let authority = load_or_make_authority(&store, place)?;
     let cluster_id = random_number().ok_or(RestoreError::Random)?;
     let now_ms = now_ms();
+    let follow_up = FollowUp::prepare(&mut state, options, now_ms);
     let node = state.settle(&NewHome {
         cluster_id,
         name: place.name.clone(),
@@ -212,5 +220,6 @@ pub(super) fn settle(
         config_file: dir.config_file(),
         admin_url: place.admin_url(),
         transfer_url: place.transfer_url(),
+        follow_up,
     })
 }

@@ -1,0 +1,49 @@
+//! The parts of the former cluster that an operator has to look at after a restore.
+
+use flotilla_model::State;
+use flotilla_routes::{CounterGap, counter_gaps};
+use serde::Serialize;
+
+use super::RestoreOptions;
+
+/// A `{counter}` that has skipped the numbers which the former cluster may have used.
+#[derive(Clone, Debug, Serialize)]
+pub struct ContinuedCounter {
+    pub account: String,
+    pub pattern: String,
+    /// The last number that the former cluster is known to have used.
+    pub last_known: u64,
+    pub next: u64,
+    /// `next` has more digits than the pattern asks for.
+    pub exceeds_width: bool,
+}
+
+#[derive(Clone, Debug, Serialize)]
+pub struct FollowUp {
+    pub is_isolated: bool,
+    pub counters: Vec<ContinuedCounter>,
+    /// Edges that serve the new cluster only after `edge take-over`.
+    pub edges: Vec<String>,
+    /// The folder of the former cluster's objects in its buckets, if it had any.
+    pub former_object_prefix: Option<String>,
+}
+
+impl FollowUp {
+    /// Moves the counters of the former cluster's state, which is not settled yet.
+    pub(super) fn prepare(state: &mut State, options: &RestoreOptions, now_ms: u64) -> Self {
+        let mut counters = Vec::new();
+        for gap in counter_gaps(state, now_ms, options.counter_gap) {
+            let CounterGap { account, pattern, last, skipped_until, exceeds_width } = gap;
+            state.continue_counter(&account, &pattern, skipped_until);
+            let (account, next) = (account.to_string(), skipped_until.saturating_add(1));
+            counters.push(ContinuedCounter { account, pattern, last_known: last, next, exceeds_width });
+        }
+        let edges = state.integrations.iter().filter(|(_, row)| row.kind == flotilla_edge::KIND);
+        Self {
+            is_isolated: options.is_stopped,
+            counters,
+            edges: edges.map(|(name, _)| name.to_string()).collect(),
+            former_object_prefix: (!state.objects.is_empty()).then(|| format!("{:032x}/", state.cluster().id)),
+        }
+    }
+}

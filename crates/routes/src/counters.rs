@@ -1,0 +1,103 @@
+//! The values at which `{counter}` continues after a restore.
+//!
+//! The backup does not tell how many numbers the former cluster has used since. Ids skip billions, but a counter has to fit its width. So
+//! each counter skips a generous estimate, and the operator is told the result.
+
+use std::collections::BTreeMap;
+
+use flotilla_model::{AccountName, State};
+
+use crate::{Naming, action_of};
+
+const DAY_MS: u64 = 86_400_000;
+/// A counter skips a tenth of its range, but not more than this, even if it was hardly used.
+const USUAL_GAP: u64 = 10_000;
+/// A counter that is nearly used up skips this many, even if the numbers become longer.
+const LEAST_GAP: u64 = 10;
+/// The days after the backup may have been this much busier than those before.
+const PEAK_FACTOR: u64 = 4;
+
+/// One counter of a restored cluster.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct CounterGap {
+    pub account: AccountName,
+    pub pattern: String,
+    /// The last number that the backup knows.
+    pub last: u64,
+    /// The last number that is left out.
+    pub skipped_until: u64,
+    /// The next number has more digits than the pattern asks for.
+    pub exceeds_width: bool,
+}
+
+/// All counters of a backup's state. `chosen`: the gap that the operator wants instead of the estimate.
+pub fn counter_gaps(state: &State, now_ms: u64, chosen: Option<u64>) -> Vec<CounterGap> {
+    let mut counters: BTreeMap<_, _> = state.counters.iter().map(|(key, last)| (key.clone(), *last)).collect();
+    // A counter may have been used for the first time after the backup.
+    let routes = state.routes.iter().chain(state.kind_routes.iter().map(|((account, _), route)| (account, route)));
+    for (account, route) in routes {
+        for pattern in route.steps.iter().filter_map(action_of).filter_map(|action| Naming::of(&action, 1).counter()) {
+            counters.entry((account.clone(), pattern)).or_insert(0);
+        }
+    }
+    let mut last_day: BTreeMap<&AccountName, u64> = BTreeMap::new();
+    for transfer in state.transfers.values().filter(|row| row.stored_ms.saturating_add(DAY_MS) > state.clock_ms()) {
+        *last_day.entry(&transfer.account).or_default() += 1;
+    }
+    let age_days = state.clock_ms().saturating_sub(state.cluster().created_ms) / DAY_MS;
+    let elapsed_ms = now_ms.saturating_sub(state.clock_ms());
+    let continued = |((account, pattern), last): ((AccountName, String), u64)| {
+        let recent = last_day.get(&account).map_or(0, |files| last.min(*files));
+        let (per_day, highest) = (recent.max(last.div_ceil(age_days.max(1))), highest_of(&pattern));
+        let gap = chosen.unwrap_or_else(|| estimate(last, highest, per_day, elapsed_ms));
+        let skipped_until = last.saturating_add(gap);
+        let exceeds_width = highest.is_some_and(|highest| skipped_until >= highest);
+        CounterGap { account, pattern, last, skipped_until, exceeds_width }
+    };
+    counters.into_iter().map(continued).collect()
+}
+
+/// The highest number that fits every `{counter:N}` of the pattern.
+fn highest_of(pattern: &str) -> Option<u64> {
+    let widths =
+        pattern.split("{counter:").skip(1).filter_map(|rest| rest.split(['}', '@']).next()?.parse::<u32>().ok());
+    Some(10_u64.checked_pow(widths.min()?)? - 1)
+}
+
+fn estimate(last: u64, highest: Option<u64>, per_day: u64, elapsed_ms: u64) -> u64 {
+    let usual = highest.map_or(USUAL_GAP, |highest| highest.div_ceil(10).min(USUAL_GAP));
+    let at_peak = per_day.saturating_mul(PEAK_FACTOR);
+    let generous = usual.max(at_peak.saturating_mul(elapsed_ms.div_ceil(DAY_MS).max(1)));
+    // The margin leaves half of the remaining numbers. The likely use is skipped in any case: a repeat is worse than a longer name.
+    let room = highest.and_then(|highest| highest.checked_sub(last)).map_or(u64::MAX, |left| left / 2);
+    let likely = per_day.saturating_mul(2).saturating_mul(elapsed_ms).div_ceil(DAY_MS);
+    generous.min(room).max(likely).max(LEAST_GAP)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_gap_covers_the_likely_use_and_keeps_the_width_if_it_can() {
+        for (pattern, last, per_day, hours, expected) in [
+            ("{counter}", 0, 0, 1, 10_000),
+            ("{counter:20}", 7, 1, 1, 10_000),
+            ("{counter:6}", 7, 1, 1, 10_000),
+            ("{counter:6}", 50_000, 5_000, 49, 60_000),
+            ("{counter:4}", 7, 1, 1, 1_000),
+            ("{counter:6}/{counter:4}", 7, 1, 1, 1_000),
+            ("{counter:4}", 9_000, 10, 24, 499),
+            ("{counter:4}", 9_000, 600, 24, 1_200),
+            ("{counter:4}", 9_995, 1, 1, 10),
+            ("{counter:4}", 12_000, 1, 1, 1_000),
+            ("{counter:2}", 3, 1, 1, 10),
+        ] {
+            assert_eq!(
+                estimate(last, highest_of(pattern), per_day, hours * 3_600_000),
+                expected,
+                "{pattern} at {last}"
+            );
+        }
+    }
+}
