@@ -18,7 +18,7 @@ use tokio::signal::unix::{SignalKind, signal};
 use super::call;
 use crate::cli::ConnectionArguments;
 use crate::connection::connect;
-use crate::output::{Format, answer};
+use crate::output::{Format, answer, table};
 use crate::{descriptors, logging};
 
 const USUAL_PORTS: [EdgePort; 2] =
@@ -45,6 +45,10 @@ pub(crate) enum EdgeCommand {
     },
     /// Add an Edge to the cluster, with the address and the code that `flotilla edge init` has printed.
     Add(Box<AddArguments>),
+    /// Show the Edges, and whether they serve this cluster.
+    List(Box<ConnectionArguments>),
+    /// After a restore: make an Edge serve this cluster instead of the former one, whose nodes must be stopped.
+    TakeOver(Box<TakeOverArguments>),
     /// Change the ports, allowed networks or limits of an Edge. Other settings stay as they are.
     Set(Box<EdgeSetArguments>),
     /// Refuse addresses or networks at an Edge, and close their connections.
@@ -61,6 +65,14 @@ pub(crate) struct EdgeSetArguments {
     name: String,
     #[command(flatten)]
     options: EdgeOptions,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct TakeOverArguments {
+    #[command(flatten)]
+    connection: ConnectionArguments,
+    /// Name of the Edge.
+    name: String,
 }
 
 #[derive(Debug, Args)]
@@ -171,6 +183,12 @@ pub(super) async fn run(command: EdgeCommand, format: Format) -> Result<()> {
             let done = call(client.put_integration(&name, &request).await)?;
             answer(format, &done, |_| format!("{name} is added; check it with 'flotilla integration test {name}'"))
         }
+        EdgeCommand::List(connection) => list(&connection, format).await,
+        EdgeCommand::TakeOver(arguments) => {
+            let name = &arguments.name;
+            let done = call(connect(&arguments.connection)?.take_over_edge(name).await)?;
+            answer(format, &done, |_| format!("{name} is taken over; check it with 'flotilla integration test {name}'"))
+        }
         EdgeCommand::Set(arguments) => {
             let EdgeSetArguments { connection, name, options } = *arguments;
             change(&connection, &name, format, |former| Ok(options.apply(former))).await
@@ -196,6 +214,15 @@ pub(super) async fn run(command: EdgeCommand, format: Format) -> Result<()> {
             change(&ban.connection, &ban.name, format, lift).await
         }
     }
+}
+
+async fn list(connection: &ConnectionArguments, format: Format) -> Result<()> {
+    let mut rows = call(connect(connection)?.integrations().await)?;
+    rows.retain(|row| row.edge.is_some());
+    answer(format, &rows, |rows| {
+        let lines = rows.iter().map(|row| [row.name.clone(), row.urls.join(" "), row.state().to_owned()]);
+        table(["edge", "address", "state"], lines)
+    })
 }
 
 async fn change(

@@ -56,7 +56,7 @@ impl Edges {
         loop {
             let ended = self.collect_reports(edge).await;
             self.health.note(&edge.name, &ended);
-            self.counts.lock().remove(&edge.name);
+            self.reports.lock().remove(&edge.name);
             sleep(RETRY_PAUSE).await;
         }
     }
@@ -66,7 +66,7 @@ impl Edges {
         loop {
             let report = edge.report(&mut stream).await?;
             self.health.note(&edge.name, &report.summary());
-            self.counts.lock().insert(edge.name.clone(), report.counts);
+            self.reports.lock().insert(edge.name.clone(), report);
             sleep(REPORT_EVERY).await;
         }
     }
@@ -93,10 +93,30 @@ impl Edges {
         let Some(row) = state.integrations.get(&edge.name).filter(|row| row.version == edge.version) else {
             return Ok(());
         };
+        match self.log.propose(self.new_keys(edge, row, false).await?).await {
+            Ok(_) => tracing::info!(edge = %edge.name, "the keys of an Edge are renewed"),
+            Err(ProposalError::Rejected(reason)) => tracing::debug!(%reason, "an Edge was changed during its renewal"),
+            Err(error) => return Err(unusable(error)),
+        }
+        Ok(())
+    }
+
+    /// Asks an Edge to serve this cluster instead of the one from which it was restored. The returned command completes that.
+    pub async fn take_over(&self, name: &AccountName) -> Result<Command, EdgeError> {
+        let state = self.log.latest().await.map_err(unusable)?.state;
+        let row = state.integrations.get(name).filter(|row| row.kind == KIND).ok_or(EdgeError::Unknown)?;
+        self.new_keys(&self.edge(name, row)?, row, true).await
+    }
+
+    /// Agrees on new keys with the Edge, and returns the command that stores them.
+    async fn new_keys(&self, edge: &Edge, row: &Integration, takes_over: bool) -> Result<Command, EdgeError> {
         let (identity, pem) = new_identity()?;
-        let (_, welcome) = self.connect(&edge.endpoint, Intent::Renew { owner: identity.fingerprint() }).await?;
+        let (_, welcome) =
+            self.connect(&edge.endpoint, Intent::Renew { owner: identity.fingerprint(), takes_over }).await?;
         let fingerprint = welcome.renewed.ok_or_else(|| unusable("the Edge has sent no new key"))?.to_string();
-        let settings = EdgeSettings { fingerprint, renewed_at_ms: now_ms(), ..edge.settings.clone() };
+        // Even with a clock that is behind, the new keys must not count as inherited.
+        let renewed_at_ms = now_ms().max(self.restored_ms().map_or(0, |restored_ms| restored_ms + 1));
+        let settings = EdgeSettings { fingerprint, renewed_at_ms, ..edge.settings.clone() };
         let key = self.secrets.current().current().derive(Purpose::SealedValues);
         let integration = Integration {
             secret: Some(Sealed(key.seal(&secret_context(&edge.name), pem.as_bytes()).map_err(unusable)?)),
@@ -104,13 +124,7 @@ impl Edges {
             ..row.clone()
         };
         let (name, expected_version) = (edge.name.clone(), Some(edge.version));
-        match self.log.propose(Command::PutIntegration { name, integration, expected_version, now_ms: now_ms() }).await
-        {
-            Ok(_) => tracing::info!(edge = %edge.name, "the keys of an Edge are renewed"),
-            Err(ProposalError::Rejected(reason)) => tracing::debug!(%reason, "an Edge was changed during its renewal"),
-            Err(error) => return Err(unusable(error)),
-        }
-        Ok(())
+        Ok(Command::PutIntegration { name, integration, expected_version, now_ms: now_ms() })
     }
 }
 
@@ -130,6 +144,13 @@ impl EdgeReport {
             return Err(self.problems.join("; "));
         }
         let refused = self.counts.forbidden.saturating_add(self.counts.over_limit);
-        Ok(format!("connected; partners' connections: {} open, {refused} refused", self.counts.open))
+        let warning = self.warning().map(|warning| format!("; {warning}")).unwrap_or_default();
+        Ok(format!("connected; partners' connections: {} open, {refused} refused{warning}", self.counts.open))
+    }
+
+    pub(crate) fn warning(&self) -> Option<String> {
+        let others = self.refused_clusters.join("; ");
+        (!others.is_empty())
+            .then(|| format!("it serves this cluster and refuses a second one, which should be stopped: {others}"))
     }
 }

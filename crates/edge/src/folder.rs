@@ -7,6 +7,7 @@ use flotilla_pki::{Fingerprint, constant_time_eq, write_private};
 use serde::{Deserialize, Serialize};
 
 use crate::identity::{Code, Identity, IdentityError, server_name};
+use crate::wire::NodeCluster;
 
 const KEY: &str = "key.pem";
 const SETTINGS: &str = "edge.json";
@@ -38,6 +39,18 @@ struct Saved {
     owner: Option<Fingerprint>,
     #[serde(default)]
     renewals: Vec<NextKeys>,
+    /// The owner's cluster, once one of its nodes has named it.
+    #[serde(default)]
+    cluster: Option<ServedCluster>,
+    /// Certificates of clusters from which the Edge was taken over since the last renewal. They are good only for taking it back.
+    #[serde(default)]
+    former_owners: Vec<Fingerprint>,
+}
+
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+struct ServedCluster {
+    id: String,
+    is_always_named: bool,
 }
 
 /// Keys that replace the present ones when a node first uses them.
@@ -46,6 +59,9 @@ struct NextKeys {
     owner: Fingerprint,
     certificate: Fingerprint,
     key_pem: String,
+    /// The keys belong to another cluster than the present ones.
+    #[serde(default)]
+    takes_over: bool,
 }
 
 pub struct Folder {
@@ -65,8 +81,15 @@ impl Folder {
         }
         let identity = Identity::read(&std::fs::read(&key).map_err(at(key.clone()))?)?;
         let code = Code::draw(identity.fingerprint())?;
-        let saved =
-            Saved { version: VERSION, listen, pairing: Some(code.secret_text()), owner: None, renewals: Vec::new() };
+        let saved = Saved {
+            version: VERSION,
+            listen,
+            pairing: Some(code.secret_text()),
+            owner: None,
+            renewals: Vec::new(),
+            cluster: None,
+            former_owners: Vec::new(),
+        };
         Self { path: path.to_owned(), saved: saved.clone(), identity }.save(saved)?;
         Ok(code)
     }
@@ -111,10 +134,25 @@ impl Folder {
 
     /// Makes the key that belongs to the cluster's next certificate.
     pub(crate) fn begin_renewal(&mut self, owner: Fingerprint) -> Result<Fingerprint, FolderError> {
-        let key_pem = Identity::generate()?;
+        self.add_next_keys(owner, Identity::generate()?, false)
+    }
+
+    /// Keeps the relay's own key, so that the former cluster still gets far enough to read why it is refused.
+    pub(crate) fn begin_take_over(&mut self, owner: Fingerprint) -> Result<Fingerprint, FolderError> {
+        let path = self.path.join(KEY);
+        let key_pem = std::fs::read_to_string(&path).map_err(|error| FolderError::File { path, error })?;
+        self.add_next_keys(owner, key_pem, true)
+    }
+
+    fn add_next_keys(
+        &mut self,
+        owner: Fingerprint,
+        key_pem: String,
+        takes_over: bool,
+    ) -> Result<Fingerprint, FolderError> {
         let certificate = Identity::read(key_pem.as_bytes())?.fingerprint();
         let mut saved = self.saved.clone();
-        saved.renewals.insert(0, NextKeys { owner, certificate, key_pem });
+        saved.renewals.insert(0, NextKeys { owner, certificate, key_pem, takes_over });
         saved.renewals.truncate(RENEWALS_MAX);
         self.save(saved)?;
         Ok(certificate)
@@ -125,7 +163,42 @@ impl Folder {
         let path = self.path.join(KEY);
         write_private(&path, next.key_pem.as_bytes()).map_err(|error| FolderError::File { path, error })?;
         self.identity = Identity::read(next.key_pem.as_bytes())?;
-        self.save(Saved { owner: Some(next.owner), renewals: Vec::new(), ..self.saved.clone() })
+        let mut saved = Saved { owner: Some(next.owner), renewals: Vec::new(), ..self.saved.clone() };
+        if next.takes_over {
+            saved.cluster = None;
+            saved.former_owners.splice(0..0, self.saved.owner);
+            saved.former_owners.truncate(RENEWALS_MAX);
+        } else {
+            saved.former_owners.clear();
+        }
+        self.save(saved)
+    }
+
+    /// The id of the served cluster, if it is known.
+    pub(crate) fn cluster(&self) -> Option<&str> {
+        self.saved.cluster.as_ref().map(|served| served.id.as_str())
+    }
+
+    /// Whether a node has a key of this Edge, but belongs to another cluster than the served one.
+    pub(crate) fn is_of_second_cluster(&self, certificate: Fingerprint, cluster: Option<&NodeCluster>) -> bool {
+        let is_renewed = |next: &NextKeys| next.owner == certificate && !next.takes_over;
+        if !self.is_owner(certificate) && !self.saved.renewals.iter().any(is_renewed) {
+            return self.saved.former_owners.contains(&certificate);
+        }
+        let served = self.saved.cluster.as_ref();
+        match cluster {
+            Some(cluster) => cluster.has_inherited_key || served.is_some_and(|served| served.id != cluster.id),
+            None => served.is_some_and(|served| served.is_always_named),
+        }
+    }
+
+    /// Remembers the cluster of an admitted node.
+    pub(crate) fn note_cluster(&mut self, cluster: &NodeCluster) -> Result<(), FolderError> {
+        // A node that is behind does not know yet that the upgrade is finished.
+        let was_always_named = self.saved.cluster.as_ref().is_some_and(|served| served.is_always_named);
+        let is_always_named = was_always_named || cluster.is_always_named;
+        let cluster = Some(ServedCluster { id: cluster.id.clone(), is_always_named });
+        if cluster == self.saved.cluster { Ok(()) } else { self.save(Saved { cluster, ..self.saved.clone() }) }
     }
 
     /// Whether a node with this certificate may serve partners here. The right secret makes its cluster the owner, once.
@@ -183,6 +256,37 @@ mod tests {
         edge().admit(committed, None).unwrap();
         assert_eq!([old, committed, lost].map(|owner| edge().admit(owner, None).is_ok()), [false, true, false]);
         assert_eq!([first, next, unused].map(shows), [false, true, false]);
+    }
+
+    #[test]
+    fn one_cluster_is_served_until_another_takes_over_across_restarts() {
+        let folder = tempfile::tempdir().unwrap();
+        let code = Folder::init(folder.path(), "127.0.0.1:1".parse().unwrap()).unwrap();
+        let [old, new, stranger] = [b"1", b"2", b"3"].map(|der| Fingerprint::of(der));
+        let edge = || Folder::open(folder.path()).unwrap();
+        let named = |id: &str| NodeCluster { id: id.to_owned(), has_inherited_key: false, is_always_named: false };
+        let (first, second) = (named("a"), named("b"));
+        let copy = NodeCluster { has_inherited_key: true, ..named("b") };
+        let refused =
+            |key| [None, Some(&first), Some(&second), Some(&copy)].map(|of| edge().is_of_second_cluster(key, of));
+        edge().admit(old, Some(&code.secret_text())).unwrap();
+        assert_eq!(refused(old), [false, false, false, true], "a copy is refused even if it dials first");
+        edge().note_cluster(&first).unwrap();
+        assert_eq!(refused(old), [false, false, true, true]);
+        edge().note_cluster(&NodeCluster { is_always_named: true, ..named("a") }).unwrap();
+        edge().note_cluster(&first).unwrap();
+        assert_eq!(refused(old), [true, false, true, true]);
+
+        assert_eq!(edge().begin_take_over(new).unwrap(), Fingerprint::from_bytes(code.fingerprint));
+        assert!(!edge().is_of_second_cluster(old, Some(&first)) && !edge().is_of_second_cluster(new, Some(&second)));
+        edge().admit(new, None).unwrap();
+        edge().note_cluster(&second).unwrap();
+        assert_eq!((refused(old), refused(new)), ([true; 4], [false, true, false, true]));
+        assert!(edge().admit(old, None).is_err());
+        // Only a second cluster may take over, so a stranger must not count as one.
+        assert_eq!(refused(stranger), [false; 4]);
+        Folder::init(folder.path(), "127.0.0.1:1".parse().unwrap()).unwrap();
+        assert_eq!((refused(old), refused(new)), ([false; 4], [false; 4]));
     }
 
     #[test]

@@ -12,8 +12,9 @@ pub async fn repeat_document(kind: u8, mut stream: impl AsyncRead + Unpin) -> io
     let mut sent = Vec::new();
     match kind % 4 {
         0 => {
-            let Hello::<Value> { version, node, intent } = receive(&mut stream).await?;
-            send(&mut sent, &Hello::<Intent> { version, node, intent: serde_json::from_value(intent)? }).await?;
+            let Hello::<Value> { version, node, cluster, intent } = receive(&mut stream).await?;
+            send(&mut sent, &Hello::<Intent> { version, node, cluster, intent: serde_json::from_value(intent)? })
+                .await?;
         }
         1 => send(&mut sent, &receive::<Welcome>(&mut stream).await?).await?,
         2 => send(&mut sent, &receive::<EdgeReport>(&mut stream).await?).await?,

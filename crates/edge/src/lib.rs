@@ -11,6 +11,7 @@
 //! | `ready` | the nodes' waiting connections, and how a partner gets one |
 //! | `splice` | a partner's bytes |
 //! | `folder` | what it keeps on disk: its own key, and whom it belongs to |
+//! | `second_clusters` | other clusters that have its key and are refused |
 //! | `tunnels` | the nodes' connections to all Edges |
 //! | `control` | how a node pairs with an Edge, sends its settings and renews the keys |
 //! | `identity` | keys and certificates of both sides, which know each other by them |
@@ -25,6 +26,7 @@ mod identity;
 mod ports;
 mod ready;
 mod relay;
+mod second_clusters;
 mod splice;
 mod tunnels;
 mod wire;

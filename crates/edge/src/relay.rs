@@ -20,8 +20,11 @@ use crate::admission::Admissions;
 use crate::folder::Folder;
 use crate::ports;
 use crate::ready::{NodeStream, ReadyConnections, SILENCE};
+use crate::second_clusters::SecondClusters;
 use crate::splice::{PIPES_MAX, Pipes};
-use crate::wire::{EdgeReport, Hello, Intent, PING, VERSION, Welcome, receive, receive_byte, send};
+use crate::wire::{
+    EdgeReport, Hello, Intent, NodeCluster, PING, TAKE_OVER, VERSION, Welcome, receive, receive_byte, send,
+};
 
 const BACKLOG: i32 = 1024;
 /// Handshake and first word of a node.
@@ -47,6 +50,17 @@ pub(crate) struct Shared {
     /// Version of the settings, and when a node last confirmed it.
     confirmed: Mutex<(u64, Instant)>,
     pub(crate) problems: Mutex<Vec<String>>,
+    second_clusters: SecondClusters,
+}
+
+/// The reason that a refused node is sent.
+enum NodeRefusal {
+    SecondCluster(String),
+    Other(String),
+}
+
+fn other(reason: impl std::fmt::Display) -> NodeRefusal {
+    NodeRefusal::Other(reason.to_string())
 }
 
 /// A connection of one of the owner's nodes.
@@ -90,10 +104,11 @@ impl Relay {
             // Ends with the connection.
             tokio::spawn(async move {
                 let _ = flotilla_tcp::prepare(&stream);
-                let met = timeout(HELLO_TIMEOUT, shared.meet(stream)).await;
+                let met = timeout(HELLO_TIMEOUT, shared.meet(stream, peer)).await;
                 drop(stranger);
                 match met {
-                    Ok(Ok(connection)) => shared.serve(connection).await,
+                    Ok(Ok(Some(connection))) => shared.serve(connection).await,
+                    Ok(Ok(None)) => {}
                     Ok(Err(error)) => tracing::info!(%peer, %error, "a connection is not one of a node"),
                     Err(_) => tracing::info!(%peer, "a connection said nothing"),
                 }
@@ -112,10 +127,12 @@ impl Shared {
             settings: watch::Sender::default(),
             confirmed: Mutex::new((0, Instant::now())),
             problems: Mutex::default(),
+            second_clusters: SecondClusters::default(),
         }
     }
 
-    async fn meet(&self, stream: TcpStream) -> io::Result<NodeConnection> {
+    /// `None`: the node belongs to a second cluster.
+    async fn meet(&self, stream: TcpStream, peer: SocketAddr) -> io::Result<Option<NodeConnection>> {
         let handshake = LazyConfigAcceptor::new(Acceptor::default(), stream).await?;
         let identity = self.folder.lock().identity(handshake.client_hello().server_name().unwrap_or_default());
         let config = identity.map_err(io::Error::other)?.server_config().map_err(io::Error::other)?;
@@ -123,13 +140,19 @@ impl Shared {
         let certificate = stream.get_ref().1.peer_certificates().and_then(|chain| chain.first());
         let certificate = certificate.map(|certificate| Fingerprint::of(certificate));
         let certificate = certificate.ok_or_else(|| io::Error::other("it has no certificate"))?;
-        let Hello::<Value> { version, node, intent } = receive(&mut stream).await?;
-        match self.admit(certificate, version, intent) {
+        let Hello::<Value> { version, node, cluster, intent } = receive(&mut stream).await?;
+        match self.admit(certificate, version, cluster.as_ref(), intent) {
             Ok((intent, renewed)) => {
                 send(&mut stream, &Welcome { refusal: None, renewed }).await?;
-                Ok(NodeConnection { stream, certificate, node, intent })
+                Ok(Some(NodeConnection { stream, certificate, node, intent }))
             }
-            Err(refusal) => {
+            Err(NodeRefusal::SecondCluster(refusal)) => {
+                let id = cluster.as_ref().map(|cluster| cluster.id.as_str());
+                self.second_clusters.note(id, &node, flotilla_tcp::canonical(peer).ip(), Instant::now());
+                send(&mut stream, &Welcome { refusal: Some(refusal), renewed: None }).await?;
+                Ok(None)
+            }
+            Err(NodeRefusal::Other(refusal)) => {
                 send(&mut stream, &Welcome { refusal: Some(refusal.clone()), renewed: None }).await?;
                 Err(io::Error::other(refusal))
             }
@@ -141,18 +164,42 @@ impl Shared {
         &self,
         certificate: Fingerprint,
         version: u32,
+        cluster: Option<&NodeCluster>,
         intent: Value,
-    ) -> Result<(Intent, Option<Fingerprint>), String> {
+    ) -> Result<(Intent, Option<Fingerprint>), NodeRefusal> {
         if version != VERSION {
-            return Err(format!("the node speaks version {version}, this Edge {VERSION}: upgrade the older one"));
+            return Err(other(format!(
+                "the node speaks version {version}, this Edge {VERSION}: upgrade the older one"
+            )));
         }
-        let intent: Intent = serde_json::from_value(intent).map_err(|_| "the request is unknown: upgrade the Edge")?;
-        let pairing = if let Intent::Pair { secret } = &intent { Some(secret.as_str()) } else { None };
+        let intent: Intent =
+            serde_json::from_value(intent).map_err(|_| other("the request is unknown: upgrade the Edge"))?;
         let mut folder = self.folder.lock();
-        folder.admit(certificate, pairing)?;
-        let renewed = if let Intent::Renew { owner } = &intent { Some(folder.begin_renewal(*owner)) } else { None };
+        if folder.is_of_second_cluster(certificate, cluster) {
+            let served =
+                folder.cluster().map_or_else(|| "another cluster".to_owned(), |id| format!("the cluster {id}"));
+            let remedy = match (&intent, cluster) {
+                (Intent::Renew { owner, takes_over: true }, _) if !*self.ready.is_served.borrow() => {
+                    let renewed = folder.begin_take_over(*owner).map_err(other)?;
+                    return Ok((intent, Some(renewed)));
+                }
+                (Intent::Renew { takes_over: true, .. }, _) => "its nodes are connected: stop them first",
+                (_, Some(_)) => TAKE_OVER,
+                (_, None) => "if that cluster is gone, run 'flotilla edge init' there, and add it with the new code",
+            };
+            return Err(NodeRefusal::SecondCluster(format!("it serves {served}; {remedy}")));
+        }
+        let pairing = if let Intent::Pair { secret } = &intent { Some(secret.as_str()) } else { None };
+        folder.admit(certificate, pairing).map_err(other)?;
+        cluster.map_or(Ok(()), |cluster| folder.note_cluster(cluster)).map_err(other)?;
+        let renewed = if let Intent::Renew { owner, .. } = &intent { Some(folder.begin_renewal(*owner)) } else { None };
         drop(folder);
-        Ok((intent, renewed.transpose().map_err(|error| error.to_string())?))
+        Ok((intent, renewed.transpose().map_err(other)?))
+    }
+
+    fn report(&self) -> EdgeReport {
+        let refused_clusters = self.second_clusters.recent(self.folder.lock().cluster(), Instant::now());
+        EdgeReport { problems: self.problems.lock().clone(), counts: self.admissions.counts(), refused_clusters }
     }
 
     async fn serve(&self, connection: NodeConnection) {
@@ -160,13 +207,13 @@ impl Shared {
         let is_owner = || self.folder.lock().is_owner(certificate);
         match intent {
             Intent::Pair { .. } => tracing::info!(node, "a cluster has added this Edge"),
+            Intent::Renew { takes_over: true, .. } => tracing::warn!(node, "a cluster takes this Edge over"),
             Intent::Renew { .. } => tracing::info!(node, "a node has asked for new keys"),
             Intent::Serve { services } => self.ready.keep(stream, node, services, is_owner).await,
             Intent::Control { version, settings } => {
                 while matches!(timeout(SILENCE, receive_byte(&mut stream)).await, Ok(Ok(PING))) && is_owner() {
                     self.confirm(version, &settings, Instant::now());
-                    let report =
-                        EdgeReport { problems: self.problems.lock().clone(), counts: self.admissions.counts() };
+                    let report = self.report();
                     if send(&mut stream, &report).await.is_err() {
                         break;
                     }

@@ -9,7 +9,7 @@ use std::time::Duration;
 use flotilla_config::{EdgeService, EdgeSettings, HostPort};
 use flotilla_directory::{Health, HealthOfAll, secret_context};
 use flotilla_log::ReplicatedLog;
-use flotilla_model::{AccountName, Integration};
+use flotilla_model::{AccountName, Feature, Integration, Isolated};
 use flotilla_pki::{Fingerprint, Purpose, SecretHandle};
 use flotilla_tcp::{Dialler, dial_own_port};
 use parking_lot::Mutex;
@@ -25,7 +25,8 @@ use tokio_util::sync::CancellationToken;
 use crate::admission::EdgeCounts;
 use crate::identity::{Identity, server_name};
 use crate::wire::{
-    Assignment, Hello, Intent, JOINED, PARTNER, PING, TAKEN, VERSION, Welcome, receive, receive_byte, send, send_byte,
+    Assignment, EdgeReport, Hello, Intent, JOINED, NodeCluster, PARTNER, PING, TAKE_OVER, TAKEN, VERSION, Welcome,
+    receive, receive_byte, send, send_byte,
 };
 
 /// The kind of such integrations.
@@ -48,6 +49,8 @@ pub enum EdgeError {
     Unreachable { address: String, reason: String },
     #[error("the Edge refuses this cluster: {0}")]
     Refused(String),
+    #[error(transparent)]
+    Isolated(#[from] Isolated),
 }
 
 /// Where this node serves partners itself.
@@ -77,12 +80,19 @@ pub(crate) struct Endpoint {
     address: HostPort,
     tls: TlsConnector,
     name: ServerName<'static>,
+    /// The keys are older than the restore that made this cluster, so the former cluster has them too.
+    is_inherited: bool,
 }
 
 impl Endpoint {
     pub(crate) fn new(address: HostPort, own: &Identity, relay: Fingerprint) -> Result<Self, EdgeError> {
         let tls = TlsConnector::from(Arc::new(own.client_config(relay).map_err(unusable)?));
-        Ok(Self { address, tls, name: ServerName::try_from(server_name(relay)).map_err(unusable)? })
+        Ok(Self {
+            address,
+            tls,
+            name: ServerName::try_from(server_name(relay)).map_err(unusable)?,
+            is_inherited: false,
+        })
     }
 
     pub(crate) fn unreachable(&self, reason: impl std::fmt::Display) -> EdgeError {
@@ -116,7 +126,7 @@ pub struct Edges {
     is_serving: Arc<dyn Fn() -> bool + Send + Sync>,
     running: Mutex<BTreeMap<AccountName, Running>>,
     pub(crate) health: HealthOfAll,
-    pub(crate) counts: Mutex<BTreeMap<AccountName, EdgeCounts>>,
+    pub(crate) reports: Mutex<BTreeMap<AccountName, EdgeReport>>,
 }
 
 impl Edges {
@@ -129,7 +139,7 @@ impl Edges {
         is_serving: Arc<dyn Fn() -> bool + Send + Sync>,
     ) -> Self {
         let (running, health) = (Mutex::default(), HealthOfAll::default());
-        Self { log, secrets, dialler, node, ports, is_serving, running, health, counts: Mutex::default() }
+        Self { log, secrets, dialler, node, ports, is_serving, running, health, reports: Mutex::default() }
     }
 
     /// How each Edge fares on this node.
@@ -139,7 +149,17 @@ impl Edges {
 
     /// The last report of each connected Edge.
     pub fn counts(&self) -> BTreeMap<AccountName, EdgeCounts> {
-        self.counts.lock().clone()
+        self.reports.lock().iter().map(|(name, report)| (name.clone(), report.counts)).collect()
+    }
+
+    /// A warning for each Edge that serves this cluster and refuses another one.
+    pub fn warnings(&self) -> Vec<(AccountName, String)> {
+        self.reports.lock().iter().filter_map(|(name, report)| Some((name.clone(), report.warning()?))).collect()
+    }
+
+    /// The time of the restore that made this cluster.
+    pub(crate) fn restored_ms(&self) -> Option<u64> {
+        self.log.view().state.restore_points().last().map(|point| point.restored_ms)
     }
 
     pub(crate) fn edge(&self, name: &AccountName, row: &Integration) -> Result<Edge, EdgeError> {
@@ -152,15 +172,19 @@ impl Edges {
         let opened = opened.ok_or_else(|| unusable("its key cannot be opened: add the Edge again"))?;
         let fingerprint: Fingerprint = settings.fingerprint.parse().map_err(|_| unusable("it has no fingerprint"))?;
         let endpoint = Endpoint::new(address, &Identity::read(&opened).map_err(unusable)?, fingerprint)?;
+        let is_inherited = self.restored_ms().is_some_and(|restored_ms| settings.renewed_at_ms <= restored_ms);
+        let endpoint = Endpoint { is_inherited, ..endpoint };
         Ok(Edge { name: name.clone(), endpoint, settings, version: row.version })
     }
 
     pub(crate) async fn connect(&self, to: &Endpoint, intent: Intent) -> Result<(Tunnel, Welcome), EdgeError> {
+        let cluster = Some(self.own_cluster(to)?);
+        let takes_over = matches!(intent, Intent::Renew { takes_over: true, .. });
         let connecting = async {
             let stream = self.dialler.dial(&to.address.host, to.address.port, CONNECT_TIMEOUT).await?;
             flotilla_tcp::prepare(&stream)?;
             let mut stream = to.tls.connect(to.name.clone(), stream).await?;
-            send(&mut stream, &Hello { version: VERSION, node: self.node.clone(), intent }).await?;
+            send(&mut stream, &Hello { version: VERSION, node: self.node.clone(), cluster, intent }).await?;
             let welcome: Welcome = receive(&mut stream).await?;
             Ok::<_, io::Error>((stream, welcome))
         };
@@ -168,8 +192,22 @@ impl Edges {
         let (stream, welcome) = connected.map_err(|error| to.unreachable(error))?;
         match welcome.refusal {
             Some(refusal) => Err(EdgeError::Refused(refusal)),
+            // An Edge before release 0.9 welcomes every node that has the key.
+            None if to.is_inherited && !takes_over => {
+                Err(EdgeError::Refused(format!("it serves the cluster from which the backup was taken; {TAKE_OVER}")))
+            }
             None => Ok((stream, welcome)),
         }
+    }
+
+    fn own_cluster(&self, to: &Endpoint) -> Result<NodeCluster, Isolated> {
+        let state = self.log.view().state;
+        state.check_contact()?;
+        Ok(NodeCluster {
+            id: format!("{:032x}", state.cluster().id),
+            has_inherited_key: to.is_inherited,
+            is_always_named: state.formats().has(Feature::NamedClusters),
+        })
     }
 
     /// Keeps connections to all Edges that the cluster has. Never ends.
@@ -183,10 +221,11 @@ impl Edges {
     /// Begins and ends as the integrations in the state say.
     fn follow(self: &Arc<Self>) {
         let state = self.log.view().state;
-        let rows = state.integrations.iter().filter(|(_, row)| row.kind == KIND && (self.is_serving)());
+        let is_serving = (self.is_serving)() && !state.is_isolated();
+        let rows = state.integrations.iter().filter(|(_, row)| row.kind == KIND && is_serving);
         let rows: BTreeMap<&AccountName, &Integration> = rows.collect();
         self.health.keep(|name| rows.contains_key(name));
-        self.counts.lock().retain(|name, _| rows.contains_key(name));
+        self.reports.lock().retain(|name, _| rows.contains_key(name));
         let mut running = self.running.lock();
         running.retain(|name, one| {
             let stays = rows.get(name).is_some_and(|row| row.version == one.version) && !one.task.is_finished();
@@ -212,11 +251,13 @@ impl Edges {
     }
 
     async fn serve(self: Arc<Self>, edge: Arc<Edge>, stop: CancellationToken) {
+        // With inherited keys, the control connection only makes the refusal known to both clusters.
+        let is_own = !edge.endpoint.is_inherited;
         tokio::select! {
             () = stop.cancelled() => {}
             () = self.control(&edge) => {}
-            () = self.keep_keys_fresh(&edge) => {}
-            () = self.keep_ready(&edge, &stop) => {}
+            () = self.keep_keys_fresh(&edge), if is_own => {}
+            () = self.keep_ready(&edge, &stop), if is_own => {}
         }
     }
 

@@ -25,12 +25,28 @@ pub(crate) const TAKEN: u8 = 2;
 /// From the relay, the first byte outside TLS. The node sends nothing before it, so that no TLS buffer can swallow bytes for the partner.
 pub(crate) const JOINED: u8 = 3;
 
+/// The remedy for a cluster that is refused because the Edge serves another one.
+pub(crate) const TAKE_OVER: &str = "if that cluster is gone, run 'flotilla edge take-over' with the name of the Edge";
+
 /// The first document of a node. The relay reads the intent only after it has compared the version.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Hello<I> {
     pub(crate) version: u32,
     pub(crate) node: String,
+    /// Nodes before release 0.9 send none.
+    #[serde(default)]
+    pub(crate) cluster: Option<NodeCluster>,
     pub(crate) intent: I,
+}
+
+/// The cluster of a node. Its key does not identify it, because a restored copy has the same key.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct NodeCluster {
+    pub(crate) id: String,
+    /// Its key comes from a backup, and it has not taken the Edge over.
+    pub(crate) has_inherited_key: bool,
+    /// None of its nodes is too old to name it.
+    pub(crate) is_always_named: bool,
 }
 
 /// The purpose of a connection.
@@ -44,7 +60,12 @@ pub(crate) enum Intent {
     /// Waits for a partner of one of these services.
     Serve { services: Vec<EdgeService> },
     /// Announces the cluster's next certificate, and asks for the relay's.
-    Renew { owner: Fingerprint },
+    Renew {
+        owner: Fingerprint,
+        /// The cluster replaces the one that is served. An Edge before release 0.9 only renews the keys, which also shuts that one out.
+        #[serde(default)]
+        takes_over: bool,
+    },
 }
 
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -60,6 +81,9 @@ pub(crate) struct EdgeReport {
     /// Ports that cannot be opened, with the reason.
     pub(crate) problems: Vec<String>,
     pub(crate) counts: EdgeCounts,
+    /// Other clusters that were refused recently, in words.
+    #[serde(default)]
+    pub(crate) refused_clusters: Vec<String>,
 }
 
 #[derive(Debug, Serialize, Deserialize)]

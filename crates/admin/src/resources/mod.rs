@@ -11,6 +11,7 @@
 //! | `cluster`, `servers`, `primary`, `join`, `join_tokens`, `upgrade`, `backup`, `sync`, `parameters` | members and settings |
 //! | `certificates`, `shared_certificate`, `certificate_authorities`, `acme`, `ssh_host_keys`, `secret` | keys and trust |
 //! | `status`, `health`, `doctor`, `metrics`, `lane_metrics`, `statistics`, `history` | monitoring |
+//! | `edge_take_over` | an Edge after a restore |
 //! | `description` | the description of this interface |
 
 mod account_import;
@@ -32,6 +33,7 @@ pub(crate) mod cluster;
 mod description;
 pub(crate) mod doctor;
 pub(crate) mod dry_run;
+mod edge_take_over;
 mod event_filter;
 pub(crate) mod event_operations;
 mod event_view;
@@ -110,6 +112,7 @@ pub(crate) fn add(routes: &mut Routes) {
     partner_factor::add(routes);
     files::add(routes);
     integrations::add(routes);
+    edge_take_over::add(routes);
     routes::add(routes);
     schedules::add(routes);
     quarantine::add(routes);

@@ -211,6 +211,12 @@ impl Client {
         Ok(page.items)
     }
 
+    /// Makes an Edge serve this cluster instead of the one from which it was restored.
+    pub async fn take_over_edge(&self, name: &str) -> Result<Done, ClientError> {
+        let path = format!("integrations/{}/operations/takeOver", segment(name));
+        self.read(self.request(Method::POST, &path).timeout(IntegrationCheck::DEADLINE + self.patience)).await
+    }
+
     pub async fn administrators(&self) -> Result<Vec<AdministratorView>, ClientError> {
         let page: Page<AdministratorView> = self.get("administrators").await?;
         Ok(page.items)

@@ -48,7 +48,12 @@ impl IntegrationMetrics {
             let kind = state.integrations.get(&name)?.kind.clone();
             Some(IntegrationProblem { name: name.to_string(), kind, problem: health.failure? })
         };
-        self.health().filter_map(problem).collect()
+        let of_edge = |(name, problem): (AccountName, String)| IntegrationProblem {
+            name: name.to_string(),
+            kind: flotilla_edge::KIND.to_owned(),
+            problem,
+        };
+        self.health().filter_map(problem).chain(self.edges.warnings().into_iter().map(of_edge)).collect()
     }
 
     fn register_backlog(&self, registry: &mut Registry) {

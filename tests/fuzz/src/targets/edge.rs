@@ -21,6 +21,15 @@ pub(super) fn seeds() -> Vec<Vec<u8>> {
         hello(json!({"control": {"version": 2, "settings": settings}})),
         hello(json!({"serve": {"services": ["https", "sftp"]}})),
         hello(json!({"renew": {"owner": fingerprint}})),
+        (
+            0,
+            json!({
+                "version": 1,
+                "node": "node1",
+                "cluster": {"id": "07", "has_inherited_key": true, "is_always_named": true},
+                "intent": {"renew": {"owner": fingerprint, "takes_over": true}},
+            }),
+        ),
         (1, json!({"refusal": "no", "renewed": fingerprint})),
         (2, json!({"problems": ["a"], "counts": {"open": 1, "accepted": 2, "forbidden": 3, "over_limit": 4}})),
         (3, json!({"service": "sftp", "client": "[2001:db8::7]:12345"})),

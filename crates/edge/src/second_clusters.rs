@@ -1,0 +1,63 @@
+//! Clusters that have a key of this Edge and are refused, such as restored copies. The served cluster is told about them.
+
+use std::collections::BTreeMap;
+use std::net::IpAddr;
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use tokio::time::Instant;
+
+/// A refused node dials every second, so its cluster has stopped after this time.
+const REPORTED_FOR: Duration = Duration::from_secs(60);
+/// Further clusters are refused without a report.
+const CLUSTERS_MAX: usize = 8;
+/// The node chooses its name and the id, and the report has to fit a document.
+const NAME_CHARACTERS_MAX: usize = 100;
+
+/// The description and the time of the last attempt, by the id of the cluster.
+#[derive(Default)]
+pub(crate) struct SecondClusters(Mutex<BTreeMap<Option<String>, (String, Instant)>>);
+
+fn printable(name: &str) -> String {
+    name.chars().filter(char::is_ascii_graphic).take(NAME_CHARACTERS_MAX).collect()
+}
+
+impl SecondClusters {
+    /// Logs only the first of a series of attempts.
+    pub(crate) fn note(&self, id: Option<&str>, node: &str, address: IpAddr, now: Instant) {
+        let (mut all, id, node) = (self.0.lock(), id.map(printable), printable(node));
+        all.retain(|_, (_, at)| now.duration_since(*at) < REPORTED_FOR);
+        if let Some((_, at)) = all.get_mut(&id) {
+            *at = now;
+        } else if all.len() < CLUSTERS_MAX {
+            let cluster = id.as_deref().unwrap_or("of an earlier release");
+            tracing::warn!(cluster, node, %address, "a second cluster is refused");
+            let description = format!("the cluster {cluster}, whose node {node} dials from {address}");
+            all.insert(id, (description, now));
+        }
+    }
+
+    /// `served` is left out: it was refused until it took the Edge over.
+    pub(crate) fn recent(&self, served: Option<&str>, now: Instant) -> Vec<String> {
+        let all = self.0.lock();
+        let others = all.iter().filter(|(id, _)| served.is_none() || id.as_deref() != served);
+        let recent = others.filter(|(_, (_, at))| now.duration_since(*at) < REPORTED_FOR);
+        recent.map(|(_, (description, _))| description.clone()).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_cluster_is_reported_while_it_dials_and_is_not_served() {
+        let (clusters, start) = (SecondClusters::default(), Instant::now());
+        let at = |second| start + Duration::from_secs(second);
+        for second in [0, 50] {
+            clusters.note(Some("b"), "ft\n1", [192, 0, 2, 1].into(), at(second));
+        }
+        assert_eq!(clusters.recent(Some("a"), at(100)), ["the cluster b, whose node ft1 dials from 192.0.2.1"]);
+        assert!(clusters.recent(Some("b"), at(100)).is_empty() && clusters.recent(Some("a"), at(110)).is_empty());
+    }
+}
