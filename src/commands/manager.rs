@@ -12,13 +12,13 @@ use super::member::member_if_named;
 use crate::cli::{ConnectionArguments, NodeName, WatchArguments};
 use crate::connection::connect;
 use crate::exit::{CHECK_FAILED, coded};
-use crate::output::{Format, answer, or_dash, table};
+use crate::output::{Format, answer, or_dash, remark, table};
 use crate::progress::Progress;
 use crate::watch;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ManagerCommand {
-    /// Let a node, or all, work on events again.
+    /// Let a node, or all, work on events again. This also ends the isolation of a copy that was restored with --stopped.
     Start {
         #[command(flatten)]
         connection: ConnectionArguments,
@@ -64,7 +64,13 @@ pub(super) async fn run(command: ManagerCommand, format: Format) -> Result<()> {
         ManagerCommand::Start { connection, which } => {
             let client = connect(&connection)?;
             let node = member_if_named(&client, which.node.as_ref()).await?;
+            let was_isolated = client.cluster().await.is_ok_and(|cluster| cluster.isolated_since.is_some());
             call(client.start_transaction_manager(node).await)?;
+            if was_isolated {
+                remark(
+                    "the isolation has ended: this cluster now uses the sites, databases and other systems of its backup",
+                );
+            }
             report(&select(&client, node).await?, format)
         }
         ManagerCommand::Stop { connection, which, no_wait } => {

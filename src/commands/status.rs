@@ -88,7 +88,7 @@ fn text(status: &Status, with_actors: bool) -> String {
     let header = ["node", "name", "role", "term", "log", "lag", "round trip", "admin URL", "transfer URL"];
     let restarts: u64 = node.actors.iter().map(|actor| actor.restarts).sum();
     let mut text = format!(
-        "cluster {} ({}), mode {}, term {}, log {}\n{}{}{}{}\n\
+        "cluster {} ({}), mode {}, term {}, log {}\n{}{}{}{}{}\n\
          events  {} ready, {} waiting, {} in work, {} dead, {} outcome unknown\n{}\
          GMP     {} of {} workers busy on node {}, {} completed, {} failed\n\
          files   {} in the cluster; {} contents ({}) on node {}, {} with too few copies\n\
@@ -98,6 +98,7 @@ fn text(status: &Status, with_actors: bool) -> String {
         cluster.mode,
         cluster.term,
         cluster.committed_index,
+        isolation_warning(cluster),
         quorum_warning(node),
         state_warning(cluster),
         storage_warnings(node),
@@ -136,6 +137,16 @@ fn text(status: &Status, with_actors: bool) -> String {
         text.push_str(&format!("\n\n{}", table(["actor", "state", "restarts", "waiting", "last failure"], rows)));
     }
     text
+}
+
+fn isolation_warning(cluster: &ClusterStatus) -> &'static str {
+    match cluster.isolated_since {
+        Some(_) => {
+            "ISOLATED: this copy was restored with --stopped; it processes no events and contacts no other system until \
+             'flotilla tm start --all'\n"
+        }
+        None => "",
+    }
 }
 
 /// Nothing while all is well: what a node without a majority shows may be out of date, and it can change nothing.

@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `common`, `load`, `browser`, `terminal`, `receiver`, `collector`, `slow_client` | clusters, clients and receivers that scenarios share |
 //! | `setup`, `procedure`, `by_hand`, `demo`, `servers`, `witness`, `service`, `endings`, `upgrade` | making, changing and running a cluster |
-//! | `failover`, `primary`, `cable`, `clocks`, `synchronisation`, `repair`, `restore`, `backup`, `recover` | faults, and recovery from them |
+//! | `failover`, `primary`, `cable`, `clocks`, `synchronisation`, `repair`, `restore`, `backup`, `restored_copy`, `recover` | faults, and recovery from them |
 //! | `files`, `small_files`, `uploads`, `sftp`, `ftps`, `differences`, `partner`, `balancers`, `edge` | transfers of partners |
 //! | `events`, `queue`, `ordering`, `publishing`, `manager`, `commands`, `webhooks`, `automation` | events and steps |
 //! | `certificates`, `port_certificates`, `acme`, `secret` | keys and trust |
@@ -59,6 +59,7 @@ mod recover;
 mod repair;
 mod rest;
 mod restore;
+mod restored_copy;
 mod rules;
 mod secret;
 mod server_log;

@@ -127,6 +127,10 @@ fn serving(cluster: &ClusterStatus) -> String {
 }
 
 fn of_managers(cluster: &ClusterStatus) -> Option<Alert> {
+    if cluster.isolated_since.is_some() {
+        let effect = "It processes no files and contacts no other system until 'flotilla tm start --all'.";
+        return Some(alert(Warning, "This cluster is an isolated copy of a backup.", effect, "control"));
+    }
     let working = cluster.nodes.iter().filter(|node| node.role != NodeRole::Witness && !is_down(node));
     let (stopped, running): (Vec<_>, Vec<_>) = working.partition(|node| node.manager_stopped_at.is_some());
     if stopped.is_empty() {
@@ -294,6 +298,7 @@ mod tests {
             id: String::new(),
             name: "bank".to_owned(),
             mode: "active".to_owned(),
+            isolated_since: None,
             created_at: from_ms(0),
             answered_by: NodeId(1),
             term: 1,

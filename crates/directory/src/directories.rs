@@ -107,6 +107,7 @@ impl Directories {
     }
 
     fn directory(&self, name: &AccountName, row: &Integration) -> Result<Arc<Directory>, String> {
+        self.log.view().state.check_contact().map_err(|error| error.to_string())?;
         if let Some((version, directory)) = self.known.lock().get(name)
             && *version == row.version
         {
@@ -155,6 +156,10 @@ impl Directories {
 
     async fn check(&self, side: Side, name: &AccountName, known: Option<&DirectoryPerson>, password: &str) -> Answer {
         let state = self.log.view().state;
+        if let Err(error) = state.check_contact() {
+            // No answer is not a wrong password, which would count towards a lock.
+            return known.map_or(Answer::NotAsked, |_| Answer::Unavailable(error.to_string()));
+        }
         let is_meant = |(directory, row): &(AccountName, Arc<Directory>)| match known {
             Some(person) => person.directory == directory.as_str(),
             None if side == Side::Partners => !row.settings().partners.is_empty(),

@@ -20,7 +20,7 @@ pub(crate) async fn keep(directories: Arc<Directories>, sign_ons: Arc<SignOns>, 
     loop {
         tokio::time::sleep(LOOK_EVERY).await;
         let state = consensus.view().state.clone();
-        if state.integrations.is_empty() {
+        if state.integrations.is_empty() || state.is_isolated() {
             (probed, compared) = (None, None);
             continue;
         }

@@ -27,7 +27,8 @@ pub(crate) async fn follow(consensus: Consensus, mesh: Mesh) {
             continue;
         }
         let formats = state.formats();
-        mesh.set_oldest_release(formats);
+        // A node of an earlier release would not obey the isolation.
+        mesh.set_oldest_release(if state.is_isolated() { Release::newest() } else { formats });
         let is_finished_now = known.replace(formats).is_some_and(|former| former != formats);
         // The former release finds a snapshot that it cannot read, and says so, before it finds the same in the log.
         if is_finished_now && let Err(error) = consensus.trigger_snapshot().await {

@@ -110,6 +110,7 @@ impl Services {
 
     fn client(&self, kind: &'static str, name: &str) -> Result<ServiceClient, ServiceError> {
         let (key, row) = self.row(kind, name)?;
+        self.log.view().state.check_contact().map_err(|error| unusable(name, error))?;
         let mut clients = self.clients.lock();
         if let Some((_, client)) = clients.get(&key).filter(|(version, _)| *version == row.version) {
             return Ok(client.clone());

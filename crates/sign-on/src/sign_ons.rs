@@ -112,6 +112,7 @@ impl SignOns {
     fn provider(&self, name: &AccountName) -> Result<Arc<Provider>, SignOnError> {
         let state = self.log.view().state;
         let row = state.integrations.get(name).ok_or(SignOnError::Unknown)?;
+        state.check_contact().map_err(|error| SignOnError::Settings(error.to_string()))?;
         if let Some((version, provider)) = self.known.lock().get(name)
             && *version == row.version
         {

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use flotilla_loops::Loops;
+use flotilla_model::Isolated;
 use opentelemetry::InstrumentationScope;
 use opentelemetry_sdk::trace::{RandomIdGenerator, Sampler};
 use rustls::ClientConfig;
@@ -12,7 +13,7 @@ use tokio::sync::{Mutex, mpsc};
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
-use crate::export::{ExportConfig, Limits, Otlp, Sink, StartError, run};
+use crate::export::{ExportConfig, ExportGate, Limits, Otlp, Sink, StartError, run};
 use crate::tracer::{Shared, Tracer};
 
 /// Traces of a process. One that is off has a tracer that does nothing.
@@ -22,6 +23,7 @@ pub struct Telemetry {
     counters: Arc<Counters>,
     stop: CancellationToken,
     export: Option<JoinHandle<()>>,
+    gate: ExportGate,
 }
 
 impl Telemetry {
@@ -36,7 +38,14 @@ impl Telemetry {
         runtime: &Handle,
         loops: &Loops,
     ) -> Result<Self, StartError> {
-        Ok(Self::with_sink(Otlp::new(config, tls)?, config, Limits::default(), runtime, loops))
+        let sink = Otlp::new(config, tls)?;
+        let gate = sink.gate.clone();
+        Ok(Self { gate, ..Self::with_sink(sink, config, Limits::default(), runtime, loops) })
+    }
+
+    /// From now on, spans are dropped while `check` fails. Only the first call counts.
+    pub fn ask_before_export(&self, check: impl Fn() -> Result<(), Isolated> + Send + Sync + 'static) {
+        let _ = self.gate.0.set(Box::new(check));
     }
 
     fn with_sink(sink: impl Sink, config: &ExportConfig, limits: Limits, runtime: &Handle, loops: &Loops) -> Self {
@@ -60,7 +69,7 @@ impl Telemetry {
             queue: sender,
             counters: Arc::clone(&counters),
         });
-        Self { tracer, counters, stop, export: Some(export) }
+        Self { tracer, counters, stop, export: Some(export), gate: ExportGate::default() }
     }
 
     pub fn tracer(&self) -> Tracer {

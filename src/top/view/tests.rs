@@ -23,6 +23,7 @@ pub(in crate::top) fn picture() -> Picture {
         id: "01".to_owned(),
         name: "harbour".to_owned(),
         mode: "active".to_owned(),
+        isolated_since: None,
         created_at: from_ms(0),
         answered_by: NodeId(1),
         term: 4,

@@ -7,10 +7,12 @@
 //! | `sites` | schedules and monitors while nodes die |
 //! | `scanning`, `tracking`, `object_store` | the company's other systems |
 //! | `recover` | a recovery of files that only an object store has |
+//! | `restored` | counters, the database and the bucket after a restore |
 
 mod contents;
 mod object_store;
 mod recover;
+mod restored;
 mod routes;
 mod scanning;
 mod sites;
@@ -40,14 +42,14 @@ impl Scene {
         self.run_with_secret(line, "").await
     }
 
-    async fn run_with_secret(&self, line: &str, secret: &str) -> Result<Value> {
+    pub(crate) async fn run_with_secret(&self, line: &str, secret: &str) -> Result<Value> {
         let words = shlex::split(line).context("a quotation mark is not closed")?;
         let words: Vec<_> = words.iter().map(String::as_str).collect();
         self.cluster.command_with_input(0, &words, secret).await
     }
 
     /// The error of a command that must fail.
-    async fn refusal(&self, line: &str) -> Result<String> {
+    pub(crate) async fn refusal(&self, line: &str) -> Result<String> {
         Ok(format!("{:#}", self.run(line).await.err().with_context(|| format!("{line} has succeeded"))?))
     }
 

@@ -2,6 +2,7 @@
 
 mod firewall;
 mod management;
+mod restored;
 
 use std::process::{Child, Command, Stdio};
 use std::sync::Arc;

@@ -348,6 +348,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
             cluster(&[
                 "automation::object_store::",
                 "automation::recover::",
+                "automation::restored::the_objects_of_the_former_cluster_stay",
                 "automation::routes::a_route_waits_for_its_trigger_and_reports_a_failure_by_mail",
                 "automation::sites::each_of_200_firings_delivers_once_while_nodes_die",
             ]),
@@ -388,6 +389,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
         source: Source::Debian(&[file("/usr/lib/postgresql/*/bin/initdb", "postgresql")]),
         tests: &[
             cluster(&["automation::tracking::readers_miss_nothing_while_nodes_and_the_database_fail"]),
+            cluster(&["automation::restored::the_history_in_the_database_has_each_record_once"]),
             Tests::of("flotilla-tracking", &["database::"]),
         ],
     },

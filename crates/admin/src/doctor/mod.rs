@@ -6,10 +6,12 @@
 //! | `storage` | findings of one node: memory, snapshots, files without contents |
 //! | `agreement`, `states`, `chains` | findings between nodes |
 //! | `public_certificates` | orders from public CAs |
+//! | `copies` | the isolation of a restored copy, and Edges that two clusters dial |
 //! | `rules` | stored rules on folders that limit nothing |
 
 mod agreement;
 mod chains;
+mod copies;
 mod own;
 mod public_certificates;
 mod rules;
@@ -20,6 +22,7 @@ mod targets;
 use flotilla_client::api::{Finding, FindingLevel};
 use flotilla_model::NodeId;
 
+pub(crate) use copies::{edge_problems, isolation};
 pub(crate) use public_certificates::public_certificates;
 pub(crate) use rules::misread_rules;
 

@@ -65,6 +65,7 @@ fn assemble(view: &View, own: &NodeStatus, peers: &[PeerFacts], differs: &BTreeM
         name: state.cluster().name.clone(),
         mode: parameters.cluster_mode().name().to_owned(),
         created_at: from_ms(state.cluster().created_ms),
+        isolated_since: state.isolated_since_ms().map(from_ms),
         answered_by: own.node,
         term: own.consensus.term,
         primary: own.consensus.primary,

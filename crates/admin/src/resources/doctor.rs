@@ -7,13 +7,13 @@ use flotilla_client::api::{Diagnosis, DoctorQuery, FindingLevel};
 use flotilla_model::NodeId;
 use futures::future::join_all;
 
-use crate::Admin;
-use crate::doctor::{Examined, diagnose, misread_rules, public_certificates};
+use crate::doctor::{Examined, diagnose, edge_problems, isolation, misread_rules, public_certificates};
 use crate::error::ApiError;
 use crate::interface::{Routes, Tag};
 use crate::nodes::{NodeAnswer, NodeRequest};
 use crate::problems::Code;
 use crate::server::{Operate, now_ms};
+use crate::{Admin, statuses};
 
 pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Cluster);
@@ -40,6 +40,12 @@ pub(crate) async fn examine(
     if query.node.is_none_or(|only| only == own) {
         items.extend(public_certificates(&state, own, now_ms()));
         items.extend(misread_rules(&state, own));
+    }
+    items.extend(isolation(&state, query.node.unwrap_or(own)));
+    for status in statuses::all(&admin).await {
+        if query.node.is_none_or(|only| only == status.node) {
+            items.extend(edge_problems(status.node, &status.integration_problems));
+        }
     }
     let count = |level| items.iter().filter(|finding| finding.level == level).count() as u64;
     Ok(web::Json(Diagnosis { failed: count(FindingLevel::Failed), warnings: count(FindingLevel::Warning), items }))

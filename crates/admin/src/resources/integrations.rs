@@ -314,7 +314,9 @@ fn describe(state: &State, problems: &[IntegrationProblem], name: &AccountName, 
         edge: (row.kind == EDGE).then(|| serde_json::from_str(&row.settings).ok()).flatten(),
         service: Service::of(row),
         has_secret: row.secret.is_some(),
-        detail: flotilla_services::detail(state, name, row),
+        detail: (state.is_isolated() && !row.urls.is_empty())
+            .then(|| "not contacted: this cluster is an isolated copy".to_owned())
+            .or_else(|| flotilla_services::detail(state, name, row)),
         failure: problems
             .iter()
             .find(|problem| problem.name == name.as_str())

@@ -21,6 +21,7 @@ pub(super) fn add(routes: &mut Routes) {
     routes
         .post("/transactionManager/operations/start", start)
         .named("startTransactionManager", "Has a node, or all, take events again")
+        .explained("This also ends the isolation of a copy that was restored with `--stopped`.")
         .refuses(&[Code::NotFound, Code::WrongState]);
     routes
         .post("/transactionManager/operations/stop", stop)
@@ -55,7 +56,7 @@ async fn describe(admin: &Admin, state: &State, member: &Member) -> ManagerView 
     match admin.ask(member.id, NodeRequest::Workers).await {
         Ok(NodeAnswer::Workers { workers, busy, is_claiming, is_drained }) => {
             (view.workers, view.busy) = (Some(workers), Some(busy));
-            view.state = state_of(stopped.is_some(), is_claiming, is_drained);
+            view.state = state_of(stopped.is_some() || state.is_isolated(), is_claiming, is_drained);
             let draining = stopped.filter(|_| view.state == ManagerState::Draining);
             view.drains_until = draining.map(|row| from_ms(row.since_ms + patience_ms(state, member)));
         }
@@ -86,7 +87,11 @@ pub(crate) async fn start(
     Operate(caller): Operate,
     Body(operation): Body<ManagerOperation>,
 ) -> Result<web::Json<Done>, ApiError> {
-    set(&admin, &caller, operation, false).await
+    let started = set(&admin, &caller, operation, false).await?;
+    match admin.fresh_view().await?.state.end_of_isolation(&caller.name, now_ms()) {
+        Some(command) => Ok(done(&admin.change(&caller, command).await?)),
+        None => Ok(started),
+    }
 }
 
 pub(crate) async fn stop(

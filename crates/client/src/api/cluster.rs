@@ -46,6 +46,10 @@ pub struct ClusterStatus {
     /// Value of `Cluster.mode`.
     pub mode: String,
     pub created_at: Timestamp,
+    /// Present while the cluster is a copy that was restored with `--stopped`. It contacts no other system until a Transaction Manager is
+    /// started.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub isolated_since: Option<Timestamp>,
     /// The node that answers; lags and links are as it sees them.
     #[schema(value_type = u64)]
     pub answered_by: NodeId,

@@ -90,6 +90,8 @@ impl Node {
             ground.config.gateway.acme_listen.map(|address| listen(address, "gateway.acme_listen")).transpose()?;
         let dialler = addresses::dialler(&ground.dir);
         let core = Core::start(&ground, &dialler, &loops).await?;
+        let log = Arc::clone(&core.log);
+        telemetry.ask_before_export(move || log.view().state.check_contact());
         let parts = Parts::new(ground, core, dialler, &telemetry, process_log, (started, started_ms), &loops)?;
         let (ground, consensus) = (&parts.ground, &parts.core.consensus);
         let mut background = parts.start_loops();

@@ -41,7 +41,7 @@ impl Automation {
                 () = tokio::time::sleep(LOOK_EVERY) => {}
             }
             for (name, position) in self.log.view().state.feed_readers.iter() {
-                if self.is_primary() && names.insert(name.clone()) {
+                if self.is_primary() && !self.is_isolated() && names.insert(name.clone()) {
                     readers.push(self.send_to(name.clone(), *position));
                 }
             }

@@ -43,10 +43,17 @@ impl Automation {
         self.consensus.status().leader == Some(self.node)
     }
 
+    /// The clients refuse an isolated copy anyway. The loops pause, so that they report no failures.
+    fn is_isolated(&self) -> bool {
+        self.log.view().state.is_isolated()
+    }
+
     async fn probe_services(self) {
         loop {
             tokio::time::sleep(LOOK_EVERY).await;
-            self.services.probe().await;
+            if !self.is_isolated() {
+                self.services.probe().await;
+            }
         }
     }
 }

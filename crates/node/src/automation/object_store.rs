@@ -163,7 +163,8 @@ impl Automation {
 
     fn store_rules(&self) -> Vec<(AccountName, StoreSettings)> {
         let state = self.log.view().state;
-        let rows = state.integrations.iter().filter(|(_, row)| row.kind == Integration::STORE && self.is_primary());
+        let is_in_charge = self.is_primary() && !self.is_isolated();
+        let rows = state.integrations.iter().filter(|(_, row)| row.kind == Integration::STORE && is_in_charge);
         rows.filter_map(
             |(name, row)| if let Service::Store(rule) = Service::of(row)? { Some((name.clone(), rule)) } else { None },
         )

@@ -3,7 +3,10 @@
 mod batches;
 mod otlp;
 
-use flotilla_model::NodeId;
+use std::fmt;
+use std::sync::{Arc, OnceLock};
+
+use flotilla_model::{Isolated, NodeId};
 
 pub(crate) use batches::{Limits, run};
 pub(crate) use otlp::Otlp;
@@ -29,6 +32,24 @@ pub enum StartError {
     Client(#[source] reqwest::Error),
     #[error("the export of traces cannot be set up: see telemetry.otlp_endpoint and the OTEL_EXPORTER_OTLP_ variables")]
     Exporter(#[source] opentelemetry_otlp::ExporterBuildError),
+}
+
+type Check = Box<dyn Fn() -> Result<(), Isolated> + Send + Sync>;
+
+/// Decides whether the receiver may be contacted. The export starts before the state is read, so the check is set later.
+#[derive(Clone, Default)]
+pub(crate) struct ExportGate(pub(crate) Arc<OnceLock<Check>>);
+
+impl ExportGate {
+    fn check(&self) -> Result<(), Isolated> {
+        self.0.get().map_or(Ok(()), |check| check())
+    }
+}
+
+impl fmt::Debug for ExportGate {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str("ExportGate")
+    }
 }
 
 /// Takes batches of spans.

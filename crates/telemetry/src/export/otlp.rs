@@ -13,7 +13,7 @@ use opentelemetry_sdk::trace::{SpanData, SpanExporter as _};
 use parking_lot::Mutex;
 use rustls::ClientConfig;
 
-use super::{ExportConfig, Sink, StartError};
+use super::{ExportConfig, ExportGate, Sink, StartError};
 
 /// A receiver is near; one that cannot even be reached in this time is away.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
@@ -26,6 +26,7 @@ const BATCH_TIMEOUT: Duration = Duration::from_secs(10);
 #[derive(Debug)]
 pub(crate) struct Otlp {
     exporter: SpanExporter,
+    pub(crate) gate: ExportGate,
     failure: Arc<Mutex<Option<String>>>,
 }
 
@@ -49,12 +50,13 @@ impl Otlp {
             .build()
             .map_err(StartError::Exporter)?;
         exporter.set_resource(&resource(config));
-        Ok(Self { exporter, failure })
+        Ok(Self { exporter, gate: ExportGate::default(), failure })
     }
 }
 
 impl Sink for Otlp {
     async fn take(&self, batch: Vec<SpanData>) -> Result<(), String> {
+        self.gate.check().map_err(|error| error.to_string())?;
         let exported = self.exporter.export(batch).await;
         let cause = self.failure.lock().take();
         exported.map_err(|error| match cause {

@@ -31,6 +31,7 @@ struct ControlPage {
 #[template(path = "control_live.html")]
 struct Live {
     managers: Vec<ManagerView>,
+    is_isolated: bool,
     may_operate: bool,
     csrf: String,
 }
@@ -39,7 +40,12 @@ async fn read(visitor: &Visitor, frame: &Frame) -> Result<Live, ApiError> {
     let mut managers = transaction_manager::list(visitor.admin.clone(), visitor.read()?).await.into_inner().items;
     let cluster = cluster::status(&visitor.admin);
     managers.iter_mut().for_each(|manager| manager.name = cluster.label(manager.node));
-    Ok(Live { managers, may_operate: frame.may_operate, csrf: frame.csrf.clone() })
+    Ok(Live {
+        managers,
+        is_isolated: cluster.isolated_since.is_some(),
+        may_operate: frame.may_operate,
+        csrf: frame.csrf.clone(),
+    })
 }
 
 async fn show(visitor: Visitor) -> Answer {

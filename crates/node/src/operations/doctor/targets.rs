@@ -42,6 +42,9 @@ pub(super) fn of(state: &State) -> Vec<Target> {
             add(TargetKind::Partners, place_of(&member.transfer_url));
         }
     }
+    if state.is_isolated() {
+        return targets;
+    }
     let routes = state.routes.values().chain(state.kind_routes.values());
     let integrations: BTreeSet<_> =
         routes.flat_map(|route| &route.steps).filter_map(Step::webhook).filter_map(integration).collect();

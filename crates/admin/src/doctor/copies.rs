@@ -1,0 +1,18 @@
+//! Findings about restored clusters: the isolation of a copy, and Edges that two clusters dial.
+
+use flotilla_client::api::{Finding, IntegrationProblem};
+use flotilla_model::{NodeId, State};
+
+use super::warning;
+
+pub(crate) fn isolation(state: &State, node: NodeId) -> Option<Finding> {
+    let detail = "this cluster is an isolated copy of a backup: it contacts no other system, so none was checked";
+    let remedy = "if the former cluster is gone, end the isolation with 'flotilla tm start --all'";
+    state.is_isolated().then(|| warning(node, "isolation", detail.to_owned(), Some(remedy)))
+}
+
+/// The port of an Edge answers even if the Edge refuses this cluster, or another one.
+pub(crate) fn edge_problems(node: NodeId, problems: &[IntegrationProblem]) -> Vec<Finding> {
+    let of_edges = problems.iter().filter(|row| row.kind == flotilla_edge::KIND);
+    of_edges.map(|row| warning(node, "edge", format!("{}: {}", row.name, row.problem), None)).collect()
+}

@@ -1,0 +1,178 @@
+//! A copy that is restored with `--stopped` contacts no other system until an operator ends its isolation.
+
+use std::collections::BTreeSet;
+use std::net::{Ipv4Addr, TcpListener};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use anyhow::{Context, Result, ensure};
+use flotilla_local::wait_until;
+use flotilla_model::Integration;
+use serde_json::Value;
+use tempfile::TempDir;
+
+use crate::common::{ADA, ADAS_PASSWORD, DEADLINE, Scene, flotilla};
+
+/// A port that counts connections and closes them.
+pub(crate) struct CountingPort {
+    port: u16,
+    connections: Arc<AtomicUsize>,
+}
+
+impl CountingPort {
+    /// On `port`; 0 takes any.
+    pub(crate) fn open(port: u16) -> Result<Self> {
+        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port))?;
+        let (port, connections) = (listener.local_addr()?.port(), Arc::new(AtomicUsize::new(0)));
+        let counted = Arc::clone(&connections);
+        // Ends with the test process.
+        std::thread::spawn(move || {
+            for _ in listener.incoming().flatten() {
+                counted.fetch_add(1, Ordering::Relaxed);
+            }
+        });
+        Ok(Self { port, connections })
+    }
+
+    pub(crate) fn count(&self) -> usize {
+        self.connections.load(Ordering::Relaxed)
+    }
+}
+
+/// The archive of a cluster, in a folder that goes with it.
+pub(crate) struct Backup(TempDir);
+
+impl Backup {
+    pub(crate) async fn of(scene: &Scene) -> Result<Self> {
+        let backup = Self(tempfile::tempdir()?);
+        scene.cluster.command(0, &["backup", "--out", &backup.archive()]).await?;
+        Ok(backup)
+    }
+
+    fn archive(&self) -> String {
+        self.0.path().join("backup.tar").display().to_string()
+    }
+
+    /// A running cluster of one node beside the former one, and the report of `restore`.
+    pub(crate) async fn restore(&self, flags: &[&str], environment: &[(String, String)]) -> Result<(Scene, Value)> {
+        // The scene of a new cluster supplies the folder and the ports.
+        let mut scene = Scene::start_with(1, environment).await?;
+        scene.cluster.nodes[0].kill()?;
+        let (dir, ports) = (scene.cluster.nodes[0].dir.display().to_string(), scene.cluster.nodes[0].ports);
+        std::fs::remove_dir_all(&dir)?;
+        let place = format!(
+            "--name 127.0.0.1 --bind 127.0.0.1 --cluster-port {} --admin-port {} --transfer-port {} --sftp-port {}",
+            ports.cluster, ports.admin, ports.transfer, ports.sftp
+        );
+        let archive = self.archive();
+        let mut arguments = vec!["--json", "restore", &archive, "--dir", &dir];
+        arguments.extend(place.split(' ').chain(flags.iter().copied()));
+        let made = flotilla(&arguments)?;
+        ensure!(made.status.success(), "{}", String::from_utf8_lossy(&made.stderr));
+        scene.cluster.trust_all()?;
+        scene.cluster.start_node(0)?;
+        scene.cluster.wait_ready(0).await?;
+        Ok((scene, serde_json::from_slice(&made.stdout)?))
+    }
+}
+
+/// Waits until the loops of a node, which look for work every second, have had two turns.
+pub(crate) async fn loops_have_looked(scene: &Scene, index: usize) -> Result<()> {
+    let has_run = async || Ok((scene.node_status(index).await?.uptime_ms > 2_500).then_some(()));
+    wait_until("the loops have looked for work", DEADLINE, has_run).await
+}
+
+/// Each command makes the cluster dial `HOST` by itself.
+const SYSTEMS: [&str; 11] = [
+    "integration set site partner --server s3://files user=key endpoint=http://HOST --secret-stdin",
+    "integration set site bucket --server s3://files user=key endpoint=http://HOST --secret-stdin",
+    "integration set scanner av --server icap://HOST/scan",
+    "integration set mail post --server smtp://HOST from=ft@example.org",
+    "integration set tracking monitor --server http://HOST/events",
+    "integration set tracking siem --server syslog+tls://HOST",
+    "integration set tracking db --server postgres://flotilla@HOST/reports",
+    "integration set-directory corp --server ldaps://HOST --bind-dn cn=ft --base-dn dc=org --partners cn=p --password-stdin",
+    "integration set-sign-on sso --issuer https://HOST --client-id ft --partners banks --client-secret-stdin",
+    "acme order --alias public --name ft.example.org --directory https://HOST/directory",
+    "route set bob --step webhook=http://HOST/hook",
+];
+
+/// A cluster with every kind of integration and with work for each, and the port of each system.
+async fn production() -> Result<(Scene, Vec<(&'static str, CountingPort)>)> {
+    let (scene, mut ports) = (Scene::with_administrator(1, "administrator").await?, Vec::new());
+    scene.run("tm stop --all").await?;
+    for name in ["alice", "bob"] {
+        scene.partner(name, &[]).await?;
+    }
+    for line in SYSTEMS {
+        let port = CountingPort::open(0)?;
+        scene.run_with_secret(&line.replace("HOST", &format!("127.0.0.1:{}", port.port)), "a secret").await?;
+        ports.push((line, port));
+    }
+    scene.run("integration set store cold site=bucket larger_than=1kB").await?;
+    scene.run("route set alice --step 'send site=partner'").await?;
+    for name in ["alice", "bob"] {
+        scene.upload(0, name, "before", vec![1; 100_000]).await?;
+    }
+    let rows = scene.run("integration list").await?;
+    let kinds: BTreeSet<_> =
+        rows.as_array().context("no list")?.iter().filter_map(|row| row["kind"].as_str()).collect();
+    let without_server = [Integration::PGP_KEY, Integration::CALENDAR];
+    for kind in Integration::SERVICES {
+        ensure!(
+            kinds.contains(kind) || without_server.contains(&kind),
+            "add an integration of the kind {kind} to SYSTEMS"
+        );
+    }
+    Ok((scene, ports))
+}
+
+#[tokio::test]
+async fn a_stopped_copy_contacts_nothing_until_it_is_started() -> Result<()> {
+    let (mut former, mut ports) = production().await?;
+    let backup = Backup::of(&former).await?;
+    former.cluster.nodes[0].kill()?;
+    let former_node = CountingPort::open(former.cluster.nodes[0].ports.cluster)?;
+    let traces = CountingPort::open(0)?;
+    let environment = [
+        ("FLOTILLA_TELEMETRY__OTLP_ENDPOINT".to_owned(), format!("http://127.0.0.1:{}", traces.port)),
+        ("FLOTILLA_TELEMETRY__SAMPLE_RATIO".to_owned(), "1.0".to_owned()),
+    ];
+    ports.push(("traces", traces));
+    let before: Vec<_> = ports.iter().map(|(_, port)| port.count()).collect();
+    let contacted = || ports.iter().zip(&before).map(|((line, port), before)| (*line, port.count() > *before));
+
+    let (mut copy, report) = backup.restore(&["--stopped", "--run-pending-steps"], &environment).await?;
+    assert_eq!(report["is_isolated"], true);
+    copy.cluster.nodes[0].kill()?;
+    copy.cluster.start_node(0)?;
+    copy.cluster.wait_ready(0).await?;
+    let joined = copy.cluster.add_node().await?;
+    assert_eq!(copy.get(joined, "alice", "before").await?.1.len(), 100_000);
+    copy.upload(joined, "bob", "since", vec![2]).await?;
+    copy.run("acme renew public").await?;
+    for name in ["partner", "av", "post", "db", "cold", "corp", "sso"] {
+        assert!(copy.refusal(&format!("integration test {name}")).await?.contains("isolated copy"), "{name}");
+    }
+    assert!(copy.status_of(joined).await?.isolated_since.is_some());
+    let config = copy.cluster.nodes[joined].config_file().display().to_string();
+    for command in ["status", "doctor"] {
+        let shown = String::from_utf8(flotilla(&[command, "--config", &config])?.stdout)?;
+        assert!(shown.contains("flotilla tm start --all"), "{shown}");
+    }
+    let login = copy.cluster.client().get(format!("{}/api/v2.0/cluster", copy.cluster.nodes[0].admin_url()));
+    login.basic_auth(ADA, Some(ADAS_PASSWORD)).send().await?.error_for_status()?;
+    loops_have_looked(&copy, joined).await?;
+    assert_eq!(contacted().filter(|(_, is_contacted)| *is_contacted).collect::<Vec<_>>(), []);
+    assert_eq!(copy.status_of(0).await?.queue.ready, 3);
+
+    copy.run("tm start --all").await?;
+    wait_until("every system is contacted", DEADLINE, async || {
+        let silent: Vec<_> = contacted().filter(|(_, is_contacted)| !is_contacted).collect();
+        ensure!(silent.is_empty(), "{silent:?}");
+        Ok(Some(()))
+    })
+    .await?;
+    assert_eq!((copy.status_of(0).await?.isolated_since, former_node.count()), (None, 0));
+    Ok(())
+}
