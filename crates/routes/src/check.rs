@@ -19,7 +19,7 @@ const STABLE_MS_MAX: u64 = 600_000;
 /// The code pages that `flotilla-archives` decodes.
 const CODE_PAGES: [u32; 15] = [437, 737, 850, 852, 857, 862, 866, 874, 932, 936, 949, 950, 1250, 1251, 1252];
 /// A node of 0.8 cannot read a step that has one of these.
-const SETTINGS_OF_0_9: [&str; 3] = ["accepts_unprotected", "code_page", "unix_line_ends"];
+const SETTINGS_OF_0_9: [&str; 5] = ["accepts_unprotected", "code_page", "marker", "move_to", "unix_line_ends"];
 
 /// The step as people have written it; `None` for the basic kinds.
 pub fn action_of(step: &Step) -> Option<Action> {

@@ -5,6 +5,7 @@
 //! | `check` | settings, order and references of steps |
 //! | `placeholders`, `names` | the names of results |
 //! | `deletions` | the number of files that a schedule would delete |
+//! | `counters` | the values of `{counter}` after a restore |
 //! | `selection` | the files of `select` and `wait-for` |
 //! | `fetching` | markers, and the folder for fetched files |
 //! | `schedule` | times, and missed runs |
@@ -15,6 +16,7 @@ mod check;
 mod cron_lines;
 mod fetching;
 mod deletions;
+mod counters;
 mod names;
 mod placeholders;
 mod plan;
@@ -25,6 +27,7 @@ pub use check::{Reference, action_of, check_order, check_release, references, st
 pub use deletions::deletions;
 pub use cron_lines::{check_new_cron_line, cron_warning};
 pub use fetching::{Marker, archive_of};
+pub use counters::{CounterGap, counter_gaps};
 pub use names::Naming;
 pub use placeholders::Placeholders;
 pub use plan::Plan;

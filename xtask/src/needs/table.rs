@@ -375,6 +375,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
             cluster(&[
                 "automation::object_store::",
                 "automation::recover::",
+                "automation::restored::the_objects_of_the_former_cluster_stay",
                 "automation::routes::a_route_waits_for_its_trigger_and_reports_a_failure_by_mail",
                 "automation::sites::each_of_200_firings_delivers_once_while_nodes_die",
             ]),
@@ -420,6 +421,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
                 "automation::failures::each_kind_of_failure_is_a_failure_everywhere_until_it_is_settled",
                 "automation::tracking::readers_miss_nothing_while_nodes_and_the_database_fail",
             ]),
+            cluster(&["automation::restored::the_history_in_the_database_has_each_record_once"]),
             Tests::of("flotilla-tracking", &["database::"]),
         ],
     },

@@ -6,11 +6,13 @@
 //! | `storage` | findings of one node: memory, snapshots, files without contents |
 //! | `agreement`, `states`, `chains` | findings between nodes |
 //! | `public_certificates` | orders from public CAs |
+//! | `copies` | the isolation of a restored copy, and Edges that two clusters dial |
 //! | `rules` | stored rules on folders that limit nothing |
 //! | `schedules` | stored cron lines that are ambiguous |
 
 mod agreement;
 mod chains;
+mod copies;
 mod own;
 mod public_certificates;
 mod rules;
@@ -22,6 +24,7 @@ mod targets;
 use flotilla_client::api::{Finding, FindingLevel};
 use flotilla_model::NodeId;
 
+pub(crate) use copies::{edge_problems, isolation};
 pub(crate) use public_certificates::public_certificates;
 pub(crate) use rules::misread_rules;
 pub(crate) use schedules::ambiguous_schedules;

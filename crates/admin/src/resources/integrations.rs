@@ -330,7 +330,9 @@ fn describe(
         has_secret: row.secret.is_some() && has_login,
         secret_parts: names.iter().map(ToString::to_string).collect(),
         client_certificate: parts.client_certificate(),
-        detail: flotilla_services::detail(state, name, row),
+        detail: (state.is_isolated() && !row.urls.is_empty())
+            .then(|| "not contacted: this cluster is an isolated copy".to_owned())
+            .or_else(|| flotilla_services::detail(state, name, row)),
         failure: problems
             .iter()
             .find(|problem| problem.name == name.as_str())

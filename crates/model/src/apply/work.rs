@@ -306,7 +306,7 @@ impl State {
         }
     }
 
-    fn take_result(&mut self, node: NodeId, result: &WorkResult) {
+    pub(super) fn take_result(&mut self, node: NodeId, result: &WorkResult) {
         let Some(event) = self.events.get(&result.event).cloned() else { return };
         let reports = self.with_spare_reports(result.event, &result.steps);
         self.record_reports(&event, (node, result.worker), &reports);

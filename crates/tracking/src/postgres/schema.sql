@@ -150,12 +150,13 @@ select cluster, (data->>'id')::bigint as transfer, position, at, replace(type, '
 from flotilla_events where type like 'org.flotilla.transfer.%';
 
 -- Who has downloaded a file completely, and which site was it sent to? Without either, `fetched_at` is null.
+-- Ids of contents are unique across clusters, and a restored cluster records downloads of older files under its own id.
 create or replace view flotilla_deliveries as
 select t.cluster, t.id as transfer, t.account, t.path, t.stored_at, d.fetched_by, d.fetched_at, d.remote, d.kind, d.delivered_as
 from flotilla_transfers t
 left join lateral (
     select a.account as fetched_by, a.at as fetched_at, a.remote, a.kind, a.path as delivered_as
-    from flotilla_activity a where a.cluster = t.cluster and a.content_id = t.content_id and a.kind = 'download'
+    from flotilla_activity a where a.content_id = t.content_id and a.kind = 'download'
     union all
     select e.data->'sent'->>'site', e.at, null, 'send', e.data->'sent'->>'path'
     from flotilla_events e where e.cluster = t.cluster and e.subject = t.id::text and e.type = 'org.flotilla.transfer.sent'
