@@ -145,7 +145,7 @@ impl Directories {
     }
 
     /// Whether this is the password of a partner whom a directory knows. `typed` is the name as the person gave it, and `name` its
-    /// [`local_name`]. `known`: what the account of that name has in the place of a hash.
+    /// [`local_name()`]. `known`: what the account of that name has in the place of a hash.
     pub async fn partner(
         &self,
         name: &AccountName,

@@ -45,8 +45,9 @@ pub(crate) async fn groups_of(
         for attribute in attributes {
             filters.extend(members.iter().map(|member| LdapFilter::Equality((*attribute).to_owned(), member.clone())));
         }
-        let groups =
-            connection.search((&base, LdapSearchScope::Subtree), LdapFilter::Or(filters), &NO_ATTRIBUTES).await?;
+        let groups = connection
+            .search((base.as_str(), LdapSearchScope::Subtree), LdapFilter::Or(filters), &NO_ATTRIBUTES)
+            .await?;
         waiting.extend(groups.into_iter().map(|group| group.dn).filter(|group| known.insert(group.clone())));
         if known.len() > GROUPS_MAX {
             let message = format!("{} is in more than {GROUPS_MAX} groups", entry.0.dn);
@@ -60,7 +61,7 @@ pub(crate) async fn groups_of(
 async fn primary_group(connection: &mut Connection, entry: &Entry<'_>) -> Result<Option<String>, ConnectionError> {
     let Some(sid) = entry.primary_group_sid() else { return Ok(None) };
     let base = format!("<SID={sid}>");
-    match connection.search((&base, LdapSearchScope::Base), present("objectClass"), &NO_ATTRIBUTES).await {
+    match connection.search((base.as_str(), LdapSearchScope::Base), present("objectClass"), &NO_ATTRIBUTES).await {
         Err(ConnectionError::Refused { code: NO_SUCH_OBJECT, .. }) => {
             tracing::warn!(dn = entry.0.dn, sid, "the directory does not show the primary group of a person");
             Ok(None)
