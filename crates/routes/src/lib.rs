@@ -13,10 +13,10 @@
 //! | `plan` | the dry run |
 
 mod check;
-mod cron_lines;
-mod fetching;
-mod deletions;
 mod counters;
+mod cron_lines;
+mod deletions;
+mod fetching;
 mod names;
 mod placeholders;
 mod plan;
@@ -24,10 +24,10 @@ mod schedule;
 mod selection;
 
 pub use check::{Reference, action_of, check_order, check_release, references, step_of};
-pub use deletions::deletions;
-pub use cron_lines::{check_new_cron_line, cron_warning};
-pub use fetching::{Marker, archive_of};
 pub use counters::{CounterGap, counter_gaps};
+pub use cron_lines::{check_new_cron_line, cron_warning};
+pub use deletions::deletions;
+pub use fetching::{Marker, archive_of};
 pub use names::Naming;
 pub use placeholders::Placeholders;
 pub use plan::Plan;

@@ -7,7 +7,9 @@ use flotilla_client::api::{Diagnosis, DoctorQuery, FindingLevel};
 use flotilla_model::NodeId;
 use futures::future::join_all;
 
-use crate::doctor::{Examined, ambiguous_schedules, diagnose, edge_problems, isolation, misread_rules, public_certificates};
+use crate::doctor::{
+    Examined, ambiguous_schedules, diagnose, edge_problems, isolation, misread_rules, public_certificates,
+};
 use crate::error::ApiError;
 use crate::interface::{Routes, Tag};
 use crate::nodes::{NodeAnswer, NodeRequest};
