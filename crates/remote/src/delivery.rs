@@ -1,6 +1,7 @@
 //! Staging, committing, and finding out what happened.
 
 use crate::comparison::Proof;
+use crate::download::Retries;
 use crate::error::{CommitError, Result, SiteError};
 use crate::flow::{contents, reporting, signalling};
 use crate::names::{check_path, split, temporary};
@@ -196,7 +197,7 @@ impl Session {
             Err(SiteError::Missing(_)) => true,
             Err(error) if error.concerns_site() => false,
             // Reading may have used the file up.
-            _ if reads => match self.look(path).await? {
+            _ if reads || compared.is_err() => match self.look_patiently(path).await? {
                 Sight::Absent => true,
                 Sight::Hidden => matches!(compared, Err(SiteError::Failed(_) | SiteError::NotOpened(_))),
                 Sight::File(_) => false,
@@ -204,6 +205,17 @@ impl Session {
             _ => false,
         };
         if is_gone { Err(SiteError::Vanished(path.into())) } else { compared }
+    }
+
+    /// Repeats the question after a failure: a later attempt could not tell a collected file from one that was never written.
+    async fn look_patiently(&self, path: &str) -> Result<Sight> {
+        let mut retries = Retries::at(0);
+        loop {
+            match self.look(path).await {
+                Err(error) => retries.pause_or_give_up(error, 0).await?,
+                sight => return sight,
+            }
+        }
     }
 
     pub(crate) async fn write(
@@ -244,6 +256,7 @@ fn of_visible_write(error: SiteError) -> CommitError {
         | SiteError::Missing(_)
         | SiteError::Exists(_)
         | SiteError::Unreachable(_) => CommitError::NotDone(error),
+        SiteError::Failed(why) => CommitError::Unknown(SiteError::Incomplete(why)),
         _ => CommitError::Unknown(error),
     }
 }

@@ -47,6 +47,11 @@ pub enum SiteError {
          If the site collects every file, set `skip_temporary_name`; if it hands each file out once, set `skip_checksum`"
     )]
     Vanished(String),
+    /// The site failed in the middle of a file that the partner can see. Its size proves nothing, since later blocks may have been written.
+    #[error(
+        "the site failed while the file was written under its final name, so the partner may have a part of it: {0}"
+    )]
+    Incomplete(String),
     #[error("cannot read the file to send: {0}")]
     Source(String),
 }

@@ -81,13 +81,15 @@ impl Http {
             return Err(SiteError::malformed("HTTP"));
         }
         let (limit, sha256) = (self.timeout, offered_sha256(&response));
+        let announced_end =
+            response.content_length().map(|length| length.saturating_add(if is_partial { offset } else { 0 }));
         let start = (response, if is_partial { 0 } else { offset });
         let pieces = stream::try_unfold(start, move |(mut response, surplus)| async move {
             let Some(chunk) = within(limit, response.chunk()).await?.map_err(explain)? else { return Ok(None) };
             let skipped = surplus.min(chunk.len() as u64);
             Ok(Some((chunk.slice(skipped as usize..), (response, surplus - skipped))))
         });
-        Ok(Incoming::new(pieces.boxed(), sha256))
+        Ok(Incoming { announced_end, ..Incoming::new(pieces.boxed(), sha256) })
     }
 }
 

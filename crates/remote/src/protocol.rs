@@ -42,11 +42,13 @@ pub(crate) struct Incoming {
     pub sha256: Option<[u8; 32]>,
     /// The version of the open file after its last byte, if the server tells it.
     pub last_version: Arc<OnceLock<String>>,
+    /// The offset at which the server has announced that this download ends.
+    pub announced_end: Option<u64>,
 }
 
 impl Incoming {
     pub(crate) fn new(pieces: Pieces, sha256: Option<[u8; 32]>) -> Self {
-        Self { pieces, sha256, last_version: Arc::default() }
+        Self { pieces, sha256, last_version: Arc::default(), announced_end: None }
     }
 }
 

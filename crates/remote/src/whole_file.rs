@@ -30,6 +30,7 @@ impl Session {
                 .map_or_else(|| listed.clone(), |seen| RemoteFile { length: seen.length.max(listed.length), ..seen }),
             offset: 0,
             incoming: None,
+            announced_end: None,
             checksum: None,
             retries: Retries::at(0),
         };
@@ -50,6 +51,8 @@ struct WholeReader {
     is_seen: bool,
     offset: u64,
     incoming: Option<Incoming>,
+    /// More certain than a listed size.
+    announced_end: Option<u64>,
     /// The server's checksum, and that of the bytes so far.
     checksum: Option<([u8; 32], Context)>,
     retries: Retries,
@@ -72,7 +75,7 @@ impl WholeReader {
     }
 
     fn has_listed_size(&self) -> bool {
-        self.offset > 0 && self.offset == self.file.length
+        self.offset > 0 && self.offset == self.announced_end.unwrap_or(self.file.length)
     }
 
     async fn advance(&mut self) -> Result<Option<Bytes>> {
@@ -112,6 +115,7 @@ impl WholeReader {
 
     async fn open(&mut self) -> Result<Incoming> {
         let incoming = self.session.link().await?.protocol().open_to_end(&self.file, self.offset).await?;
+        self.announced_end = incoming.announced_end;
         if self.offset == 0 {
             self.checksum = incoming.sha256.map(|offered| (offered, Context::new(&SHA256)));
         }

@@ -1,7 +1,7 @@
 //! The entries of a folder. SFTP leaves type, size and time optional, so each is asked for again where a listing lacks it.
 
 use super::SftpClient;
-use super::packets::{SftpAttributes, kind};
+use super::packets::{SftpAttributes, SftpRequest, kind};
 use crate::RemoteFile;
 use crate::error::{Result, SiteError};
 use crate::names::{PATH_BYTES_MAX, from_bytes, is_plain, join};
@@ -100,6 +100,11 @@ impl SftpClient {
         }
     }
 
+    async fn is_link(&self, path: &str) -> Result<bool> {
+        let request = SftpRequest::new(kind::READLINK, self.full(path));
+        Ok(answered(self.channel.call(request, kind::NAME, &self.shown(path)).await)?.is_some())
+    }
+
     /// Asks for what the listing lacks. A link to a file becomes that file; other links stay links, with the attributes of their targets.
     async fn completed(&self, folder: &str, listed: Listed) -> Result<Listed> {
         let is_complete = match listed.entry_type {
@@ -120,7 +125,11 @@ impl SftpClient {
             None if answered(self.open_folder(&path).await)?.is_some() => EntryType::Folder,
             found => found.unwrap_or(EntryType::File),
         };
-        let stays_link = listed.entry_type == Some(EntryType::Link) && found != EntryType::File;
+        // A link to its own folder would bring each file in many times, so a folder of unlisted type may not be one.
+        let stays_link = match listed.entry_type {
+            Some(EntryType::Link) => found != EntryType::File,
+            _ => found == EntryType::Folder && self.is_link(&path).await?,
+        };
         let attributes = match found {
             EntryType::Folder => SftpAttributes { mode: Some(0o040_000), ..attributes },
             // The size and time of a link say nothing about its target.

@@ -131,8 +131,13 @@ impl Reading {
         let is_at_expected_end = block.start == self.expected_end;
         let data = match data {
             // Some servers answer a read behind the last byte with a failure or with no data, and mailboxes have dropped the file by then.
-            Err(SiteError::Failed(_) | SiteError::Missing(_)) if is_at_expected_end && block.start > 0 => {
-                return self.finish().await;
+            Err(SiteError::Missing(_)) if is_at_expected_end && block.start > 0 => return self.finish().await,
+            Err(SiteError::Failed(_)) if is_at_expected_end && block.start > 0 => {
+                let behind = self.read_across(&block).await?;
+                if behind.is_empty() {
+                    return self.finish().await;
+                }
+                behind
             }
             Ok(data) if data.is_empty() && is_at_expected_end => return self.finish().await,
             data => data?,
@@ -145,6 +150,13 @@ impl Reading {
             self.open.push_front(self.file.ask_for(end..block.end));
         }
         Ok(Some(data))
+    }
+
+    /// Reads a block together with the byte before it, which tells the end of a file from a failure where its listed size ends.
+    async fn read_across(&mut self, block: &Range<u64>) -> Result<Bytes> {
+        let (_, awaited) = self.file.ask_for(block.start - 1..block.end - 1);
+        let data = self.file.channel.receive(awaited).await?.require(kind::DATA, &self.file.path)?.string()?;
+        Ok(data.slice(data.len().min(1)..))
     }
 
     /// All bytes have come, so no failure counts any more.

@@ -30,6 +30,7 @@ pub(super) mod kind {
     pub(crate) const MKDIR: u8 = 14;
     pub(crate) const STAT: u8 = 17;
     pub(crate) const RENAME: u8 = 18;
+    pub(crate) const READLINK: u8 = 19;
     pub(crate) const STATUS: u8 = 101;
     pub(crate) const HANDLE: u8 = 102;
     pub(crate) const DATA: u8 = 103;

@@ -97,6 +97,11 @@ fn attributes(state: &ServerState, entry: &Entry, operation: Operation) -> Repor
     ReportedAttributes { length, mode, modified_seconds }
 }
 
+fn absolute_name(path: &[u8]) -> AnswerPacket {
+    let path = [&b"/"[..], path].concat();
+    AnswerPacket::new(packet::NAME).u32(1).string(&path).string(&path).attributes(&ReportedAttributes::default())
+}
+
 /// One request that is being carried out.
 struct Turn<'a> {
     state: &'a mut ServerState,
@@ -129,10 +134,11 @@ impl Turn<'_> {
                 let (from, to) = (self.path(false)?, self.path(false)?);
                 return Ok(self.state.rename(&from, &to, false)?.then_some(()).map(done));
             }
-            packet::REALPATH => {
-                let path = [&b"/"[..], &self.path(true)?[..]].concat();
-                let name = AnswerPacket::new(packet::NAME).u32(1).string(&path).string(&path);
-                name.attributes(&ReportedAttributes::default())
+            packet::REALPATH => absolute_name(&self.path(true)?),
+            packet::READLINK => {
+                let path = self.path(false)?;
+                let Entry::Link(target) = self.state.entry(&path)? else { return Err(SftpStatus::Failure) };
+                absolute_name(&target)
             }
             _ => return Err(SftpStatus::Unsupported),
         }))

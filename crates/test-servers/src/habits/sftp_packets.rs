@@ -17,6 +17,7 @@ pub(super) const MKDIR: u8 = 14;
 pub(super) const REALPATH: u8 = 16;
 pub(super) const STAT: u8 = 17;
 pub(super) const RENAME: u8 = 18;
+pub(super) const READLINK: u8 = 19;
 const STATUS: u8 = 101;
 pub(super) const HANDLE: u8 = 102;
 pub(super) const DATA: u8 = 103;

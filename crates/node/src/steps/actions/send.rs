@@ -88,9 +88,9 @@ impl StepRun<'_> {
                 self.answer_of(site, Err(error)).await
             }
             // The partner has a file, and asking again cannot show whether it is the right one.
-            Err(CommitError::Unknown(error @ (SiteError::Damaged(_) | SiteError::WrongSize { .. }))) => {
-                Err(unknown(delivery, site, &error))
-            }
+            Err(CommitError::Unknown(
+                error @ (SiteError::Damaged(_) | SiteError::WrongSize { .. } | SiteError::Incomplete(_)),
+            )) => Err(unknown(delivery, site, &error)),
             // The doubt stays for the next attempt.
             Err(CommitError::Unknown(error)) => {
                 Err(StepFailure::retryable(format!("{} may have been delivered: {error}", delivery.path)))

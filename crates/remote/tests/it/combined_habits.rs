@@ -1,0 +1,69 @@
+//! Combinations of habits that could cut or double a file, and that the drawn cases seldom meet.
+
+use anyhow::Result;
+use flotilla_remote::{CommitError, Session, SiteError};
+use flotilla_test_servers::habits::FaultAnswer::{Disconnect, Error};
+use flotilla_test_servers::habits::{Distortion, Fault, FaultAnswer, Habit, HabitServer, Operation, ServerKind};
+use futures::TryStreamExt;
+
+use crate::support::{TestFile, config, connect, fails};
+
+const TOO_SMALL: Habit = Habit::Sizes(Distortion::TooSmall);
+
+fn fault(operation: Operation, after: u32, answer: FaultAnswer) -> Habit {
+    Habit::Fault(Fault { operation, after, times: 1, takes_effect: answer == Disconnect, answer })
+}
+
+async fn session(server: &HabitServer, skip_checksum: bool, skip_temporary_name: bool) -> Result<Session> {
+    let mut site = config(server.url(), HabitServer::USER, HabitServer::PASSWORD);
+    site.settings.host_keys = server.host_keys();
+    site.settings.skip_checksum = skip_checksum;
+    site.settings.skip_temporary_name = skip_temporary_name;
+    connect(site).await
+}
+
+/// Downloads a file of 1,000 bytes, and returns the length that has come.
+async fn download(kind: ServerKind, habits: &[Habit]) -> Result<usize> {
+    let server = HabitServer::start(kind, habits).await?;
+    server.put("box/file", vec![1_u8; 1000]);
+    let session = session(&server, false, false).await?;
+    let (listed, seen) = (session.list("", false).await?.remove(0), session.stat("file").await?);
+    Ok(session.download(&listed, seen).try_collect::<Vec<_>>().await?.concat().len())
+}
+
+#[tokio::test]
+async fn a_failure_at_the_listed_size_is_not_the_end_of_a_longer_file() -> Result<()> {
+    let failure = fault(Operation::Read, 1, Error(0, ""));
+    assert_eq!(download(ServerKind::Sftp, &[TOO_SMALL, failure]).await?, 1000);
+    assert_eq!(download(ServerKind::Sftp, &[Habit::VanishesAtOpening, failure]).await?, 1000);
+    let cut = [TOO_SMALL, Habit::VanishesAtOpening, fault(Operation::Read, 0, Disconnect)];
+    fails(download(ServerKind::WebDav, &cut).await, "does not exist");
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_link_to_its_own_folder_is_not_followed_without_types() -> Result<()> {
+    let server = HabitServer::start(ServerKind::Sftp, &[Habit::OmitsTypes]).await?;
+    server.put("box/folder/file", "x");
+    server.link("box/loop", "box");
+    let listing = session(&server, false, false).await?.listing("", true).await?;
+    assert_eq!((listing.files.len(), listing.left_out[0].path.as_str()), (1, "loop"));
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_visible_file_with_a_failed_block_is_incomplete_whatever_its_size() -> Result<()> {
+    let server = HabitServer::start(ServerKind::Sftp, &[fault(Operation::Write, 0, Error(0, ""))]).await?;
+    let (session, file) = (session(&server, false, true).await?, TestFile::new("file", 40_000));
+    let outcome = session.commit(session.stage(&file.delivery, &file).await?, &file).await;
+    assert!(matches!(outcome, Err(CommitError::Unknown(SiteError::Incomplete(_)))), "{outcome:?}");
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_collected_temporary_file_is_noticed_after_a_lost_connection() -> Result<()> {
+    let habits = [Habit::CollectsAtClosing, fault(Operation::Stat, 1, Disconnect)];
+    let (server, file) = (HabitServer::start(ServerKind::Sftp, &habits).await?, TestFile::new("file", 10));
+    fails(session(&server, true, false).await?.stage(&file.delivery, &file).await, "the partner may have taken it");
+    Ok(())
+}
