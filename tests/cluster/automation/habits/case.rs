@@ -92,11 +92,27 @@ impl Case {
         case
     }
 
-    /// Amazon advises to repeat a request after these errors. If the object was stored and is already collected, no client can know.
+    /// Tells whether the client sees the same as in a case that needs the opposite reaction.
     fn is_undecidable(&self) -> bool {
-        let hides_success =
-            |fault: &Fault| fault.takes_effect && fault.operation == Write && fault.answer != FaultAnswer::Disconnect;
-        self.kind == ServerKind::S3 && self.collects() && self.faults().any(hides_success)
+        self.faults().any(|fault| match (self.kind, fault.operation, self.task) {
+            // Amazon advises a repeat after these errors, but the object was stored and is already collected.
+            (ServerKind::S3, Write, _) => {
+                fault.takes_effect && fault.answer != FaultAnswer::Disconnect && self.collects()
+            }
+            // A temporary file that is collected after a failed upload looks like one that has never arrived.
+            (ServerKind::WebDav, Write, Task::Send { skip_temporary_name: false, .. }) => {
+                fault.takes_effect && self.has(Habit::CollectsAtClosing)
+            }
+            // The only download ends exactly at the listed size, and the file is gone.
+            (ServerKind::Sftp, Read, Task::Fetch { .. }) => {
+                self.hands_out_once() && self.has(Habit::Sizes(Distortion::TooSmall))
+            }
+            _ => false,
+        })
+    }
+
+    pub(super) fn hands_out_once(&self) -> bool {
+        self.has(Habit::VanishesAtOpening) || self.has(Habit::VanishesAtClosing)
     }
 
     pub(super) fn has(&self, habit: Habit) -> bool {

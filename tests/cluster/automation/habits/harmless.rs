@@ -10,10 +10,6 @@ impl Case {
         self.faults().count() <= 1 && self.habits.iter().all(|habit| self.copes_with(*habit))
     }
 
-    fn hands_out_once(&self) -> bool {
-        self.has(Habit::VanishesAtOpening) || self.has(Habit::VanishesAtClosing)
-    }
-
     fn copes_with(&self, habit: Habit) -> bool {
         match self.task {
             Task::Fetch { deletes, recursive } => match habit {
@@ -21,7 +17,10 @@ impl Case {
                     false
                 }
                 Habit::Forbids(Operation::Delete) => !deletes,
-                Habit::ForbidsSubfolders => !recursive,
+                // Without a type, a folder that cannot be opened looks like a file that cannot be read.
+                Habit::ForbidsSubfolders => {
+                    !(recursive || self.has(Habit::OmitsTypes) || self.has(Habit::OmitsTypeBits))
+                }
                 Habit::Fault(_) => !self.hands_out_once(),
                 _ => true,
             },
@@ -61,7 +60,7 @@ impl Case {
             (ServerKind::S3, _) => true,
             (ServerKind::WebDav, _) if matches!(fault.answer, FaultAnswer::Error(423 | 429, _)) => true,
             (_, Operation::Rename) => !is_blind && !self.collects() && !self.hands_out_once(),
-            _ => !writes_final_name,
+            _ => !(writes_final_name || self.has(Habit::Forbids(Operation::Stat))),
         }
     }
 }

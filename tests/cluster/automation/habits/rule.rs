@@ -36,10 +36,12 @@ pub(super) fn breaches(case: &Case, observed: &Observed) -> Vec<String> {
     let known: Vec<_> = case.files.iter().map(|file| sha256(&file.contents)).collect();
     let has_oddities = !case.links.is_empty() || case.files.iter().any(|file| file.is_odd);
     let must_succeed = matches!(case.task, Task::Fetch { .. }) && case.is_harmless() && !has_oddities;
+    // The row of a failed run has no contents.
+    let mut stored = observed.transfers.iter().filter(|row| row.protocol != "schedule");
     let of_node = found(
         "the node",
         [
-            (observed.transfers.iter().any(|row| !known.contains(&row.sha256)), "has stored contents that no file had"),
+            (stored.any(|row| !known.contains(&row.sha256)), "has stored contents that no file had"),
             (must_succeed && !observed.failures.is_empty(), "reports a failure although the habits are harmless"),
         ],
     );
@@ -54,10 +56,11 @@ fn of_fetched(case: &Case, observed: &Observed, file: &Sample, deletes: bool, re
     if file.folder.is_some() && !recursive {
         return found(&file.label, [(arrivals > 0 || !stays, "lies in a subfolder, and was taken")]);
     }
-    // A failure of the site or of a folder stands for the files in it.
+    // A failure of the site or of a folder stands for the files in it, and a reason has room for only some names.
     let names_it = |reason: &str| {
         case.has(Habit::Forbids(Operation::List))
             || reason.contains(&file.label)
+            || reason.contains("more, which the server log names")
             || file.folder.as_ref().is_some_and(|folder| reason.split(['"', '/']).any(|part| part == folder))
     };
     let is_named = observed.failures.iter().filter_map(|event| event.reason.as_deref()).any(names_it);
@@ -82,7 +85,10 @@ fn of_sent(case: &Case, observed: &Observed, file: &Sample, name_is_taken: bool,
     // The partner has all that it has collected, under any name, and all that waits under the final name.
     let collected = ledger.collected.iter().map(|(path, contents)| (path, contents));
     let held: Vec<_> = collected.chain(ledger.remaining.get_key_value(&file.path)).collect();
-    let copies = held.iter().filter(|(_, contents)| **contents == file.contents).count();
+    // An empty file under another name may be the beginning of any file.
+    let is_copy =
+        |path: &[u8], contents: &[u8]| contents == file.contents && (!contents.is_empty() || path == file.path);
+    let copies = held.iter().filter(|(path, contents)| is_copy(path, contents)).count();
     let is_cut = |contents: &[u8]| contents != file.contents && contents != FORMER_CONTENTS;
     let has_fragment = held.iter().any(|(path, contents)| **path == file.path && is_cut(contents));
     let keeps_former = ledger.remaining.get(&file.path).is_some_and(|contents| contents == FORMER_CONTENTS);
