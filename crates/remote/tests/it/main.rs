@@ -2,10 +2,12 @@
 //!
 //! | file | subject |
 //! |---|---|
+//! | `combined_habits` | combinations that could cut or double a file, against imitations |
 //! | `sftp`, `http`, `folder` | each kind of site |
 //! | `http_errors` | errors and restrictions of S3 and WebDAV, against imitations |
 //! | `conformance`, `support` | checks and helpers that they share |
 
+mod combined_habits;
 mod conformance;
 mod folder;
 mod http;
