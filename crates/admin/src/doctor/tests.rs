@@ -270,6 +270,7 @@ fn the_node_whose_state_differs_from_the_others_is_named() {
         found: Ok(Examination { differing: differing.iter().map(|other| (NodeId(*other), 37)).collect(), ..well() }),
         asked_ms: NOW_MS,
         round_trip_ms: 0,
+        renewed_aliases: Vec::new(),
     };
     let named = |nodes: &[Examined]| -> Vec<(u64, String)> {
         let states = diagnose(nodes).into_iter().filter(|finding| finding.check == "state");
