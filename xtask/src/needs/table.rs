@@ -546,6 +546,7 @@ const KEY_FILES: Tests =
     Tests::of("flotilla-ssh-keys", &["private::tests::keys_of_real_programs_open_with_their_passphrase_only"]);
 const SSHD_CLUSTERS: Tests = cluster(&[
     SECRET_PARTS,
+    "automation::fetching::",
     "automation::sites::each_of_200_firings_delivers_once_while_nodes_die",
     "automation::sites::an_interrupted_delivery_continues_or_waits_for_an_operator",
 ]);

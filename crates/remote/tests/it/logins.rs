@@ -13,7 +13,7 @@ use tokio::net::TcpListener;
 use crate::support::{TestFile, changed, config, connect, fails, test, tls};
 
 fn file(server: &Sshd, name: &str) -> String {
-    std::fs::read_to_string(server.folder.path().join(name)).unwrap()
+    std::fs::read_to_string(server.folder.path().join(name)).expect("a file of the server")
 }
 
 /// `key` names a file of the server's folder, or is empty.
@@ -26,7 +26,7 @@ fn site(server: &Sshd, key: &str, password: &str) -> SiteConfig {
 
 #[track_caller]
 fn is_rejected(result: Result<String>, expected: &str) {
-    let error = result.unwrap_err();
+    let error = result.expect_err("the login is rejected");
     assert!(matches!(error.downcast_ref(), Some(SiteError::LoginRejected(_))), "{error:?}");
     assert!(error.to_string().contains(expected), "expected {expected:?}, got {error}");
 }
