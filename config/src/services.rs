@@ -45,7 +45,7 @@ pub struct SiteSettings {
     pub skip_temporary_name: bool,
     /// With `skip_temporary_name`: read a sent file back to compare its checksum. Not for mailboxes that hand each file out once.
     pub read_back: bool,
-    /// Do not compare the size of a sent file that is not read back. For servers that report wrong sizes or none.
+    /// Do not compare sizes: of a sent file that is not read back, or of a download with the listing. For servers that report wrong sizes or none.
     pub skip_size: bool,
     /// Recognise fetched files by their contents. For servers that report the current time for every file.
     pub ignore_times: bool,

@@ -52,6 +52,21 @@ impl Session {
         }
     }
 
+    /// Describes what the site shows under the name of a delivery whose outcome is unknown.
+    pub async fn describe_target(&self, delivery: &Delivery) -> String {
+        match self.look(&delivery.path).await {
+            Ok(Sight::Absent) => "the file is not there: ask the partner whether they have taken it".into(),
+            Ok(Sight::File(file)) if file.length < delivery.length => format!(
+                "the site has only {} of {} bytes under that name: ask the partner to remove that file",
+                file.length, delivery.length
+            ),
+            Ok(Sight::File(file)) => {
+                format!("a file of {} bytes has that name: ask the partner whether it is this one", file.length)
+            }
+            Ok(Sight::Hidden) | Err(_) => "the site does not show whether it has the file: ask the partner".into(),
+        }
+    }
+
     async fn compare_contents(
         &self,
         path: &str,
@@ -61,7 +76,7 @@ impl Session {
     ) -> Result<()> {
         let sent = RemoteFile { path: path.into(), length: delivery.length, modified_ms: None, version: String::new() };
         let advice = "if the site allows no downloads, set `skip_checksum`";
-        let mut pieces = self.whole(&sent, seen).map_err(|error| error.advising(advice));
+        let mut pieces = self.whole(&sent, seen, 0).map_err(|error| error.advising(advice));
         let (mut hash, mut length) = (Context::new(&SHA256), 0);
         while length <= delivery.length
             && let Some(piece) = pieces.try_next().await.or_else(|error| match error {

@@ -149,7 +149,9 @@ impl Session {
 
     pub(crate) async fn rename(&self, tree: &dyn FileTree, delivery: &Delivery) -> Result<(), CommitError> {
         let path = temporary(delivery, tree.temporary_suffix());
-        let Err(error) = tree.rename(&path, &delivery.path, delivery.replaces).await else { return Ok(()) };
+        let Err(error) = tree.rename(&path, &delivery.path, delivery.replaces).await else {
+            return self.check_renamed(&path, delivery).await;
+        };
         let error = match of_atomic_act(error.advising("if the site allows no renaming, set `skip_temporary_name`")) {
             CommitError::NotDone(error) => error,
             unknown @ CommitError::Unknown(_) => return Err(unknown),
@@ -161,6 +163,17 @@ impl Session {
             _ if error.is_retryable() => CommitError::Unknown(error),
             _ => CommitError::NotDone(error),
         })
+    }
+
+    /// Some gateways confirm a renaming that they have only queued, or never carry out.
+    async fn check_renamed(&self, temporary: &str, delivery: &Delivery) -> Result<(), CommitError> {
+        if matches!(self.look(temporary).await, Ok(Sight::File(_)))
+            && matches!(self.look(&delivery.path).await, Ok(Sight::Absent))
+        {
+            let why = format!("the site has confirmed the renaming, but the file is still named {temporary:?}");
+            return Err(CommitError::Unknown(SiteError::Failed(why)));
+        }
+        Ok(())
     }
 
     async fn write_temporary(&self, tree: &dyn FileTree, delivery: &Delivery, source: &dyn Source) -> Result<Proof> {

@@ -52,6 +52,9 @@ pub enum SiteError {
         "the site failed while the file was written under its final name, so the partner may have a part of it: {0}"
     )]
     Incomplete(String),
+    /// A download has brought something other than the file. It must start again from the first byte.
+    #[error("{0}")]
+    Unexpected(String),
     #[error("cannot read the file to send: {0}")]
     Source(String),
 }

@@ -193,7 +193,13 @@ impl Probing<'_> {
                 self.path = self.path.take().filter(|_| !matches!(error, SiteError::Missing(_)));
             }
             (Err(SiteError::Missing(_)), _) => self.collected(),
-            (Err(error), _) if error.is_mismatch() => self.observe("the file comes back with other contents"),
+            (Err(error), _) if error.is_mismatch() => {
+                return Err(SiteError::Refused(
+                    "the file came back with other contents, so the site may damage files, as a text mode does. \
+                     Ask the partner; set `skip_checksum` and `skip_size` only if the change is intended"
+                        .into(),
+                ));
+            }
             (Err(error), _) => self.observe(format!("reading is refused: {error}")),
         }
         Ok(())

@@ -80,6 +80,10 @@ impl Http {
         if is_partial && !header(&response, "content-range").starts_with(&format!("bytes {offset}-")) {
             return Err(SiteError::malformed("HTTP"));
         }
+        // Some proxies answer "202 Accepted" with a note while they prepare the file.
+        if !is_partial && response.status() != StatusCode::OK {
+            return Err(SiteError::Failed(format!("the server answered {} instead of the file", response.status())));
+        }
         let (limit, sha256) = (self.timeout, offered_sha256(&response));
         let announced_end =
             response.content_length().map(|length| length.saturating_add(if is_partial { offset } else { 0 }));
@@ -91,6 +95,11 @@ impl Http {
         });
         Ok(Incoming { announced_end, ..Incoming::new(pieces.boxed(), sha256) })
     }
+}
+
+/// The length of the whole file, if a partial answer states it.
+pub(crate) fn complete_length(response: &Response) -> Option<u64> {
+    header(response, "content-range").rsplit_once('/')?.1.parse().ok()
 }
 
 /// Reads the checksum from RFC 9530, RFC 3230 or S3. A checksum of parts ends in `-N` and is no valid base64.

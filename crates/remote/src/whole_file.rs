@@ -18,10 +18,12 @@ impl Session {
     ///
     /// The stream ends without an error only if the file was read completely.
     pub fn download(&self, listed: &RemoteFile, seen: Option<RemoteFile>) -> Chunks {
-        self.whole(listed, seen).map_err(io::Error::other).boxed()
+        let expected = if self.site.config.settings.skip_size { 0 } else { listed.length };
+        self.whole(listed, seen, expected).map_err(io::Error::other).boxed()
     }
 
-    pub(crate) fn whole(&self, listed: &RemoteFile, seen: Option<RemoteFile>) -> Pieces {
+    /// An end before `expected` bytes is confirmed with a second request.
+    pub(crate) fn whole(&self, listed: &RemoteFile, seen: Option<RemoteFile>, expected: u64) -> Pieces {
         let reader = WholeReader {
             session: self.clone(),
             is_seen: seen.is_some(),
@@ -29,6 +31,7 @@ impl Session {
             file: seen
                 .map_or_else(|| listed.clone(), |seen| RemoteFile { length: seen.length.max(listed.length), ..seen }),
             offset: 0,
+            expected,
             incoming: None,
             announced_end: None,
             checksum: None,
@@ -50,6 +53,7 @@ struct WholeReader {
     /// Whether `file` comes from `stat`, so that later answers can be compared with it.
     is_seen: bool,
     offset: u64,
+    expected: u64,
     incoming: Option<Incoming>,
     /// More certain than a listed size.
     announced_end: Option<u64>,
@@ -65,9 +69,44 @@ impl WholeReader {
                 // Without a time, nothing shows that the rest belongs to the same file.
                 Err(error) if self.offset > 0 && !self.can_resume() && !self.has_listed_size() => return Err(error),
                 Err(error) => self.retries.pause_or_give_up(error, self.offset).await?,
+                Ok(None) if self.offset < self.expected => return self.confirm_end().await.map(|()| None),
                 piece => return piece,
             }
         }
+    }
+
+    /// A gateway whose back end fails may report the end of a file too early.
+    async fn confirm_end(&self) -> Result<()> {
+        let mut retries = Retries::at(0);
+        let cause = loop {
+            match self.has_more().await {
+                Ok(false) | Err(SiteError::Missing(_) | SiteError::Refused(_)) => return Ok(()),
+                Ok(true) => break "the site has more".to_owned(),
+                Err(error) => match retries.pause_or_give_up(error, 0).await {
+                    Ok(()) => {}
+                    Err(error) if error.concerns_site() => return Err(error),
+                    Err(error) => break error.to_string(),
+                },
+            }
+        };
+        Err(SiteError::Failed(format!(
+            "the download ended after {} of {} bytes ({cause}); if the site reports wrong sizes, set `skip_size`",
+            self.offset, self.expected
+        )))
+    }
+
+    async fn has_more(&self) -> Result<bool> {
+        // Opening another file of this name could use up its only download.
+        if !matches!(self.session.presence(&self.file).await?, Presence::Unchanged(_)) {
+            return Ok(false);
+        }
+        let mut rest = self.session.link().await?.protocol().open_to_end(&self.file, self.offset).await?.pieces;
+        while let Some(piece) = rest.try_next().await? {
+            if !piece.is_empty() {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     fn can_resume(&self) -> bool {

@@ -136,15 +136,22 @@ fn read_page(root: Node<'_, '_>, prefix: &str) -> Result<(FolderEntries, Option<
         // A name above the limit is still too long after this cut.
         let shown: String = String::from_utf8_lossy(name).chars().take(PATH_BYTES_MAX + 1).collect();
         let shown = if is_folder { shown.trim_end_matches('/').to_owned() } else { shown };
+        let length = text_of(node, "Size").parse().unwrap_or(0);
         if str::from_utf8(name).is_err() {
             entries.unusable.push((shown, is_folder, "the name is not UTF-8; ask the partner to rename it".into()));
+        } else if matches!(shown.as_str(), "." | "..") || (shown.is_empty() && (is_folder || length > 0)) {
+            let why = format!(
+                "no file path fits the key {:?}; ask the partner to rename it",
+                printable(&String::from_utf8_lossy(&key))
+            );
+            entries.unusable.push((if is_folder { shown + "/" } else { shown }, is_folder, why));
         } else if is_folder {
             entries.folders.push(shown);
         } else {
             let modified = text_of(node, "LastModified").parse::<jiff::Timestamp>().ok();
             entries.files.push(RemoteFile {
                 path: shown,
-                length: text_of(node, "Size").parse().unwrap_or(0),
+                length,
                 // Whole seconds, as in the answer to HEAD.
                 modified_ms: modified.and_then(|time| u64::try_from(time.as_second() * 1000).ok()),
                 version: version(text_of(node, "ETag")),

@@ -52,6 +52,7 @@ impl StoreFailure {
         let text = |advice: &str| format!("the store answered {status}{detail} for {path:?}; {advice}");
         let repetition = match (code.as_str(), status.as_u16()) {
             ("SlowDown" | "RequestTimeout" | "OperationAborted" | CONFLICT, _) | (_, 429) => Repetition::Safe,
+            ("KMS.ThrottlingException" | "ThrottlingException" | "Throttling", _) => Repetition::Safe,
             // An answer to HEAD has no code.
             ("InternalError" | "ServiceUnavailable", _) | (_, 500 | 503) => Repetition::Advised,
             _ => Repetition::Useless,

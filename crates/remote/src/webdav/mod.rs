@@ -1,7 +1,9 @@
 //! WebDAV (RFC 4918). A server with only HEAD, GET and PUT works too, without listings and temporary names.
 
+mod download;
 mod multistatus;
 
+use std::collections::BTreeSet;
 use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,10 +11,11 @@ use std::time::Duration;
 use async_trait::async_trait;
 use reqwest::{Method, RequestBuilder, Response, StatusCode, Url};
 
+use self::download::read_download;
 use self::multistatus::{Multistatus, describe, path_on_server, read_multistatus};
 use crate::RemoteFile;
 use crate::error::{Result, SiteError, found, printable};
-use crate::flow::{Pieces, at_least};
+use crate::flow::Pieces;
 use crate::http::{copy_of, encode_path, from_offset, header, status_error, with_range};
 use crate::names::{TEMPORARY_SUFFIXES, split};
 use crate::protocol::{FileTree, FolderEntries, Incoming, SiteProtocol, WriteMode};
@@ -71,12 +74,17 @@ impl WebDavClient {
         match response.status().as_u16() {
             200..=206 => Ok(response),
             207 => {
-                let failed = self.site.http.xml(response, "multistatus", read_multistatus).await?.failed;
+                let failed = self.multistatus(response).await?.failed;
                 // RFC 4918 lists only failures in such an answer to MOVE or DELETE.
                 Err(failed.first().map_or_else(|| SiteError::malformed("WebDAV"), |entry| entry.error(path)))
             }
             _ => Err(self.refusal(response, path).await),
         }
+    }
+
+    async fn multistatus(&self, response: Response) -> Result<Multistatus> {
+        let asked = response.url().path().to_owned();
+        self.site.http.xml(response, "multistatus", move |root| read_multistatus(root, &asked)).await
     }
 
     /// Servers that are built on sabre/dav, such as Nextcloud, explain an error in its body.
@@ -107,7 +115,7 @@ impl WebDavClient {
             let response = self.exchange(&request, true).await?;
             let answer = match response.status().as_u16() {
                 405 | 501 => return Ok(None),
-                200 | 207 => self.site.http.xml(response, "multistatus", read_multistatus).await?,
+                200 | 207 => self.multistatus(response).await?,
                 _ => return Err(self.refusal(response, shown).await),
             };
             let may_pass = answer.failed.iter().any(|entry| entry.error(shown).is_retryable());
@@ -142,14 +150,22 @@ impl SiteProtocol for WebDavClient {
         let unable = || SiteError::Refused("the server cannot list folders; ask the partner to enable WebDAV".into());
         let Multistatus { entries: mut all, failed } = self.properties(&path, "1").await?.ok_or_else(unable)?;
         // A server behind a reverse proxy may know the folder by another path: the shortest one in its answer.
-        let asked = path_on_server(&self.url(&path)).unwrap_or_default();
+        let asked = path_on_server(&self.url(&path), "").unwrap_or_default();
         let shortest = all.folders.iter().min_by_key(|path| path.len());
         let own = shortest.filter(|path| split(path).0 != asked).unwrap_or(&asked);
-        let name_of = |path: &str| (split(path).0 == own).then(|| split(path).1.to_owned());
+        let name_of = |path: &str| (path != own && split(path).0 == own).then(|| split(path).1.to_owned());
         // A member with 404 has disappeared meanwhile.
         for entry in failed.iter().filter(|entry| entry.status != StatusCode::NOT_FOUND) {
             let Some(name) = name_of(&entry.path) else { return Err(entry.error(folder)) };
             all.unusable.push((name, entry.is_folder, format!("the server answered {} for it", entry.status)));
+        }
+        // Some servers ignore the depth and list the contents of subfolders too.
+        let folders: BTreeSet<_> = all.folders.iter().map(String::as_str).collect();
+        let has_place =
+            |path: &str| name_of(path).is_some() || (folders.contains(own.as_str()) && folders.contains(split(path).0));
+        for file in all.files.iter().filter(|file| !has_place(&file.path)) {
+            let why = format!("the server lists it as {:?}, which is outside the folder", printable(&file.path));
+            all.unusable.push((printable(split(&file.path).1), false, why));
         }
         Ok(FolderEntries {
             files: all
@@ -186,12 +202,7 @@ impl SiteProtocol for WebDavClient {
         let request = self.request("GET", &file.path).header("accept-encoding", "identity");
         let request = from_offset(request.header("want-repr-digest", "sha-256=1"), offset);
         let response = self.send(request, &file.path).await?;
-        // Such a body ends with its connection, so only the listed size can show that it is complete.
-        if response.content_length().is_none() && !header(&response, "transfer-encoding").contains("chunked") {
-            let incoming = self.site.http.incoming(response, offset)?;
-            return Ok(Incoming { pieces: at_least(incoming.pieces, file.length.saturating_sub(offset)), ..incoming });
-        }
-        self.site.http.incoming(response, offset)
+        read_download(&self.site, response, file, offset)
     }
 
     async fn remove(&self, path: &str) -> Result<()> {
@@ -237,7 +248,10 @@ impl FileTree for WebDavClient {
             };
         let request = self.request("MOVE", from).header("destination", self.url(to));
         let request = request.header("overwrite", if overwrites { "T" } else { "F" });
-        self.send(request, to).await.map(drop)
+        if self.send(request, to).await?.status() == StatusCode::ACCEPTED {
+            return Err(SiteError::Interrupted(format!("the server has only queued the renaming to {to:?}")));
+        }
+        Ok(())
     }
 
     fn can_resume(&self) -> bool {

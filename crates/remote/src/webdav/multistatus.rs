@@ -41,10 +41,23 @@ pub(super) fn describe(path: &str, length: &str, modified: &str, etag: &str) -> 
     RemoteFile { path: path.into(), length, modified_ms, version }
 }
 
-/// Returns the decoded path of a URL or an absolute path, without outer slashes.
-pub(super) fn path_on_server(href: &str) -> Option<String> {
-    let path = if href.starts_with('/') { href } else { href.splitn(4, '/').nth(3).unwrap_or_default() };
-    Some(percent_decode_str(path).decode_utf8().ok()?.trim_matches('/').into())
+/// Returns the decoded path of a reference, without outer slashes. A relative one starts at the path of the request.
+pub(super) fn path_on_server(href: &str, asked: &str) -> Option<String> {
+    let (base, path) = match href.split_once("://") {
+        _ if href.starts_with('/') => ("", href),
+        Some((_, rest)) => ("", rest.split_once('/').unwrap_or_default().1),
+        None if href.is_empty() => ("", asked),
+        None => (split(asked).0, href),
+    };
+    let mut names = Vec::new();
+    for name in base.split('/').chain(path.split('/')) {
+        match name {
+            "" | "." => {}
+            ".." => drop(names.pop()),
+            name => names.push(name),
+        }
+    }
+    Some(percent_decode_str(&names.join("/")).decode_utf8().ok()?.into())
 }
 
 /// Returns the status of an entry that has no properties because of a failure.
@@ -59,12 +72,12 @@ fn failure_of(response: Node<'_, '_>) -> Option<StatusCode> {
     failure.filter(|_| !statuses.iter().any(StatusCode::is_success))
 }
 
-pub(super) fn read_multistatus(root: Node<'_, '_>) -> Result<Multistatus> {
+pub(super) fn read_multistatus(root: Node<'_, '_>, asked: &str) -> Result<Multistatus> {
     let (mut entries, mut failed) = (FolderEntries::default(), Vec::new());
     for node in children(root, "response") {
         check_count(entries.count() + failed.len())?;
         let (href, is_folder) = (text_of(node, "href").trim(), elements(node, "collection").next().is_some());
-        let Some(path) = path_on_server(href) else {
+        let Some(path) = path_on_server(href, asked) else {
             let name = printable(split(href.trim_end_matches('/')).1);
             entries.unusable.push((name, is_folder, "the name is not UTF-8; ask the partner to rename it".into()));
             continue;
@@ -80,4 +93,19 @@ pub(super) fn read_multistatus(root: Node<'_, '_>) -> Result<Multistatus> {
         }
     }
     Ok(Multistatus { entries, failed })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_form_of_reference_gives_the_same_path() {
+        for href in ["/d/a%20b", "/d//a b", "https://host:8443/d/a%20b", "a%20b", "./a%20b", "../d/a%20b"] {
+            assert_eq!(path_on_server(href, "/d/").as_deref(), Some("d/a b"), "{href}");
+        }
+        for href in ["", "./", "/d//", "http://host/d"] {
+            assert_eq!(path_on_server(href, "/d/").as_deref(), Some("d"), "{href}");
+        }
+    }
 }

@@ -67,3 +67,49 @@ async fn a_collected_temporary_file_is_noticed_after_a_lost_connection() -> Resu
     fails(session(&server, true, false).await?.stage(&file.delivery, &file).await, "the partner may have taken it");
     Ok(())
 }
+
+#[tokio::test]
+async fn an_early_end_fails_the_download_but_a_wrong_size_does_not() -> Result<()> {
+    fails(download(ServerKind::Sftp, &[Habit::ShortReads, Habit::EndsEarly(0)]).await, "ended after 0 of 1000 bytes");
+    for kind in [ServerKind::Sftp, ServerKind::WebDav] {
+        assert_eq!(download(kind, &[Habit::Sizes(Distortion::TooLarge)]).await?, 1000);
+    }
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_page_or_a_part_is_not_taken_for_the_file() {
+    for (status, name, value, expected) in [
+        (202, "retry-after", "1", "202 Accepted instead of the file"),
+        (200, "content-type", "text/html; charset=utf-8", "a web page instead of the 1000 bytes"),
+        (200, "content-encoding", "gzip", "the encoding gzip"),
+        (206, "content-range", "bytes 0-9/1000", "not valid HTTP"),
+    ] {
+        fails(download(ServerKind::WebDav, &[Habit::Substitutes(status, name, value)]).await, expected);
+    }
+}
+
+#[tokio::test]
+async fn a_confirmed_renaming_without_effect_is_no_delivery() -> Result<()> {
+    for kind in [ServerKind::Sftp, ServerKind::WebDav] {
+        let server = HabitServer::start(kind, &[Habit::Pretends(Operation::Rename)]).await?;
+        let (session, file) = (session(&server, false, false).await?, TestFile::new("file", 10));
+        let outcome = session.commit(session.stage(&file.delivery, &file).await?, &file).await;
+        assert!(matches!(outcome, Err(CommitError::Unknown(_))), "{outcome:?}");
+    }
+    Ok(())
+}
+
+#[tokio::test]
+async fn keys_that_fit_no_path_are_named() -> Result<()> {
+    let server = HabitServer::start(ServerKind::S3, &[]).await?;
+    for key in ["box/x/./a", "box/x/../b", "box/x//c", "box/full/"] {
+        server.put(key, "x");
+    }
+    let listing = session(&server, false, false).await?.listing("", true).await?;
+    let named: String = listing.left_out.iter().map(|entry| entry.cause.to_string()).collect();
+    for key in ["box/x/./", "box/x/../", "box/x//", "box/full/"] {
+        assert!(named.contains(&format!("{key:?}")), "{key}: {named}");
+    }
+    Ok(())
+}

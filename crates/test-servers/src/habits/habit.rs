@@ -73,6 +73,14 @@ pub enum Habit {
     ForbidsTemporaryNames,
     /// SFTP: a read returns only a part of the requested bytes.
     ShortReads,
+    /// SFTP: the first read behind this offset is answered with the end of the file.
+    EndsEarly(usize),
+    /// SFTP: a file gets a later time whenever a reader closes it.
+    StampsDownloads,
+    /// Deleting or renaming is confirmed, but not carried out.
+    Pretends(Operation),
+    /// WebDAV: each download gets this status, this header and a short body in place of the file.
+    Substitutes(u16, &'static str, &'static str),
     /// The first renaming is never answered, and takes effect only after so many further requests.
     SlowRename {
         requests: u32,

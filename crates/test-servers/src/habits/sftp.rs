@@ -215,6 +215,9 @@ impl Turn<'_> {
     fn read(&mut self) -> Outcome {
         let Opened::Reading(file) = *self.opened()? else { return Err(SftpStatus::Failure) };
         let (offset, wanted) = (self.fields.offset()?, self.fields.u32()? as usize);
+        if self.state.ends_early(offset) {
+            return Err(SftpStatus::EndOfFile);
+        }
         let most = if self.state.has(Habit::ShortReads) { wanted.min(SHORT_READ_BYTES) } else { wanted };
         let rest = self.state.files[file].bytes.get(offset..).filter(|rest| !rest.is_empty());
         let rest = rest.ok_or(SftpStatus::EndOfFile)?;
@@ -232,7 +235,10 @@ impl Turn<'_> {
 
     fn close(&mut self) -> Outcome<()> {
         match std::mem::replace(self.opened()?, Opened::Closed) {
-            Opened::Reading(file) => self.state.hand_out(file, Habit::VanishesAtClosing),
+            Opened::Reading(file) => {
+                self.state.files[file].downloads += 1;
+                self.state.hand_out(file, Habit::VanishesAtClosing);
+            }
             Opened::Writing(file) => self.state.arrived(file),
             Opened::Folder(_) => {}
             Opened::Closed => return Err(SftpStatus::Failure),

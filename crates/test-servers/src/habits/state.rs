@@ -42,6 +42,8 @@ pub(super) struct StoredFile {
     pub bytes: Vec<u8>,
     /// S3: the headers `x-amz-meta-*`.
     pub metadata: Vec<(String, String)>,
+    /// SFTP: how often a reader has closed it.
+    pub downloads: u64,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -69,6 +71,7 @@ pub(super) struct ServerState {
     wrong_passwords: u32,
     delayed: Option<DelayedRename>,
     has_delayed: bool,
+    has_ended_early: bool,
 }
 
 /// Splits a path into folder and name.
@@ -93,6 +96,18 @@ impl ServerState {
 
     pub(super) fn has(&self, habit: Habit) -> bool {
         self.habits.contains(&habit)
+    }
+
+    pub(super) fn ends_early(&mut self, offset: usize) -> bool {
+        let is_due = self.habits.iter().any(|habit| matches!(habit, Habit::EndsEarly(end) if offset >= *end));
+        is_due && !std::mem::replace(&mut self.has_ended_early, true)
+    }
+
+    pub(super) fn substitute(&self) -> Option<(u16, &'static str, &'static str)> {
+        self.habits.iter().find_map(|habit| match habit {
+            Habit::Substitutes(status, name, value) => Some((*status, *name, *value)),
+            _ => None,
+        })
     }
 
     pub(super) fn log_in(&mut self, is_right: bool) -> bool {
@@ -139,7 +154,8 @@ impl ServerState {
 
     /// The size and the time in seconds that the server reports.
     pub(super) fn reported(&self, file: usize, operation: Operation) -> (Option<u64>, Option<u64>) {
-        let (length, seconds) = (self.files[file].bytes.len() as u64, modified_seconds(file));
+        let stamp = if self.has(Habit::StampsDownloads) { self.files[file].downloads * 100 } else { 0 };
+        let (length, seconds) = (self.files[file].bytes.len() as u64, modified_seconds(file) + stamp);
         let habits = self.habits.iter().filter(|_| self.distorts(operation));
         habits.fold((Some(length), Some(seconds)), |report, habit| match habit {
             Habit::Sizes(distortion) => (distortion.apply(length), report.1),
@@ -202,7 +218,7 @@ impl ServerState {
     }
 
     pub(super) fn create(&mut self, path: &[u8], bytes: Vec<u8>) -> usize {
-        self.files.push(StoredFile { bytes, metadata: Vec::new() });
+        self.files.push(StoredFile { bytes, metadata: Vec::new(), downloads: 0 });
         self.entries.insert(path.to_vec(), Entry::File(self.files.len() - 1));
         self.files.len() - 1
     }
@@ -234,13 +250,18 @@ impl ServerState {
         if matches!(self.entry(path)?, Entry::Folder) {
             return Err(Refusal::Forbidden);
         }
-        self.entries.remove(path);
+        if !self.has(Habit::Pretends(Operation::Delete)) {
+            self.entries.remove(path);
+        }
         Ok(())
     }
 
     /// Returns whether the request is answered.
     pub(super) fn rename(&mut self, from: &[u8], to: &[u8], replaces: bool) -> Result<bool, Refusal> {
         self.allow(Operation::Rename, to)?;
+        if self.has(Habit::Pretends(Operation::Rename)) {
+            return Ok(true);
+        }
         let delay = self.habits.iter().find_map(|habit| match habit {
             Habit::SlowRename { requests } if !self.has_delayed => Some(*requests),
             _ => None,

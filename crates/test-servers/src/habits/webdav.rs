@@ -59,6 +59,9 @@ fn carry_out(state: &mut ServerState, request: &WebRequest, operation: Operation
     Ok(match operation {
         Operation::Read => {
             let file = state.file(path)?;
+            if let Some((status, name, value)) = state.substitute() {
+                return Ok(WebAnswer::new(status, "0123456789").with(name, value));
+            }
             state.hand_out(file, Habit::VanishesAtOpening);
             WebAnswer::contents(request, &state.files[file].bytes).with("etag", &format!("\"{file}\""))
         }
