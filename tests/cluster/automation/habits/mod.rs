@@ -7,11 +7,13 @@
 //! | `case` | the server, step and files of a seed |
 //! | `harmless` | combinations that must not fail |
 //! | `rule` | the verdict on a case |
+//! | `repeats` | habits that show only over several runs |
 //! | `logins` | a wrong secret, at servers that lock the account |
 
 mod case;
 mod harmless;
 mod logins;
+mod repeats;
 mod rule;
 
 use anyhow::{Context, Result, ensure};

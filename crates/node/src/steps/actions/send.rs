@@ -44,13 +44,27 @@ impl StepRun<'_> {
                 "several files would be named {path}: use {{folder}} or {{counter}}"
             )));
         }
+        let mut report = self.send_rest(step, &paths).await;
+        let delivered = paths.len().min(self.noted().done as usize);
+        if let Err(StepFailure::Failed { message, .. } | StepFailure::OutcomeUnknown { message }) = &mut report
+            && delivered > 0
+        {
+            *message += &format!(
+                "; already delivered: {}. A retry skips these; after a discard, a new run can send them again",
+                listed(self.files.iter().take(delivered).map(|one| &one.file.path))
+            );
+        }
+        report
+    }
+
+    async fn send_rest(&self, step: &SendStep, paths: &[FilePath]) -> Report {
         let (noted, key) = (self.noted(), self.steps.idempotency_key(&self.work.event, self.index));
         let sent = format!("sent {} to {}", listed(paths.iter()), step.site);
         if noted.done as usize >= paths.len() {
             return Ok(sent);
         }
         let (session, mut proof) = (self.connect(&step.site).await?, String::new());
-        for (position, (one, path)) in (0..).zip(self.files.iter().zip(&paths)).skip(noted.done as usize) {
+        for (position, (one, path)) in (0..).zip(self.files.iter().zip(paths)).skip(noted.done as usize) {
             let (length, sha256, id) = (one.file.length, one.file.sha256.0, format!("{key}-{position}"));
             let delivery = Delivery { path: path.to_string(), id, length, sha256, replaces: step.replaces };
             let source = self.source(&one.file);
@@ -118,11 +132,10 @@ impl StepRun<'_> {
         }
         match finding {
             Finding::Delivered => Ok("found at the site after an interruption".to_owned()),
-            _ => Err(unknown(
-                delivery,
-                site,
-                &"it was interrupted, and the file is not there: ask the partner whether they have taken it",
-            )),
+            _ => {
+                let seen = session.describe_target(delivery).await;
+                Err(unknown(delivery, site, &format!("it was interrupted, and {seen}")))
+            }
         }
     }
 }

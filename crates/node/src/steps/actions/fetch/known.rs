@@ -43,6 +43,11 @@ impl Known {
         row.filter(|row| row.version == listed_version(file) && row.fate != RemoteFate::Deleted)
     }
 
+    /// A server that caches its listings may still show such a file.
+    pub(super) fn was_deleted(&self, path: &str) -> bool {
+        self.rows.get(&hash(path)).is_some_and(|row| row.fate == RemoteFate::Deleted)
+    }
+
     /// Whether a file of this name is stored and has stayed at the site, but has another time or size now.
     pub(super) fn is_renewed(&self, file: &RemoteFile) -> bool {
         let is_present = self.rows.get(&hash(&file.path)).is_some_and(|row| row.fate == RemoteFate::Present);

@@ -7,6 +7,7 @@ mod known;
 mod one_file;
 mod tally;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -18,7 +19,7 @@ use flotilla_routes::{Naming, Times, archive_of};
 
 use self::choice::{Choice, Chosen, count_by_marker, keep_stable};
 use self::known::{Known, hash};
-use self::one_file::Setback;
+use self::one_file::{Setback, Taken};
 use self::tally::Tally;
 use super::{Report, StepFailure, StepRun};
 
@@ -81,7 +82,7 @@ impl Fetching<'_> {
         if let Some(path) = self.run.state().downloads.get(&self.run.work.event.id)
             && listing.find(path).is_none()
         {
-            tally.lose(path, "an earlier attempt was interrupted");
+            tally.lose(path, "this happened in an earlier attempt");
         }
         let mut chosen = self.choose(listing, tally).await?;
         let mut waiting = count_by_marker(&chosen);
@@ -99,33 +100,68 @@ impl Fetching<'_> {
             keep_stable(&mut chosen, &later, tally);
         }
         for one in &chosen {
-            let blob = match self.take(&session, &one.file, tally).await {
-                Ok(Some(blob)) => blob,
-                Ok(None) => continue,
-                Err(setback) => {
-                    self.count(setback, &one.file.path, "", tally).await?;
-                    continue;
-                }
-            };
-            if one.is_repeated {
-                tally.note(&one.file.path, "further files have the same name; each run takes one, and deletes none");
-            } else if self.step.deletes || self.move_to.is_some() {
-                // The marker goes first: left behind, it would vouch for the next file of that name.
-                if let Some((marker, count)) = one.marker.as_ref().and_then(|path| Some((path, waiting.get_mut(path)?)))
-                {
-                    *count -= 1;
-                    if *count == 0
-                        && let Err(error) = self.clear_away(&session, marker).await
-                    {
-                        self.count(error.into(), marker, "the marker stays at the site: ", tally).await?;
-                    }
-                }
-                if let Err(setback) = self.dispose(&session, &one.file, blob).await {
-                    self.count(setback, &one.file.path, "fetched, but it stays at the site: ", tally).await?;
-                }
+            match self.take(&session, &one.file, tally).await {
+                Ok(Some(taken)) => self.finish(&session, one, taken, &mut waiting, tally).await?,
+                Ok(None) => {}
+                Err(setback) => self.count(setback, &one.file.path, "", tally).await?,
             }
         }
-        self.note_download(None).await
+        self.explain_missing(&session, tally).await?;
+        // A retry must fail too as long as the lost file has not come.
+        self.note_download(tally.first_lost.as_deref()).await
+    }
+
+    /// Deletes or moves a stored file and its marker, if the step asks for that.
+    async fn finish(
+        &self,
+        session: &Session,
+        one: &Chosen,
+        taken: Taken,
+        waiting: &mut BTreeMap<String, usize>,
+        tally: &mut Tally,
+    ) -> Result<(), StepFailure> {
+        let path = &one.file.path;
+        if one.is_repeated {
+            tally.note(path, "further files have the same name; each run takes one, and deletes none");
+            return Ok(());
+        }
+        if !self.step.deletes && self.move_to.is_none() {
+            return Ok(());
+        }
+        let Some(file) = taken.removable else {
+            tally.remark(path, "its time changed during the download, so the next run compares it before removing it");
+            return Ok(());
+        };
+        // The marker goes first: left behind, it would vouch for the next file of that name.
+        if let Some((marker, count)) = one.marker.as_ref().and_then(|path| Some((path, waiting.get_mut(path)?))) {
+            *count -= 1;
+            if *count == 0
+                && let Err(error) = self.clear_away(session, marker).await
+            {
+                self.count(error.into(), marker, "the marker stays at the site: ", tally).await?;
+            }
+        }
+        match self.dispose(session, &file, taken.blob, tally).await {
+            Ok(()) => Ok(()),
+            Err(setback) => self.count(setback, path, "fetched, but it stays at the site: ", tally).await,
+        }
+    }
+
+    /// A file that is listed again although the server does not find it would be skipped in every run.
+    async fn explain_missing(&self, session: &Session, tally: &mut Tally) -> Result<(), StepFailure> {
+        if tally.not_found.is_empty() {
+            return Ok(());
+        }
+        let listing = session.listing(&self.folder, self.step.recursive).await;
+        let listing = self.run.answer_of(&self.step.site, listing).await?;
+        for path in std::mem::take(&mut tally.not_found) {
+            if listing.find(&path).is_some() && !self.known.was_deleted(&path) {
+                tally.fail(&path, "the server lists it, but does not find it under that name", true);
+            } else {
+                tally.note(&path, "it has disappeared");
+            }
+        }
+        Ok(())
     }
 
     async fn list(&self) -> Result<(Session, Listing), StepFailure> {

@@ -36,29 +36,62 @@ impl From<StepFailure> for Setback {
     }
 }
 
+/// What a download has done to the file at the site.
+enum After {
+    /// The size is the same, but the time is new. Some servers stamp each download, so only the contents identify the file.
+    Touched(RemoteFile),
+    Gone,
+    Other,
+}
+
+impl After {
+    async fn download(session: &Session, listed: &RemoteFile, seen: Option<&RemoteFile>) -> Self {
+        let Some(seen) = seen else { return Self::Other };
+        match session.stat(&listed.path).await {
+            Ok(None) => Self::Gone,
+            Ok(Some(now))
+                if listed.modified_ms.is_some() && now.length == seen.length && now.modified_ms != seen.modified_ms =>
+            {
+                Self::Touched(now)
+            }
+            _ => Self::Other,
+        }
+    }
+}
+
+/// A file that the cluster has stored.
+pub(super) struct Taken {
+    pub blob: BlobId,
+    /// The file as the site must still show it for a deletion. `None` if only a later run can confirm its contents.
+    pub removable: Option<RemoteFile>,
+}
+
 impl Fetching<'_> {
-    /// Returns the contents that the file has become, or `None` if the tally has the reason why it has not.
+    /// Returns `None` if the file was not stored; the tally then has the reason.
     pub(super) async fn take(
         &self,
         session: &Session,
         file: &RemoteFile,
         tally: &mut Tally,
-    ) -> Result<Option<BlobId>, Setback> {
+    ) -> Result<Option<Taken>, Setback> {
         if let Some(row) = self.known.stored(file) {
-            return Ok(Some(row.blob));
+            return Ok(Some(Taken { blob: row.blob, removable: Some(file.clone()) }));
         }
         let path = self.target(file)?;
         let seen = match session.presence(file).await? {
             Presence::Unchanged(seen) => seen,
-            other => {
-                let is_gone = matches!(other, Presence::Gone);
-                tally.note(&file.path, if is_gone { "it has disappeared" } else { "it is still being written" });
+            Presence::Changed => {
+                tally.note(&file.path, "it is still being written");
+                return Ok(None);
+            }
+            Presence::Gone => {
+                tally.not_found.push(file.path.clone());
                 return Ok(None);
             }
         };
         self.note_download(Some(&file.path)).await?;
         let cause = match self.download(session, file, seen, path, tally).await {
-            Ok(blob) => return Ok(blob),
+            Ok(taken) => return Ok(taken),
             Err(Setback::Site(error)) if !error.concerns_site() => Setback::Site(error),
             Err(Setback::Step(failure @ StepFailure::Failed { .. })) => Setback::Step(failure),
             Err(Setback::Site(error)) => return Err(Setback::Unsettled(error)),
@@ -111,10 +144,10 @@ impl Fetching<'_> {
         seen: Option<RemoteFile>,
         path: FilePath,
         tally: &mut Tally,
-    ) -> Result<Option<BlobId>, Setback> {
+    ) -> Result<Option<Taken>, Setback> {
         let (run, started_ms, site_error) = (self.run, now_ms(), Arc::new(OnceLock::new()));
         let noted = Arc::clone(&site_error);
-        let chunks = session.download(file, seen).inspect_err(move |error| {
+        let chunks = session.download(file, seen.clone()).inspect_err(move |error| {
             if let Some(cause) = error.get_ref().and_then(|cause| cause.downcast_ref::<SiteError>()) {
                 noted.get_or_init(|| cause.clone());
             }
@@ -122,7 +155,9 @@ impl Fetching<'_> {
         let stored = run.store(None, u64::MAX, chunks.boxed()).await;
         let (blob, stored) = stored
             .map_err(|error| site_error.get().cloned().map_or_else(|| Setback::Step(error.into()), Setback::Site))?;
-        let (source, name, version) = (self.known.source, hash(&file.path), version_of(file, stored.sha256));
+        let after = After::download(session, file, seen.as_ref()).await;
+        let version = if matches!(after, After::Touched(_)) { stored.sha256 } else { version_of(file, stored.sha256) };
+        let (source, name) = (self.known.source, hash(&file.path));
         let command = Command::FileStored(FileStored {
             account: run.work.event.account.clone(),
             path,
@@ -137,29 +172,65 @@ impl Fetching<'_> {
             started_ms,
             now_ms: now_ms(),
         });
-        let is_unchanged = |state: &flotilla_model::State| {
-            let row = state.fetched.get(&(source, name)).copied();
+        let row_with = |version| {
+            let row = run.state().fetched.get(&(source, name)).copied();
             row.filter(|row| row.version == version && row.fate != RemoteFate::Deleted)
         };
-        if let Some(row) = is_unchanged(&run.state()).filter(|_| file.modified_ms.is_none()) {
+        let same_contents = row_with(stored.sha256);
+        if same_contents.is_some() {
             tally.unchanged += 1;
-            return Ok(Some(row.blob));
+        } else {
+            let (modified_ms, encoded) = (file.modified_ms, EncodedCommand::new(&command));
+            run.change(RunChange::Fetched { source, name, version, modified_ms, file: encoded }).await?;
+            tally.fetched.push(file.path.clone());
+            if stored.length < file.length {
+                tally.remark(&file.path, "shorter than listed");
+            }
         }
-        let (modified_ms, encoded) = (file.modified_ms, EncodedCommand::new(&command));
-        run.change(RunChange::Fetched { source, name, version, modified_ms, file: encoded }).await?;
-        tally.fetched.push(file.path.clone());
-        Ok(is_unchanged(&run.state()).map(|row| row.blob))
+        let Some(row) = same_contents.or_else(|| row_with(version)) else { return Ok(None) };
+        let removable = match after {
+            After::Touched(now) => same_contents.map(|_| now),
+            // The next message of a mailbox may have the same name, size and time.
+            After::Gone => self.note_deleted(file, row.blob).await.map(|()| Some(file.clone()))?,
+            After::Other => Some(file.clone()),
+        };
+        Ok(Some(Taken { blob: row.blob, removable }))
     }
 
     /// Deletes or moves a stored file. A newer file of the same name stays for the next run.
-    pub(super) async fn dispose(&self, session: &Session, file: &RemoteFile, blob: BlobId) -> Result<(), Setback> {
+    pub(super) async fn dispose(
+        &self,
+        session: &Session,
+        file: &RemoteFile,
+        blob: BlobId,
+        tally: &mut Tally,
+    ) -> Result<(), Setback> {
         match session.presence(file).await? {
-            Presence::Changed => return Ok(()),
-            Presence::Unchanged(_) => self.clear_away(session, &file.path).await?,
+            Presence::Changed => {
+                tally.remark(&file.path, "changed after the download, so it stays at the site");
+                return Ok(());
+            }
+            Presence::Unchanged(seen) => {
+                self.clear_away(session, &file.path).await?;
+                // Counted as deleted, the file would come in again with each run.
+                if file.modified_ms.is_some()
+                    && seen.is_some()
+                    && session.stat(&file.path).await.is_ok_and(|now| now == seen)
+                {
+                    return Err(SiteError::Failed("the site has confirmed its removal, but still has it".into()).into());
+                }
+            }
             Presence::Gone => {}
         }
-        let (source, files) = (self.known.source, vec![(hash(&file.path), blob)]);
-        Ok(self.run.change(RunChange::SeenAtSite { source, files, fate: RemoteFate::Deleted }).await?)
+        Ok(self.note_deleted(file, blob).await?)
+    }
+
+    async fn note_deleted(&self, file: &RemoteFile, blob: BlobId) -> Result<(), StepFailure> {
+        let (source, name) = (self.known.source, hash(&file.path));
+        if self.run.state().fetched.get(&(source, name)).is_some_and(|row| row.fate == RemoteFate::Deleted) {
+            return Ok(());
+        }
+        self.run.change(RunChange::SeenAtSite { source, files: vec![(name, blob)], fate: RemoteFate::Deleted }).await
     }
 
     pub(super) async fn clear_away(&self, session: &Session, path: &str) -> Result<(), SiteError> {

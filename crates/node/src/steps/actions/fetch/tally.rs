@@ -6,7 +6,8 @@ use super::super::listed;
 
 /// A report is cut at 2,048 bytes. These leave room for its other parts.
 const FAILURES_BYTES_MAX: usize = 1100;
-const NOTES_BYTES_MAX: usize = 500;
+const NOTES_BYTES_MAX: usize = 400;
+const REMARKS_BYTES_MAX: usize = 150;
 
 /// Paths by their reason, in the order in which the reasons came.
 #[derive(Default)]
@@ -50,8 +51,13 @@ impl Reasons {
 #[derive(Default)]
 pub(super) struct Tally {
     pub fetched: Vec<String>,
-    /// Files without a time whose contents have not changed.
+    /// Files without a usable time whose contents have not changed.
     pub unchanged: usize,
+    /// Listed files that the server did not find. They become notes or failures at the end.
+    pub not_found: Vec<String>,
+    pub first_lost: Option<String>,
+    /// Oddities of files that were fetched.
+    remarks: Reasons,
     /// Files that need no person: a later run takes them.
     notes: Reasons,
     failures: Reasons,
@@ -65,12 +71,17 @@ impl Tally {
         self.notes.add(path, reason.to_string());
     }
 
+    pub(super) fn remark(&mut self, path: &str, text: &str) {
+        self.remarks.add(path, text.to_owned());
+    }
+
     pub(super) fn fail(&mut self, path: &str, reason: impl ToString, may_pass: bool) {
         self.failures.add(path, reason.to_string());
         self.may_pass |= may_pass;
     }
 
     pub(super) fn lose(&mut self, path: &str, cause: &str) {
+        self.first_lost.get_or_insert_with(|| path.to_owned());
         self.lost.add(
             path,
             format!(
@@ -98,7 +109,10 @@ impl Tally {
     pub(super) fn remarks(&self) -> String {
         let mut remarks = String::new();
         if self.unchanged > 0 {
-            remarks += &format!("; files without a time whose contents are unchanged: {}", self.unchanged);
+            remarks += &format!("; files without a usable time whose contents are unchanged: {}", self.unchanged);
+        }
+        if !self.remarks.0.is_empty() {
+            remarks += &format!("; note: {}", self.remarks.in_words(REMARKS_BYTES_MAX));
         }
         if !self.notes.0.is_empty() {
             remarks += &format!("; left out: {}", self.notes.in_words(NOTES_BYTES_MAX));
@@ -112,6 +126,11 @@ impl Tally {
 
     /// Writes the files that need a person to the server log, and the others if the report has no room for them.
     pub(super) fn log(&self, site: &str, with_failures: bool) {
+        for (remark, paths) in self.remarks.0.iter().filter(|_| self.remarks.is_cut(REMARKS_BYTES_MAX)) {
+            for paths in paths.chunks(20) {
+                tracing::warn!(site, files = paths.join(", "), remark, "fetch took unusual files");
+            }
+        }
         let lists =
             [(&self.lost, true), (&self.failures, with_failures), (&self.notes, self.notes.is_cut(NOTES_BYTES_MAX))];
         for (reason, paths) in lists.iter().filter(|(_, is_logged)| *is_logged).flat_map(|(list, _)| &list.0) {

@@ -1,0 +1,56 @@
+//! Habits that could double a file, or hide a failure, in a later run.
+
+use anyhow::Result;
+use flotilla_test_servers::habits::{Fault, FaultAnswer, Habit, HabitServer, Operation, ServerKind};
+
+use crate::common::Scene;
+
+/// Sets up the site and the paused schedule `name`, and puts one file on the server.
+async fn monitor(scene: &Scene, name: &str, habits: &[Habit]) -> Result<HabitServer> {
+    let server = HabitServer::start(ServerKind::Sftp, habits).await?;
+    server.put(format!("box/{name}"), name);
+    let site = format!("--server {} user={} host_keys={}", server.url(), HabitServer::USER, server.host_keys()[0]);
+    scene.run_with_secret(&format!("integration set site {name} {site} --secret-stdin"), HabitServer::PASSWORD).await?;
+    let step = format!("fetch site={name} deletes stable_for=0s");
+    scene.run(&format!("schedule set alice {name} --every 1m --paused --step '{step}'")).await?;
+    Ok(server)
+}
+
+async fn dead_letters(scene: &Scene) -> Result<String> {
+    scene.drained(0).await?;
+    Ok(scene.run("queue list --state dead").await?.to_string())
+}
+
+#[tokio::test]
+async fn a_file_that_stays_at_the_site_comes_in_once() -> Result<()> {
+    let scene = Scene::automated(1, &[]).await?;
+    let stamping = monitor(&scene, "stamped", &[Habit::StampsDownloads]).await?;
+    let _pretending = monitor(&scene, "kept", &[Habit::Pretends(Operation::Delete)]).await?;
+    for name in ["stamped", "kept"].repeat(3) {
+        scene.run(&format!("schedule run alice {name}")).await?;
+        scene.drained(0).await?;
+    }
+    assert_eq!(scene.paths("alice").await?, ["kept", "stamped"]);
+    assert!(stamping.ledger().remaining.is_empty(), "the second run deletes the file");
+    let dead = dead_letters(&scene).await?;
+    assert!(dead.contains("confirmed its removal, but still has it") && !dead.contains("stamped"), "{dead}");
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_run_with_a_lost_file_fails_until_the_file_comes() -> Result<()> {
+    let scene = Scene::automated(1, &[]).await?;
+    let answer = FaultAnswer::Disconnect;
+    let cut = Habit::Fault(Fault { operation: Operation::Read, after: 0, times: 1, takes_effect: false, answer });
+    let mailbox = monitor(&scene, "message", &[Habit::VanishesAtOpening, cut]).await?;
+    for command in ["schedule run alice message", "queue retry --all"] {
+        scene.run(command).await?;
+        let dead = dead_letters(&scene).await?;
+        assert!(dead.contains("ask the partner to provide it again"), "{command}: {dead}");
+    }
+    mailbox.put("box/message", "again");
+    scene.run("queue retry --all").await?;
+    assert!(!dead_letters(&scene).await?.contains("message"));
+    assert_eq!(scene.paths("alice").await?, ["message"]);
+    Ok(())
+}
