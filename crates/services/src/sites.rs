@@ -126,9 +126,13 @@ impl Services {
                 Caller::Operator => row.rejected_logins > 0 && row.rejected_ms + SAME_TEST_MS >= began_ms,
             };
             if is_held {
-                let reason = trouble(&login.name, &row).unwrap_or_default();
-                let prefix = if caller == Caller::Operator { "not tried: " } else { "" };
-                return Err(ConnectError::HeldBack(format!("{prefix}{reason}")));
+                return Err(ConnectError::HeldBack(match (caller, &row.failure) {
+                    (Caller::Operator, Some(failure)) => format!(
+                        "not tried, because a login was rejected a moment ago and the partner may lock the account: {}",
+                        failure.reason
+                    ),
+                    _ => trouble(&login.name, &row).unwrap_or_default(),
+                }));
             }
             let is_trusted = row.failure.is_none() && row.answered_ms + TRUSTED_MS > now_ms();
             // A site that is down would make each waiting login use up its timeout in turn.

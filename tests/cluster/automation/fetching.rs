@@ -47,6 +47,8 @@ async fn three_nodes_send_a_wrong_password_once_and_continue_with_the_new_one() 
         };
         wait_until("every node shows the site's state", DEADLINE, is_held).await?;
     }
+    let diagnosis = scene.run("doctor").await?.to_string();
+    assert_eq!(diagnosis.matches("bank is held back until").count(), 1, "{diagnosis}");
     let tested = scene.refusal("integration test bank").await?;
     assert!(tested.contains("3 of 3 logins failed"), "{tested}");
 

@@ -9,6 +9,7 @@
 //! | `copies` | the isolation of a restored copy, and Edges that two clusters dial |
 //! | `rules` | stored rules on folders that limit nothing |
 //! | `schedules` | stored cron lines that are ambiguous |
+//! | `sites` | sites whose last use has failed |
 
 mod agreement;
 mod chains;
@@ -17,6 +18,7 @@ mod own;
 mod public_certificates;
 mod rules;
 mod schedules;
+mod sites;
 mod states;
 mod storage;
 mod targets;
@@ -28,6 +30,7 @@ pub(crate) use copies::{edge_problems, isolation};
 pub(crate) use public_certificates::public_certificates;
 pub(crate) use rules::misread_rules;
 pub(crate) use schedules::ambiguous_schedules;
+pub(crate) use sites::site_problems;
 
 use crate::nodes::Examination;
 

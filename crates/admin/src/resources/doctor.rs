@@ -9,6 +9,7 @@ use futures::future::join_all;
 
 use crate::doctor::{
     Examined, ambiguous_schedules, diagnose, edge_problems, isolation, misread_rules, public_certificates,
+    site_problems,
 };
 use crate::error::ApiError;
 use crate::interface::{Routes, Tag};
@@ -48,6 +49,10 @@ pub(crate) async fn examine(
     for status in statuses::all(&admin).await {
         if query.node.is_none_or(|only| only == status.node) {
             items.extend(edge_problems(status.node, &status.integration_problems));
+        }
+        // All nodes report the same state of a site.
+        if status.node == query.node.unwrap_or(own) {
+            items.extend(site_problems(status.node, &status.integration_problems));
         }
     }
     let count = |level| items.iter().filter(|finding| finding.level == level).count() as u64;

@@ -8,6 +8,8 @@ use crate::server::Scope;
 
 /// Fewer hexadecimal digits are a part of a name.
 const HASH_DIGITS_MIN: usize = 8;
+/// Shorter words are searched only in names, because almost every failure text contains them.
+const DETAIL_WORD_MIN: usize = 3;
 
 /// All conditions of the query must hold.
 pub(super) struct TransferFilter {
@@ -97,11 +99,14 @@ impl TransferFilter {
             }
             _ => false,
         };
+        let is_in_details = || {
+            has(row.account.as_str(), word)
+                || row.standing().failure.is_some_and(|failure| has(failure, word))
+                || row.steps.iter().any(|report| is_about(report, word) || is_in_report(report))
+        };
         has(row.path.as_str(), word)
-            || has(row.account.as_str(), word)
             || visible_names(row, &self.scope).any(is_in_name)
-            || row.standing().failure.is_some_and(|failure| has(failure, word))
-            || row.steps.iter().any(|report| is_about(report, word) || is_in_report(report))
+            || (word.len() >= DETAIL_WORD_MIN && is_in_details())
     }
 }
 

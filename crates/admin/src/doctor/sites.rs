@@ -1,0 +1,11 @@
+//! Findings about sites whose last use has failed. The port of a site answers even if the site rejects the login.
+
+use flotilla_client::api::{Finding, IntegrationProblem};
+use flotilla_model::{Integration, NodeId};
+
+use super::warning;
+
+pub(crate) fn site_problems(node: NodeId, problems: &[IntegrationProblem]) -> Vec<Finding> {
+    let of_sites = problems.iter().filter(|row| row.kind == Integration::SITE);
+    of_sites.map(|row| warning(node, "site", format!("{}: {}", row.name, row.problem), None)).collect()
+}
