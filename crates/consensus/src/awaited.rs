@@ -1,5 +1,5 @@
-//! Which followers wait for a commit: one that has forwarded a batch, or has asked how far to read, goes on when it has
-//! applied that entry. To them the primary tells a commit at once; to the others with the next entries.
+//! Tracks which followers are waiting for a commit. A follower that has forwarded a batch or requested a read index cannot continue until
+//! it has applied that entry. The primary notifies these followers of a commit immediately; the rest learn of it with the next entries.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -17,31 +17,31 @@ pub(crate) struct Awaited {
 
 #[derive(Default)]
 struct Waiting {
-    /// Batches of this peer that are under way here.
+    /// The number of this peer's batches in progress on this node.
     batches: usize,
-    /// The last entry that it is known to wait for.
+    /// The highest index that the peer is known to be waiting for.
     index: u64,
 }
 
-/// A batch of a peer that is under way here.
+/// A peer's batch that is in progress on this node.
 pub(crate) struct ForwardedBatch {
     awaited: Arc<Awaited>,
     peer: NodeId,
 }
 
 impl Awaited {
-    /// A batch of `peer` is under way until the value is dropped.
+    /// Marks a batch from `peer` as in progress until the returned guard is dropped.
     pub(crate) fn batch(self: &Arc<Self>, peer: NodeId) -> ForwardedBatch {
         self.change(peer, |waiting| waiting.batches += 1);
         ForwardedBatch { awaited: Arc::clone(self), peer }
     }
 
-    /// `peer` waits for the entry at `index`.
+    /// Records that `peer` is waiting for the entry at `index`.
     pub(crate) fn entry(&self, peer: NodeId, index: u64) {
         self.change(peer, |waiting| waiting.index = waiting.index.max(index));
     }
 
-    /// Returns as soon as `peer` waits for a commit beyond `told`, or may do so.
+    /// Returns as soon as `peer` is, or may be, waiting for a commit beyond `told`.
     pub(crate) async fn beyond(&self, peer: NodeId, told: u64) {
         loop {
             let changed = self.changed.notified();
@@ -68,7 +68,7 @@ impl ForwardedBatch {
 
 impl Drop for ForwardedBatch {
     fn drop(&mut self) {
-        // There is less to wait for: nobody need be told.
+        // This only reduces what the peer is waiting for, so no notification is needed.
         if let Some(waiting) = self.awaited.peers.lock().get_mut(&self.peer) {
             waiting.batches -= 1;
         }
@@ -85,7 +85,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn a_commit_is_awaited_by_who_forwarded_a_batch_or_asked_to_read() {
+    async fn a_peer_awaits_a_commit_after_forwarding_a_batch_or_requesting_a_read() {
         let (reader, sender, idle) = (NodeId(1), NodeId(2), NodeId(3));
         let awaited = Arc::new(Awaited::default());
         let waits = |peer, told| awaited.beyond(peer, told).now_or_never().is_some();

@@ -1,7 +1,7 @@
-//! Batches: the commands that go through the log together.
+//! Batches: commands that share one log entry.
 //!
-//! Format: a version, then what postcard makes of a `Vec<Command>`: a varint of the count and the commands one after the
-//! other. So each command is encoded once, by the task that proposes it, and a batch is made of the pieces.
+//! Format: a version, then the postcard encoding of a `Vec<Command>` (the count as a varint, followed by the commands). Each command is
+//! therefore encoded only once, by the task that proposes it, and a batch is assembled from those pieces.
 
 use bytes::Bytes;
 use flotilla_model::{Command, Payload as EventData};
@@ -9,40 +9,33 @@ use flotilla_model::{Command, Payload as EventData};
 use crate::pieces::Gathering;
 use crate::types::Payload;
 
-/// Raised when the form changes; older forms stay readable, as the log holds them.
+/// Incremented when the format changes. Older formats must stay readable, because logs contain them.
 const VERSION: u8 = 1;
-/// A batch is not filled further than this.
+/// The maximum size of a batch.
 pub(crate) const BATCH_BYTES_MAX: usize = 512 << 10;
-/// Nor with more commands.
+/// The maximum number of commands in a batch.
 pub(crate) const BATCH_COMMANDS_MAX: usize = 1024;
 
 /// Why a batch could not be read.
 #[derive(Debug, thiserror::Error)]
 pub enum BatchError {
-    /// Nothing there.
     #[error("the batch is empty")]
     Empty,
-    /// A later version wrote it.
-    #[error("the batch has version {found}, this program knows {VERSION}: update this node")]
-    UnknownVersion {
-        /// Its version.
-        found: u8,
-    },
-    /// Longer, or more commands, than any batch is.
-    #[error("the batch is larger than any batch may be")]
+    /// The batch was written by a newer version.
+    #[error("the batch has version {found}, but this program supports version {VERSION}: update this node")]
+    UnknownVersion { found: u8 },
+    /// The batch exceeds the size limit or the command limit.
+    #[error("the batch exceeds the maximum batch size")]
     TooLarge,
-    /// Not what the encoding allows.
+    /// The encoding is invalid.
     #[error("malformed batch")]
     Malformed(#[from] postcard::Error),
     /// A command nested in a user's command comes from a later version.
     #[error("the batch contains a nested command unknown to this version: update this node")]
     Unreadable,
-    /// Something follows the last command.
+    /// There are bytes after the last command.
     #[error("{count} bytes follow the last command of the batch")]
-    TrailingBytes {
-        /// How many.
-        count: usize,
-    },
+    TrailingBytes { count: usize },
 }
 
 /// Encoded commands that are proposed together.
@@ -59,7 +52,7 @@ impl Commands {
         Ok(Self { count: commands.len(), bytes: bytes.into() })
     }
 
-    /// Reads the commands as every node will. Encoding checks nothing, and an entry that cannot be read stops all nodes.
+    /// Decodes the commands the way every node will. Encoding validates nothing, and an unreadable entry would stop all nodes.
     pub(crate) fn check(&self) -> Result<(), BatchError> {
         let mut rest = &self.bytes[..];
         for _ in 0..self.count {
@@ -73,13 +66,13 @@ impl Commands {
         self.count + more.count <= BATCH_COMMANDS_MAX && self.bytes.len() + more.bytes.len() <= BATCH_BYTES_MAX
     }
 
-    /// Whether a batch can hold these at all.
+    /// Whether these commands fit in a single batch.
     pub(crate) fn fits(&self) -> bool {
         self.fits_with(&Self::default())
     }
 }
 
-/// All of them as one batch. Its pieces end where commands end.
+/// Joins the groups into one batch. Pieces of the payload end on command boundaries.
 pub(crate) fn join<'a>(groups: impl Iterator<Item = &'a Commands> + Clone) -> Payload {
     let mut count: usize = groups.clone().map(|group| group.count).sum();
     let mut batch = Gathering::of(groups.clone().map(|group| &group.bytes), 8);
@@ -94,7 +87,7 @@ pub(crate) fn join<'a>(groups: impl Iterator<Item = &'a Commands> + Clone) -> Pa
     Payload(batch.into())
 }
 
-/// The number of commands and what follows it in the first piece; refuses what is no batch of this version at a glance.
+/// Returns the command count and the rest of the first piece. Rejects a payload that is obviously not a batch of this version.
 pub(crate) fn head(payload: &Payload) -> Result<(usize, &[u8]), BatchError> {
     let piece = payload.0.iter().next().ok_or(BatchError::Empty)?;
     let (version, rest) = piece.split_first().ok_or(BatchError::Empty)?;
@@ -108,7 +101,7 @@ pub(crate) fn head(payload: &Payload) -> Result<(usize, &[u8]), BatchError> {
     Ok((count, rest))
 }
 
-/// Reads a batch. It may come from a peer: everything is checked. The data of events is not copied.
+/// Decodes a batch. It may come from a peer, so everything is validated. Event data is not copied.
 pub(crate) fn decode(payload: &Payload) -> Result<Vec<Command>, BatchError> {
     let (count, mut rest) = head(payload)?;
     let mut pieces = payload.0.iter();
@@ -130,7 +123,7 @@ pub(crate) fn decode(payload: &Payload) -> Result<Vec<Command>, BatchError> {
     }
 }
 
-/// The first command of `rest`, which is a part of `piece`, and the bytes behind it.
+/// Decodes the first command in `rest`, a slice of `piece`, and returns it with the remaining bytes.
 fn take_command<'a>(piece: &Bytes, rest: &'a [u8]) -> Result<(Command, &'a [u8]), BatchError> {
     let (command, behind) = EventData::sharing(piece, || postcard::take_from_bytes::<Command>(rest))?;
     if command.is_readable() { Ok((command, behind)) } else { Err(BatchError::Unreadable) }
@@ -147,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn pieces_joined_are_one_batch() {
+    fn joined_pieces_form_one_batch() {
         for (left, right) in [(0, 1), (1, 0), (3, 4), (100, 60), (500, 524)] {
             let (left, right) = (ticks(left), ticks(right));
             let pieces = [Commands::encode(&left).unwrap(), Commands::encode(&right).unwrap()];
@@ -160,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn large_pieces_stay_apart_and_are_one_batch_all_the_same() {
+    fn large_pieces_stay_separate_but_still_form_one_batch() {
         let publish = |length: usize| Command::PublishEvents {
             account: AccountName::parse("alice").unwrap(),
             node: NodeId(1),

@@ -1,4 +1,4 @@
-//! The directory of a node whose cluster begins with a state instead of an empty one: that of a backup.
+//! Initializes the directory of a node whose cluster starts from the state in a backup instead of an empty state.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -12,24 +12,24 @@ use crate::restored;
 use crate::snapshot::{SnapshotError, SnapshotStore};
 use crate::types::{PeerAddress, RaftMembership, SnapshotMeta, StoredMembership, log_id};
 
-/// That of the entry with which any cluster begins. The first primary has the next one.
+/// The term of every cluster's first entry. The first primary gets the next term.
 const TERM: u64 = 0;
 
-/// Why the directory could not be filled.
+/// Why the directory could not be initialized.
 #[derive(Debug, thiserror::Error)]
 pub enum BeginError {
     /// The directory already holds a node's state.
-    #[error("the directory of the log is not empty")]
+    #[error("the log directory is not empty")]
     NotEmpty,
     /// The state could not be written.
     #[error(transparent)]
     Snapshot(#[from] SnapshotError),
     /// The directory cannot be used.
-    #[error("the directory of the log cannot be used: {0}")]
+    #[error("the log directory cannot be used: {0}")]
     Io(#[from] io::Error),
 }
 
-/// Fills an empty directory so that `node` starts from it as the one voter of its cluster, with `state` as its state at `index`. Blocks.
+/// Initializes an empty directory so that `node` starts as the only voter of its cluster, with `state` as its state at `index`. Blocks.
 pub fn begin_with_state(
     disk: &Arc<dyn Disk>,
     node: NodeId,
@@ -46,6 +46,6 @@ pub fn begin_with_state(
     let meta = SnapshotMeta { last_log_id: last, last_membership: StoredMembership::new(last, membership) };
     let (snapshots, _) = SnapshotStore::open(Arc::clone(disk), &PayloadStore::new(Arc::clone(disk)))?;
     snapshots.build(&meta, state)?;
-    // Without it the node would take the directory for a copy.
+    // Without this record, the node would mistake the directory for a copy.
     Ok(restored::record(disk.as_ref())?)
 }

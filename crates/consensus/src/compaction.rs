@@ -1,12 +1,12 @@
-//! Decides when a snapshot is due: after so many entries, or so many bytes of them, since the last one.
+//! Decides when a snapshot is due: after a certain number of entries or bytes since the last one.
 //!
-//! A large state is written less often: a snapshot costs what the state is large, so it waits until as many bytes of log
-//! have come. That doubles what is written at most, and what a restart reads.
+//! A large state is written less often. The cost of a snapshot is proportional to the size of the state, so the next one waits until the
+//! log has grown by the same number of bytes. This at most doubles both the bytes written and the bytes read on restart.
 //!
-//! While the log grows fast, the processors have other things to do, and what fills a queue now may be worked off soon: the
-//! snapshot waits for a while then, or until the log is several times as long.
+//! While the log is growing fast, the CPUs are busy and a queue that is full now may drain soon. The snapshot is then delayed for a while,
+//! or until the log is several times its usual length.
 //!
-//! Some are ordered besides: of a state that was replaced, and in place of one that failed.
+//! Snapshots can also be requested explicitly: after the state was replaced, and to retry one that failed.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,12 +17,12 @@ use crate::config::Config;
 use crate::state_machine::Published;
 use crate::types::Raft;
 
-/// However small they are, so many times the usual number of entries is replayed at most.
+/// Caps the number of entries to replay at this multiple of the usual number, however small the entries are.
 const ENTRIES_FACTOR_MAX: u64 = 10;
-/// However fast it grows, a log of so many times the usual length is not waited with.
+/// A snapshot is no longer delayed once the log reaches this multiple of its usual length, however fast it grows.
 const HURRY_FACTOR: u64 = 4;
 
-/// Raft drops an order while it takes another snapshot for unfinished: it is given again after this.
+/// Raft drops a snapshot request while it considers another snapshot unfinished. The request is repeated after this pause.
 const ORDER_PAUSE: Duration = Duration::from_millis(100);
 
 /// Entries and bytes applied, and time elapsed, since the last snapshot or since the start.
@@ -42,7 +42,7 @@ pub(crate) async fn snapshot_when_due(raft: Raft, published: Arc<Published>, con
         let since = Since { entries, bytes, time: last.elapsed() };
         let is_ordered = published.snapshot_ordered().is_some_and(|from| from <= Instant::now());
         let is_wanted = match published.failed_snapshot() {
-            // A restarted node first applies the log up to the state that failed. A long log does not shorten the pause.
+            // A restarted node first applies the log up to the state whose snapshot failed. A long log does not shorten the pause.
             Some(failure) => is_ordered && published.view().index >= failure.index,
             None => is_ordered || is_due(since, published.snapshot_bytes(), &config),
         };
@@ -55,7 +55,7 @@ pub(crate) async fn snapshot_when_due(raft: Raft, published: Arc<Published>, con
     }
 }
 
-/// Returns when something was applied, or when an order may be carried out.
+/// Returns when an entry was applied or a requested snapshot may start.
 async fn moved(published: &Published) {
     let applied = published.applied.notified();
     match published.snapshot_ordered() {
@@ -97,7 +97,7 @@ mod tests {
     }
 
     #[test]
-    fn a_log_that_grows_fast_is_left_to_grow_for_a_while() {
+    fn the_snapshot_is_delayed_while_the_log_grows_fast() {
         let config = Config::new(NodeId(1));
         let (entries, bytes, pause) = (config.snapshot_entries, config.snapshot_bytes, config.snapshot_pause);
         for (since, time, expected) in [

@@ -1,4 +1,4 @@
-//! How a node takes part in Raft.
+//! A node's Raft settings.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -7,39 +7,39 @@ use flotilla_loops::Loops;
 use flotilla_model::NodeId;
 use openraft::SnapshotPolicy;
 
-/// A follower that stands must not be refused for the sake of the lease.
+/// Ends the lease early enough that it does not cause a candidate to be rejected.
 const LEASE_MARGIN_MS: u64 = 20;
 
-/// Times and sizes. The defaults fit nodes whose messages come back within 180 ms.
+/// Timeouts and sizes. The defaults suit round-trip times of up to 180 ms.
 #[derive(Clone, Debug)]
 pub struct Config {
-    /// Which node this is.
+    /// This node's id.
     pub node: NodeId,
-    /// How often the primary says that it is there.
+    /// How often the primary sends a heartbeat.
     pub heartbeat_interval_ms: u64,
-    /// After so much silence the first in promotion order stands for election.
+    /// After this much silence, the first node in promotion order starts an election.
     pub election_timeout_min_ms: u64,
-    /// After so much silence every voter does.
+    /// After this much silence, any voter starts an election.
     pub election_timeout_max_ms: u64,
-    /// Place in the promotion order at the start; 0 is the first.
+    /// Initial position in the promotion order; 0 is first.
     pub rank: u32,
-    /// A proposal is given up after this.
+    /// Timeout for a proposal.
     pub propose_timeout_ms: u64,
-    /// Size of a file of the log.
+    /// Size of a log segment file.
     pub segment_bytes: u64,
-    /// Recent log entries kept in memory.
+    /// Size of the in-memory cache of recent log entries.
     pub cache_bytes: usize,
-    /// A snapshot is made after so many entries,
+    /// Number of entries that triggers a snapshot.
     pub snapshot_entries: u64,
-    /// or after so many bytes of them,
+    /// Number of log bytes that triggers a snapshot.
     pub snapshot_bytes: u64,
-    /// but while the log grows fast not before so long after the one before, unless it is four times as much.
+    /// Minimum time between snapshots, unless the log reaches four times one of the thresholds above.
     pub snapshot_pause: Duration,
-    /// Entries kept behind the snapshot, for followers that are a little behind.
+    /// Number of entries kept after a snapshot covers them, for followers that lag slightly.
     pub kept_entries: u64,
     /// Size of the pieces in which a snapshot is sent; at most 4 MiB.
     pub snapshot_piece_bytes: u64,
-    /// Where the loops around Raft show that they were started again.
+    /// The registry in which the loops around Raft report their restarts.
     pub loops: Loops,
 }
 
@@ -72,9 +72,9 @@ impl Config {
         Duration::from_millis(self.heartbeat_interval_ms)
     }
 
-    /// How long a follower honours a leader that it no longer hears, and a leader acts without hearing from a quorum: almost
-    /// as long as the silence after which the first node stands. An answer extends it from when its heartbeat was sent, so
-    /// that two round trips must fit into it.
+    /// How long a follower honours a silent leader, and how long a leader acts without responses from a quorum. Slightly shorter than the
+    /// minimum election timeout. A response extends the lease from the time its heartbeat was sent, so the lease must cover two round
+    /// trips.
     pub(crate) fn leader_lease_ms(&self) -> u64 {
         self.election_timeout_min_ms - LEASE_MARGIN_MS
     }
@@ -83,28 +83,28 @@ impl Config {
         let lease = self.leader_lease_ms();
         let config = openraft::Config {
             cluster_name: "flotilla".to_owned(),
-            // How long an answer to a heartbeat is waited for; they are sent by `heartbeat`.
+            // Only sets how long openraft waits for a heartbeat response; the `heartbeat` module sends the heartbeats.
             heartbeat_interval: lease * 2 / 3,
             enable_heartbeat: false,
             election_timeout_max: lease,
             election_timeout_min: lease * 3 / 4,
-            // Our own trigger counts bytes, too.
+            // We trigger snapshots ourselves, so that bytes count as well as entries.
             snapshot_policy: SnapshotPolicy::Never,
             max_in_snapshot_log_to_keep: self.kept_entries,
             purge_batch_size: 64,
-            // Times the largest batch: what one append may bring to the writer.
+            // Multiplied by the maximum batch size, this bounds what one append can pass to the writer.
             max_append_entries: Some(64),
             max_payload_entries: 1024,
-            // The sender of pieces has time limits of its own.
+            // The snapshot sender has its own timeouts.
             install_snapshot_timeout: 24 * 3600 * 1000,
             api_channel_size: Some(1024),
             notification_channel_size: Some(1024),
             state_machine_channel_size: Some(256),
             broadcast_submitted_on_append: Some(true),
             enable_pre_vote: Some(true),
-            // A restarted leader must be elected again: its commit position may be an older one.
+            // A restarted leader must be re-elected, because its commit position may be stale.
             enable_leader_restore: Some(false),
-            // A node from an older copy gets again what it has forgotten. It has no vote until then (`restored`).
+            // A node restored from an older copy receives the missing entries again. It cannot vote until then (see `restored`).
             allow_log_reversion: Some(true),
             backoff: "20ms 50ms 100ms ...500ms".to_owned(),
             ..openraft::Config::default()

@@ -1,4 +1,4 @@
-//! openraft's own suite for storage, over both disks.
+//! Runs openraft's storage test suite on the simulated disk and the real one.
 
 use std::sync::Arc;
 

@@ -31,12 +31,12 @@ use crate::transport::{Lane, Transport};
 use crate::types::{PeerAddress, Raft};
 use crate::wire::{self, Kind, Refusal};
 
-/// How long calls that are under way may take at the stop. Raft logs each one that it leaves unanswered as an error.
+/// How long calls in progress may take during shutdown. Raft logs an error for each call that it leaves unanswered.
 const CALLS_BUDGET: Duration = Duration::from_millis(500);
-/// How far another node is ahead of this one is caught up in far less, if this one follows at all.
+/// A node that is following at all catches up with another node in far less time than this.
 const REPLACE_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// This node's part in the cluster's consensus. A clone is another handle of the same.
+/// A handle to this node's part in the consensus. Clones share the same instance.
 #[derive(Clone)]
 pub struct Consensus {
     pub(crate) inner: Arc<Inner>,
@@ -67,8 +67,8 @@ impl Consensus {
         applied.into_iter().next().ok_or(ProposeError::Unknown)
     }
 
-    /// Proposes commands that are applied one after the other in one entry. If one of them needs formats that the cluster does not use
-    /// yet, all are rejected and none reaches the log: a node of the former release would stop there.
+    /// Proposes commands that are applied in order, as one entry. If any of them needs a format that the cluster does not use yet, all are
+    /// rejected and none reaches the log, because a node running the previous release would stop at that entry.
     pub async fn propose_many(&self, commands: &[Command]) -> Result<Vec<Applied>, ProposeError> {
         let view = self.view();
         if let Some(rejection) = commands.iter().find_map(|command| view.state.check_formats(command).err()) {
@@ -78,17 +78,17 @@ impl Consensus {
         self.inner.proposer.propose(commands).await
     }
 
-    /// The state as this node knows it now.
+    /// This node's current view of the state.
     pub fn view(&self) -> Arc<View> {
         self.inner.published.view()
     }
 
-    /// Tells of each new view; a slow reader sees the latest only.
+    /// Subscribes to new views. A slow reader sees only the latest one.
     pub fn watch(&self) -> watch::Receiver<Arc<View>> {
         self.inner.published.subscribe()
     }
 
-    /// A view that holds everything that was acknowledged, on any node, before the call.
+    /// Returns a view that includes every write acknowledged on any node before the call.
     pub async fn linearizable_view(&self) -> Result<Arc<View>, ReadError> {
         let inner = &self.inner;
         let deadline = Instant::now() + inner.config.propose_timeout();
@@ -101,14 +101,14 @@ impl Consensus {
         self.inner.published.checkpoints()
     }
 
-    /// The same, close together, of the last entries: for a comparison with other nodes that is made now.
+    /// Closely spaced digests for the most recent entries, for an immediate comparison with other nodes.
     pub fn recent_digests(&self) -> Vec<Checkpoint> {
         self.inner.published.recent()
     }
 
-    /// Puts another node's state, as it was at `index`, in place of this node's; gives the index that it was brought to. It
-    /// writes nothing to the log, and needs nothing to be written. A snapshot of it is made at once, since the one on disk
-    /// may be as wrong as the old state was.
+    /// Replaces this node's state with another node's state at `index`, and returns the index that the new state was advanced to. This
+    /// neither writes to the log nor depends on a write. A snapshot is taken immediately, because the one on disk may be as wrong as the
+    /// old state.
     pub async fn replace_state(&self, index: u64, state: State) -> Result<u64, ReplaceError> {
         let inner = &self.inner;
         let reached = timeout(REPLACE_TIMEOUT, inner.published.view_at(index)).await;
@@ -122,7 +122,7 @@ impl Consensus {
         self.inner.payloads.read_state(reader)
     }
 
-    /// Bytes of data of events that this node reads from files, since it is not in memory (`EventQueue.memoryBytes`).
+    /// Bytes of event data that this node reads from files because they are not held in memory (`EventQueue.memoryBytes`).
     pub fn stored_payload_bytes(&self) -> u64 {
         self.inner.payloads.bytes()
     }
@@ -133,23 +133,24 @@ impl Consensus {
         status::status(&inner.raft, !inner.right.is_full(), inner.log.syncs(), inner.log.failure())
     }
 
-    /// Why this node gets no new snapshot, if so. It keeps the former snapshot and the log, and tries again.
+    /// Why snapshots are failing on this node, if they are. The node keeps the previous snapshot and the log, and retries.
     pub fn snapshot_failure(&self) -> Option<String> {
         self.inner.published.snapshot_failure()
     }
 
-    /// Tells of each change of [`Consensus::status`] from now on.
+    /// Subscribes to changes of [`Consensus::status`].
     pub fn watch_status(&self) -> StatusWatch {
         StatusWatch::new(&self.inner.raft)
     }
 
-    /// Tells of each change of term, primary, role and membership from now on.
+    /// Subscribes to changes of term, primary, role and membership.
     pub fn watch_standing(&self) -> StandingWatch {
         StandingWatch::new(&self.inner.raft)
     }
 
-    /// Why this node cannot follow the primary, if so: it has applied what the primary's log does not have, since its data or those of
-    /// the others were put back from a copy. It gets on only with an empty directory, which it then fills from the primary.
+    /// Why this node cannot follow the primary, if it cannot: it has applied entries that the primary's log lacks, because its data or that
+    /// of the other nodes was restored from a copy. The node can only continue with an empty directory, which it then fills from the
+    /// primary.
     pub fn divergence(&self) -> Option<String> {
         self.inner.divergence.reason()
     }
@@ -159,9 +160,9 @@ impl Consensus {
         self.inner.divergence.happened().await
     }
 
-    /// Answers a call of another node. `from` is who the mesh has proved it to be.
+    /// Handles a call from another node. `from` is the caller as authenticated by the mesh.
     pub async fn handle(&self, from: NodeId, lane: Lane, request: Bytes) -> Bytes {
-        // Counted from here on, so that a stop waits for it.
+        // Tracked from here on, so that shutdown waits for the call.
         match self.inner.tasks.track_future(self.answer(from, lane, &request)).await {
             Ok(answer) => answer,
             Err(refusal) => {
@@ -197,37 +198,37 @@ impl Consensus {
         membership::initialize(&self.inner.raft, self.inner.config.node, address).await
     }
 
-    /// Adds a member that follows without a vote, or changes the address of a member. On the primary only, as all changes of members.
+    /// Adds a non-voting member, or changes a member's address. Like all membership changes, this only works on the primary.
     pub async fn add_learner(&self, node: NodeId, address: PeerAddress) -> Result<(), MembershipError> {
         membership::set_member(&self.inner.raft, node, address).await
     }
 
-    /// Sets who votes. A new voter must follow as a learner already.
+    /// Sets the voters. A new voter must already be a learner.
     pub async fn change_voters(&self, voters: &BTreeSet<NodeId>) -> Result<(), MembershipError> {
         membership::change_voters(&self.inner.raft, self.inner.transport.as_ref(), voters).await
     }
 
-    /// Takes a member out for good.
+    /// Removes a member permanently.
     pub async fn remove(&self, node: NodeId) -> Result<(), MembershipError> {
         membership::remove(&self.inner.raft, self.inner.transport.as_ref(), node).await
     }
 
-    /// This node's place in the promotion order from now on; 0 is the first.
+    /// Sets this node's position in the promotion order; 0 is first.
     pub fn set_rank(&self, rank: u32) {
         self.inner.contact.set_rank(rank);
     }
 
-    /// Says that the primary is dead, on evidence: its connection was reset and dialling it again was refused. `next` is
-    /// the first survivor in promotion order. Every survivor that has the evidence calls this.
+    /// Reports evidence that the primary is dead: its connection was reset and a redial was refused. `next` is the first survivor in
+    /// promotion order. Every survivor that has this evidence calls this method.
     pub async fn suspect_dead(&self, primary: NodeId, next: Option<NodeId>) {
         let inner = &self.inner;
         let may_stand = inner.right.is_full();
         election::suspect_dead(&inner.raft, &inner.contact, inner.config.node, may_stand, primary, next).await;
     }
 
-    /// Hands the leadership over. On the primary; returns when the hand-over has begun.
+    /// Transfers leadership. Only works on the primary; returns once the transfer has started.
     pub async fn transfer_leadership(&self, to: NodeId) -> Result<(), MembershipError> {
-        // Raft would wait for the successor, and take no writes meanwhile: for ever, if no other voter is there to stand.
+        // Raft would reject writes while waiting for the successor, and would wait forever if there is no other voter to elect.
         if to == self.inner.config.node {
             return Ok(());
         }
@@ -237,21 +238,21 @@ impl Consensus {
         self.inner.raft.trigger().transfer_leader(to.0).await.map_err(|_| MembershipError::Shutdown)
     }
 
-    /// Makes a snapshot soon, however little there is to put into it.
+    /// Requests a snapshot soon, even if little has changed since the last one.
     pub async fn trigger_snapshot(&self) -> Result<(), ReadError> {
         self.inner.raft.trigger().snapshot().await.map_err(|_| ReadError::Shutdown)
     }
 
-    /// Stops taking part: refuses new proposals, answers those under way, makes the log durable. A snapshot that is being
-    /// written may go on for a moment; the disk is let go of when it ends and the last handle is dropped.
+    /// Shuts down: rejects new proposals, answers those in progress and syncs the log. A snapshot that is being written may continue
+    /// briefly; the disk is released once it has finished and the last handle is dropped.
     pub async fn shutdown(&self) {
         let inner = &self.inner;
         inner.stop.cancel();
         inner.tasks.close();
-        // Without a majority, groups under way end with Raft only.
+        // Without a majority, groups in progress only end when Raft does.
         let _ = timeout(CALLS_BUDGET, inner.tasks.wait()).await;
         if let Err(error) = inner.raft.shutdown().await {
-            tracing::error!(%error, "Raft did not end well");
+            tracing::error!(%error, "Raft did not shut down cleanly");
         }
         inner.tasks.wait().await;
         if let Err(error) = inner.log.close().await {

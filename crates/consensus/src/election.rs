@@ -1,14 +1,14 @@
-//! Elections in promotion order, and what survivors do when the primary is dead.
+//! Elections in promotion order, and fast failover when the primary is dead.
 //!
-//! openraft's own timer is the same for all voters, and is what remains when this fails. This one goes off earlier, and
-//! the earlier the lower a node's rank, so that the first healthy node in promotion order usually stands alone. Pre-vote
-//! keeps a node that cannot win from disturbing anybody. A peer known to be dead is not waited for at all.
+//! openraft's election timer is the same for all voters and serves as the fallback. The timer here fires earlier, and the lower a node's
+//! rank, the earlier it fires, so the first healthy node in promotion order is usually the only candidate. Pre-vote keeps a node that
+//! cannot win from disrupting the others. There is no wait at all if the primary is known to be dead.
 //!
-//! openraft's clock runs only while no leader is heard: it would wake an idle node fifteen times a second to find that one is.
+//! openraft's clock runs only while the leader is silent. Otherwise it would wake an idle node fifteen times a second for nothing.
 //!
-//! Raft dissertation, 4.2.3: an election that the leader has authorized need not wait for its lease. A leader that is known
-//! to be dead cannot object: each survivor voids the lease for itself, and the next in promotion order stands at once,
-//! with the mark that makes voters without evidence grant it as well. A wrong suspicion costs an election, no more.
+//! Raft dissertation, 4.2.3: an election that the leader has authorized need not wait for the leader's lease. A leader that is known to be
+//! dead cannot object, so each survivor voids the lease locally. The next node in promotion order starts an election immediately, with the
+//! flag that also makes voters without evidence grant their vote. A false suspicion only costs one election.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
@@ -28,17 +28,17 @@ use crate::restored::VotingRight;
 use crate::runtime::random_below;
 use crate::types::Raft;
 
-/// Between two ranks: enough for a pre-vote and a vote, with two syncs, on a busy machine.
+/// The delay between two ranks: enough for a pre-vote and a vote, with two syncs, on a busy machine.
 const RANK_STEP_MS: u64 = 75;
-/// How often a node that may not stand looks whether it may.
+/// How often an ineligible node checks whether it may now start an election.
 const RIGHT_PAUSE: Duration = Duration::from_millis(50);
-/// Keeps two nodes that think they have the same rank apart.
+/// Separates two nodes that believe they have the same rank.
 const JITTER_MS: u64 = 25;
 
-/// When a leader was heard last, and who stands first.
+/// The time of the last contact with a leader, and this node's position in the election order.
 pub(crate) struct Contact {
     heard: Mutex<Instant>,
-    /// The leader is known to be dead: its lease doesn't count.
+    /// The leader is known to be dead, so its lease does not count.
     suspected: AtomicBool,
     rank: AtomicU32,
     changed: Notify,
@@ -54,13 +54,13 @@ impl Contact {
         }
     }
 
-    /// A leader, or a candidate that this node voted for, was heard.
+    /// Records a message from a leader, or from a candidate that this node voted for.
     pub(crate) fn heard(&self) {
         *self.heard.lock() = Instant::now();
         self.suspected.store(false, Ordering::Relaxed);
     }
 
-    /// The leader is dead; the time counts from now.
+    /// Records that the leader is dead, and restarts the timer.
     pub(crate) fn suspect(&self) {
         *self.heard.lock() = Instant::now();
         self.suspected.store(true, Ordering::Relaxed);
@@ -72,12 +72,12 @@ impl Contact {
         self.changed.notify_one();
     }
 
-    /// Has this node look again whether it is time to stand.
+    /// Makes this node check again whether it is time to start an election.
     pub(crate) fn wake(&self) {
         self.changed.notify_one();
     }
 
-    /// When this node stands, if nothing is heard until then.
+    /// When this node will start an election, unless a leader contacts it first.
     fn due(&self, timeouts: Timeouts) -> Instant {
         let silence_ms = if self.suspected.load(Ordering::Relaxed) { RANK_STEP_MS } else { timeouts.silence_ms };
         let rank = u64::from(self.rank.load(Ordering::Relaxed));
@@ -86,7 +86,7 @@ impl Contact {
     }
 }
 
-/// How much silence makes a node stand.
+/// How long a node tolerates silence before it starts an election.
 #[derive(Clone, Copy)]
 pub(crate) struct Timeouts {
     silence_ms: u64,
@@ -95,13 +95,13 @@ pub(crate) struct Timeouts {
 
 impl Timeouts {
     pub(crate) fn new(config: &Config) -> Self {
-        // Voters honour the lease of the old leader, so standing before its end is in vain.
+        // Voters honour the old leader's lease, so an election before it expires is pointless.
         let silence_ms = config.election_timeout_min_ms.max(config.leader_lease_ms() + 10);
         Self { silence_ms, silence_max_ms: config.election_timeout_max_ms.max(silence_ms) }
     }
 }
 
-/// Stands for election when it is time, and when this node may. Ends when Raft has stopped.
+/// Starts an election when one is due and this node is eligible. Ends when Raft has stopped.
 pub(crate) async fn stand_in_order(
     raft: Raft,
     contact: Arc<Contact>,
@@ -118,7 +118,7 @@ pub(crate) async fn stand_in_order(
                 biased;
                 () = contact.changed.notified() => {}
                 () = tokio::time::sleep_until(due) => {
-                    // Put off meanwhile: a leader was heard.
+                    // A leader made contact in the meantime, which postponed the election.
                     if contact.due(timeouts) > due {
                         run_clock(false);
                     }
@@ -145,13 +145,13 @@ pub(crate) async fn stand_in_order(
             }
             ServerState::Leader | ServerState::Learner => run_clock(false),
         }
-        // The next try is as far away as if a leader had been heard just now.
+        // Schedule the next attempt as if a leader had just made contact.
         *contact.heard.lock() = Instant::now();
         jitter = Duration::from_millis(random_below(JITTER_MS));
     }
 }
 
-/// `may_stand`: whether this node may be the next one.
+/// `may_stand` is whether this node is eligible to be the successor.
 pub(crate) async fn suspect_dead(
     raft: &Raft,
     contact: &Contact,
@@ -170,18 +170,18 @@ pub(crate) async fn suspect_dead(
         return;
     }
     tracing::info!(%primary, ?next, "the primary is known to be dead");
-    // If the next one cannot win, the others follow in their order.
+    // If the successor cannot win, the other nodes try in promotion order.
     contact.suspect();
     let successor = next.filter(|next| *next != node || may_stand).unwrap_or(primary);
     let request = TransferLeaderRequest::new(vote, successor.0, None);
     match raft.handle_transfer_leader(request).await {
         Ok(Ok(())) => {}
-        Ok(Err(refusal)) => tracing::info!(%refusal, "not the time to succeed the primary at once"),
-        Err(stopped) => tracing::info!(%stopped, "cannot succeed the primary"),
+        Ok(Err(refusal)) => tracing::info!(%refusal, "cannot take over from the primary immediately"),
+        Err(stopped) => tracing::info!(%stopped, "cannot take over from the primary"),
     }
 }
 
-/// Waits until another node than these leads, as far as this node knows. A former primary may be frozen, and a call to it would only time out.
+/// Waits until this node sees a leader that is not in `former`. A former primary may be frozen, and a call to it would only time out.
 pub(crate) async fn succeeded<const N: usize>(raft: &Raft, former: [NodeId; N]) {
     let mut metrics = raft.server_metrics();
     loop {
@@ -190,7 +190,7 @@ pub(crate) async fn succeeded<const N: usize>(raft: &Raft, former: [NodeId; N]) 
             return;
         }
         if metrics.changed().await.is_err() {
-            // Raft has stopped; whoever waits notices that elsewhere.
+            // Raft has stopped; the caller detects that elsewhere.
             std::future::pending::<()>().await;
         }
     }

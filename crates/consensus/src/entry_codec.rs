@@ -1,4 +1,4 @@
-//! How the payload of a log entry becomes bytes, in the log and on the mesh alike: a kind and its bytes.
+//! Encodes the payload of a log entry as a kind plus bytes. The log and the mesh use the same encoding.
 
 use bytes::Bytes;
 
@@ -12,18 +12,15 @@ pub(crate) const KIND_MEMBERSHIP: u8 = 3;
 /// Why the payload of an entry could not be read.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum EntryCodecError {
-    /// The kind is none that this version knows.
+    /// This version does not support the kind.
     #[error("unknown kind of log entry: {kind}")]
-    UnknownKind {
-        /// The kind found.
-        kind: u8,
-    },
+    UnknownKind { kind: u8 },
     /// The membership is malformed.
     #[error("malformed membership in a log entry")]
     Membership(#[from] postcard::Error),
 }
 
-/// The kind and the bytes of a payload. A batch is not copied.
+/// Encodes a payload as its kind and bytes. A batch is not copied.
 pub(crate) fn encode(payload: &EntryPayload) -> Result<(u8, Pieces), EntryCodecError> {
     Ok(match payload {
         EntryPayload::Blank => (KIND_BLANK, Pieces::default()),
@@ -34,7 +31,7 @@ pub(crate) fn encode(payload: &EntryPayload) -> Result<(u8, Pieces), EntryCodecE
     })
 }
 
-/// The payload from its kind and bytes. A batch is not copied, and not looked into.
+/// Decodes a payload from its kind and bytes. A batch is neither copied nor parsed.
 pub(crate) fn decode(kind: u8, bytes: Pieces) -> Result<EntryPayload, EntryCodecError> {
     match kind {
         KIND_BLANK => Ok(EntryPayload::Blank),

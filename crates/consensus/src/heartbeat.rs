@@ -1,9 +1,9 @@
-//! Heartbeats of the primary, at a pace of our own.
+//! Sends the primary's heartbeats on our own schedule.
 //!
-//! openraft waits for the answer to a heartbeat for as long as lies between two of them. At a pace that notices a silent
-//! primary soon, no heartbeat over a link between far sites would be answered in time, the lease would never be
-//! extended, and a primary without a lease takes no writes. So openraft is told of a long interval, and heartbeats are
-//! triggered here. Each follower has one on its way at a time.
+//! openraft uses the heartbeat interval as the timeout for the response. With an interval short enough to detect a silent primary quickly,
+//! no heartbeat between distant sites would be answered in time. The lease would never be extended, and a primary without a lease rejects
+//! writes. So openraft is configured with a long interval, and heartbeats are triggered here. At most one heartbeat per follower is in
+//! flight.
 
 use std::time::Duration;
 

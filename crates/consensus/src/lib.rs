@@ -1,17 +1,17 @@
-//! One replicated log under the state of the cluster: openraft, its storage, and the road that all writes climb.
+//! The replicated log behind the cluster state: openraft, its storage, and the write path.
 //!
 //! | file | subject |
 //! |---|---|
 //! | `consensus`, `replicated_log`, `status`, `config`, `start` | the handle, and how it is built |
 //! | `propose`, `batch`, `read`, `awaited` | writes and linearizable reads |
 //! | `log`, `disk`, `entry_codec` | the log on disk |
-//! | `machine`, `state_machine`, `payloads` | applying entries, and where their data lies |
+//! | `machine`, `state_machine`, `payloads` | applying entries, and where their data is stored |
 //! | `snapshot`, `compaction`, `begin`, `replace` | snapshots, and states from a backup or from another node |
 //! | `replay` | the state in the directory of a stopped node, read without changing it |
-//! | `election`, `heartbeat`, `membership`, `restored` | who leads and who votes |
+//! | `election`, `heartbeat`, `membership`, `restored` | leadership and voting rights |
 //! | `transport`, `network`, `wire`, `pieces` | messages between nodes |
-//! | `types`, `runtime` | what openraft is built with |
-//! | `sim`, `conformance` | simulated disks and networks; openraft's tests of storage |
+//! | `types`, `runtime` | openraft's type parameters and async runtime |
+//! | `sim`, `conformance` | simulated disks and networks; openraft's storage tests |
 
 mod awaited;
 mod batch;

@@ -17,16 +17,14 @@ use crate::types::{Entry, EntryPayload, LogId, SnapshotMeta, StoredMembership, t
 /// A digest is kept at every index that is a multiple of this, for comparison between nodes.
 pub const CHECKPOINT_INTERVAL: u64 = 1024;
 const CHECKPOINTS_MAX: usize = 64;
-/// The same, close together, of the last entries only: for a comparison that is made now.
+/// The much shorter interval used for recent entries, which allows an immediate comparison.
 const RECENT_INTERVAL: u64 = 16;
 const RECENT_MAX: usize = 256;
 
 /// The digest of the state at an index.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Checkpoint {
-    /// Index of the log.
     pub index: u64,
-    /// Digest there.
     pub digest: u64,
 }
 
@@ -37,7 +35,7 @@ pub(crate) struct BatchReply {
     pub(crate) results: Vec<Result<Outcome, Rejection>>,
 }
 
-/// Why an entry could not be applied. The node must stop: going on would make it differ from the others.
+/// Why an entry could not be applied. The node must stop, because continuing would make its state diverge from the other nodes.
 #[derive(Debug, thiserror::Error)]
 #[error(
     "log entry {index} cannot be applied: {reason}; if every node fails at this entry, see docs/runbooks/recover.md"
@@ -47,7 +45,7 @@ pub(crate) struct ApplyError {
     pub(crate) reason: String,
 }
 
-/// The state, and what Raft wants to know about it.
+/// The state, and the metadata that Raft needs about it.
 #[derive(Clone, Default)]
 pub(crate) struct Machine {
     state: State,
@@ -58,13 +56,13 @@ pub(crate) struct Machine {
 }
 
 impl Machine {
-    /// The state that a snapshot holds.
+    /// Creates a machine from a snapshot.
     pub(crate) fn from_snapshot(meta: &SnapshotMeta, state: State) -> Self {
         let membership = meta.last_membership.clone();
         Self { state, applied: meta.last_log_id, membership, ..Self::default() }
     }
 
-    /// The same place in the log with another state.
+    /// Returns a machine at the same log position with a different state.
     pub(crate) fn with_state(&self, state: State) -> Self {
         Self { state, applied: self.applied, membership: self.membership.clone(), ..Self::default() }
     }
@@ -90,7 +88,7 @@ impl Machine {
         self.checkpoints.iter().copied().collect()
     }
 
-    /// Close together, oldest first.
+    /// Closely spaced digests of recent entries, oldest first.
     pub(crate) fn recent(&self) -> Vec<Checkpoint> {
         self.recent.iter().copied().collect()
     }
@@ -100,8 +98,8 @@ impl Machine {
         View { index, term, digest: self.state.digest(), state: Arc::new(self.state.clone()) }
     }
 
-    /// `payloads` looks after the data of events, which can be read from `log` later. After an error the state may hold a part of the
-    /// entry, and must not be used.
+    /// `payloads` manages the event data, which can be read from `log` later. After an error, the entry may be partly applied and the state
+    /// must not be used.
     pub(crate) fn apply(
         &mut self,
         entry: &Entry,
@@ -113,7 +111,7 @@ impl Machine {
             Ok(Err(error)) => error.to_string(),
             Err(panic) => {
                 let text = panic.downcast_ref::<String>().map(String::as_str).or(panic.downcast_ref::<&str>().copied());
-                format!("it panics ({})", text.unwrap_or("no message"))
+                format!("it panicked ({})", text.unwrap_or("no message"))
             }
         };
         let error = ApplyError { index: entry.index(), reason };

@@ -1,4 +1,4 @@
-//! Changes of the members, made on the primary. Changing voters goes through a joint configuration.
+//! Membership changes, made on the primary. Changing voters goes through a joint configuration.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -13,41 +13,40 @@ use crate::restored::ask_for_votes;
 use crate::transport::Transport;
 use crate::types::{PeerAddress, Raft, TypeConfig};
 
-/// How long a change waits for the one before it, and for the voters that it needs.
+/// How long a change waits for the previous change and for the voters that it needs.
 const TURN_TIMEOUT: Duration = Duration::from_secs(5);
 const RETRY_DELAY: Duration = Duration::from_millis(10);
 
-/// Why the members could not be changed.
+/// Why a membership change failed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum MembershipError {
-    /// Only the primary can.
+    /// Only the primary can change the membership.
     #[error("this node is not the primary")]
     NotPrimary {
         /// The current primary, if known.
         primary: Option<NodeId>,
     },
-    /// Another change is not finished.
-    #[error("another change of the members is under way; try again when it is finished")]
+    #[error("another membership change is in progress; try again when it has finished")]
     InProgress,
-    /// A voter must first follow as a learner.
-    #[error("node {0} must follow as a learner before it can vote")]
+    /// A node must be a learner before it can become a voter.
+    #[error("node {0} must be a learner before it can vote")]
     NotALearner(NodeId),
-    /// The voters that there would be could not elect a primary if this one died in the middle of the change.
-    #[error("node {0} does not answer or has no vote at the moment, and the change would need it")]
+    /// The new voters could not elect a primary if this one died during the change.
+    #[error("node {0} is not responding or cannot vote at the moment, and the change needs its vote")]
     NoVote(NodeId),
     /// Only a voter can lead.
-    #[error("node {0} does not vote, so it cannot lead")]
+    #[error("node {0} is not a voter, so it cannot become primary")]
     NotAVoter(NodeId),
-    /// Nobody would be left.
+    /// No voter would be left.
     #[error("the cluster needs at least one voter")]
     Empty,
     /// The node has been initialized, or has joined a cluster.
-    #[error("this node belongs to a cluster already")]
+    #[error("this node already belongs to a cluster")]
     AlreadyInitialized,
     /// The membership change may or may not have taken effect.
-    #[error("it is not known whether the members were changed")]
+    #[error("the outcome of the membership change is unknown")]
     Unknown,
-    /// This node is shutting down, or has stopped taking part.
+    /// This node is shutting down or has stopped participating.
     #[error("this node is shutting down")]
     Shutdown,
 }
@@ -63,12 +62,12 @@ pub(crate) async fn initialize(raft: &Raft, node: NodeId, address: PeerAddress) 
     }
 }
 
-/// Adds a member without a vote, or changes the address of a member.
+/// Adds a non-voting member, or changes a member's address.
 pub(crate) async fn set_member(raft: &Raft, node: NodeId, address: PeerAddress) -> Result<(), MembershipError> {
     change(raft, RaftMembers::SetNodes(BTreeMap::from([(node.0, address)])), true).await
 }
 
-/// Sets who votes. Who voted before and no longer does stays as a learner.
+/// Sets the voters. Former voters stay on as learners.
 pub(crate) async fn change_voters(
     raft: &Raft,
     transport: &dyn Transport,
@@ -79,7 +78,7 @@ pub(crate) async fn change_voters(
     change(raft, RaftMembers::ReplaceAllVoters(voters), true).await
 }
 
-/// Takes a member out, whether it votes or not.
+/// Removes a voter or a learner.
 pub(crate) async fn remove(raft: &Raft, transport: &dyn Transport, node: NodeId) -> Result<(), MembershipError> {
     let mut voters = voters(raft);
     let change_of_members = if voters.remove(&node) {
@@ -95,10 +94,11 @@ fn voters(raft: &Raft) -> BTreeSet<NodeId> {
     raft.server_metrics().borrow_watched().membership_config.membership().voter_ids().map(NodeId).collect()
 }
 
-/// Waits until every one of `voters` that answers has its vote, and these are a majority.
+/// Waits until all responding `voters` are able to vote and form a majority.
 ///
-/// The new voters count as soon as the primary has written them into its log. If it died then, and the others had lost their vote with
-/// their data, nobody could become primary: these wait for a primary to catch up with, and the former voters lack an entry.
+/// The new voters count as soon as the primary has written them to its log. If it died at that point while the other nodes had lost their
+/// vote along with their data, no node could become primary: those nodes need a primary to catch up with, and the former voters lack an
+/// entry.
 async fn wait_for_votes(
     raft: &Raft,
     transport: &dyn Transport,
@@ -112,7 +112,7 @@ async fn wait_for_votes(
             let members: BTreeSet<_> = metrics.membership_config.nodes().map(|(node, _)| NodeId(*node)).collect();
             (NodeId(metrics.id), metrics.current_leader, members)
         };
-        // Raft refuses these changes itself, and says why.
+        // Raft rejects these changes itself, with a suitable error.
         if leader != Some(own.0) || !voters.is_subset(&members) {
             return Ok(());
         }
@@ -125,7 +125,7 @@ async fn wait_for_votes(
     }
 }
 
-/// A node that the change has to wait for. `others` are all of `voters` but the primary.
+/// Returns a node that the change has to wait for, if any. `others` is `voters` without the primary.
 fn missing_vote(voters: &BTreeSet<NodeId>, others: &BTreeMap<NodeId, Option<bool>>) -> Option<NodeId> {
     let first = |wanted| others.iter().find(|(_, votes)| **votes == wanted).map(|(node, _)| *node);
     let silent = others.values().filter(|votes| votes.is_none()).count();
@@ -133,8 +133,8 @@ fn missing_vote(voters: &BTreeSet<NodeId>, others: &BTreeMap<NodeId, Option<bool
     first(Some(false)).or_else(|| first(None).filter(|_| !is_majority))
 }
 
-/// Makes a change when the one before it is finished: openraft takes one at a time, and a new primary must first commit
-/// the last one of its predecessor.
+/// Makes a change once the previous one has finished. openraft accepts one change at a time, and a new primary must first commit its
+/// predecessor's last change.
 async fn change(raft: &Raft, members: RaftMembers, retain: bool) -> Result<(), MembershipError> {
     let deadline = Instant::now() + TURN_TIMEOUT;
     loop {
@@ -170,7 +170,7 @@ mod tests {
 
     #[test]
     fn a_change_waits_for_the_votes_that_it_needs() {
-        // The primary is node 1. V has its vote, c has to catch up first, - is silent.
+        // The primary is node 1. `V` can vote, `c` has to catch up first, `-` is silent.
         for (others, missing) in [
             ("", None),
             ("V", None),

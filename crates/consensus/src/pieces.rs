@@ -1,24 +1,25 @@
-//! Bytes in pieces that follow each other, so that large ones need not be copied together.
+//! A byte sequence stored in pieces, so that large pieces need not be copied into one buffer.
 
 use std::fmt;
 use std::sync::Arc;
 
 use bytes::Bytes;
 
-/// Copying a piece up to this size costs less than one more piece.
+/// Up to this size, copying a piece is cheaper than keeping it separate.
 const COPY_MAX_BYTES: usize = 16 << 10;
 
-/// Pieces, none of them empty. A clone shares them.
+/// A list of non-empty pieces. Clones share them.
 #[derive(Clone)]
 pub(crate) struct Pieces(Arc<[Bytes]>);
 
 impl Pieces {
-    /// A part of a message that will be kept for long. A small one is copied: it would keep all that came in with it.
+    /// Wraps a part of a message that will be kept for a long time. A small part is copied, or it would keep the whole receive buffer
+    /// alive.
     pub(crate) fn apart(part: Bytes) -> Self {
         if part.len() <= COPY_MAX_BYTES { Bytes::copy_from_slice(&part).into() } else { part.into() }
     }
 
-    /// Bytes of all pieces.
+    /// The total length in bytes.
     pub(crate) fn len(&self) -> usize {
         self.0.iter().map(Bytes::len).sum()
     }
@@ -27,7 +28,7 @@ impl Pieces {
         self.0.iter()
     }
 
-    /// Where `part`, which lies in one of the pieces, begins in all of them.
+    /// The offset of `part`, a slice of one of the pieces, within the whole sequence.
     pub(crate) fn place_of(&self, part: &Bytes) -> Option<u64> {
         let mut before = 0;
         for piece in self.iter() {
@@ -40,7 +41,7 @@ impl Pieces {
         None
     }
 
-    /// All in one, copied if there are several.
+    /// Returns one contiguous buffer, copying if there are several pieces.
     pub(crate) fn joined(&self) -> Bytes {
         match &*self.0 {
             [] => Bytes::new(),
@@ -63,7 +64,7 @@ impl Default for Pieces {
     }
 }
 
-/// However they are cut.
+/// Compares the bytes, regardless of how they are split.
 impl PartialEq for Pieces {
     fn eq(&self, other: &Self) -> bool {
         self.joined() == other.joined()
@@ -78,7 +79,7 @@ impl fmt::Debug for Pieces {
     }
 }
 
-/// Puts pieces together.
+/// Builds a [`Pieces`].
 pub(crate) struct Gathering {
     pieces: Vec<Bytes>,
     /// Bytes copied since the last piece.
@@ -86,13 +87,13 @@ pub(crate) struct Gathering {
 }
 
 impl Gathering {
-    /// With room for those of these pieces that will be copied, and for so much beside them.
+    /// Reserves room for the pieces that will be copied, plus `small_bytes`.
     pub(crate) fn of<'a>(pieces: impl Iterator<Item = &'a Bytes>, small_bytes: usize) -> Self {
         let copied: usize = pieces.map(Bytes::len).filter(|length| *length <= COPY_MAX_BYTES).sum();
         Self { pieces: Vec::new(), copied: Vec::with_capacity(copied + small_bytes) }
     }
 
-    /// Where small things are written, behind all that came before.
+    /// The buffer for appending small values after everything added so far.
     pub(crate) fn small(&mut self) -> &mut Vec<u8> {
         &mut self.copied
     }
@@ -147,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn a_part_is_found_by_where_it_lies() {
+    fn the_offset_of_a_part_is_found_from_its_address() {
         let pieces = [&b"abcab"[..], b"abc"].map(Bytes::copy_from_slice);
         let both = Pieces(pieces.clone().into());
         let part = |piece: usize, range| both.place_of(&pieces[piece].slice(range));
@@ -156,7 +157,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_is_no_piece() {
+    fn empty_input_has_no_pieces() {
         assert_eq!(Pieces::default().iter().count(), 0);
         assert!(Gathering::of([].into_iter(), 9).end().is_empty() && Pieces::default().joined().is_empty());
     }

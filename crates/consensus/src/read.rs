@@ -1,5 +1,5 @@
-//! Linearizable reads by ReadIndex: the primary makes sure with a majority that it still is the primary, then the reader
-//! waits for what was committed by then. No leases are trusted, so clocks don't matter.
+//! Linearizable reads using ReadIndex: the primary confirms with a majority that it is still the primary, then the reader waits for
+//! everything committed by then. This does not rely on leases, so clocks do not matter.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -22,10 +22,10 @@ use crate::wire::{self, Kind, Refusal};
 
 const RETRY_DELAY: Duration = Duration::from_millis(20);
 
-/// Why a read could not be made certain.
+/// Why a linearizable read failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ReadError {
-    /// No primary confirmed in time.
+    /// No primary confirmed its leadership in time.
     #[error("the cluster has no primary at the moment; try again")]
     NoPrimary,
     /// This node is shutting down.
@@ -33,7 +33,7 @@ pub enum ReadError {
     Shutdown,
 }
 
-/// The index that a reader must have reached; `None`: this node cannot say.
+/// The index that a reader must reach; `None` if this node cannot determine it.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(crate) struct ReadIndexReply(Option<u64>);
 
@@ -46,7 +46,7 @@ async fn confirm(raft: &Raft) -> Result<Option<u64>, ReadError> {
     }
 }
 
-/// Answers another node.
+/// Handles another node's request for a read index.
 pub(crate) async fn handle(raft: &Raft, from: NodeId, awaited: &Awaited) -> Result<Bytes, Refusal> {
     let confirmed = confirm(raft).await?;
     if let Some(index) = confirmed {
@@ -55,10 +55,10 @@ pub(crate) async fn handle(raft: &Raft, from: NodeId, awaited: &Awaited) -> Resu
     wire::answer(&ReadIndexReply(confirmed))
 }
 
-/// A view that holds everything that was acknowledged before the call.
+/// Returns a view that includes every write acknowledged before the call.
 ///
-/// A new primary names its own first entry, which may not be committed yet. If a successor with a shorter log replaces that entry,
-/// an idle cluster never reaches the index. So the read asks again whenever this node applies an entry of a newer term.
+/// A new primary returns the index of its own first entry, which may not be committed yet. If a successor with a shorter log replaces that
+/// entry, an idle cluster never reaches the index. So the read asks again whenever this node applies an entry from a newer term.
 pub(crate) async fn linearizable_view(
     raft: &Raft,
     node: NodeId,
@@ -77,7 +77,7 @@ pub(crate) async fn linearizable_view(
     }
 }
 
-/// The index that a read begun now must wait for.
+/// The index that a read starting now must wait for.
 async fn read_index(raft: &Raft, node: NodeId, transport: &dyn Transport, deadline: Instant) -> Result<u64, ReadError> {
     let mut metrics = raft.server_metrics();
     loop {
@@ -106,7 +106,7 @@ async fn read_index(raft: &Raft, node: NodeId, transport: &dyn Transport, deadli
     }
 }
 
-/// The index that a node names, if it is the primary and can be sure of it.
+/// Asks `leader` for a read index. It only returns one if it can confirm that it is the primary.
 pub(crate) async fn ask(leader: NodeId, transport: &dyn Transport, deadline: Instant) -> Option<u64> {
     let time_left = deadline.saturating_duration_since(Instant::now());
     let message = vec![Bytes::copy_from_slice(&wire::head(Kind::ReadIndex))];

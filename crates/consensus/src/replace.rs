@@ -1,8 +1,7 @@
-//! The state of this node, replaced by another node's: the mend of one that has come to differ.
+//! Repairs a node whose state has diverged, by replacing that state with another node's.
 //!
-//! The log of this node is right; only what was made of it is not. So the other's state at some index is taken, the entries
-//! behind that index are applied to it from this node's own log, and it takes the place of the wrong one between two steps
-//! of applying. Nothing stops meanwhile.
+//! This node's log is correct; only the state built from it is wrong. So the node takes the other node's state at some index, applies the
+//! later entries from its own log, and swaps the result in between two apply steps. The node keeps running throughout.
 
 use std::io;
 use std::ops::RangeInclusive;
@@ -14,29 +13,28 @@ use crate::log::LogReader;
 use crate::machine::Machine;
 use crate::payloads::PayloadStore;
 
-/// Why a state was not replaced; the old one is in place.
+/// Why the state was not replaced. The old state is still in place.
 #[derive(Debug, thiserror::Error)]
 pub enum ReplaceError {
-    /// The log behind the new state is not here.
-    #[error("the entries {} to {} of this node's log are purged: take a newer state", .0.start(), .0.end())]
+    /// The entries after the new state's index have been purged.
+    #[error("entries {} to {} of this node's log have been purged: use a newer state", .0.start(), .0.end())]
     Purged(RangeInclusive<u64>),
     /// An entry could not be read or applied.
-    #[error("this node's log cannot be applied to it: {0}")]
+    #[error("this node's log cannot be applied to the new state: {0}")]
     Log(#[from] io::Error),
-    /// This node does not get to where the new state was taken.
-    #[error("this node has applied the log up to {applied} and does not reach {index}: it hears no primary")]
+    /// This node did not reach the new state's index in time.
+    #[error("this node has applied the log up to {applied} and cannot reach {index}: no primary is in contact with it")]
     Behind {
-        /// Where the new state was taken.
+        /// The index of the new state.
         index: u64,
         /// The last index that this node has applied.
         applied: u64,
     },
-    /// This node ends.
     #[error("this node is being stopped")]
     Shutdown,
 }
 
-/// The new state brought to where the old one is.
+/// Advances the new state to the index of the old one.
 pub(crate) async fn caught_up(
     old: &Machine,
     index: u64,

@@ -1,4 +1,4 @@
-//! The consensus as the log that the rest of a node uses.
+//! Implements the replicated log interface that the rest of the node uses.
 
 use async_trait::async_trait;
 use flotilla_log::{Applied, Changes, ProposalError, ReplicatedLog, View, changes};
@@ -9,8 +9,8 @@ use crate::consensus::Consensus;
 use crate::propose::ProposeError;
 use crate::status::Role;
 
-/// Raft takes writes from a primary for 480 ms after the latest message that a majority has answered. With so little of that left
-/// nothing is begun that must not reach the next primary.
+/// Raft accepts writes on a primary for 480 ms after the last message that a majority answered. Close to that limit, do not start a
+/// proposal that must not reach the next primary.
 const QUORUM_SILENCE_MAX_MS: u64 = 450;
 
 #[async_trait]
@@ -42,22 +42,24 @@ impl ReplicatedLog for Consensus {
     async fn propose_as_primary(&self, commands: &[Command]) -> Result<Applied, ProposalError> {
         let status = self.status();
         if !takes_writes(status.role, status.quorum_silence_ms) {
-            return Err(ProposalError::NotDone { reason: "no majority answers this node as the primary".to_owned() });
+            return Err(ProposalError::NotDone {
+                reason: "no majority has confirmed this node as the primary".to_owned(),
+            });
         }
         ReplicatedLog::propose_many(self, commands).await
     }
 }
 
 impl Consensus {
-    /// Rejects the commands that decoding would refuse, as the state rejects others, and proposes the rest. A rejection is final, so
-    /// the caller does not repeat them, and one bad command does not hold up those beside it.
+    /// Rejects the commands that could not be decoded, as if the state had rejected them, and proposes the rest. A rejection is final, so
+    /// the caller does not retry them, and one bad command does not block the others.
     async fn propose_readable(&self, commands: &[Command]) -> Result<Applied, ProposalError> {
         let is_readable =
             |command| Commands::encode(std::slice::from_ref(command)).is_ok_and(|one| one.check().is_ok());
         let verdicts: Vec<bool> = commands.iter().map(is_readable).collect();
         let kept: Vec<Command> =
             commands.iter().zip(&verdicts).filter(|(_, is_kept)| **is_kept).map(|(one, _)| one.clone()).collect();
-        tracing::error!(commands = commands.len() - kept.len(), "rejected commands that nodes could not read again");
+        tracing::error!(commands = commands.len() - kept.len(), "rejected commands that the nodes could not read back");
         let applied = Consensus::propose_many(self, &kept).await.map_err(proposal_error)?;
         let index = applied.last().map_or_else(|| Consensus::view(self).index, |last| last.index);
         let mut outcomes = applied.into_iter().map(|one| one.outcome);
@@ -71,8 +73,8 @@ fn proposal_error(error: ProposeError) -> ProposalError {
     if error == ProposeError::Unknown { ProposalError::Unknown { reason } } else { ProposalError::NotDone { reason } }
 }
 
-/// Whether what is proposed now goes into this node's own log. One that has just been elected was answered by a majority, although it
-/// has no message to show for it yet.
+/// Whether a proposal made now goes into this node's own log. A newly elected primary has the support of a majority, even though none of
+/// its messages has been acknowledged yet.
 fn takes_writes(role: Role, quorum_silence_ms: Option<u64>) -> bool {
     role == Role::Primary && quorum_silence_ms.is_none_or(|silence_ms| silence_ms < QUORUM_SILENCE_MAX_MS)
 }
@@ -82,7 +84,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_primary_without_a_majority_takes_no_writes() {
+    fn a_primary_without_a_majority_accepts_no_writes() {
         for (role, quorum_silence_ms, expected, why) in [
             (Role::Primary, None, true, "just elected"),
             (Role::Primary, Some(449), true, "answered"),

@@ -1,4 +1,4 @@
-//! Puts the parts together.
+//! Assembles and starts the consensus.
 
 use std::future::Future;
 use std::sync::Arc;
@@ -26,11 +26,11 @@ use crate::state_machine::StateMachine;
 use crate::transport::Transport;
 use crate::types::{Raft, TypeConfig};
 
-/// Why a node could not start. Nothing was changed on disk, save that a write that a crash had cut off was dropped.
+/// Why a node could not start. Nothing was changed on disk, except that a torn write may have been discarded.
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
-    /// A value of the configuration is out of range.
-    #[error("the configuration of consensus is invalid: {reason}")]
+    /// A configuration value is out of range.
+    #[error("the consensus configuration is invalid: {reason}")]
     Config {
         /// The value and its range.
         reason: String,
@@ -41,7 +41,7 @@ pub enum StartError {
     /// The snapshot is damaged or unreadable.
     #[error(transparent)]
     Snapshot(#[from] SnapshotError),
-    /// Snapshot and log don't meet.
+    /// There is a gap between the snapshot and the log.
     #[error(
         "entries up to {purged} were dropped from the log, but the snapshot ends at {snapshot:?}; restore the data \
          directory from a backup, or remove it and let the node join again"
@@ -55,7 +55,7 @@ pub enum StartError {
     /// The data directory cannot be used.
     #[error("the data directory cannot be used")]
     Io(#[from] std::io::Error),
-    /// Raft refused what it found.
+    /// Raft rejected the stored data.
     #[error("raft cannot start: {reason}")]
     Raft {
         /// Raft's own message.
@@ -64,12 +64,12 @@ pub enum StartError {
 }
 
 impl StartError {
-    /// Whether the data of this node are damaged or unreadable: then it is of no use to start it again.
+    /// Whether this node's data is damaged or unreadable, in which case restarting will not help.
     pub fn is_damage(&self) -> bool {
         match self {
             Self::Log(error) => !matches!(error, LogError::Io { .. }),
             Self::Snapshot(error) => error.is_damage(),
-            // Raft reads what log and snapshot say, and compares them.
+            // Raft reads the log and the snapshot, and checks them against each other.
             Self::SnapshotMissing { .. } | Self::Raft { .. } => true,
             Self::Config { .. } | Self::Io(_) => false,
         }
@@ -80,7 +80,7 @@ struct Storage {
     log: LogStore,
     snapshots: SnapshotStore,
     machine: Machine,
-    /// Whether the directory is where this node has written it.
+    /// Whether this is the original directory rather than a copy.
     is_in_place: bool,
 }
 
@@ -89,7 +89,7 @@ fn open_storage(disk: Arc<dyn Disk>, settings: LogSettings, payloads: &PayloadSt
     let open_log = || LogStore::open(Arc::clone(&disk), settings);
     let open_snapshots = || SnapshotStore::open(Arc::clone(&disk), payloads);
     let (opened_log, opened_snapshots) = match disk.pace() {
-        // Both may be long.
+        // Reading the log and reading the snapshot can both be slow.
         Pace::Threads => std::thread::scope(|scope| {
             let log = scope.spawn(open_log);
             let snapshots = open_snapshots();
@@ -101,15 +101,15 @@ fn open_storage(disk: Arc<dyn Disk>, settings: LogSettings, payloads: &PayloadSt
     let machine = found.map(|(meta, state)| Machine::from_snapshot(&meta, state)).unwrap_or_default();
     let (log, cut_bytes) = opened_log.unwrap_or_else(|panic| std::panic::resume_unwind(panic))?;
     if cut_bytes > 0 {
-        tracing::warn!(cut_bytes, "dropped the remains of a write that was cut off; it was never acknowledged");
+        tracing::warn!(cut_bytes, "dropped the remains of a torn write; it was never acknowledged");
     }
     let snapshot = machine.applied().map(|id| id.index);
     match log.purged_index() {
         Some(purged) if Some(purged) > snapshot => Err(StartError::SnapshotMissing { purged, snapshot }),
         _ => {
-            // The file that is there stays good if there is no room for the next.
+            // If there is no room for a new file, the existing one remains valid.
             if is_in_place && let Err(error) = restored::record(disk.as_ref()) {
-                tracing::warn!(%error, "the data directory cannot be marked again");
+                tracing::warn!(%error, "cannot renew the marker of the data directory");
             }
             Ok(Storage { log, snapshots, machine, is_in_place })
         }
@@ -117,8 +117,8 @@ fn open_storage(disk: Arc<dyn Disk>, settings: LogSettings, payloads: &PayloadSt
 }
 
 impl Consensus {
-    /// Recovers this node from its disk and lets it take part. It belongs to no cluster until [`Consensus::initialize`],
-    /// or until a primary sends it the log.
+    /// Recovers this node from its disk and starts Raft. The node belongs to no cluster until [`Consensus::initialize`] is called or a
+    /// primary sends it the log.
     pub async fn start(config: Config, disk: Arc<dyn Disk>, transport: Arc<dyn Transport>) -> Result<Self, StartError> {
         let raft_config = config.raft().map_err(|error| StartError::Config { reason: error.to_string() })?;
         let settings = LogSettings { segment_bytes: config.segment_bytes, cache_bytes: config.cache_bytes };
@@ -184,7 +184,7 @@ impl Consensus {
     }
 }
 
-/// Waits until Raft's task runs: from then on the status shows what was recovered.
+/// Waits until Raft's task is running. From then on, the status reflects the recovered data.
 async fn until_running(
     raft: Result<Raft, Fatal<TypeConfig>>,
     log: &LogStore,
@@ -237,7 +237,7 @@ fn start_rejoin(inner: &Inner, disk: Arc<dyn Disk>, had_log: bool) {
 
 fn spawn_until_stop(inner: &Inner, task: impl Future<Output = ()> + Send + 'static) {
     let stop = inner.stop.clone();
-    // Boxed: tokio's code for a task is compiled for each type of future.
+    // Boxed, because tokio's task code is compiled once per future type.
     let task: BoxFuture<'static, ()> = Box::pin(async move {
         tokio::select! {
             biased;

@@ -1,4 +1,4 @@
-//! The state machine as openraft wants it: applies, publishes views, builds and installs snapshots.
+//! Implements openraft's state machine interface: applies entries, publishes views, and builds and installs snapshots.
 
 use std::io;
 use std::sync::Arc;
@@ -23,7 +23,7 @@ use crate::types::{Entry, EntryPayload, LogId, SnapshotMeta, StoredMembership, T
 
 type RaftSnapshot = openraft::type_config::alias::SnapshotOf<TypeConfig, SnapshotFile>;
 
-/// A view is published at least after so many entries, when many are applied at once.
+/// When many entries are applied in one call, a view is published at least this often.
 const ENTRIES_PER_VIEW: usize = 64;
 
 /// The view and counters that the state machine publishes to the rest of the crate.
@@ -31,20 +31,20 @@ pub(crate) struct Published {
     view: watch::Sender<Arc<View>>,
     checkpoints: Mutex<Vec<Checkpoint>>,
     recent: Mutex<Vec<Checkpoint>>,
-    /// Since the last snapshot.
+    /// Entries applied since the last snapshot.
     log_entries: AtomicU64,
     log_bytes: AtomicU64,
     /// Size of the last snapshot's file.
     snapshot_bytes: AtomicU64,
     is_writing_snapshot: AtomicBool,
-    /// From when on a snapshot is due, however little log there is since the last one.
+    /// When a requested snapshot becomes due, regardless of how much the log has grown.
     snapshot_ordered: Mutex<Option<Instant>>,
     snapshots: SnapshotStore,
     /// Why the primary's last snapshot was refused, and the index applied at that time.
     refused_snapshot: Mutex<Option<(u64, String)>>,
-    /// Told after each step of applying: waiters in this crate, in their order, which a watch would not keep.
+    /// Notified after each apply step. Unlike a watch channel, it wakes this crate's waiters in order.
     moved: Notify,
-    /// The same for the one that decides about snapshots.
+    /// Like `moved`, but for the task that schedules snapshots.
     pub(crate) applied: Notify,
 }
 
@@ -113,19 +113,19 @@ impl Published {
         self.is_writing_snapshot.load(Ordering::Relaxed)
     }
 
-    /// From when on a snapshot is due, if one was ordered and is not yet begun.
+    /// When the requested snapshot is due, if one was requested and has not started yet.
     pub(crate) fn snapshot_ordered(&self) -> Option<Instant> {
         *self.snapshot_ordered.lock()
     }
 
-    /// An earlier order stays in force.
+    /// Requests a snapshot. An earlier request stays in effect.
     fn order_snapshot(&self, from: Instant) {
         let mut ordered = self.snapshot_ordered.lock();
         *ordered = Some(ordered.map_or(from, |earlier| earlier.min(from)));
         self.applied.notify_one();
     }
 
-    /// Renews the order after a snapshot that is older than the one that failed before a restart.
+    /// Requests another snapshot if the last one is older than the one that failed before a restart.
     fn keep_trying(&self) {
         if self.failed_snapshot().is_some() && self.snapshot_ordered().is_none() {
             self.order_snapshot(Instant::now());
@@ -137,7 +137,7 @@ impl Published {
         self.snapshots.failure()
     }
 
-    /// Why this node gets no new snapshot, by its own work or from the primary.
+    /// Why this node failed to build a snapshot or to store one from the primary, if it did.
     pub(crate) fn snapshot_failure(&self) -> Option<String> {
         let applied = self.view().index;
         // A node that needs the primary's snapshot applies nothing until it has one.
@@ -151,7 +151,7 @@ impl Published {
         if former != Some(refused) {
             tracing::error!(
                 reason,
-                "the primary's snapshot cannot be stored; the former snapshot and the log are kept"
+                "the primary's snapshot cannot be stored; the previous snapshot and the log are kept"
             );
         }
     }
@@ -199,8 +199,8 @@ impl StateMachine {
         Self { machine, log, snapshots, payloads, published }
     }
 
-    /// Puts another state in place of this one, which has reached its index; gives the index that it was brought to. A snapshot
-    /// of it is made as soon as none is being written: that one, and the one on disk, may be as wrong as the old state was.
+    /// Replaces the state, which must have reached `index`, and returns the index that the new state was advanced to. A snapshot is taken
+    /// as soon as no other is being written, because that one and the one on disk may be as wrong as the old state.
     pub(crate) async fn replace(&mut self, index: u64, state: State) -> Result<u64, ReplaceError> {
         self.machine = replace::caught_up(&self.machine, index, state, &mut self.log, &self.payloads).await?;
         self.published.order_snapshot(Instant::now());
@@ -236,7 +236,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
                 unpublished += 1;
                 answers.extend(responder.map(|responder| (responder, reply)));
             }
-            // A proposer hears of its command only after the view that holds it is out.
+            // A proposer gets its result only after a view that includes its command has been published.
             if unpublished > 0 && (is_last || unpublished >= ENTRIES_PER_VIEW) {
                 self.published.publish(&self.machine);
                 answers.drain(..).for_each(|(responder, reply)| responder.send(reply));
@@ -274,7 +274,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
     }
 }
 
-/// Writes a snapshot of the state as it was when this was made.
+/// Writes a snapshot of the state as it was when the builder was created.
 pub(crate) struct SnapshotBuilder {
     machine: Machine,
     snapshots: SnapshotStore,
@@ -304,8 +304,8 @@ impl RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder {
 }
 
 impl SnapshotBuilder {
-    /// Orders another attempt and returns the former snapshot. Raft stops at any error, but ignores a snapshot that is not newer than
-    /// its own, and so keeps the log.
+    /// Schedules another attempt and returns the previous snapshot. Raft stops on any error, but it ignores a snapshot that is not newer
+    /// than its own, and therefore keeps the log.
     async fn keep_former(&self, reason: String, is_disk_full: bool) -> Result<RaftSnapshot, io::Error> {
         let (snapshots, index) = (self.snapshots.clone(), self.machine.applied().map_or(0, |id| id.index));
         let give_up = move || Ok(snapshots.give_up(index, reason));
@@ -315,7 +315,7 @@ impl SnapshotBuilder {
             reason = failure.reason,
             index,
             retry_seconds = pause.as_secs(),
-            "a snapshot failed; the former snapshot and the log are kept"
+            "a snapshot failed; the previous snapshot and the log are kept"
         );
         self.published.order_snapshot(Instant::now() + pause);
         let (meta, snapshot) =

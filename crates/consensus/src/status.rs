@@ -14,67 +14,64 @@ use crate::types::{PeerAddress, Raft, TypeConfig};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Role {
-    /// Leads: all writes go through it.
+    /// The leader: all writes go through it.
     Primary,
-    /// Votes and follows.
+    /// A voting follower.
     Secondary,
-    /// Follows without a vote.
+    /// A non-voting follower.
     Learner,
-    /// Stands for election.
+    /// A node that is standing for election.
     Candidate,
-    /// Has stopped, or failed.
+    /// A node that has stopped or failed.
     Stopped,
 }
 
-/// How far a follower is, as the primary knows it.
+/// A follower's progress, as seen by the primary.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PeerProgress {
-    /// Last entry that it has on disk.
+    /// The last entry that the follower has on disk.
     pub matched_index: Option<u64>,
-    /// Entries that it lacks.
+    /// The number of entries that the follower is missing.
     pub lag: u64,
 }
 
 /// State of a node's consensus, for the console, the metrics and tests.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Status {
-    /// This node.
     pub node: NodeId,
-    /// This node's role.
     pub role: Role,
-    /// Raft's term.
     pub term: u64,
-    /// The primary that it knows.
+    /// The current primary, if known.
     pub leader: Option<NodeId>,
-    /// Last entry of its log.
+    /// The last entry in the log.
     pub last_log_index: Option<u64>,
-    /// Last entry that it knows to be committed.
+    /// The last entry known to be committed.
     pub committed_index: Option<u64>,
-    /// Last entry that is in its state.
+    /// The last entry applied to the state.
     pub applied_index: Option<u64>,
-    /// Last entry that is in its snapshot.
+    /// The last entry included in the snapshot.
     pub snapshot_index: Option<u64>,
-    /// Last entry that was dropped from its log.
+    /// The last entry purged from the log.
     pub purged_index: Option<u64>,
-    /// On the primary: how far the others are.
+    /// On the primary: the progress of the other nodes.
     pub peers: BTreeMap<NodeId, PeerProgress>,
-    /// On the primary: time since the newest message that a majority has acknowledged; nothing before the first.
+    /// On the primary: time since the newest message that a majority has acknowledged; `None` before the first.
     pub quorum_silence_ms: Option<u64>,
-    /// Members with a vote.
+    /// Voting members.
     pub voters: BTreeMap<NodeId, PeerAddress>,
-    /// Members without one.
+    /// Non-voting members.
     pub learners: BTreeMap<NodeId, PeerAddress>,
-    /// The voters at the end of a change that is under way. Until then `voters` are the old and the new ones together.
+    /// The voters after the change in progress. Until it completes, `voters` holds both the old and the new voters.
     pub next_voters: Option<Vec<NodeId>>,
-    /// The node started from a copy of its data, or with none, and has not caught up with a primary yet; until then it has no vote.
+    /// The node started from a copy of its data, or with no data, and cannot vote until it has caught up with a primary.
     pub is_restored: bool,
     /// How many times the log was synced since the start.
     pub log_syncs: u64,
-    /// Why this node no longer takes part, if so.
+    /// Why this node has stopped participating, if it has.
     pub fatal_error: Option<String>,
 }
 
-/// Waits for changes of the status; a slow one sees the latest only.
+/// Waits for status changes. A slow reader sees only the latest one.
 pub struct StatusWatch {
     metrics: WatchReceiverOf<TypeConfig, openraft::RaftMetrics<TypeConfig>>,
 }
@@ -86,13 +83,13 @@ impl StatusWatch {
         Self { metrics }
     }
 
-    /// Returns when the status has changed since the last call; `false` when it never will again.
+    /// Returns once the status has changed since the last call, or `false` if it will never change again.
     pub async fn changed(&mut self) -> bool {
         self.metrics.changed().await.is_ok()
     }
 }
 
-/// Waits for changes of term, primary, role and membership only: how far the log is changes several times with every entry.
+/// Waits only for changes of term, primary, role and membership. Log progress is excluded, because it changes several times per entry.
 pub struct StandingWatch {
     metrics: WatchReceiverOf<TypeConfig, openraft::metrics::RaftServerMetrics<TypeConfig>>,
 }
@@ -104,7 +101,7 @@ impl StandingWatch {
         Self { metrics }
     }
 
-    /// Returns when one of them has changed since the last call; `false` when none ever will again.
+    /// Returns once any of these has changed since the last call, or `false` if none will ever change again.
     pub async fn changed(&mut self) -> bool {
         self.metrics.changed().await.is_ok()
     }
@@ -153,7 +150,7 @@ fn quorum_silence(metrics: &openraft::RaftMetrics<TypeConfig>) -> Option<u64> {
         return None;
     }
     let mut voters = metrics.membership_config.membership().voter_ids();
-    // Alone it is the majority, and has nobody who acknowledges anything.
+    // A sole voter is its own majority and receives no acknowledgements.
     if voters.all(|id| id == metrics.id) {
         return Some(0);
     }

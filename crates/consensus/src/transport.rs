@@ -6,7 +6,7 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use flotilla_model::NodeId;
 
-/// Which connection a call takes, so that bulk never delays what keeps the cluster alive.
+/// The connection that a call uses. Lanes keep bulk traffic from delaying the messages that keep the cluster alive.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Lane {
     /// Raft's own messages.
@@ -15,28 +15,22 @@ pub enum Lane {
     Control,
 }
 
-/// Why a call brought no answer.
+/// Why a call got no answer.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum TransportError {
-    /// The peer certainly did not get the request: refused, reset before it was sent, no such peer.
+    /// The peer definitely did not receive the request: the connection was refused or reset before sending, or the peer is unknown.
     #[error("node cannot be reached: {reason}")]
-    Unreachable {
-        /// The cause of the failure.
-        reason: String,
-    },
-    /// The peer may have got the request, and may have acted on it: no answer in time, connection lost meanwhile.
+    Unreachable { reason: String },
+    /// The peer may have received the request and acted on it: the call timed out, or the connection was lost.
     #[error("no answer from node: {reason}")]
-    Unknown {
-        /// The cause of the failure.
-        reason: String,
-    },
+    Unknown { reason: String },
 }
 
-/// Calls other nodes. The other end answers with [`crate::Consensus::handle`], whose first poll comes in the order of the
-/// calls of a lane, as long as one connection carries them.
+/// Calls other nodes. The other end answers with [`crate::Consensus::handle`]. As long as a lane's calls share one connection, their
+/// handlers are first polled in the order the calls were made.
 #[async_trait]
 pub trait Transport: Send + Sync + 'static {
-    /// Sends `request`, whose pieces follow each other, to a node and returns its answer, within `deadline`.
+    /// Sends the concatenated pieces of `request` to a node and returns its answer within `deadline`.
     async fn call(
         &self,
         to: NodeId,

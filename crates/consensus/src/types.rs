@@ -1,4 +1,4 @@
-//! The types that Raft is built with, and short names for them.
+//! Raft's type parameters, and short aliases for them.
 
 use std::fmt;
 
@@ -12,7 +12,8 @@ use crate::pieces::Pieces;
 use crate::runtime::RaftRuntime;
 
 openraft::declare_raft_types!(
-    /// Raft as Flotilla uses it. The leader id is the standard one: at most one leader in a term, so that a term fences.
+    /// Flotilla's Raft type configuration. It uses the standard leader id, with at most one leader per term, so a term can serve as a
+    /// fence.
     pub(crate) TypeConfig:
         D = Payload,
         R = BatchReply,
@@ -44,12 +45,12 @@ pub(crate) fn term_of(id: &LogId) -> u64 {
     *id.leader_id
 }
 
-/// How a member is called and reached. Kept in the log with the membership.
+/// A member's name and address. Stored in the log as part of the membership.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PeerAddress {
-    /// Name of the node, for people.
+    /// The node's human-readable name.
     pub name: String,
-    /// `host:port` of its cluster listener.
+    /// `host:port` of the node's cluster listener.
     pub address: String,
 }
 
@@ -59,8 +60,8 @@ impl fmt::Display for PeerAddress {
     }
 }
 
-/// The payload of a log entry: an encoded batch of commands, encoded once by the node that proposes it. It goes into the
-/// log and to the followers as it is.
+/// The payload of a log entry: a batch of commands, encoded once by the proposing node. It is written to the log and sent to the followers
+/// unchanged.
 #[derive(Clone, Default, PartialEq, Eq)]
 pub(crate) struct Payload(pub(crate) Pieces);
 
@@ -76,7 +77,7 @@ impl fmt::Display for Payload {
     }
 }
 
-// openraft asks for serde; the log and the mesh have framings of their own and never come here.
+// openraft requires serde, but the log and the mesh have their own framing and never call this.
 impl Serialize for Payload {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.serialize_bytes(&self.0.joined())

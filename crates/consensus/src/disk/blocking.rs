@@ -1,4 +1,4 @@
-//! Runs calls on a disk where they belong.
+//! Runs disk calls on the appropriate thread.
 
 use std::io;
 use std::thread;
@@ -9,10 +9,10 @@ use tokio::sync::oneshot;
 
 use super::{Disk, Pace};
 
-/// Under load such a thread gets about a tenth of what another one gets (sched(7): each step of niceness is a factor of 1.25).
+/// Under load, such a thread gets about a tenth of a normal thread's CPU time (sched(7): each niceness step is a factor of 1.25).
 const NICENESS: i32 = 10;
 
-/// Runs `work` on a blocking thread for a real disk, in this task for a simulated one. A panic in it is an error here.
+/// Runs `work` on a blocking thread for a real disk, or in the current task for a simulated one. A panic is returned as an error.
 pub(crate) async fn run_blocking<T, F>(disk: &dyn Disk, work: F) -> io::Result<T>
 where
     T: Send + 'static,
@@ -27,7 +27,7 @@ where
     }
 }
 
-/// The same for long work that people do not wait for, on a thread that gives way to those that they wait for.
+/// Like [`run_blocking`], but on a low-priority thread. For long background work that no client is waiting for.
 pub(crate) async fn run_giving_way<T, F>(disk: &dyn Disk, name: &str, work: F) -> io::Result<T>
 where
     T: Send + 'static,
@@ -39,15 +39,15 @@ where
     let (answer, answered) = oneshot::channel();
     thread::Builder::new().name(name.to_owned()).spawn(move || {
         if let Err(error) = give_way() {
-            tracing::debug!(%error, "a thread goes on at the usual priority");
+            tracing::debug!(%error, "cannot lower the thread's priority");
         }
-        // Nobody listens when the node stops.
+        // The receiver is gone if the node is stopping.
         let _ = answer.send(work());
     })?;
-    answered.await.map_err(|_| io::Error::other("its thread panicked"))?
+    answered.await.map_err(|_| io::Error::other("the background thread panicked"))?
 }
 
-/// On Linux the priority is a thread's own, and a thread's id stands for a process's here.
+/// On Linux, priority is per thread, and these calls accept a thread id in place of a process id.
 fn give_way() -> io::Result<()> {
     let own = Some(gettid());
     setpriority_process(own, getpriority_process(own)? + NICENESS)?;
@@ -64,12 +64,12 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn long_work_gives_way_and_a_panic_is_an_error() {
+    async fn background_work_runs_at_low_priority_and_a_panic_becomes_an_error() {
         let folder = tempfile::tempdir().unwrap();
         let disk = DirectoryDisk::open(folder.path()).unwrap();
         let name_and_niceness = || Ok((thread::current().name().map(str::to_owned), niceness()));
         let (name, lowered) = run_giving_way(&disk, "long", name_and_niceness).await.unwrap();
-        // 19 is the lowest there is.
+        // 19 is the lowest priority.
         assert_eq!((name.as_deref(), lowered), (Some("long"), (niceness() + NICENESS).min(19)));
         run_giving_way(&disk, "long", || -> io::Result<()> { panic!("told to") }).await.unwrap_err();
     }

@@ -1,7 +1,7 @@
-//! A file whose whole blocks are written, and read into aligned memory, past the page cache.
+//! A file that bypasses the page cache when writing whole blocks, and when reading them into aligned memory.
 //!
-//! The cache would copy each byte of the log once more, take fresh pages for it and keep what nobody reads; and what it writes
-//! back by itself stands in the way of the syncs that people wait for.
+//! The cache would copy every byte of the log once more, allocate fresh pages for it and keep data that is never read. Its background
+//! writeback would also delay the syncs that clients are waiting for.
 
 use std::fs::{File, OpenOptions};
 use std::io;
@@ -15,17 +15,18 @@ use super::aligned::{Aligned, is_aligned, is_quick, is_whole};
 use super::directory::OpenFile;
 use super::{BLOCK_BYTES, DiskFile, FileIdentity};
 
-/// Written in pieces of this size at most: the bound of the aligned copy.
+/// The maximum size of one write, which bounds the size of the aligned copy.
 const PIECE_BYTES: usize = 1 << 20;
 
 pub(super) struct DirectFile {
     direct: File,
-    /// For whatever is not aligned. The kernel keeps its cache and direct writes in agreement.
+    /// Used for unaligned access. The kernel keeps its cache coherent with direct writes.
     cached: OpenFile,
     copies: Arc<Copies>,
 }
 
-/// Memory for what lies in other memory than a device takes quickly. The files of a disk share it: as many pieces as writes at a time.
+/// Buffers for copying data out of memory that a device cannot write from quickly. All files of a disk share the pool, which holds one
+/// buffer per concurrent write.
 #[derive(Debug, Default)]
 pub(super) struct Copies(Mutex<Vec<Aligned>>);
 
@@ -39,7 +40,7 @@ impl Copies {
 }
 
 impl DirectFile {
-    /// The file as it is, `cached`, when its file system has no direct I/O, or wants larger blocks.
+    /// Returns `cached` unchanged if the file system does not support direct I/O or requires larger blocks.
     pub(super) fn open(path: &Path, cached: OpenFile, copies: &Arc<Copies>) -> io::Result<Arc<dyn DiskFile>> {
         let flags = rustix::fs::OFlags::DIRECT.bits() as i32;
         let opened = OpenOptions::new().read(true).write(true).custom_flags(flags).open(path);
@@ -105,7 +106,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn both_ways_of_writing_show_in_what_is_read() {
+    fn reads_see_both_direct_and_cached_writes() {
         let folder = tempfile::tempdir().unwrap();
         let disk = DirectoryDisk::open(folder.path()).unwrap();
         disk.create("log").unwrap();
@@ -115,7 +116,7 @@ mod tests {
         let mut expected = vec![0; length];
         assert_eq!(read_all(file.as_ref()).unwrap(), expected);
         let source: Vec<u8> = (0..length + 8).map(|number| (number % 251) as u8).collect();
-        // In blocks from aligned and unaligned memory, in more than a piece, and in no blocks at all.
+        // Whole blocks from aligned and unaligned memory, a write larger than one piece, and an unaligned write.
         for (offset, from, count) in [
             (0, 0, BLOCK_BYTES),
             (BLOCK_BYTES, 1, 3 * BLOCK_BYTES),

@@ -1,4 +1,4 @@
-//! The real disk: one directory, held by one process.
+//! The real disk: one directory, locked by one process.
 
 use std::fs::{self, File, OpenOptions, TryLockError};
 use std::io;
@@ -15,18 +15,18 @@ use super::{Disk, DiskFile, FileIdentity, write_zeros};
 
 const LOCK_NAME: &str = "in-use.lock";
 
-/// A directory of the file system. Only its owner may read it; a second process is refused.
+/// A directory in the file system. Only its owner can read it, and a second process cannot open it.
 #[derive(Debug)]
 pub struct DirectoryDisk {
     path: PathBuf,
     directory: File,
     copies: Arc<Copies>,
-    /// Held, and so locked, as long as the disk lives.
+    /// Keeps the directory locked until the disk is dropped.
     _lock: File,
 }
 
 impl DirectoryDisk {
-    /// Opens a directory, and makes it if it is missing. Fails with `ResourceBusy` when another process has it.
+    /// Opens a directory, creating it if necessary. Fails with `ResourceBusy` if another process has it open.
     pub fn open(path: &Path) -> io::Result<Self> {
         fs::DirBuilder::new().recursive(true).mode(0o700).create(path)?;
         let lock = private_file(true).open(path.join(LOCK_NAME))?;
@@ -104,7 +104,7 @@ impl DiskFile for OpenFile {
 
     fn reserve_zeros(&self, length: u64) -> io::Result<()> {
         match rustix::fs::fallocate(&self.0, FallocateFlags::ZERO_RANGE, 0, length) {
-            // Not every file system can.
+            // Not every file system supports this.
             Err(Errno::OPNOTSUPP | Errno::NOSYS) => write_zeros(self, length),
             result => Ok(result?),
         }
@@ -130,7 +130,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_second_holder_is_refused() {
+    fn a_directory_cannot_be_opened_twice() {
         let folder = tempfile::tempdir().unwrap();
         let held = DirectoryDisk::open(folder.path()).unwrap();
         let error = DirectoryDisk::open(folder.path()).unwrap_err();

@@ -1,7 +1,7 @@
-//! The disk as a parameter: the files of one data directory.
+//! The disk abstraction: the files of one data directory.
 //!
-//! The log and the snapshots see nothing else of the operating system. [`DirectoryDisk`] is the real thing;
-//! [`crate::sim::SimDisk`] loses unsynced writes when it crashes. Calls block: [`Pace`] says where they may be made.
+//! The log and the snapshots have no other access to the operating system. [`DirectoryDisk`] is the real implementation;
+//! [`crate::sim::SimDisk`] loses unsynced writes when it crashes. Calls block, and [`Pace`] determines where they may run.
 
 mod aligned;
 mod blocking;
@@ -21,7 +21,7 @@ pub(crate) use read_only::ReadOnlyDisk;
 
 const ZEROS_BYTES: u64 = 1 << 20;
 
-/// Where the calls of a disk are made.
+/// Where a disk's calls run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Pace {
     /// Disk calls block on a device, so they run on dedicated threads.
@@ -34,24 +34,24 @@ pub enum Pace {
     },
 }
 
-/// The files of one data directory. Names are flat: no folders.
+/// The files of one data directory. There are no subdirectories.
 pub trait Disk: Send + Sync + 'static {
     /// Names of all files.
     fn list(&self) -> io::Result<Vec<String>>;
 
-    /// Opens a file that exists.
+    /// Opens an existing file.
     fn open(&self, name: &str) -> io::Result<Arc<dyn DiskFile>>;
 
-    /// Opens a file that exists; its whole blocks are written, and read into [`Aligned`] memory, past the page cache, where
-    /// there is one to go past.
+    /// Opens an existing file for direct I/O, where available: whole blocks bypass the page cache when they are written, and when they are
+    /// read into [`Aligned`] memory.
     fn open_direct(&self, name: &str) -> io::Result<Arc<dyn DiskFile>> {
         self.open(name)
     }
 
-    /// Makes an empty file, in the place of one of that name.
+    /// Creates an empty file, replacing any file with that name.
     fn create(&self, name: &str) -> io::Result<Arc<dyn DiskFile>>;
 
-    /// Gives a file another name, in the place of one of that name.
+    /// Renames a file, replacing any file with the new name.
     fn rename(&self, from: &str, to: &str) -> io::Result<()>;
 
     /// Removes a file. Open handles stay usable.
@@ -60,18 +60,18 @@ pub trait Disk: Send + Sync + 'static {
     /// Makes creations, renames and removals durable.
     fn sync_directory(&self) -> io::Result<()>;
 
-    /// Where calls are made; asked once a batch.
+    /// Where calls run; queried once per batch.
     fn pace(&self) -> Pace {
         Pace::Threads
     }
 }
 
-/// Tells a file from all others of its file system, copies of it included.
+/// Distinguishes a file from all others in its file system, including its copies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FileIdentity {
     /// A number that no other file has at the same time.
     pub number: u64,
-    /// When it was made; 0 where the file system does not know.
+    /// Creation time; 0 if the file system does not record it.
     pub created_ns: u64,
 }
 
@@ -83,7 +83,7 @@ pub trait DiskFile: Send + Sync + 'static {
     /// Reads up to `buffer.len()` bytes; 0 at the end of the file.
     fn read_at(&self, offset: u64, buffer: &mut [u8]) -> io::Result<usize>;
 
-    /// Makes the file `length` bytes of zeros, with room for them on the disk; without writing them, where that can be had.
+    /// Makes the file `length` bytes of zeros and reserves the disk space. Avoids writing the zeros if the file system allows it.
     fn reserve_zeros(&self, length: u64) -> io::Result<()> {
         write_zeros(self, length)
     }
@@ -94,7 +94,7 @@ pub trait DiskFile: Send + Sync + 'static {
     /// Length in bytes.
     fn length(&self) -> io::Result<u64>;
 
-    /// Which file it is, whatever its name and contents.
+    /// The file's identity, independent of its name and contents.
     fn identity(&self) -> io::Result<FileIdentity>;
 }
 
@@ -117,7 +117,7 @@ pub(crate) fn read_exact_at(file: &dyn DiskFile, offset: u64, length: usize) -> 
     Ok(bytes)
 }
 
-/// Fills `buffer` with what lies at `offset`.
+/// Fills `buffer` with the bytes at `offset`.
 pub(crate) fn fill_at(file: &dyn DiskFile, offset: u64, buffer: &mut [u8]) -> io::Result<()> {
     let mut filled = 0;
     while filled < buffer.len() {

@@ -1,6 +1,7 @@
-//! A directory that must stay as it is. It takes no lock, and opens files for reading only.
+//! A directory that must not be modified. This disk takes no lock and opens files read-only.
 //!
-//! Opening a log removes left-overs and clears a torn tail. Later reads depend on neither, so this disk accepts these calls and ignores them.
+//! Opening a log removes leftovers and clears a torn tail. Later reads depend on neither, so this disk accepts those calls and ignores
+//! them.
 
 use std::fs::{self, File};
 use std::io;

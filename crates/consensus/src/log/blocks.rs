@@ -1,8 +1,8 @@
-//! The end of a segment, in whole blocks.
+//! Writes the tail of a segment in whole blocks.
 //!
-//! Frames end anywhere, and a disk takes whole blocks. So the block in which the last frame has ended is kept, and written
-//! again, with the same bytes in front, when the next one comes. Those are durable already; a device writes whole sectors,
-//! so a write that is cut off leaves them as they were. What follows a frame in its last block is zero.
+//! Frames can end anywhere, but a disk writes whole blocks. So the block in which the last frame ended is kept in memory and rewritten,
+//! with the same leading bytes, when the next frame arrives. Those bytes are already durable, and a torn write leaves them intact because a
+//! device writes whole sectors. The rest of a frame's last block is zero.
 
 use std::io;
 
@@ -12,19 +12,19 @@ use crate::disk::{BLOCK_BYTES, DiskFile};
 /// The buffer is kept for the next frame unless it has grown beyond this.
 const KEPT_BYTES: usize = 8 << 20;
 
-/// Bytes from the border of a block on. Between two writes less than a block.
+/// Buffered bytes, starting at a block boundary. Between writes, the buffer holds less than one block.
 #[derive(Default)]
 pub(super) struct Blocks {
-    /// Used again, since the first touch of new pages costs more than filling them.
+    /// Reused, because touching new pages for the first time costs more than filling them.
     bytes: Vec<u8>,
-    /// Where `bytes` lie in the file.
+    /// The file offset of `bytes`.
     start: u64,
     /// Checksums of the file's sectors, if they have been tracked since the segment began.
     sectors: Option<Sectors>,
 }
 
 impl Blocks {
-    /// Goes on behind the first `end` bytes of a file, given the last of them: at least those of the block that they end in.
+    /// Resumes writing at offset `end`. `last` holds the bytes before `end`, and must cover at least the final partial block.
     pub(super) fn resume(&mut self, end: u64, last: &[u8]) {
         let partial = end as usize % BLOCK_BYTES;
         self.bytes.clear();
@@ -33,7 +33,7 @@ impl Blocks {
         self.sectors = None;
     }
 
-    /// Begins a file that holds `sectors`, in the memory of the one before.
+    /// Starts a new file whose contents match `sectors`, reusing the previous file's buffer.
     pub(super) fn begin(mut self, sectors: Sectors) -> Self {
         self.bytes.clear();
         Self { bytes: self.bytes, start: 0, sectors: Some(sectors) }
@@ -44,22 +44,22 @@ impl Blocks {
         self.sectors.take()
     }
 
-    /// Where the next byte goes.
+    /// The file offset of the next byte.
     pub(super) fn end(&self) -> u64 {
         self.start + self.bytes.len() as u64
     }
 
-    /// Where the first byte of [`Blocks::buffer`] goes.
+    /// The file offset of the first byte of [`Blocks::buffer`].
     pub(super) fn start(&self) -> u64 {
         self.start
     }
 
-    /// To add to, at its end only.
+    /// The write buffer. Callers may only append to it.
     pub(super) fn buffer(&mut self) -> &mut Vec<u8> {
         &mut self.bytes
     }
 
-    /// Writes what was added.
+    /// Writes the appended bytes.
     pub(super) fn write(&mut self, file: &dyn DiskFile) -> io::Result<()> {
         let length = self.bytes.len();
         self.bytes.resize(length.next_multiple_of(BLOCK_BYTES), 0);
@@ -83,7 +83,7 @@ mod tests {
     use crate::sim::SimDisk;
 
     #[test]
-    fn pieces_of_any_length_lie_one_behind_the_other() {
+    fn pieces_of_any_length_are_written_back_to_back() {
         let disk = SimDisk::new();
         let file = disk.create("segment").unwrap();
         let mut blocks = Blocks::default();
@@ -97,7 +97,7 @@ mod tests {
             let contents = read_all(file.as_ref()).unwrap();
             assert!(contents.len().is_multiple_of(BLOCK_BYTES) && contents.starts_with(&expected));
             assert!(contents[expected.len()..].iter().all(|byte| *byte == 0));
-            // And after a restart, and in the next file.
+            // The same holds after a restart and in the next file.
             let used = Blocks { bytes: piece, start: 7, sectors: None };
             assert_eq!(used.begin(Sectors::of_zeros(0)).end(), 0);
             let mut resumed = Blocks::default();

@@ -2,7 +2,7 @@
 
 use std::io;
 
-/// Why the log could not be opened. Each names the file and the mend; nothing was changed.
+/// Why the log could not be opened. Each error names the file and the remedy. Nothing was modified.
 #[derive(Debug, thiserror::Error)]
 pub enum LogError {
     /// A record that was synced is damaged.
@@ -11,48 +11,40 @@ pub enum LogError {
          it and let the node join again"
     )]
     Corrupt {
-        /// The damaged file.
         file: String,
-        /// Where in it.
         offset: u64,
         /// The kind of damage found there.
         reason: &'static str,
     },
-    /// A file of the log is gone.
+    /// A log file is missing.
     #[error(
         "the log is incomplete: {file} is missing; restore the data directory from a backup, or remove it and let the \
          node join again"
     )]
-    MissingSegment {
-        /// The missing file.
-        file: String,
-    },
-    /// Entries are missing although all files are sound.
-    #[error("the log is incomplete: it begins at entry {found}, but entries from {expected} on are needed")]
+    MissingSegment { file: String },
+    /// Entries are missing although all files are intact.
+    #[error("the log is incomplete: it begins at entry {found}, but entries from {expected} onwards are needed")]
     MissingEntries {
         /// First entry that is needed.
         expected: u64,
         /// First entry found.
         found: u64,
     },
-    /// A file was written by a version that this one does not know.
+    /// A file has a format that this version does not support.
     #[error("{file} has log format {found}; this version reads format {known}")]
     UnknownVersion {
-        /// The file.
         file: String,
-        /// Its format.
+        /// The file's format.
         found: u16,
-        /// The format known here.
+        /// The format that this version supports.
         known: u16,
     },
-    /// The operating system failed.
+    /// An I/O operation failed.
     #[error("cannot {action} {file}")]
     Io {
         /// The operation that failed.
         action: &'static str,
-        /// On which file.
         file: String,
-        /// The cause.
         source: io::Error,
     },
 }

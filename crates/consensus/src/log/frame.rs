@@ -1,11 +1,10 @@
-//! Frames: the records that were written and synced together.
+//! Frames: records that were written and synced together.
 //!
-//! A frame is written only after the one before it was synced, and frames are numbered. Hence a valid frame behind a bad
-//! one proves that the bad one had been synced and was damaged since, while a bad frame with nothing behind it is a write
-//! that a crash cut off. The checksum of the header is mixed with the segment's random salt, so that bytes chosen by a
-//! client, inside a payload, cannot pass for a frame.
+//! Frames are numbered, and a frame is written only after the previous one was synced. A valid frame after a bad one therefore proves that
+//! the bad one was synced and damaged later, while a bad frame with nothing after it is a write torn by a crash. The header checksum is
+//! mixed with the segment's random salt, so that client-supplied bytes in a payload cannot pass for a frame.
 //!
-//! Layout, little endian: magic u32, length of the records u32, number u64, count of records u32, crc32 u32, records.
+//! Layout, little endian: magic u32, length of the records u32, number u64, record count u32, crc32 u32, records.
 
 use bytes::Bytes;
 
@@ -13,7 +12,7 @@ use super::record::{BadRecord, Record, read_u32, read_u64};
 
 pub(super) const FRAME_HEADER_BYTES: usize = 24;
 const MAGIC: u32 = 0x4652_4d31;
-/// No frame is written longer than this; a longer one on disk is damage.
+/// The writer never produces a longer frame, so a longer one on disk is corrupt.
 const FRAME_BYTES_MAX: usize = 256 << 20;
 
 /// Builds one frame in a buffer.
@@ -29,7 +28,7 @@ impl FrameBuilder {
         Self { start, count: 0 }
     }
 
-    /// Adds a record; returns where it begins and its length.
+    /// Adds a record and returns its offset and length.
     pub(super) fn push(&mut self, buffer: &mut Vec<u8>, record: &Record) -> (usize, usize) {
         let at = buffer.len();
         record.encode(buffer);
@@ -55,7 +54,7 @@ fn header_checksum(header: &[u8], salt: u32) -> u32 {
     hasher.finalize()
 }
 
-/// Each with its offset and length.
+/// Records, each with its offset and length.
 pub(super) type Records = Vec<(Record, usize, usize)>;
 
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -76,7 +75,7 @@ impl FrameHeader {
         valid.then(|| Self { length, number: read_u64(header, 8), count: read_u32(header, 16) })
     }
 
-    /// Where the frame ends that begins at `offset`.
+    /// The end offset of the frame that starts at `offset`.
     pub(super) fn end(&self, offset: usize) -> usize {
         offset + FRAME_HEADER_BYTES + self.length
     }
@@ -98,7 +97,7 @@ impl FrameHeader {
     }
 }
 
-/// Whether a valid frame later than `number` begins anywhere behind `offset`.
+/// Whether a valid frame with a number above `number` starts anywhere after `offset`.
 pub(super) fn has_later_frame(bytes: &Bytes, offset: usize, salt: u32, number: u64) -> bool {
     let magic = MAGIC.to_le_bytes();
     let mut at = offset + 1;

@@ -36,7 +36,7 @@ pub fn open_log(disk: &dyn Disk) -> Option<FuzzedLog> {
         let location = recovered.index.location(index)?;
         let bytes = read_exact_at(location.file.as_ref(), location.offset, location.length as usize).ok()?;
         let (Record::Entry { id, kind, payload }, _) = Record::decode(&bytes.into()).ok()? else { return None };
-        // Recovery does not look into payloads, so a node may refuse this one later.
+        // Recovery does not parse payloads, so a node may still reject this one later.
         let _ = entry_codec::decode(kind, payload);
         Some(id.index)
     };
@@ -44,7 +44,7 @@ pub fn open_log(disk: &dyn Disk) -> Option<FuzzedLog> {
     Some(FuzzedLog { stored: held.clone().map(stored).collect(), held, cut_bytes: recovered.cut_bytes })
 }
 
-/// Reads the state in a snapshot's file as a starting node does. For tests.
+/// Reads the state from a snapshot file as a starting node does. For tests.
 pub fn read_snapshot_file(disk: Arc<dyn Disk>, name: &str) -> Option<State> {
     let file = SnapshotFile { name: name.to_owned(), file: disk.open(name).ok()? };
     file.read(&PayloadStore::new(disk)).ok().map(|(_, state)| state)
@@ -60,7 +60,7 @@ pub fn encode_batch(commands: &[Command]) -> Option<Vec<u8>> {
     Some(batch::join([Commands::encode(commands).ok()?].iter()).0.joined().to_vec())
 }
 
-/// Reads a request of Raft, and writes it again. For tests.
+/// Decodes a Raft request and encodes it again. For tests.
 pub fn repeat_raft_request(from: NodeId, message: &[u8]) -> Option<Vec<u8>> {
     let (kind, body) = wire::accept_request(&Bytes::copy_from_slice(message)).ok()?;
     let request = match kind {

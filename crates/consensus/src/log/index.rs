@@ -1,7 +1,7 @@
 //! The log's in-memory index: each entry's location on disk, and a cache of the recent entries.
 //!
-//! The cache is bounded by bytes, so that replication of the recent past needs no disk. An entry leaves it only after it
-//! was written; where it lies takes some forty bytes, and snapshots bound how many there are.
+//! The cache is limited in bytes and lets recent entries be replicated without disk reads. An entry is evicted only after it has been
+//! written. Its location takes about forty bytes, and snapshots limit the number of entries.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -11,7 +11,7 @@ use openraft::entry::RaftEntry;
 use crate::disk::DiskFile;
 use crate::types::{Entry, EntryPayload, LogId, Vote, log_id, term_of};
 
-/// Where a record lies.
+/// A record's location on disk.
 #[derive(Clone)]
 pub(super) struct Location {
     pub(super) file: Arc<dyn DiskFile>,
@@ -25,13 +25,13 @@ struct Slot {
     cached: Option<Entry>,
 }
 
-/// An entry as the index knows it: at hand, or to be read.
+/// The result of a lookup: a cached entry, or the location to read it from.
 pub(super) enum Found {
     Cached(Entry),
     OnDisk(LogId, Location),
 }
 
-/// A gap: an entry was put behind one that is missing.
+/// An entry was added although its predecessor is missing.
 #[derive(Debug)]
 pub(super) struct Gap {
     pub(super) expected: u64,
@@ -40,11 +40,11 @@ pub(super) struct Gap {
 #[derive(Default)]
 pub(super) struct Index {
     slots: VecDeque<Slot>,
-    /// Index of the first slot; of the next entry when there is none.
+    /// Index of the first slot, or of the next entry if there are no slots.
     first: u64,
     cached_bytes: usize,
     cache_bytes_max: usize,
-    /// Entries below are not cached.
+    /// Entries below this index are not cached.
     cached_from: u64,
     pub(super) vote: Option<Vote>,
     pub(super) committed: Option<LogId>,
@@ -56,7 +56,7 @@ impl Index {
         Self { cache_bytes_max, ..Self::default() }
     }
 
-    /// Index of the first entry that is held; of the next one when none is.
+    /// Index of the first entry, or of the next entry if the log is empty.
     pub(super) fn first(&self) -> u64 {
         self.first
     }
@@ -73,7 +73,7 @@ impl Index {
         }
     }
 
-    /// For recovery: the entries before `next` are elsewhere.
+    /// Used during recovery: the entries before `next` are stored elsewhere.
     pub(super) fn begin_at(&mut self, next: u64) {
         self.first = next;
         self.cached_from = next;
@@ -90,7 +90,7 @@ impl Index {
         Ok(())
     }
 
-    /// Adds an entry that lies on disk.
+    /// Adds an entry that is already on disk.
     pub(super) fn push_stored(&mut self, id: LogId, location: Location) -> Result<(), Gap> {
         self.push(id, Slot { term: term_of(&id), location: Some(location), cached: None })?;
         self.cached_from = self.end();
@@ -104,8 +104,8 @@ impl Index {
         self.push(id, Slot { term: term_of(&id), location: None, cached: Some(entry) })
     }
 
-    /// The entry was written; unless it was truncated meanwhile. Equal ids have equal contents, so one that took its place
-    /// under the same id lies there as well.
+    /// Records where an entry was written, unless it has been truncated in the meantime. Equal ids imply equal contents, so the location is
+    /// also valid for a replacement with the same id.
     pub(super) fn set_location(&mut self, id: LogId, location: Location) {
         if let Some(slot) = self.slot_mut(id.index)
             && slot.term == term_of(&id)
@@ -115,7 +115,7 @@ impl Index {
         self.evict();
     }
 
-    /// Where an entry lies, if it is held and was written.
+    /// An entry's location, if it is in the log and has been written.
     pub(super) fn location(&self, index: u64) -> Option<&Location> {
         let position = index.checked_sub(self.first)?;
         self.slots.get(position as usize)?.location.as_ref()
@@ -144,7 +144,7 @@ impl Index {
         }
     }
 
-    /// Drops the entries behind `last`.
+    /// Drops the entries after `last`.
     pub(super) fn truncate_after(&mut self, last: Option<LogId>) {
         let next = |id: Option<LogId>| id.map_or(0, |id| id.index + 1);
         let end = next(last).max(next(self.purged));
@@ -154,13 +154,13 @@ impl Index {
             self.cached_bytes -= slot.cached.map_or(0, |entry| cost(&entry));
         }
         if self.slots.is_empty() {
-            // During recovery the cut may lie in a segment that is gone, since all in it was purged later.
+            // During recovery, the truncation point may be in a segment that was deleted because all its entries were purged later.
             self.first = end;
         }
         self.cached_from = self.cached_from.min(self.end());
     }
 
-    /// Drops the entries up to and with `upto`, which may lie behind the last one.
+    /// Drops the entries up to and including `upto`, which may be past the last entry.
     pub(super) fn purge(&mut self, upto: LogId) {
         while self.first <= upto.index
             && let Some(slot) = self.slots.pop_front()
@@ -175,7 +175,7 @@ impl Index {
         self.purged = self.purged.max(Some(upto));
     }
 
-    /// The entries in `start..end` that are held, in order, at most about `bytes_max` of them but at least one.
+    /// Returns the available entries in `start..end`, in order: up to about `bytes_max` bytes, but at least one entry.
     pub(super) fn find(&self, start: u64, end: u64, bytes_max: usize) -> Vec<Found> {
         let start = start.max(self.first);
         let end = end.min(self.end());

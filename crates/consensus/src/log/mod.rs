@@ -1,12 +1,12 @@
-//! The log of Raft on disk: append-only segments of checksummed records, one sync for everything that waits.
+//! The on-disk Raft log: append-only segments of checksummed records, with one sync for all pending writes.
 //!
 //! | file | subject |
 //! |---|---|
 //! | `record`, `frame`, `segment` | the format, from the inside out |
-//! | `operation`, `writer`, `pump` | writing: what is asked, how it is done, where it runs |
-//! | `blocks`, `spare` | the end of the file that is written, the next file |
-//! | `recovery`, `torn`, `sectors` | reading at start: a torn tail is cut, damage is refused |
-//! | `index`, `reader`, `store`, `shared` | what openraft sees, and what it shares with the writer |
+//! | `operation`, `writer`, `pump` | writing: the requests, the writer, and the thread or task that runs it |
+//! | `blocks`, `spare` | the tail of the current file, and preparing the next file |
+//! | `recovery`, `torn`, `sectors` | startup: truncating a torn tail, rejecting a damaged log |
+//! | `index`, `reader`, `store`, `shared` | the interface to openraft, and the state shared with the writer |
 //! | `fuzzing` | entry points for the fuzz targets |
 //!
 //! Not here: snapshots and the state machine.

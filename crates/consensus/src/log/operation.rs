@@ -7,8 +7,8 @@ use tokio::sync::oneshot;
 
 use crate::types::{Entry, EntryPayload, LogId, TypeConfig, Vote};
 
-/// An operation, and how far the log was committed when it was asked for. That position goes with the next operation: it only
-/// spares work after a restart, so it is worth neither a sync of its own nor waking the writer.
+/// An operation, with the commit position at the time of the request. The position is written along with the next operation: it only saves
+/// work after a restart, so it does not justify its own sync or waking the writer.
 pub(super) struct Request {
     pub(super) operation: Operation,
     pub(super) committed: Option<LogId>,
@@ -25,14 +25,14 @@ pub(super) enum Operation {
     },
     TruncateAfter(Option<LogId>),
     Purge(LogId),
-    /// The last operation: everything before it is durable when it is done, the commit position too.
+    /// The final operation. Once it completes, everything before it is durable, including the commit position.
     Close {
         done: oneshot::Sender<io::Result<()>>,
     },
 }
 
 impl Request {
-    /// About how many bytes it takes in a frame.
+    /// The operation's approximate size in a frame.
     pub(super) fn size_bytes(&self) -> usize {
         match &self.operation {
             Operation::Append { entries, .. } => entries.iter().map(entry_bytes).sum(),
@@ -48,7 +48,7 @@ fn entry_bytes(entry: &Entry) -> usize {
     }
 }
 
-/// Somebody who waits until what was written is durable.
+/// A caller that is waiting for its write to become durable.
 pub(super) enum Waiter {
     Append(IOFlushed<TypeConfig>),
     Done(oneshot::Sender<io::Result<()>>),
@@ -58,7 +58,7 @@ impl Waiter {
     pub(super) fn complete(self, result: io::Result<()>) {
         match self {
             Self::Append(callback) => callback.io_completed(result),
-            // A caller that no longer waits has no use for the result.
+            // The caller may have stopped waiting.
             Self::Done(done) => drop(done.send(result)),
         }
     }

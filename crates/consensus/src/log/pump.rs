@@ -1,6 +1,6 @@
-//! Brings operations to the writer: on a thread of its own for a real disk, in a task for a simulated one.
+//! Feeds operations to the writer: on a dedicated thread for a real disk, or in a task for a simulated one.
 //!
-//! Either ends when the log is closed or its last handle is dropped, after everything that was asked for is done.
+//! The thread or task ends when the log is closed or its last handle is dropped, after finishing all queued operations.
 
 use std::time::Duration;
 
@@ -10,12 +10,12 @@ use super::operation::Request;
 use super::writer::Writer;
 use crate::disk::{Disk, Pace};
 
-/// Operations that wait; more make the asker wait. One holds at most what one append of Raft does.
+/// Capacity of the queue; callers wait when it is full. An operation holds at most one Raft append.
 pub(super) const QUEUE_OPERATIONS: usize = 1024;
-/// A frame takes no more operations when it has become this large.
+/// No more operations are added to a frame once it reaches this size.
 const FRAME_TARGET_BYTES: usize = 4 << 20;
 
-/// The writer at work; awaiting it waits for its end.
+/// The running writer, which can be awaited until it exits.
 pub(super) enum Pump {
     Thread(std::thread::JoinHandle<()>),
     Task(tokio::task::JoinHandle<()>),
@@ -33,7 +33,7 @@ impl Pump {
     }
 
     pub(super) async fn ended(self) {
-        // A panic of the writer has already failed everybody who waited for it.
+        // If the writer panicked, all its waiters have already received an error.
         match self {
             Self::Thread(thread) => drop(tokio::task::spawn_blocking(move || drop(thread.join())).await),
             Self::Task(task) => drop(task.await),
@@ -66,7 +66,7 @@ async fn run_task(mut writer: Writer, mut queue: mpsc::Receiver<Request>) {
     writer.close();
 }
 
-/// The first request and all that wait behind it: the group that shares a sync.
+/// Collects the first request and all those queued after it. They share one sync.
 fn drain(first: Request, queue: &mut mpsc::Receiver<Request>) -> Vec<Request> {
     let mut size_bytes = first.size_bytes();
     let mut requests = vec![first];

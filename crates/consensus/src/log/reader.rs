@@ -1,4 +1,4 @@
-//! Reads entries: from memory when they are recent, else from their segment.
+//! Reads entries: recent ones from memory, older ones from their segment.
 
 use std::fmt::Debug;
 use std::io;
@@ -15,18 +15,19 @@ use crate::disk::{DiskFile, read_exact_at};
 use crate::entry_codec;
 use crate::types::{Entry, LogId, TypeConfig, Vote};
 
-/// Entries that go into one message or one step of applying.
+/// Size limit for the entries in one message or one apply step.
 const CHUNK_BYTES: usize = 1 << 20;
 
-/// A reader of the log; it also knows the vote.
+/// Reads the log's entries and the vote.
 #[derive(Clone)]
 pub(crate) struct LogReader {
     shared: Arc<Shared>,
 }
 
-/// Where the payload of an entry lies on disk.
+/// The location of an entry's payload on disk.
 pub(crate) enum Located {
-    /// At `offset` of `file`, whose segment is not used again as long as somebody has it. `end` bytes of it are written.
+    /// The payload is at `offset` in `file`, of which `end` bytes are written. The segment is not reused while a reference to `file`
+    /// exists.
     There { file: Arc<dyn DiskFile>, offset: u64, end: u64 },
     /// The entry is being written.
     Coming,
@@ -49,7 +50,7 @@ impl LogReader {
         self.shared.index().last_log_id()
     }
 
-    /// The term of the entry at `index`, if it is held.
+    /// The term of the entry at `index`, if it is still in the log.
     pub(crate) fn term_at(&self, index: u64) -> Option<u64> {
         self.shared.index().term_at(index)
     }
@@ -59,7 +60,7 @@ impl LogReader {
         self.shared.index().committed
     }
 
-    /// Where an entry lies that was applied.
+    /// Locates an applied entry.
     pub(crate) fn locate(&self, index: u64) -> Located {
         let log = self.shared.index();
         match log.location(index) {
@@ -127,7 +128,7 @@ impl RaftLogReader<TypeConfig> for LogReader {
 
     async fn limited_get_log_entries(&mut self, start: u64, end: u64) -> Result<Vec<Entry>, io::Error> {
         let entries = self.read(start, end, CHUNK_BYTES)?;
-        // A replication that a snapshot has overtaken asks for purged entries. Later ones must not go out in their place.
+        // A replication stream that a snapshot has overtaken asks for purged entries. Do not send later entries in their place.
         Ok(if entries.first().is_some_and(|first| first.log_id.index == start) { entries } else { Vec::new() })
     }
 
@@ -147,7 +148,7 @@ impl RaftLogReader<TypeConfig> for LogReader {
 type StreamState = Option<(u64, std::vec::IntoIter<Entry>)>;
 
 impl LogReader {
-    /// One step of a stream: an entry at hand, or the first of the next chunk. A failure ends the stream.
+    /// Advances a stream: returns a buffered entry, or the first entry of the next chunk. An error ends the stream.
     fn next_of_stream(&self, state: StreamState, end: u64) -> Option<(io::Result<Entry>, StreamState)> {
         let (next, mut at_hand) = state?;
         if let Some(entry) = at_hand.next() {

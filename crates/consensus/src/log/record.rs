@@ -1,7 +1,7 @@
-//! Records: what the log says, one statement each.
+//! Records: the individual facts stored in the log.
 //!
-//! The log is only ever appended to. Removing the tail (`TruncatedAfter`) and dropping the head (`Purged`) are records too,
-//! and so are the vote and the commit position, so that replaying the records in order gives the state of the log.
+//! The log is append-only. Removing the tail (`TruncatedAfter`) and dropping the head (`Purged`) are records too, and so are the vote and
+//! the commit position. Replaying the records in order therefore yields the state of the log.
 //!
 //! Layout, little endian: length u32 (of what follows the checksum), crc32 u32, kind u8, term u64, index u64, payload.
 
@@ -22,12 +22,12 @@ const KIND_PURGED: u8 = 20;
 const KIND_LAST_BEFORE: u8 = 21;
 const KIND_SEAL: u8 = 22;
 
-/// Stands for "no log id" where one may be missing.
+/// Encodes an absent log id.
 const NONE: u64 = u64::MAX;
 
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Record {
-    /// An entry, its payload still encoded.
+    /// An entry whose payload is still encoded.
     Entry {
         id: LogId,
         kind: u8,
@@ -37,9 +37,9 @@ pub(super) enum Record {
     Committed(Option<LogId>),
     TruncatedAfter(Option<LogId>),
     Purged(LogId),
-    /// At the head of a segment: the last entry before it.
+    /// Written at the start of a segment: the id of the last entry before it.
     LastBefore(Option<LogId>),
-    /// At the end of a segment: it is complete.
+    /// Written at the end of a segment to mark it as complete.
     Seal,
 }
 
@@ -74,7 +74,7 @@ impl Record {
         buffer[start + 4..start + 8].copy_from_slice(&checksum.to_le_bytes());
     }
 
-    /// Reads the record at the head of `bytes`; returns it and its length.
+    /// Decodes the record at the start of `bytes` and returns it with its length.
     pub(super) fn decode(bytes: &Bytes) -> Result<(Self, usize), BadRecord> {
         let header = bytes.get(..RECORD_HEADER_BYTES).ok_or(BadRecord)?;
         let length = read_u32(header, 0) as usize;
@@ -130,7 +130,7 @@ mod tests {
     }
 
     #[test]
-    fn every_kind_comes_back() {
+    fn every_record_kind_round_trips() {
         for record in samples() {
             let mut buffer = Vec::new();
             record.encode(&mut buffer);
@@ -141,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn any_flipped_bit_is_seen() {
+    fn any_flipped_bit_is_detected() {
         for record in samples() {
             let mut buffer = Vec::new();
             record.encode(&mut buffer);

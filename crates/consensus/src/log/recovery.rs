@@ -1,4 +1,4 @@
-//! Reads the log at start: replays all records, cuts a torn tail, refuses damage.
+//! Reads the log at startup: replays all records, truncates a torn tail and rejects a damaged log.
 
 pub(super) mod stored;
 
@@ -21,27 +21,27 @@ use super::torn::Ground;
 use crate::disk::{BLOCK_BYTES, Disk, DiskFile, fill_at};
 use crate::types::{LogId, term_of};
 
-/// No log writes so many frames. Counting on from a higher number could overflow.
+/// No real log has this many frames. Counting up from a higher number could overflow.
 const FIRST_FRAME_MAX: u64 = u64::MAX / 2;
 
-/// A segment that is complete, or was before the last start.
+/// A segment that is no longer written to.
 #[derive(Clone)]
 pub(super) struct ClosedSegment {
     pub(super) number: u64,
-    /// One more than the highest index of an entry in it.
+    /// The highest entry index in the segment, plus one.
     pub(super) entries_end: u64,
-    /// Held by whoever reads from it.
+    /// Readers hold the strong references.
     pub(super) file: Weak<dyn DiskFile>,
     /// Checksums of the segment's sectors, if this process wrote the whole segment.
     pub(super) sectors: Option<Sectors>,
 }
 
-/// The segment to go on with.
+/// The segment in which writing continues.
 pub(super) struct OpenSegment {
     pub(super) number: u64,
     pub(super) file: Arc<dyn DiskFile>,
     pub(super) salt: u32,
-    /// Up to where it is filled.
+    /// Tracks how far the segment is filled.
     pub(super) blocks: Blocks,
     pub(super) capacity: u64,
     pub(super) entries_end: u64,
@@ -50,25 +50,25 @@ pub(super) struct OpenSegment {
 pub(super) struct Recovered {
     pub(super) index: Index,
     pub(super) closed: Vec<ClosedSegment>,
-    /// Names of old segments that can be used again.
+    /// Names of old segments that can be reused.
     pub(super) used: Vec<String>,
-    /// `None`: the next segment has to be begun, with this number.
+    /// `None` if a new segment has to be started.
     pub(super) open: Option<OpenSegment>,
     pub(super) next_segment: u64,
     pub(super) next_frame: u64,
     pub(super) manifest: Option<Manifest>,
-    /// Bytes of a write that a crash had cut off.
+    /// Size of the torn write that was discarded.
     pub(super) cut_bytes: u64,
 }
 
 impl Recovered {
-    /// Where the newest segment ends.
+    /// The end offset of the newest segment.
     fn end(&self) -> u64 {
         self.open.as_ref().map_or(0, |open| open.blocks.end())
     }
 }
 
-/// Opens the log of `disk`; `index` is empty. Segments are made with `segment_bytes`, or less when somebody waits for them.
+/// Opens the log on `disk`; `index` must be empty. New segments have `segment_bytes` bytes, or fewer if a write is waiting for them.
 pub(super) fn recover(disk: &dyn Disk, index: Index, segment_bytes: u64) -> Result<Recovered, LogError> {
     let manifest = read_manifest(disk)?;
     let names = disk.list().map_err(LogError::io("list", "the data directory"))?;
@@ -110,7 +110,7 @@ pub(super) fn recover(disk: &dyn Disk, index: Index, segment_bytes: u64) -> Resu
     if found > expected { Err(LogError::MissingEntries { expected, found }) } else { Ok(recovered) }
 }
 
-/// The old segments that wait to be used again. A spare that was being made is removed, and what is beyond the bound.
+/// Returns the old segments that are kept for reuse. Removes an unfinished spare and any segments above the limit.
 fn keep_used(disk: &dyn Disk, names: &[String]) -> Result<Vec<String>, LogError> {
     let mut used: Vec<_> = names.iter().filter(|name| is_used(name)).cloned().collect();
     let beyond = used.split_off(used.len().min(USED_MAX));
@@ -120,8 +120,8 @@ fn keep_used(disk: &dyn Disk, names: &[String]) -> Result<Vec<String>, LogError>
     Ok(used)
 }
 
-/// A crash may leave a newest segment whose head, written in one go, is not all there, or is that of the segment that had the file
-/// before: nothing in it was ever acknowledged, or the manifest would name it.
+/// Drops an unused newest segment. After a crash, its head (a single write) may be incomplete, or may still belong to the segment that used
+/// the file before. Nothing in such a segment was acknowledged, or the manifest would name it.
 fn drop_unused(disk: &dyn Disk, numbers: &mut Vec<u64>, manifest: Option<u64>) -> Result<(), LogError> {
     let Some(newest) = numbers.last().copied() else { return Ok(()) };
     if manifest.is_some_and(|known| newest <= known) {
@@ -172,7 +172,7 @@ impl Memory {
         memory
     }
 
-    /// Nobody may have kept a part of it, or it is gone.
+    /// Takes the buffer back. It is only reused if no slice of it is still referenced.
     fn give_back(&mut self, bytes: Bytes) {
         self.0 = bytes.try_into_mut().unwrap_or_default();
     }
@@ -194,7 +194,7 @@ fn read_segment(disk: &dyn Disk, name: &str, memory: &mut Memory) -> Result<(Arc
 struct Recovery<'a> {
     disk: &'a dyn Disk,
     newest: Option<u64>,
-    /// The least length of a segment.
+    /// The minimum length of a segment.
     shortest: u64,
     recovered: Recovered,
 }
@@ -206,17 +206,17 @@ impl Recovery<'_> {
         let header = SegmentHeader::decode(&bytes, &name)?;
         let corrupt = |offset: usize, reason| LogError::Corrupt { file: name.clone(), offset: offset as u64, reason };
         if header.number != number {
-            return Err(corrupt(0, "header of another segment"));
+            return Err(corrupt(0, "header belongs to another segment"));
         }
         if header.first_frame > FIRST_FRAME_MAX {
-            return Err(corrupt(0, "a frame number that no log reaches"));
+            return Err(corrupt(0, "implausibly high frame number"));
         }
         header.check_length(bytes.len() as u64, self.shortest, &name)?;
         if is_first {
             self.recovered.next_frame = header.first_frame;
         }
         if header.first_frame != self.recovered.next_frame {
-            return Err(corrupt(0, "does not follow the segment before it"));
+            return Err(corrupt(0, "does not follow the previous segment"));
         }
         let before = header.before(&bytes, &name)?;
         let mut replay = SegmentReplay { file: &file, is_first, entries_end: 0, sealed: false };
@@ -242,7 +242,7 @@ impl Recovery<'_> {
         if offset == header.frames_start() {
             return Err(corrupt(offset, "bad first record"));
         }
-        // The first write, which the manifest vouches for, has two frames.
+        // The manifest guarantees the segment's first write, which has two frames.
         let is_vouched = self.recovered.manifest.is_some_and(|manifest| manifest.newest == number);
         if is_vouched && self.recovered.next_frame < header.first_frame + 2 {
             return Err(corrupt(offset, "bad second record"));
@@ -261,7 +261,7 @@ impl Recovery<'_> {
         blocks.resume(offset as u64, &bytes[..offset]);
         self.recovered.open = Some(OpenSegment {
             number,
-            // The same that the entries' locations hold: who reads from it keeps it from being used again.
+            // The same handle as in the entries' locations, so that a reader prevents the file from being reused.
             file,
             salt: header.salt,
             blocks,
@@ -272,13 +272,13 @@ impl Recovery<'_> {
     }
 }
 
-/// The end and the records of the frame at `offset`, if it is sound and the one that is due.
+/// Returns the end offset and the records of the frame at `offset`, if it is intact and has the expected number.
 fn next_frame(bytes: &Bytes, offset: usize, salt: u32, number: u64) -> Option<(usize, Records)> {
     let header = FrameHeader::decode(bytes, offset, salt).filter(|header| header.number == number)?;
     Some((header.end(offset), header.records(bytes, offset).ok()?))
 }
 
-/// Why what was written behind the last sound frame is not just a write that was cut off.
+/// Checks the data after the last intact frame. Returns a reason if it cannot be explained by a torn write.
 fn check_tail(
     bytes: &Bytes,
     offset: usize,
@@ -287,7 +287,7 @@ fn check_tail(
     ground: Ground<'_>,
 ) -> Option<&'static str> {
     if has_later_frame(bytes, offset, header.salt, number) {
-        return Some("bad record, and sound ones follow it");
+        return Some("bad record followed by intact records");
     }
     let end = match FrameHeader::decode(bytes, offset, header.salt) {
         Some(frame) => frame.end(offset),
@@ -296,7 +296,7 @@ fn check_tail(
     if ground.is_torn(offset, end) { None } else { Some("bad record that was written in full") }
 }
 
-/// Fills what was written there with zeros, so that its remains are never read as something.
+/// Zeroes the torn write, so that its remains are never mistaken for data.
 fn clear_tail(file: &dyn DiskFile, offset: usize, written: usize) -> io::Result<()> {
     if written == 0 {
         return Ok(());
@@ -315,16 +315,18 @@ struct SegmentReplay<'a> {
 impl SegmentReplay<'_> {
     fn apply(&mut self, index: &mut Index, record: Record, at: usize, length: usize) -> Result<(), &'static str> {
         match record {
-            // The index behind it could not be counted.
+            // The next index would overflow.
             Record::Entry { id, .. } | Record::Purged(id) if id.index == u64::MAX => {
-                return Err("an index that no log reaches");
+                return Err("implausibly high index");
             }
-            // The entries before it would get other indexes.
-            Record::LastBefore(_) if self.entries_end > 0 => return Err("the head of a segment behind its entries"),
+            // This would change the indexes of the preceding entries.
+            Record::LastBefore(_) if self.entries_end > 0 => {
+                return Err("segment head found after the segment's entries");
+            }
             Record::Entry { id, .. } => {
                 let location = Location { file: Arc::clone(self.file), offset: at as u64, length: length as u32 };
                 let pushed = index.push_stored(id, location);
-                pushed.map_err(|Gap { .. }| "an entry that does not follow the one before it")?;
+                pushed.map_err(|Gap { .. }| "entry does not follow the previous entry")?;
                 self.entries_end = self.entries_end.max(id.index + 1);
             }
             Record::Vote(vote) => index.vote = Some(vote),
@@ -344,13 +346,13 @@ impl SegmentReplay<'_> {
     }
 }
 
-/// The last entry known to be committed among those recovered so far. In logs of earlier builds, a segment's head may record a commit
-/// in the frame that follows it; if a crash has cut that frame off, Raft would refuse to start with that commit position.
+/// The last recovered entry that is known to be committed. In logs from earlier builds, a segment's head may record the commit of an entry
+/// in the next frame. If a crash tore that frame, Raft would refuse to start with that commit position.
 fn held_commit(before: Option<LogId>, committed: Option<LogId>, last: Option<LogId>) -> Option<LogId> {
     if committed <= last {
         return committed;
     }
-    // Entries of the same leader are committed up to `last`. An earlier leader's entry may have been about to be replaced.
+    // Entries from the same leader are committed up to `last`. An entry from an earlier leader might still have been replaced.
     let same_leader = committed.map(|id| term_of(&id)) == last.map(|id| term_of(&id));
     if same_leader { last } else { before }
 }
@@ -365,7 +367,7 @@ mod tests {
     use crate::types::log_id;
 
     #[test]
-    fn a_commit_beyond_the_log_is_taken_back_to_what_is_certain() {
+    fn a_commit_position_past_the_log_falls_back_to_the_last_certain_one() {
         let id = |(term, index)| log_id(term, index);
         for (before, committed, last, expected) in [
             (None, None, None, None),

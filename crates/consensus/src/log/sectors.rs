@@ -1,14 +1,14 @@
 //! A checksum for each sector of a segment file.
 //!
-//! A file that was used before is overwritten as it is: its old frames are no zeros, so a gap of zeros does not tell there what a
-//! crash has cut off. The head of such a segment says what every sector held before: one that still does was not written since.
+//! A reused file is overwritten without being zeroed, so a gap of zeros cannot reveal a torn write there. Instead, the head of such a
+//! segment records a checksum of each sector's previous contents. A sector that still matches has not been written since.
 
 use std::io;
 
 use super::record::read_u32;
 use crate::disk::{Aligned, DiskFile, fill_at};
 
-/// The least that a device writes whole.
+/// The smallest unit that a device writes atomically.
 pub(super) const SECTOR_BYTES: usize = 512;
 
 const CHECKSUM_BYTES: usize = 4;
@@ -26,7 +26,7 @@ impl Sectors {
         Self(vec![crc32fast::hash(&[0; SECTOR_BYTES]); file_bytes as usize / SECTOR_BYTES])
     }
 
-    /// The file has grown to `file_bytes` with zeros.
+    /// Records that the file was extended with zeros to `file_bytes`.
     pub(super) fn grow(&mut self, file_bytes: u64) {
         self.0.resize(file_bytes as usize / SECTOR_BYTES, crc32fast::hash(&[0; SECTOR_BYTES]));
     }
@@ -43,7 +43,7 @@ impl Sectors {
         Ok(sectors)
     }
 
-    /// Notes what is written to the file, in whole sectors. Behind the end of what was the file, nothing is.
+    /// Updates the checksums for a write of whole sectors. Sectors past the file's original end are ignored.
     pub(super) fn note(&mut self, offset: u64, bytes: &[u8]) {
         let first = offset as usize / SECTOR_BYTES;
         for (checksum, sector) in self.0.iter_mut().skip(first).zip(bytes.chunks(SECTOR_BYTES)) {
@@ -51,12 +51,12 @@ impl Sectors {
         }
     }
 
-    /// Whether the sector at `offset` holds what it held when this was noted.
+    /// Whether the sector at `offset` still matches its recorded checksum.
     pub(super) fn is_as_noted(&self, offset: usize, sector: &[u8]) -> bool {
         self.0.get(offset / SECTOR_BYTES).is_some_and(|checksum| *checksum == crc32fast::hash(sector))
     }
 
-    /// Bytes of the stored form.
+    /// The encoded size of `count` checksums.
     pub(super) fn stored_bytes(count: u32) -> usize {
         if count == 0 { 0 } else { (count as usize + 1) * CHECKSUM_BYTES }
     }
@@ -65,7 +65,7 @@ impl Sectors {
         self.0.len() as u32
     }
 
-    /// The stored form: the checksums and one over them, each u32, little endian.
+    /// Encoding: the checksums, then a checksum over them, each a little-endian u32.
     pub(super) fn encode(&self, buffer: &mut Vec<u8>) {
         let start = buffer.len();
         buffer.reserve(Self::stored_bytes(self.count()));
@@ -74,7 +74,7 @@ impl Sectors {
         buffer.extend_from_slice(&checksum.to_le_bytes());
     }
 
-    /// Nothing if the bytes are no whole stored form.
+    /// Returns `None` if the bytes are incomplete or damaged.
     pub(super) fn decode(bytes: &[u8]) -> Option<Self> {
         let (sums, checksum) = bytes.split_last_chunk::<CHECKSUM_BYTES>()?;
         if crc32fast::hash(sums).to_le_bytes() != *checksum {
@@ -89,7 +89,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_stored_form_comes_back_and_a_damaged_one_does_not() {
+    fn checksums_round_trip_and_damage_is_detected() {
         let mut sectors = Sectors::of_zeros(4 * SECTOR_BYTES as u64);
         sectors.note(SECTOR_BYTES as u64, &[7; 2 * SECTOR_BYTES]);
         let mut bytes = Vec::new();
@@ -104,10 +104,10 @@ mod tests {
     }
 
     #[test]
-    fn a_sector_is_known_by_what_was_noted_last() {
+    fn a_sector_matches_its_most_recently_recorded_contents() {
         let mut sectors = Sectors::of_zeros(4 * SECTOR_BYTES as u64);
         let (zeros, sevens) = ([0; SECTOR_BYTES], [7; SECTOR_BYTES]);
-        // The last one is behind the end.
+        // The last sector is past the end of the file.
         sectors.note(3 * SECTOR_BYTES as u64, &[7; 2 * SECTOR_BYTES]);
         let holds = |contents: &[u8]| [0, 3, 4].map(|number| sectors.is_as_noted(number * SECTOR_BYTES, contents));
         assert_eq!(holds(&zeros), [true, false, false]);

@@ -1,7 +1,8 @@
 //! Segments: the files of the log.
 //!
-//! A segment is zeros, synced, before it is used, or its head says what the file held before (`spare`, `sectors`): so what a crash
-//! cut off shows. The manifest names the newest segment that may hold acknowledged records, so that its loss is noticed.
+//! Before a segment is used, it is either zeroed and synced, or its head records the file's previous contents (`spare`, `sectors`). Either
+//! way a torn write can be recognized. The manifest names the newest segment that may hold acknowledged records, so that its loss is
+//! detected.
 
 use std::io;
 
@@ -11,7 +12,7 @@ use super::sectors::{SECTOR_BYTES, Sectors};
 use crate::disk::{BLOCK_BYTES, Disk, read_all, replace_file};
 
 pub(super) const SEGMENT_HEADER_BYTES: usize = 64;
-/// A file that is being made ready.
+/// The name of the file that is being prepared as the next segment.
 pub(super) const SPARE_NAME: &str = "log-spare";
 const USED_PREFIX: &str = "log-used-";
 pub(super) const MANIFEST_NAME: &str = "log-manifest";
@@ -28,16 +29,17 @@ pub(super) fn segment_number(name: &str) -> Option<u64> {
     if digits.len() == 16 { u64::from_str_radix(digits, 16).ok() } else { None }
 }
 
-/// The header of a segment: magic, version u16, 2 bytes free, salt u32, number u64, first frame u64, count of sectors u32, length of
-/// the file u64, free, crc32 u32. What so many sectors held before follows, then the frames.
+/// A segment's header: magic, version u16, 2 unused bytes, salt u32, number u64, first frame u64, sector count u32, file length u64, unused
+/// bytes, crc32 u32. It is followed by the checksums of the sectors' previous contents, and then by the frames.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) struct SegmentHeader {
     pub(super) number: u64,
     pub(super) salt: u32,
     pub(super) first_frame: u64,
-    /// 0: the file was zeros.
+    /// 0 if the file was zeroed.
     pub(super) sectors: u32,
-    /// A segment has its whole length before it is used. 0: the first builds did not say it, and let segments grow.
+    /// A segment has its full length before it is used. 0 in files from early builds, which did not record the length and let segments
+    /// grow.
     pub(super) file_bytes: u64,
 }
 
@@ -75,8 +77,8 @@ impl SegmentHeader {
         })
     }
 
-    /// Refuses a file that is not as long as it was made: what it has lost may have been acknowledged. `shortest` is the least length
-    /// that a segment is made with.
+    /// Rejects a file whose length has changed since its creation, because the lost part may have been acknowledged. `shortest` is the
+    /// minimum length of a new segment.
     pub(super) fn check_length(&self, found: u64, shortest: u64, file: &str) -> Result<(), LogError> {
         let is_whole = match self.file_bytes {
             0 => {
@@ -85,7 +87,7 @@ impl SegmentHeader {
             }
             expected => found == expected,
         };
-        let reason = "the file does not have the length that it was made with";
+        let reason = "the file's length has changed since it was created";
         if is_whole { Ok(()) } else { Err(LogError::Corrupt { file: file.to_owned(), offset: found, reason }) }
     }
 
@@ -103,18 +105,18 @@ impl SegmentHeader {
         let corrupt = || LogError::Corrupt {
             file: file.to_owned(),
             offset: SEGMENT_HEADER_BYTES as u64,
-            reason: "bad checksums of what the file held before",
+            reason: "bad checksums of the file's previous contents",
         };
         stored.map(Some).ok_or_else(corrupt)
     }
 }
 
-/// The name of an old segment that waits to be used again.
+/// The file name of an old segment that is kept for reuse.
 pub(super) fn used_name(number: u64) -> String {
     format!("{USED_PREFIX}{number:016x}")
 }
 
-/// Whether a file is an old segment that waits to be used again.
+/// Whether a file is an old segment that is kept for reuse.
 pub(super) fn is_used(name: &str) -> bool {
     name.starts_with(USED_PREFIX)
 }
@@ -124,17 +126,17 @@ pub(super) fn is_used(name: &str) -> bool {
 pub(super) struct Manifest {
     /// The newest segment that may hold acknowledged records.
     pub(super) newest: u64,
-    /// So many frames were durable when the log was closed with this segment as the newest; 0: not known.
+    /// The number of durable frames when the log was closed with this segment as the newest; 0 if unknown.
     pub(super) frames: u64,
 }
 
-/// The stored form: newest segment u64, crc32 u32. Also read by the first release.
+/// Encoding: newest segment u64, crc32 u32. The first release reads this file too.
 pub(super) fn write_manifest(disk: &dyn Disk, newest: u64) -> io::Result<()> {
     replace_file(disk, MANIFEST_NAME, &with_checksum(newest.to_le_bytes().to_vec()))
 }
 
-/// Notes where a log ends that is closed, in a file of its own that the first release ignores. The stored form: newest segment u64, count
-/// of frames u64, crc32 u32.
+/// Records where a closed log ends, in a separate file that the first release ignores. Encoding: newest segment u64, frame count u64, crc32
+/// u32.
 pub(super) fn write_end(disk: &dyn Disk, end: Manifest) -> io::Result<()> {
     replace_file(disk, END_NAME, &with_checksum([end.newest, end.frames].map(u64::to_le_bytes).concat()))
 }
@@ -145,7 +147,7 @@ fn with_checksum(mut bytes: Vec<u8>) -> Vec<u8> {
     bytes
 }
 
-/// `None` when no log was ever begun.
+/// Returns `None` if no log was ever created.
 pub(super) fn read_manifest(disk: &dyn Disk) -> Result<Option<Manifest>, LogError> {
     let Some(manifest) = read_known(disk, MANIFEST_NAME)? else { return Ok(None) };
     // Ignore the end marker if a release that does not write it has begun newer segments since.
@@ -153,7 +155,7 @@ pub(super) fn read_manifest(disk: &dyn Disk) -> Result<Option<Manifest>, LogErro
     Ok(Some(Manifest { frames: end.map_or(0, |end| end.frames).max(manifest.frames), ..manifest }))
 }
 
-/// Reads a file of either form: the first builds of 0.2 wrote the longer one into the manifest.
+/// Reads either encoding, because early builds of 0.2 wrote the longer one into the manifest.
 fn read_known(disk: &dyn Disk, name: &str) -> Result<Option<Manifest>, LogError> {
     let file = match disk.open(name) {
         Ok(file) => file,

@@ -18,7 +18,7 @@ impl Shared {
         Self { index: Mutex::new(index), failure: Mutex::new(None), syncs: AtomicU64::new(0) }
     }
 
-    /// The index; held shortly, never over I/O.
+    /// Locks the index. Hold the lock only briefly, and never across I/O.
     pub(super) fn index(&self) -> MutexGuard<'_, Index> {
         self.index.lock()
     }
@@ -31,7 +31,7 @@ impl Shared {
         self.failure.lock().as_ref().map(|(_, message)| message.clone())
     }
 
-    /// The error that everybody gets after a failure.
+    /// Returns the stored error if the log has failed.
     pub(super) fn check(&self) -> io::Result<()> {
         match &*self.failure.lock() {
             Some((kind, message)) => Err(io::Error::new(*kind, message.clone())),

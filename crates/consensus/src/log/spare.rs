@@ -1,12 +1,12 @@
-//! The next segment, made ahead in the background, so that changing segments doesn't stop writes.
+//! Prepares the next segment in the background, so that switching segments does not stall writes.
 //!
-//! Overwriting what was written before makes each sync cheaper, since the file system has no metadata to write (measured: 0.14 ms
-//! against 0.29 ms for one writer, and twice the bytes a second for three). So segments that are of no use any more are used again,
-//! as they are: what their sectors hold is known (`sectors`), or read.
+//! Overwriting existing data makes each sync cheaper, because the file system has no metadata to write (measured: 0.14 ms instead of 0.29
+//! ms for one writer, and twice the throughput for three). Obsolete segments are therefore reused without being zeroed. Their sector
+//! checksums are either known (`sectors`) or computed from the file.
 //!
-//! For a new file, zeros that were written do the same. But the disk carries each byte of the log twice then, which halves what
-//! it can take when it is what holds the log up. So a log that is filled fast has its zeros only promised by the file system: its
-//! frames are large, and few syncs pay for the metadata.
+//! Writing zeros to a new file has the same effect. But the disk then writes every byte of the log twice, which halves the throughput when
+//! the disk is the bottleneck. So a fast-growing log only has the file system reserve the zeros: its frames are large, and the metadata
+//! cost falls on few syncs.
 
 use std::io;
 use std::sync::Arc;
@@ -19,25 +19,25 @@ use super::sectors::Sectors;
 use super::segment::SPARE_NAME;
 use crate::disk::{Aligned, BLOCK_BYTES, Disk, DiskFile, Pace};
 
-/// Old segments kept for use again: as many as a snapshot frees at once under load.
+/// The maximum number of old segments kept for reuse: as many as one snapshot frees under load.
 pub(super) const USED_MAX: usize = 24;
 
-/// A log that takes less a second pays for its zeros: they are then a few per cent of what a disk does.
+/// Below this rate, zeros are actually written; they then use only a few per cent of the disk's throughput.
 const WRITTEN_BELOW_BYTES_PER_S: u64 = 4 << 20;
 
-/// Zeros are written in pieces of a fraction of a millisecond, with pauses between them, which nobody notices who waits for a sync. A
-/// segment takes a second so.
+/// Zeros are written in pieces that take a fraction of a millisecond, with pauses in between, so that syncs are not noticeably delayed. At
+/// this pace a segment takes a second.
 const PIECE_BYTES: u64 = 256 << 10;
 const PAUSE: Duration = Duration::from_millis(16);
 
-/// Length of a segment that is made while people wait for it: the first of a log, and the first that a process begins.
+/// Length of a segment that is created while writes are waiting for it: the first segment of a log, and the first that a process starts.
 pub(super) const HURRIED_BYTES: u64 = 1 << 20;
 
-/// How a file comes to be zeros.
+/// How a file is zeroed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Zeros {
     Written,
-    /// By the file system's word, with room for the bytes that will come.
+    /// The file system reserves the space and reports it as zeros, without writing it.
     Promised,
 }
 
@@ -49,7 +49,7 @@ impl Zeros {
     }
 }
 
-/// An old segment, renamed durably, that nobody reads.
+/// An old segment that has been durably renamed and has no readers.
 pub(super) struct Used {
     pub(super) name: String,
     /// Checksums of the file's sectors, if known.
@@ -66,7 +66,7 @@ pub(super) struct Prepared {
 }
 
 impl Prepared {
-    /// Makes room for a frame that is larger than usual. A segment never grows once it is in use: so a short one has lost its end.
+    /// Makes room for an unusually large frame. A segment never grows once it is in use, so a short file must have been truncated.
     fn grow(&mut self, length: u64) -> io::Result<()> {
         let length = length.next_multiple_of(BLOCK_BYTES as u64);
         let mut zeros = Aligned::default();
@@ -93,12 +93,12 @@ pub(super) struct Spare {
     disk: Arc<dyn Disk>,
     segment_bytes: u64,
     progress: Progress,
-    /// In no order.
+    /// Unordered.
     used: Vec<Used>,
     haste: Arc<Haste>,
 }
 
-/// Whether somebody waits for the file that is being filled.
+/// Signals that the writer is waiting for the file that is being filled.
 #[derive(Default)]
 struct Haste {
     is_urgent: Mutex<bool>,
@@ -111,20 +111,20 @@ impl Haste {
         self.changed.notify_all();
     }
 
-    /// Takes a while, unless somebody waits.
+    /// Pauses briefly, unless the writer is waiting.
     fn pause(&self) {
         self.changed.wait_while_for(&mut self.is_urgent.lock(), |is_urgent| !*is_urgent, PAUSE);
     }
 }
 
 impl Spare {
-    /// `used`: names of old segments that an earlier process has kept.
+    /// `used` names the old segments that an earlier process kept for reuse.
     pub(super) fn new(disk: Arc<dyn Disk>, segment_bytes: u64, used: Vec<String>) -> Self {
         let used = used.into_iter().map(|name| Used { name, sectors: None }).collect();
         Self { disk, segment_bytes, progress: Progress::Nothing, used, haste: Arc::default() }
     }
 
-    /// Whether one more old segment is kept.
+    /// Whether there is room to keep another old segment.
     pub(super) fn wants_used(&self, coming: usize) -> bool {
         self.used.len() + coming < USED_MAX
     }
@@ -133,7 +133,7 @@ impl Spare {
         self.used.extend(used);
     }
 
-    /// Begins to make the spare. A failure shows when the spare is taken, if it still fails then.
+    /// Starts preparing the spare. An error is reported only when the spare is taken, and only if it occurs again.
     pub(super) fn prepare(&mut self, zeros: Zeros) {
         if !matches!(self.progress, Progress::Nothing) {
             return;
@@ -152,7 +152,7 @@ impl Spare {
         };
     }
 
-    /// The spare under its new name, made now if it is not ready, with room for `needed` bytes. The name is durable.
+    /// Durably renames the spare to `name` and returns it, with room for `needed` bytes. Creates the spare now if it is not ready.
     pub(super) fn take(&mut self, name: &str, needed: u64) -> io::Result<Prepared> {
         self.haste.set(true);
         let ready = match std::mem::replace(&mut self.progress, Progress::Nothing) {
@@ -184,7 +184,7 @@ impl Spare {
     }
 }
 
-/// An old segment if there is one, else a new file of zeros, synced.
+/// Reuses an old segment if there is one; otherwise creates and syncs a new zeroed file.
 fn make(disk: &dyn Disk, used: Option<Used>, segment_bytes: u64, zeros: Zeros, haste: &Haste) -> io::Result<Prepared> {
     if let Some(Used { name, sectors }) = used {
         let file = disk.open_direct(&name)?;
@@ -192,7 +192,7 @@ fn make(disk: &dyn Disk, used: Option<Used>, segment_bytes: u64, zeros: Zeros, h
             let sectors = sectors.map_or_else(|| Sectors::read(file.as_ref(), segment_bytes), Ok)?;
             return Ok(Prepared { name, file, capacity: segment_bytes, before: Some(sectors) });
         }
-        // A short one, one made under other settings, or grown by a frame that is larger than a segment.
+        // Wrong size: the segment is a short one, was created with other settings, or was grown for an oversized frame.
         disk.remove(&name)?;
     }
     disk.create(SPARE_NAME)?;
@@ -205,7 +205,7 @@ fn make(disk: &dyn Disk, used: Option<Used>, segment_bytes: u64, zeros: Zeros, h
     Ok(Prepared { name: SPARE_NAME.to_owned(), file, capacity: segment_bytes, before: None })
 }
 
-/// Fills a file with zeros, with pauses as long as nobody waits for it.
+/// Fills a file with zeros, pausing between pieces unless the writer is waiting for it.
 fn write_slowly(disk: &dyn Disk, file: &dyn DiskFile, length: u64, haste: &Haste) -> io::Result<()> {
     let mut zeros = Aligned::default();
     for offset in (0..length).step_by(PIECE_BYTES as usize) {

@@ -1,4 +1,4 @@
-//! The log as openraft wants it.
+//! Implements openraft's log storage interface.
 
 use std::io;
 use std::sync::Arc;
@@ -18,16 +18,16 @@ use super::{LogError, LogReader};
 use crate::disk::Disk;
 use crate::types::{Entry, LogId, TypeConfig, Vote};
 
-/// Sizes of the log.
+/// Size settings for the log.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct LogSettings {
     /// Size of a segment. Purging frees whole segments.
     pub(crate) segment_bytes: u64,
-    /// Recent entries kept in memory.
+    /// Size of the in-memory cache of recent entries.
     pub(crate) cache_bytes: usize,
 }
 
-/// A handle of the log; clones share it. The writer ends with the last one.
+/// A cloneable handle to the log. The writer exits when the last handle is dropped.
 #[derive(Clone)]
 pub(crate) struct LogStore {
     shared: Arc<Shared>,
@@ -36,7 +36,7 @@ pub(crate) struct LogStore {
 }
 
 impl LogStore {
-    /// Recovers the log of a disk. Blocks while reading. Returns how many bytes of a cut-off write were dropped, too.
+    /// Recovers the log from `disk`, blocking while it reads. Also returns the size of any torn write that was discarded.
     pub(crate) fn open(disk: Arc<dyn Disk>, settings: LogSettings) -> Result<(Self, u64), LogError> {
         let mut recovered = recover(disk.as_ref(), Index::new(settings.cache_bytes), settings.segment_bytes)?;
         let cut_bytes = recovered.cut_bytes;
@@ -52,7 +52,7 @@ impl LogStore {
         LogReader::new(Arc::clone(&self.shared))
     }
 
-    /// Why the log cannot be written any more, if so.
+    /// Why the log can no longer be written, if it has failed.
     pub(crate) fn failure(&self) -> Option<String> {
         self.shared.failure()
     }
@@ -62,12 +62,12 @@ impl LogStore {
         self.shared.syncs()
     }
 
-    /// Index of the last entry that was dropped at the head.
+    /// Index of the last purged entry.
     pub(crate) fn purged_index(&self) -> Option<u64> {
         self.shared.index().purged.map(|id| id.index)
     }
 
-    /// Makes everything durable and waits for the writer's end. Nothing can be written afterwards.
+    /// Makes everything durable and waits for the writer to exit. Nothing can be written afterwards.
     pub(crate) async fn close(&self) -> io::Result<()> {
         let Some(pump) = self.pump.lock().take() else { return Ok(()) };
         let flushed = self.ask(|done| Operation::Close { done }).await;
@@ -88,7 +88,7 @@ impl LogStore {
 }
 
 fn ended() -> io::Error {
-    io::Error::other("the writer of the log has ended")
+    io::Error::other("the log writer has stopped")
 }
 
 impl RaftLogStorage<TypeConfig> for LogStore {

@@ -1,21 +1,21 @@
-//! Tells a write that a crash cut off from damage done later.
+//! Distinguishes a write torn by a crash from later damage.
 //!
-//! A device writes whole sectors. So a write that was cut off has a sector, or the part of one that belongs to it, that was not
-//! written: it is zero, or holds what it held before the segment used the file. A bad frame without such a gap was written in full.
+//! A device writes whole sectors. In a torn write, at least one sector (or the write's share of one) was therefore never written: it is
+//! zero, or still holds data from before the file was reused. A bad frame without such a gap was written in full.
 
 use super::sectors::{SECTOR_BYTES, Sectors};
 
-/// A segment, and what its file held before if that was not zeros.
+/// A segment, and the checksums of its file's previous contents unless those were zeros.
 #[derive(Clone, Copy)]
 pub(super) struct Ground<'a> {
     pub(super) bytes: &'a [u8],
     pub(super) before: Option<&'a Sectors>,
-    /// Whether a write may have been to make the file longer.
+    /// Whether a write may have been extending the file.
     pub(super) may_grow: bool,
 }
 
 impl Ground<'_> {
-    /// Whether `start..end` looks like a write that was cut off. The range may go past the end of the file.
+    /// Whether `start..end` looks like a torn write. The range may extend past the end of the file.
     pub(super) fn is_torn(&self, start: usize, end: usize) -> bool {
         if end > self.bytes.len() && self.may_grow {
             return true;
@@ -32,7 +32,7 @@ impl Ground<'_> {
         false
     }
 
-    /// How many bytes from `start` on were written, up to the last one.
+    /// The number of bytes from `start` to the last byte that was written.
     pub(super) fn written_behind(&self, start: usize) -> usize {
         let mut end = self.bytes.len();
         while end > start {
@@ -80,7 +80,7 @@ mod tests {
     }
 
     #[test]
-    fn a_sector_as_it_was_before_means_torn() {
+    fn an_unchanged_sector_means_torn() {
         let old: Vec<u8> = (0..2048).map(|position| (position / 3) as u8 | 1).collect();
         let mut before = Sectors::of_zeros(2048);
         before.note(0, &old);
@@ -95,7 +95,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_written_ends_with_the_last_byte_that_is_not_zero() {
+    fn written_data_ends_at_the_last_non_zero_byte() {
         let mut bytes = vec![0_u8; 2048];
         assert_eq!(ground(&bytes).written_behind(100), 0);
         bytes[700] = 1;

@@ -1,7 +1,7 @@
-//! The writer: everything that is waiting becomes one frame, one write and one sync.
+//! The log writer: all pending operations become one frame, one write and one sync.
 //!
-//! After the first failure of the disk nothing is written any more: what a failed sync left behind is unknown, so going
-//! on could acknowledge what is lost. Everybody who waits, and everybody who comes later, gets the error.
+//! After the first disk failure, nothing more is written. The state after a failed sync is unknown, so continuing could acknowledge lost
+//! data. All current and future callers get the error.
 
 use std::io;
 use std::sync::Arc;
@@ -27,12 +27,12 @@ use crate::entry_codec;
 use crate::runtime::random_u64;
 use crate::types::{LogId, Vote};
 
-/// Room kept for the seal.
+/// Space reserved for the seal.
 const SEAL_BYTES: usize = FRAME_HEADER_BYTES + RECORD_HEADER_BYTES;
-/// The most that the head of a segment takes besides what its file held before: a frame of four records follows it.
+/// The maximum size of a segment's head, excluding the sector checksums: the header and a frame of four records.
 const HEAD_BYTES: usize = SEGMENT_HEADER_BYTES + FRAME_HEADER_BYTES + 4 * RECORD_HEADER_BYTES;
 
-/// A frame that is written and not yet synced.
+/// A frame that has been written but not yet synced.
 pub(super) struct Written {
     waiters: Vec<Waiter>,
     locations: Vec<(LogId, Location)>,
@@ -48,18 +48,18 @@ pub(super) struct Writer {
     next_segment: u64,
     next_frame: u64,
     manifest: Option<Manifest>,
-    /// The state at the end of what was written; every segment begins with it.
+    /// The state as of the last write. Every segment starts with a copy of it.
     vote: Option<Vote>,
     committed: Option<LogId>,
     purged: Option<LogId>,
     last: Option<LogId>,
     failure: Option<(io::ErrorKind, String)>,
     is_closing: bool,
-    /// When the open segment was begun, if by this process.
+    /// When the open segment was started, if this process started it.
     begun: Option<Instant>,
     /// The zeroing method for the next segment.
     zeros: Zeros,
-    /// Between two segments: the memory for the next one.
+    /// Holds the buffer for the next segment while no segment is open.
     blocks: Blocks,
 }
 
@@ -89,7 +89,7 @@ impl Writer {
         }
     }
 
-    /// Writes one frame with all of `requests`. `None` when it failed.
+    /// Writes all `requests` as one frame. Returns `None` on failure.
     pub(super) fn write(&mut self, requests: Vec<Request>) -> Option<Written> {
         let mut waiters = Vec::new();
         let mut records = Vec::new();
@@ -141,7 +141,7 @@ impl Writer {
         }
     }
 
-    /// Syncs what was written and tells those who wait.
+    /// Syncs the frame and notifies the waiters.
     pub(super) fn sync(&mut self, written: Written) {
         if let Err(error) = self.make_durable() {
             self.fail(&error);
@@ -237,7 +237,7 @@ impl Writer {
         Ok(())
     }
 
-    /// Takes the next segment into use, with room for `size` bytes. Its head is written together with the first frame.
+    /// Starts the next segment, with room for `size` bytes. Its head is written together with the first frame.
     fn begin_segment(&mut self, size: usize) -> io::Result<()> {
         let number = self.next_segment;
         // The checksums of a file's previous contents take less than a hundredth of its size.
@@ -290,8 +290,7 @@ impl Writer {
         }
     }
 
-    /// Lets go of closed segments, oldest first, all entries of which are purged. Some are kept for use again, unless
-    /// somebody still reads from them.
+    /// Releases closed segments whose entries are all purged, oldest first. Some are kept for reuse, unless they still have readers.
     fn remove_segments(&mut self, upto: LogId) -> io::Result<()> {
         let count = self.closed.iter().take_while(|segment| segment.entries_end <= upto.index + 1).count();
         if count == 0 {
@@ -308,7 +307,7 @@ impl Writer {
                 self.disk.remove(&name)?;
             }
         }
-        // Before a byte of them is overwritten: a crash must not bring an old name back with new contents.
+        // Sync before any of them is overwritten: a crash must not bring back an old name with new contents.
         self.disk.sync_directory()?;
         self.spare.keep_used(used);
         Ok(())
@@ -324,7 +323,7 @@ impl Writer {
     fn fail(&mut self, error: &io::Error) {
         if self.failure.is_none() {
             let message = format!("the log cannot be written: {error}");
-            tracing::error!(%error, "the log cannot be written; this node stops taking part");
+            tracing::error!(%error, "the log cannot be written; this node stops participating in the cluster");
             self.shared.set_failure(error.kind(), &message);
             self.failure = Some((error.kind(), message));
         }
@@ -336,7 +335,7 @@ impl Writer {
         }
     }
 
-    /// Whether the last operation was asked for.
+    /// Whether closing the log has been requested.
     pub(super) fn is_closing(&self) -> bool {
         self.is_closing
     }
@@ -349,7 +348,7 @@ impl Writer {
         }
     }
 
-    /// Waits for work in the background.
+    /// Waits for background work to finish.
     pub(super) fn close(self) {
         self.spare.close();
     }

@@ -1,4 +1,4 @@
-//! Calls of Raft to one peer.
+//! Outgoing Raft calls to one peer.
 
 use std::future::Future;
 use std::sync::Arc;
@@ -25,10 +25,10 @@ use crate::transport::{Lane, Transport, TransportError};
 use crate::types::{PeerAddress, TypeConfig, Vote};
 use crate::wire::{self, Kind, WireError};
 
-/// A follower answers `AppendEntries` after its sync; a disk that stalls longer than this is worth another try.
+/// A follower answers `AppendEntries` after syncing. If its disk stalls for longer than this, the request is retried.
 const APPEND_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Makes a client for each peer.
+/// Creates a client for each peer.
 #[derive(Clone)]
 pub(crate) struct PeerClients {
     pub(crate) node: NodeId,
@@ -46,7 +46,7 @@ impl RaftNetworkFactory<TypeConfig> for PeerClients {
     }
 }
 
-/// Calls to one peer. The transport knows by itself how to reach it.
+/// The client for one peer. The transport takes care of reaching it.
 pub(crate) struct PeerClient {
     clients: PeerClients,
     peer: NodeId,
@@ -65,7 +65,7 @@ impl PeerClient {
         }
     }
 
-    /// Returns as soon as the peer waits for a commit beyond `told`.
+    /// Returns as soon as the peer is waiting for a commit beyond `told`.
     pub(super) async fn awaits_beyond(&self, told: u64) {
         self.clients.awaited.beyond(self.peer, told).await;
     }
@@ -87,7 +87,7 @@ impl PeerClient {
         Ok(answer)
     }
 
-    /// Asks for a vote, or whether there would be one.
+    /// Requests a vote or a pre-vote.
     async fn stand(
         &self,
         kind: Kind,
@@ -103,7 +103,7 @@ impl PeerClient {
 }
 
 pub(super) fn malformed(error: WireError) -> RpcError {
-    // Asking again at once would bring the same answer: back off.
+    // An immediate retry would get the same answer, so back off.
     Unreachable::new(&error).into()
 }
 

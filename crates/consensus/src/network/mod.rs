@@ -1,4 +1,4 @@
-//! openraft's network over the [`crate::Transport`]: the calling end in `client`, the answering end in `server`.
+//! openraft's network layer on top of [`crate::Transport`]: `client` makes the calls and `server` handles them.
 
 mod client;
 mod pipeline;

@@ -1,7 +1,7 @@
-//! `AppendEntries` in a pipeline: further ones travel while a follower still writes and syncs the first.
+//! Pipelined `AppendEntries`: more requests are sent while a follower is still writing and syncing the first.
 //!
-//! The transport hands them over in the order in which they were sent, and so they reach Raft. One that fails makes those
-//! behind it of no use: the pipeline ends, and openraft begins another one where the follower stands.
+//! The transport delivers the requests to Raft in the order they were sent. A failed request invalidates those after it, so the pipeline
+//! ends and openraft starts a new one at the follower's position.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -20,25 +20,25 @@ use super::client::{PeerClient, RpcError, malformed};
 use crate::types::{LogId, TypeConfig};
 use crate::wire::{self, WireError};
 
-/// On the way to one follower at any time: one is synced while the other travels. Entries that come meanwhile share the
-/// next.
+/// Requests in flight per follower: one is being synced while the other is in transit. Entries that arrive in the meantime share the next
+/// request.
 const SLOTS: usize = 2;
-/// Over a long link one more goes out this long after the one before, so that an entry does not wait for answers to others.
+/// On a high-latency link, an extra request is sent this long after the previous one, so that entries do not wait for earlier responses.
 const PACE: Duration = Duration::from_millis(5);
-/// A request that only says how far the log is committed waits so long for entries that say it as well, unless the follower waits for
-/// it: one write after the other then costs each follower one message instead of two, and one answer. A write of a lone client
-/// takes less than this.
+/// A request that only carries the commit position waits this long for new entries that would carry it too, unless the follower is waiting
+/// for the commit. Sequential writes then cost each follower one request and one response instead of two. A single client's write takes
+/// less time than this.
 const COMMIT_WAITS: Duration = Duration::from_millis(4);
-/// As long as no more than this is on the way: on a narrow link more would only wait in front of it.
+/// Extra requests are sent only while fewer bytes than this are in flight. On a slow link, more would only queue up.
 const BYTES_ON_THE_WAY: usize = 4 << 20;
-/// More than fit into the time in which a request must be answered.
+/// More requests than can be sent within the response timeout.
 const ON_THE_WAY_MAX: usize = 512;
 
 type Answer = Result<StreamAppendResult<TypeConfig>, RpcError>;
 
-/// A request came before the one that it follows, as may be when the connection between them was replaced.
+/// A request arrived before its predecessor, which can happen if the connection was replaced between the two.
 #[derive(Debug, thiserror::Error)]
-#[error("AppendEntries after {after} came before its predecessor")]
+#[error("AppendEntries after {after} arrived before its predecessor")]
 struct Overtook {
     after: LogId,
 }
@@ -57,12 +57,12 @@ where
     }))
 }
 
-/// A request that may go out.
+/// A request that is ready to be sent.
 struct Message {
     before: Option<LogId>,
     last: Option<LogId>,
-    /// Whether the entries that would follow are purged. openraft would send empty requests for ever, even after the follower has got
-    /// a snapshot: it looks where the follower stands only when it begins a pipeline.
+    /// Whether the next entries have been purged. openraft would send empty requests forever, even after the follower has received a
+    /// snapshot, because it only checks the follower's position when it starts a pipeline.
     is_overtaken: bool,
     encoded: Result<Vec<Bytes>, WireError>,
     _on_the_way: OnTheWay,
@@ -84,12 +84,12 @@ struct Gate {
     slots: Arc<Semaphore>,
     bytes: Arc<AtomicUsize>,
     sent: Instant,
-    /// The commit that was told last.
+    /// The last commit position sent to the follower.
     told: u64,
 }
 
 impl Gate {
-    /// Waits until a request may go out.
+    /// Waits until a request may be sent.
     async fn pass(&self) -> Option<OwnedSemaphorePermit> {
         let has_room = self.bytes.load(Ordering::Relaxed) < BYTES_ON_THE_WAY;
         tokio::select! {
@@ -105,7 +105,7 @@ impl Gate {
     }
 }
 
-/// Requests are taken when they may go out and not before, so that each carries all that is there then.
+/// Pulls each request only when it may be sent, so that it carries every entry available by then.
 fn paced<S>(client: &PeerClient, requests: S) -> impl Stream<Item = Message>
 where
     S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Unpin,
@@ -127,7 +127,7 @@ where
     })
 }
 
-/// The request, or a later one with entries that came soon. openraft counts the answer to that one for both.
+/// Returns the request, or a later one if new entries arrive soon. openraft accepts the later one's response for both.
 async fn with_entries<S>(
     mut request: AppendEntriesRequest<TypeConfig>,
     requests: &mut S,
@@ -152,7 +152,7 @@ where
     request
 }
 
-/// The answer, and whether what follows is of use.
+/// Returns the response, and whether the pipeline can continue.
 async fn append(client: &PeerClient, message: Message) -> (Answer, bool) {
     let Message { before, last, is_overtaken, encoded, _on_the_way } = message;
     match client.append(encoded).await {
@@ -166,7 +166,7 @@ async fn append(client: &PeerClient, message: Message) -> (Answer, bool) {
     }
 }
 
-/// Whether a follower can say this of entries from behind `before` to `last`: openraft takes it at its word, or panics.
+/// Whether this is a plausible response for the entries after `before` up to `last`. openraft would trust a bad one, or panic.
 fn is_possible(answer: &AppendEntriesResponse<TypeConfig>, before: Option<LogId>, last: Option<LogId>) -> bool {
     match answer {
         AppendEntriesResponse::Conflict => before.is_some(),
@@ -175,8 +175,8 @@ fn is_possible(answer: &AppendEntriesResponse<TypeConfig>, before: Option<LogId>
     }
 }
 
-/// The answer to a request that follows what this follower has just acknowledged: that cannot conflict. Passed on, a
-/// conflict would tell openraft that the follower has lost its log.
+/// Checks the response to a request whose predecessor this follower has just acknowledged. Such a request cannot conflict, and passing on a
+/// conflict would make openraft believe that the follower has lost its log.
 fn following(answer: Answer) -> Answer {
     match answer {
         Ok(Err(StreamAppendError::Conflict(after))) => Err(NetworkError::new(&Overtook { after }).into()),
@@ -193,7 +193,7 @@ mod tests {
     use crate::types::{Entry, Vote, log_id};
 
     #[test]
-    fn what_follows_an_acknowledged_request_cannot_conflict() {
+    fn a_request_after_an_acknowledged_one_cannot_conflict() {
         let id = log_id(3, 7);
         let conflict = following(Ok(Err(StreamAppendError::Conflict(id))));
         assert!(matches!(conflict, Err(RPCError::Network(_))), "{conflict:?}");
@@ -201,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn answers_that_no_follower_can_give_are_refused() {
+    fn impossible_follower_responses_are_rejected() {
         use AppendEntriesResponse::{Conflict, PartialSuccess, Success};
         let id = |index| Some(log_id(3, index));
         for (answer, before, last, expected) in [
@@ -216,7 +216,7 @@ mod tests {
         }
     }
 
-    /// Offers an empty request, and one with an entry `later`. Returns the number of entries sent and the delay.
+    /// Offers an empty request, then one with an entry after `later`. Returns the number of entries sent and the delay.
     async fn commit_alone(later: Duration, awaited: impl Future<Output = ()>) -> (usize, Duration) {
         let request = |entries: &[u64]| AppendEntriesRequest {
             vote: Vote { leader_id: crate::types::LeaderId { term: 3, voted_for: 1 }, committed: true },
@@ -234,7 +234,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_commit_goes_with_entries_that_come_soon_and_at_once_when_it_is_awaited() {
+    async fn a_commit_waits_briefly_for_entries_unless_the_follower_needs_it() {
         let (soon, nobody) = (COMMIT_WAITS / 2, std::future::pending::<()>);
         assert_eq!(commit_alone(soon, nobody()).await, (1, soon));
         assert_eq!(commit_alone(COMMIT_WAITS * 9, nobody()).await, (0, COMMIT_WAITS));
@@ -242,7 +242,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn two_go_out_at_once_and_one_more_each_pace_while_there_is_room() {
+    async fn two_requests_are_sent_immediately_and_more_are_paced_while_there_is_room() {
         let gate = |bytes| Gate {
             slots: Arc::new(Semaphore::new(SLOTS)),
             bytes: Arc::new(AtomicUsize::new(bytes)),

@@ -1,4 +1,4 @@
-//! Answers Raft's calls from peers.
+//! Handles Raft calls from peers.
 
 use std::sync::Arc;
 
@@ -17,7 +17,7 @@ use crate::snapshot::{Incoming, Received, SnapshotFile};
 use crate::types::{Raft, SnapshotMeta, TypeConfig, Vote};
 use crate::wire::{self, Kind, Refusal, SnapshotPiece, SnapshotPieceAnswer, WireError};
 
-/// The answering end of Raft's network.
+/// The server side of Raft's network.
 pub(crate) struct RaftServer {
     raft: Raft,
     disk: Arc<dyn Disk>,
@@ -26,7 +26,7 @@ pub(crate) struct RaftServer {
     terms: Terms,
     right: Arc<VotingRight>,
     history: History,
-    /// Held while a piece is written and while a snapshot is installed: one at a time.
+    /// Held while a piece is written or a snapshot is installed, so that only one runs at a time.
     incoming: Arc<Mutex<Incoming>>,
 }
 
@@ -106,8 +106,8 @@ impl RaftServer {
             Checked::Complete(meta, snapshot) => {
                 self.terms.check_snapshot(&vote, &meta).inspect_err(|_| self.history.suspect(&vote))?;
                 let raft = self.raft.clone();
-                // Raft goes on with it when the sender is gone, and this call with it: until it has ended, nothing else may
-                // be received into the same file. It ends with Raft at the latest.
+                // Raft continues the installation even if the sender disconnects, so it runs in its own task: nothing else may be received
+                // into the same file until it has finished. The task ends no later than Raft does.
                 let installation = tokio::spawn(async move {
                     let answer = raft.install_full_snapshot(vote, Snapshot { meta, snapshot }).await;
                     drop(incoming);
@@ -128,7 +128,7 @@ impl RaftServer {
         if self.right.follows(vote.leader_id.term) { Ok(()) } else { Err(NoVote) }
     }
 
-    /// Nobody stands, or hands over, in another's name.
+    /// Rejects a candidacy or a leadership transfer in another node's name.
     fn check_candidate(&self, from: NodeId, vote: &Vote) -> Result<(), WireError> {
         if vote.leader_id.voted_for != from.0 {
             return Err(WireError::InvalidField { field: "vote" });
@@ -139,7 +139,7 @@ impl RaftServer {
 
 /// The refusal sent by a node that may have lost data it had acknowledged.
 #[derive(Debug, thiserror::Error)]
-#[error("this node started from a copy of its data: it has no vote and asks the others first whom to follow")]
+#[error("this node started from a copy of its data: it cannot vote, and first asks its peers which primary to follow")]
 struct NoVote;
 
 enum Checked {

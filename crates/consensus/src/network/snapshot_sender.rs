@@ -1,4 +1,4 @@
-//! Sends a snapshot piece by piece; the receiver says which one it wants next, so an interrupted one is gone on with.
+//! Sends a snapshot piece by piece. The receiver names the next piece it needs, so an interrupted transfer can resume.
 
 use std::future::Future;
 use std::time::Duration;
@@ -14,12 +14,12 @@ use crate::snapshot::SnapshotFile;
 use crate::types::{TypeConfig, Vote};
 use crate::wire::{self, SnapshotPiece, SnapshotPieceAnswer};
 
-/// A lost piece is sent again after this,
+/// The base timeout after which a piece is sent again.
 const PIECE_TIMEOUT: Duration = Duration::from_secs(3);
-/// and after the time for a follower that reads, checks and installs the whole at this slow rate: the answer to the last
-/// piece comes after that.
+/// The timeout is extended by the time needed to read, verify and install the whole snapshot at this slow rate, because the last piece is
+/// only answered after that.
 const INSTALL_BYTES_PER_SECOND: u64 = 8 << 20;
-/// The receiver asks for the same piece again when another transfer came between; not for ever.
+/// How often the receiver may ask for the same piece again, which happens when another transfer intervenes.
 const REPEATS_MAX: u32 = 8;
 
 pub(super) async fn send<C, F>(
@@ -59,5 +59,5 @@ where
             SnapshotPieceAnswer::Wanted(_) => break,
         }
     }
-    Err(NetworkError::from_string("the receiver does not get on with the snapshot").into())
+    Err(NetworkError::from_string("the receiver is making no progress with the snapshot").into())
 }

@@ -1,4 +1,4 @@
-//! Files that hold data of events: segments of the log, snapshots, and files without a name for what is read from other nodes.
+//! Files that hold event data: log segments, snapshots, and unlinked files for data received from other nodes.
 
 use std::cell::Cell;
 use std::io::{self, Read, Write};
@@ -10,28 +10,28 @@ use parking_lot::Mutex;
 
 use crate::disk::{Aligned, BLOCK_BYTES, Disk, DiskFile, fill_at};
 
-/// Snapshots and claims read one event after the other: so much is read for the next ones, too.
+/// Read-ahead size. Snapshots and claims read events sequentially.
 const AHEAD_BYTES: u64 = 256 << 10;
 const BLOCK: u64 = BLOCK_BYTES as u64;
 
 pub(super) struct DataFile {
     file: Arc<dyn DiskFile>,
-    /// Whole blocks that do not change any more. The log's last one is written again with each frame.
+    /// Length of the whole blocks that no longer change. The log's last block is rewritten with each frame.
     fixed: AtomicU64,
     ahead: Mutex<Ahead>,
-    /// Bytes of data that are read from any file.
+    /// Total bytes of event data that are served from files.
     total: Arc<AtomicU64>,
 }
 
 impl DataFile {
-    /// A file of which `length` bytes are there.
+    /// Wraps a file whose first `length` bytes are available.
     pub(super) fn new(file: Arc<dyn DiskFile>, length: u64, total: &Arc<AtomicU64>) -> Self {
         let data_file = Self { file, fixed: AtomicU64::new(0), ahead: Mutex::default(), total: Arc::clone(total) };
         data_file.grow_to(length);
         data_file
     }
 
-    /// So many bytes are there at least.
+    /// Records that at least `length` bytes are available.
     pub(super) fn grow_to(&self, length: u64) {
         self.fixed.fetch_max(length - length % BLOCK, Ordering::Release);
     }
@@ -47,7 +47,7 @@ impl PayloadFile for DataFile {
         let is_fixed = offset + buffer.len() as u64 <= fixed;
         match self.ahead.try_lock().filter(|_| is_fixed) {
             Some(mut ahead) => ahead.read(self.file.as_ref(), fixed, offset, buffer),
-            // Somebody else reads just now, from another place most likely.
+            // Another reader is using the buffer, most likely at a different offset.
             None => fill_at(self.file.as_ref(), offset, buffer),
         }
     }
@@ -61,7 +61,7 @@ impl PayloadFile for DataFile {
     }
 }
 
-/// A part of the file that was read, whole blocks of it.
+/// A read-ahead buffer that holds whole blocks of the file.
 #[derive(Default)]
 struct Ahead {
     offset: u64,
@@ -70,16 +70,16 @@ struct Ahead {
 }
 
 impl Ahead {
-    /// Where the next reader in order would go on.
+    /// The offset at which a sequential reader would continue.
     fn end(&self) -> u64 {
         self.offset + self.length
     }
 
-    /// Reads what begins at `offset`; `fixed` bytes of the file can be read.
+    /// Reads from `offset`. Only the first `fixed` bytes of the file may be read.
     fn read(&mut self, file: &dyn DiskFile, fixed: u64, offset: u64, buffer: &mut [u8]) -> io::Result<()> {
         let end = offset + buffer.len() as u64;
         if offset < self.offset || end > self.end() {
-            // Some that lay in between may be gone.
+            // Allow for gaps: some events in between may be gone.
             let is_in_order = (self.offset..self.end() + AHEAD_BYTES).contains(&offset);
             let until = if is_in_order { fixed.min(offset + AHEAD_BYTES).max(end) } else { end };
             let start = offset - offset % BLOCK;
@@ -98,10 +98,10 @@ impl Ahead {
     }
 }
 
-/// The name until there is none.
+/// The file's temporary name, until it is unlinked.
 const NAME: &str = "payloads.spool";
 
-/// A file without a name for data that is read from elsewhere: a crash leaves nothing behind.
+/// An unlinked file for data that is read from another source, so that a crash leaves nothing behind.
 pub(super) struct Spool<'a> {
     reader: &'a mut dyn Read,
     file: Arc<dyn DiskFile>,
@@ -110,7 +110,7 @@ pub(super) struct Spool<'a> {
 }
 
 impl<'a> Spool<'a> {
-    /// `total` counts what is read from files.
+    /// `total` counts the bytes that are served from files.
     pub(super) fn new(disk: &dyn Disk, reader: &'a mut dyn Read, total: &Arc<AtomicU64>) -> io::Result<Self> {
         drop(disk.create(NAME)?);
         let opened = disk.open_direct(NAME);
@@ -144,13 +144,13 @@ impl Moves {
         self.0.push((payload.downgrade(), offset));
     }
 
-    /// The file is complete, and stays as it is.
+    /// Points the payloads to `file`, which must be complete and must not change.
     pub(crate) fn carry_out(self, file: &Arc<dyn PayloadFile>) {
         self.0.iter().for_each(|(payload, offset)| payload.move_to(file, *offset));
     }
 }
 
-/// Counts what goes through.
+/// Counts the bytes that pass through.
 pub(crate) struct Counted<'a, T> {
     pub(crate) inner: T,
     pub(crate) bytes: &'a Cell<u64>,

@@ -1,10 +1,10 @@
-//! The data of events, when it is in memory no more: the `file` that it is read from, the `recent` data that leaves the memory
-//! next, and the `moves` to a new snapshot. Nothing is written for it: the log and the snapshots hold it anyway.
+//! Event data that is no longer held in memory: the files it is read from, the recent data that is evicted next, and the move to a new
+//! snapshot. No extra writes are needed, because the log and the snapshots already contain the data.
 //!
 //! | file | subject |
 //! |---|---|
-//! | `store` | where the data of an event lies on this node |
-//! | `recent`, `file` | in memory, or in a file |
+//! | `store` | where an event's data is stored on this node |
+//! | `recent`, `file` | data in memory, and data in a file |
 
 mod file;
 mod recent;

@@ -1,4 +1,4 @@
-//! The data of events that came last. It is in memory, as parts of the log's entries that brought it.
+//! The data of the most recent events. It is held in memory as slices of the log entries that carried it.
 
 use std::collections::VecDeque;
 use std::sync::atomic::AtomicU64;
@@ -16,28 +16,28 @@ const PAYLOAD_BYTES: u64 = 96;
 pub(super) struct Recent {
     /// Oldest first.
     entries: VecDeque<RecentEntry>,
-    /// Bytes of all entries that there ever were.
+    /// Total size of all entries ever added.
     brought_bytes: u64,
     segments: Segments,
 }
 
-/// An entry that has brought data. All of it is in memory as long as one of its events has its data there.
+/// A log entry that carried event data. The whole entry stays in memory as long as any of its events refers to it.
 struct RecentEntry {
     index: u64,
-    /// Bytes of all entries before it.
+    /// Total size of all earlier entries.
     before_bytes: u64,
-    /// With their places in the entry.
+    /// Each payload with its offset in the entry.
     payloads: Vec<(u64, WeakPayload)>,
 }
 
 impl Recent {
-    /// `total` counts what is read from files.
+    /// `total` counts the bytes that are served from files.
     pub(super) fn new(total: &Arc<AtomicU64>) -> Self {
         let segments = Segments { last: Weak::new(), total: Arc::clone(total) };
         Self { entries: VecDeque::new(), brought_bytes: 0, segments }
     }
 
-    /// Adds what the entry at `index` has brought as `batch`.
+    /// Adds the event data that the entry at `index` carried in `batch`.
     pub(super) fn add(&mut self, index: u64, batch: &Pieces, commands: &[Command]) {
         let place = |payload: &Payload| Some((batch.place_of(&payload.read().ok()?)?, payload.downgrade()));
         let payloads: Vec<_> = commands.iter().flat_map(Command::payloads).filter_map(place).collect();
@@ -48,8 +48,8 @@ impl Recent {
         }
     }
 
-    /// Lets go of what nobody needs any more, and of what came before the last `bytes_max`. However few of an entry's events are left,
-    /// they may keep all of it in memory, and what came in with it.
+    /// Evicts data that is no longer needed or is older than the most recent `bytes_max` bytes. Even one remaining event can keep its whole
+    /// entry in memory, along with anything received in the same buffer.
     pub(super) fn settle(&mut self, bytes_max: u64, log: &LogReader) {
         while let Some(entry) = self.entries.front() {
             let is_needed = entry.payloads.iter().any(|(_, payload)| !payload.is_gone());
@@ -62,19 +62,19 @@ impl Recent {
     }
 }
 
-/// The log's files, for who reads data of events from them.
+/// The log's segment files, as sources of event data.
 struct Segments {
-    /// The one that the last entry lies in.
+    /// The segment that holds the last entry.
     last: Weak<DataFile>,
     total: Arc<AtomicU64>,
 }
 
 impl Segments {
-    /// From now on the entry's data is read from the log. One that this node has not written yet waits for that.
+    /// Switches the entry's data to being read from the log. An entry that this node has not written yet has to wait.
     fn take(&mut self, entry: &RecentEntry, log: &LogReader) -> bool {
         let (file, offset, end) = match log.locate(entry.index) {
             Located::Coming => return false,
-            // A snapshot has it, and has told its data so.
+            // A snapshot has the data, and the payloads already point to it.
             Located::Gone => return true,
             Located::There { file, offset, end } => (file, offset, end),
         };

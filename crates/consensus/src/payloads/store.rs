@@ -1,8 +1,8 @@
-//! Where the data of events lies on this node.
+//! Tracks where event data is stored on this node.
 //!
-//! What an entry of the log brings stays in memory as it came, since most events are worked off soon. What is older than the
-//! newest `EventQueue.memoryBytes` is read from the *segment* of the log that its entry lies in, and all of it from the next
-//! snapshot as soon as that is complete. The files stay as long as somebody reads from them, with or without a name.
+//! The data in a log entry initially stays in memory as received, since most events are processed soon. Data older than the most recent
+//! `EventQueue.memoryBytes` is read from the log *segment* that holds its entry. Once the next snapshot is complete, all of it is read from
+//! there. A file is kept, even if unlinked, as long as it has readers.
 
 use std::cell::Cell;
 use std::io::{BufReader, Read};
@@ -21,7 +21,7 @@ use crate::pieces::Pieces;
 
 const BUFFER_BYTES: usize = 1 << 20;
 
-/// Knows where the data of events is; clones share it.
+/// Tracks the location of event data. Clones share the same state.
 #[derive(Clone)]
 pub(crate) struct PayloadStore {
     disk: Arc<dyn Disk>,
@@ -36,25 +36,25 @@ impl PayloadStore {
         Self { disk, recent: Arc::new(Mutex::new(Recent::new(&bytes))), bytes }
     }
 
-    /// Bytes of data that are read from files.
+    /// Bytes of event data that are served from files.
     pub(crate) fn bytes(&self) -> u64 {
         self.bytes.load(Ordering::Relaxed)
     }
 
-    /// Looks after the data of `commands`, which the entry at `index` of `log` has brought as `batch`. `bytes_max` of what came
-    /// last stay in memory.
+    /// Registers the event data in `commands`, which the entry at `index` of `log` carried as `batch`. The most recent `bytes_max` bytes
+    /// stay in memory.
     pub(crate) fn note(&self, commands: &[Command], index: u64, batch: &Pieces, log: &LogReader, bytes_max: u64) {
         let mut recent = self.recent.lock();
         recent.add(index, batch, commands);
         recent.settle(bytes_max, log);
     }
 
-    /// A file that stays as it is, for data of events that lies in it.
+    /// Wraps an immutable file that contains event data.
     pub(crate) fn file(&self, file: &Arc<dyn DiskFile>) -> std::io::Result<Arc<dyn PayloadFile>> {
         Ok(Arc::new(DataFile::new(Arc::clone(file), file.length()?, &self.bytes)))
     }
 
-    /// Reads a state from `reader`, which is at `start` of `file`: the data of its events stays there.
+    /// Reads a state from `reader`, which is positioned at `start` in `file`. The event data stays in the file.
     pub(crate) fn read_state_of(
         &self,
         file: &Arc<dyn PayloadFile>,
@@ -67,7 +67,7 @@ impl PayloadStore {
         State::decode_snapshot_placing(&mut reader, &mut place)
     }
 
-    /// Reads a state from elsewhere, and keeps what it has read for the data of its events. Blocks.
+    /// Reads a state from another source, and spools the input to a file that then serves the event data. Blocks.
     pub(crate) fn read_state(&self, reader: &mut dyn Read) -> Result<State, SnapshotError> {
         let spool = Spool::new(self.disk.as_ref(), reader, &self.bytes)?;
         let kept = spool.kept();

@@ -1,4 +1,4 @@
-//! Data that has left the memory is read from the log, and from a snapshot once there is one; files go when nobody reads from them.
+//! Evicted data is read from the log, and from a snapshot once there is one. Files are released when they have no readers left.
 
 use std::sync::Arc;
 
@@ -32,7 +32,7 @@ fn publish(numbers: std::ops::Range<u64>) -> Command {
     Command::PublishEvents { account: account(), node: NodeId(1), events: numbers.map(event).collect(), now_ms: 5 }
 }
 
-/// A log and the state that was made of it.
+/// A log and the state built from it.
 struct Bench {
     folder: tempfile::TempDir,
     disk: Arc<dyn Disk>,
@@ -44,7 +44,7 @@ struct Bench {
 }
 
 impl Bench {
-    /// None of its events' data stays in memory.
+    /// Keeps no event data in memory.
     async fn new() -> Self {
         Self::with_memory(0).await
     }
@@ -88,7 +88,7 @@ impl Bench {
         self.next += 1;
     }
 
-    /// So many times ten events more.
+    /// Adds `entries` entries of ten events each.
     async fn publish(&mut self, entries: u64) {
         for _ in 0..entries {
             let first = self.published;
@@ -98,7 +98,7 @@ impl Bench {
         }
     }
 
-    /// Ends and begins again with what the log holds.
+    /// Restarts from the contents of the log.
     async fn restart(&mut self) {
         self.log.close().await.unwrap();
         self.log = LogStore::open(Arc::clone(&self.disk), SETTINGS).unwrap().0;
@@ -117,7 +117,7 @@ impl Bench {
         self.log.purge(log_id(1, self.next - 1)).await.unwrap();
     }
 
-    /// Files that are open and have no name any more.
+    /// The number of files that are unlinked but still open.
     fn nameless(&self) -> usize {
         let links = std::fs::read_dir("/proc/self/fd").unwrap();
         let targets = links.filter_map(|link| link.unwrap().path().read_link().ok());
@@ -149,7 +149,7 @@ async fn data_is_read_from_the_log_even_when_its_entries_were_dropped() {
     assert_eq!(bench.store.bytes(), total(&payloads));
 
     bench.purge().await;
-    // Segments that were given back would be written over now.
+    // Any segment that had been released would be overwritten now.
     bench.publish(100).await;
     check(&payloads, 0);
     let before = bench.nameless();
@@ -161,13 +161,13 @@ async fn data_is_read_from_the_log_even_when_its_entries_were_dropped() {
 }
 
 #[tokio::test]
-async fn after_a_restart_a_segment_is_kept_for_its_readers_too() {
+async fn a_segment_is_also_kept_for_its_readers_after_a_restart() {
     let mut bench = Bench::new().await;
     bench.publish(5).await;
     bench.restart().await;
     let (payloads, before) = (bench.payloads(), bench.machine.clone());
     bench.publish(60).await;
-    // Nobody has the data any more that came into the segment since.
+    // Drop all references to the data written to the segment since then.
     bench.machine = before;
     bench.purge().await;
     bench.publish(120).await;
@@ -180,7 +180,7 @@ async fn data_is_read_in_any_order() {
     bench.publish(100).await;
     let payloads = bench.payloads();
     let count = payloads.len() as u64;
-    // In order, with gaps, back, and all over the place.
+    // Sequentially, with gaps, backwards, and scattered.
     for step in [1, 3, count - 1, 719] {
         for turn in 0..count {
             let number = turn * step % count;
@@ -190,12 +190,12 @@ async fn data_is_read_in_any_order() {
 }
 
 #[tokio::test]
-async fn each_snapshot_takes_over_from_the_log_and_the_one_before() {
+async fn each_snapshot_takes_over_the_data_from_the_log_and_the_previous_snapshot() {
     let mut bench = Bench::new().await;
     let (snapshots, _) = SnapshotStore::open(Arc::clone(&bench.disk), &bench.store).unwrap();
     for _ in 0..3 {
         bench.publish(50).await;
-        // The journal alone has the data of these.
+        // Only the journal still refers to the data of these events.
         let events = (1..=bench.published).filter(|id| id % 2 == 0).map(EventId).collect();
         bench.apply(&[&[Command::ChangeEvents { events, action: EventAction::Cancel, now_ms: 6 }]]).await;
         snapshots.build(&bench.machine.meta(), bench.machine.state()).unwrap();
@@ -220,7 +220,7 @@ fn check_state(state: &State, published: u64) {
 }
 
 #[tokio::test]
-async fn a_state_from_elsewhere_leaves_nothing_behind() {
+async fn a_state_from_another_node_leaves_no_files_behind() {
     let mut bench = Bench::new().await;
     bench.publish(100).await;
     let mut bytes = Vec::new();
@@ -232,7 +232,7 @@ async fn a_state_from_elsewhere_leaves_nothing_behind() {
 }
 
 #[tokio::test]
-async fn what_came_last_stays_in_memory() {
+async fn the_most_recent_data_stays_in_memory() {
     const MEMORY_BYTES: u64 = 20 << 10;
     let mut bench = Bench::with_memory(MEMORY_BYTES).await;
     bench.publish(10).await;

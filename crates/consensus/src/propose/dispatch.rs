@@ -1,4 +1,4 @@
-//! Brings a batch to the primary, wherever it is; waits for one while there is none.
+//! Delivers a batch to the primary, local or remote. Waits if there is currently no primary.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,17 +18,17 @@ use crate::transport::{Lane, Transport, TransportError};
 use crate::types::{Payload, Raft};
 use crate::wire::{self, Kind};
 
-/// Before asking the same node again that just refused.
+/// The delay before retrying a node that has just refused.
 const RETRY_DELAY: Duration = Duration::from_millis(20);
-/// A group that no known primary took for so long has the others asked who leads, and again after as long. An election is
-/// over by then.
+/// If no known primary accepts a group for this long, the other nodes are asked for the leader, repeatedly at this interval. An election
+/// takes less time than this.
 const SEARCH_INTERVAL: Duration = Duration::from_secs(1);
-/// No try is begun with less time left: it could end in "unknown" where "nothing was changed" is still certain.
+/// No attempt starts with less time left, because it could turn a certain "nothing was changed" into "unknown".
 const TIME_TO_TRY: Duration = Duration::from_millis(100);
-/// A former primary that works may still answer: after a hand-over it has the entry from its successor. Some round trips of
-/// a long link.
+/// A former primary that is still running may yet answer: after a hand-over, it gets the entry from its successor. This allows for a few
+/// round trips on a high-latency link.
 const LAST_ANSWER_TIMEOUT: Duration = Duration::from_millis(500);
-/// How long a proposer waits until its own node shows what the primary has applied. Then it is answered anyhow.
+/// How long a proposer waits for its own node to apply the entry. After that, it gets its answer anyway.
 const READ_YOUR_WRITES_TIMEOUT: Duration = Duration::from_secs(1);
 
 #[derive(Clone)]
@@ -48,8 +48,8 @@ enum Try {
 }
 
 impl Dispatcher {
-    /// `place` is the group's among those under way. It is given up early when the group waits for a former primary, so that
-    /// others can go to the new one.
+    /// `place` is the group's in-flight slot. It is released early if the group is waiting for a former primary, so that other groups can
+    /// reach the new one.
     pub(crate) async fn dispatch(
         &self,
         payload: Payload,
@@ -98,7 +98,7 @@ impl Dispatcher {
         }
     }
 
-    /// `known` is who leads as far as this node knows.
+    /// `known` is the leader as this node currently sees it.
     async fn forward(
         &self,
         leader: NodeId,
@@ -138,7 +138,7 @@ impl Dispatcher {
             },
             Ok(ForwardReply::Overloaded) => Try::Again,
             Err(error) => {
-                tracing::warn!(%leader, %error, "the primary did not take a batch");
+                tracing::warn!(%leader, %error, "the primary did not accept a batch");
                 Try::Failed(ProposeError::Unknown)
             }
         }
@@ -146,7 +146,7 @@ impl Dispatcher {
 
     /// Waits until the change is visible on this node, so that the proposer reads its own write.
     async fn wait_until_visible(&self, index: u64) {
-        // Late or not: the change is made, and the view will come.
+        // A timeout does not matter: the change has been made, and the view will catch up.
         drop(tokio::time::timeout(READ_YOUR_WRITES_TIMEOUT, self.published.view_at(index)).await);
     }
 }

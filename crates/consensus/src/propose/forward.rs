@@ -1,4 +1,4 @@
-//! Answers the batches that other nodes forward to the primary.
+//! Handles the batches that other nodes forward to the primary.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,8 +17,8 @@ use crate::pieces::Pieces;
 use crate::types::{Payload, Raft};
 use crate::wire::{self, Refusal};
 
-/// Batches of other nodes that are under way here: each node sends few at a time. One more is refused, and its sender
-/// tries again.
+/// The maximum number of forwarded batches in progress; each node sends only a few at a time. Further batches are rejected, and their
+/// senders retry.
 const FORWARDED_MAX: usize = 64;
 
 /// The outcome of a forwarded batch.
@@ -41,7 +41,7 @@ impl ForwardServer {
         Self { raft, timeout, awaited, slots: Semaphore::new(FORWARDED_MAX) }
     }
 
-    /// The body is the batch as it is. It is checked here, since an entry that cannot be read would stop every node.
+    /// The body is the raw batch. It is validated here, because an unreadable entry would stop every node.
     pub(crate) async fn handle(&self, from: NodeId, body: Bytes) -> Result<Bytes, Refusal> {
         let payload = Payload(Pieces::apart(body));
         batch::decode(&payload)?;

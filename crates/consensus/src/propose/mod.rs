@@ -1,7 +1,7 @@
-//! The road that all writes climb: commands that arrive together become one log entry.
+//! The write path: commands that arrive together become one log entry.
 //!
-//! `queue` takes commands and groups them, `dispatch` brings a group to the primary, wherever it is, `write` puts it into
-//! the log there, `forward` answers the groups of other nodes. `search` finds a primary that does not find this node.
+//! `queue` accepts commands and groups them, `dispatch` delivers a group to the primary, `write` appends it to the primary's log, and
+//! `forward` handles groups from other nodes. `search` finds a primary that cannot reach this node.
 
 mod dispatch;
 mod forward;
@@ -16,52 +16,43 @@ pub(crate) use forward::{ForwardReply, ForwardServer};
 pub(crate) use queue::Proposer;
 pub(crate) use write::{WriteFailure, write};
 
-/// A command that went through the log.
+/// The result of a command that was committed and applied.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Applied {
-    /// Index of its entry.
+    /// The index of the command's log entry.
     pub index: u64,
     /// The state machine's result; a rejection is final, too.
     pub outcome: Result<Outcome, Rejection>,
 }
 
-/// Why a command did not go through, as far as is known.
+/// Why a proposal failed, or may have failed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ProposeError {
-    /// No primary took it in time: no majority is reachable, or an election goes on.
+    /// No primary accepted the proposal in time: no majority is reachable, or an election is in progress.
     #[error("the cluster has no primary at the moment; nothing was changed, try again")]
     NoPrimary,
-    /// Too much is waiting.
+    /// Too many proposals are queued.
     #[error("the cluster is overloaded; nothing was changed, try again")]
     Overloaded,
     /// The change may or may not have been applied, and may still be applied later.
     #[error("it is not known whether the change was made")]
     Unknown,
-    /// This node is shutting down, or has stopped taking part.
+    /// This node is shutting down or has stopped participating.
     #[error("this node is shutting down; nothing was changed")]
     Shutdown,
-    /// One log entry can't hold it.
+    /// The change does not fit in one log entry.
     #[error("the change is too large: {bytes} bytes, {commands} commands")]
-    TooLarge {
-        /// Its size.
-        bytes: usize,
-        /// Its commands.
-        commands: usize,
-    },
+    TooLarge { bytes: usize, commands: usize },
     /// Decoding would refuse one of the commands. Repeating the proposal does not help.
-    #[error("the change contains a name, path or value that nodes could not read again; nothing was changed")]
+    #[error("the change contains a name, path or value that the nodes could not read back; nothing was changed")]
     Unreadable,
     /// The command cannot be encoded.
     #[error("the command cannot be encoded: {reason}")]
-    Encoding {
-        /// Why.
-        reason: String,
-    },
+    Encoding { reason: String },
 }
 
 impl ProposeError {
-    /// Whether nothing has happened and nothing will, so that trying again cannot do it twice.
-    /// For tests.
+    /// Whether the proposal is certain never to take effect, so that a retry cannot apply it twice. For tests.
     pub fn is_safe_to_retry(&self) -> bool {
         matches!(self, Self::NoPrimary | Self::Overloaded | Self::Shutdown)
     }

@@ -1,4 +1,4 @@
-//! Takes proposals and groups them. A lone one goes out at once; while earlier groups are under way the next one grows.
+//! Queues proposals and groups them. A lone proposal is sent immediately; while earlier groups are in flight, the next group grows.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,14 +15,15 @@ use tokio_util::task::TaskTracker;
 use super::{Applied, Dispatcher, ProposeError};
 use crate::batch::{self, BATCH_BYTES_MAX, Commands};
 
-/// Proposals that wait, in number and in bytes. Who comes later waits for room until its own time limit, then is told
-/// "overloaded". 16 MiB are some thirty full groups: more than a second of work.
+/// Queue limits, by count and by size. When the queue is full, a proposer waits for room until its deadline and then gets "overloaded". 16
+/// MiB is about thirty full groups, or more than a second of work.
 const QUEUE_PROPOSALS: usize = 8192;
 const QUEUE_BYTES: usize = 16 << 20;
-/// Groups under way: enough to keep the disk busy while answers travel.
+/// Enough groups in flight to keep the disk busy while responses are in transit.
 const GROUPS_IN_FLIGHT: usize = 8;
-/// While other groups are under way, the next one leaves when one of them is answered, or this long after the last one left. Every group costs
-/// all nodes about the same processor time, so few large groups are cheaper than many small ones. Over long links the pace decides.
+/// While other groups are in flight, the next one is sent when one of them is answered, or this long after the previous one was sent. Every
+/// group costs each node about the same CPU time, so a few large groups are cheaper than many small ones. On high-latency links, this
+/// interval sets the rate.
 const PACE: Duration = Duration::from_millis(2);
 
 type Answer = Result<Vec<Applied>, ProposeError>;
@@ -34,7 +35,7 @@ struct Proposal {
     _room: OwnedSemaphorePermit,
 }
 
-/// The entrance; clones share it.
+/// The entry point for proposals. Clones share the same queue.
 #[derive(Clone)]
 pub(crate) struct Proposer {
     queue: mpsc::Sender<Proposal>,
@@ -43,7 +44,7 @@ pub(crate) struct Proposer {
 }
 
 impl Proposer {
-    /// Starts the task that groups. It ends when `stop` is cancelled; groups under way are tracked by `tasks`.
+    /// Starts the grouping task, which ends when `stop` is cancelled. `tasks` tracks the groups in flight.
     pub(crate) fn start(
         dispatcher: Dispatcher,
         timeout: Duration,
@@ -81,7 +82,7 @@ impl Proposer {
         let proposal = Proposal { commands, deadline, answer, _room: room };
         let sent = timeout_at(deadline, self.queue.send(proposal)).await;
         sent.map_err(|_| ProposeError::Overloaded)?.map_err(|_| ProposeError::Shutdown)?;
-        // The group that it is in has a time limit, so there is always an answer.
+        // The proposal's group has a deadline, so there is always an answer.
         answered.await.unwrap_or(Err(ProposeError::Unknown))
     }
 }
@@ -108,7 +109,7 @@ async fn group(
             first = received => first,
         };
         let Some(first) = first else { break };
-        // While this waits, more proposals come together.
+        // More proposals accumulate during this wait.
         let turn = async {
             let slot = Arc::clone(&slots).acquire_owned().await;
             if slots.available_permits() + 1 < GROUPS_IN_FLIGHT {
@@ -128,7 +129,7 @@ async fn group(
         next = left;
         let (dispatcher, answered) = (dispatcher.clone(), Arc::clone(&answered));
         sent = Instant::now();
-        // Only an answer from now on lets the next group leave early.
+        // Only an answer that arrives from now on may release the next group early.
         answered.notified().now_or_never();
         tasks.spawn(async move {
             // The semaphore is never closed.
@@ -141,7 +142,7 @@ async fn group(
     never_sent.for_each(|proposal| drop(proposal.answer.send(Err(ProposeError::Shutdown))));
 }
 
-/// Adds what is waiting to the first one, as far as one entry can hold it; returns what did not fit.
+/// Adds queued proposals to `first` for as long as they fit in one entry. Also returns the proposal that did not fit.
 fn fill(first: Proposal, waiting: &mut mpsc::Receiver<Proposal>) -> (Vec<Proposal>, Option<Proposal>) {
     let mut size = Commands { count: first.commands.count, bytes: Bytes::new() };
     let mut bytes = first.commands.bytes.len();
@@ -157,7 +158,7 @@ fn fill(first: Proposal, waiting: &mut mpsc::Receiver<Proposal>) -> (Vec<Proposa
     (proposals, None)
 }
 
-/// Brings a group to the log and tells each proposer what became of its commands.
+/// Sends a group to the log and reports the results to each proposer.
 async fn carry(proposals: Vec<Proposal>, dispatcher: Dispatcher, slot: Option<OwnedSemaphorePermit>) {
     let now = Instant::now();
     let (proposals, late): (Vec<_>, Vec<_>) = proposals.into_iter().partition(|proposal| proposal.deadline > now);
@@ -167,7 +168,7 @@ async fn carry(proposals: Vec<Proposal>, dispatcher: Dispatcher, slot: Option<Ow
     let payload = batch::join(proposals.iter().map(|proposal| &proposal.commands));
     let reply = match dispatcher.dispatch(payload, deadline, slot).await {
         Ok(reply) if reply.results.len() == count => Ok(reply),
-        // Only a peer that is not sane answers so.
+        // Only a faulty peer gives this answer.
         Ok(_) => Err(ProposeError::Unknown),
         Err(error) => Err(error),
     };

@@ -1,5 +1,5 @@
-//! Finds the primary when what this node knows leads nowhere: a primary calls all others, but cannot call one whose address
-//! changed while it was away.
+//! Finds the primary when this node's own information is out of date. A primary contacts all other nodes, but cannot reach one whose
+//! address changed while it was offline.
 
 use flotilla_model::NodeId;
 use futures::StreamExt;
@@ -11,7 +11,7 @@ use crate::read::ask;
 use crate::transport::Transport;
 use crate::types::Raft;
 
-/// Asks all voters at once; the first that is certain that it leads.
+/// Asks all voters concurrently, and returns the first that confirms it is the leader.
 pub(super) async fn find_primary(
     raft: &Raft,
     node: NodeId,

@@ -1,4 +1,4 @@
-//! Puts a batch into the log of this node, if it is the primary.
+//! Appends a batch to this node's log, if it is the primary.
 
 use openraft::errors::{ClientWriteError, ForwardToLeader};
 use openraft::impls::ProgressResponder;
@@ -8,14 +8,14 @@ use tokio::time::{Instant, timeout_at};
 use crate::machine::BatchReply;
 use crate::types::{Payload, Raft, TypeConfig};
 
-/// Why a batch was not applied, as far as is known.
+/// Why a batch was not applied, or may not have been.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum WriteFailure {
-    /// This node does not lead, or is not sure that it does: the batch was not appended. Who leads, if known.
+    /// This node is not the leader, or is not sure that it is; the batch was not appended. Holds the leader's id, if known.
     NotPrimary(Option<u64>),
     /// The batch may have been appended.
     Unknown,
-    /// This node takes no more: the batch was not appended.
+    /// This node no longer accepts writes; the batch was not appended.
     Refused,
 }
 
@@ -28,7 +28,7 @@ pub(crate) async fn write(raft: &Raft, payload: Payload, deadline: Instant) -> R
         Err(ClientWriteError::ForwardToLeader(ForwardToLeader { leader_id, .. })) => {
             Err(WriteFailure::NotPrimary(leader_id))
         }
-        // The entry was there and was given up for another leader's log; it may have been committed before.
+        // The entry was appended and then replaced by another leader's log. It may have been committed before that.
         Err(ClientWriteError::LogEntryDiscarded(_)) => Err(WriteFailure::Unknown),
         Err(_) => Err(WriteFailure::Unknown),
     }

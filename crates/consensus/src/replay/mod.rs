@@ -1,7 +1,7 @@
-//! The state of a stopped node, built from its snapshot and log without Raft. Nothing in its directory changes.
+//! Rebuilds a stopped node's state from its snapshot and log, without Raft. The directory is not modified.
 //!
-//! Entries that the node did not know to be committed are applied too. A node learns of a commit only with a later message, so the last
-//! of them may have been acknowledged to a client.
+//! Entries that the node did not know to be committed are applied too. A node only learns of a commit from a later message, so the last
+//! entries may have been acknowledged to a client.
 
 #[cfg(test)]
 pub(crate) mod tests;
@@ -31,7 +31,7 @@ pub enum ReplayError {
         /// The file and the cause.
         reason: String,
     },
-    /// The log does not continue a readable snapshot.
+    /// The log does not connect to any readable snapshot.
     #[error("the log begins at entry {first}, and no readable snapshot has the entries before it{}", listed(damage))]
     NoSnapshot {
         /// The first entry of the log.
@@ -47,7 +47,7 @@ pub enum ReplayError {
         /// The last entry in the snapshot.
         snapshot: u64,
     },
-    /// The entry to stop before lies far behind the log.
+    /// The entry to stop before is well past the end of the log.
     #[error("there is no entry {stop}: the log ends before entry {end}")]
     NoSuchEntry {
         /// The entry to stop before.
@@ -66,9 +66,8 @@ pub enum ReplayError {
     /// An entry is malformed, or its commands panic.
     #[error("log entry {index} cannot be applied: {reason}")]
     Entry {
-        /// The entry.
         index: u64,
-        /// The error, or the message of the panic.
+        /// The error or the panic message.
         reason: String,
     },
 }
@@ -77,7 +76,7 @@ fn listed(damage: &[String]) -> String {
     damage.iter().map(|one| format!("; {one}")).collect()
 }
 
-/// The result of [`replay`]. The state reads the data of events from the directory's files.
+/// The result of [`replay`]. The state reads event data from the directory's files.
 pub struct Replayed {
     /// The state after the last applied entry.
     pub state: State,
@@ -102,8 +101,8 @@ impl Replayed {
     }
 }
 
-/// Applies the log of `directory` to its snapshot, up to the end or up to the entry before `stop_before`. `begins` is called with the index
-/// of each entry before it is applied. Blocks.
+/// Applies the log in `directory` to its snapshot, up to the end or to the entry before `stop_before`. `begins` is called with each entry's
+/// index before the entry is applied. Blocks.
 pub fn replay(
     directory: &Path,
     stop_before: Option<u64>,
@@ -118,7 +117,7 @@ pub fn replay(
     if log.entries.start > first {
         return Err(ReplayError::NoSnapshot { first: log.entries.start, damage });
     }
-    // A snapshot from the primary replaces a log that contradicts it; a crash may have come before the log was cut.
+    // A snapshot from the primary replaces a log that contradicts it, but the node may have crashed before truncating the log.
     let is_replaced = snapshot.is_some_and(|id| log.reader.term_at(id.index).is_some_and(|term| term != term_of(&id)));
     let end = if is_replaced { first } else { log.entries.end.max(first) };
     let stop = match (stop_before, &log.damage) {
@@ -146,7 +145,7 @@ pub fn replay(
     })
 }
 
-/// The newest snapshot that can be read, or else the empty state, and the errors of newer ones.
+/// Returns the newest readable snapshot, or else the empty state, along with the errors from any newer snapshots.
 fn newest_snapshot(disk: &ReadOnlyDisk, payloads: &PayloadStore) -> Result<(Machine, Vec<String>), ReplayError> {
     let cannot_open = |name: &str, error| ReplayError::Unreadable {
         reason: format!("{:?} cannot be read: {error}", disk.0.join(name)),
@@ -168,7 +167,8 @@ fn unreadable(error: &dyn Error) -> ReplayError {
     ReplayError::Unreadable { reason: without_remedy(error) }
 }
 
-/// An error with its cause. Errors of log and snapshot advise removing the directory, which here may be the last copy.
+/// Formats an error with its cause but without its advice. Log and snapshot errors advise removing the directory, which here may be the
+/// last copy.
 fn without_remedy(error: &dyn Error) -> String {
     let text = error.to_string();
     let fact = text.split_once("; restore").map_or(text.as_str(), |(fact, _)| fact);

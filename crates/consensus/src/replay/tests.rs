@@ -17,10 +17,10 @@ use crate::snapshot::SnapshotStore;
 use crate::types::{Entry, Payload, log_id};
 
 const POISON: Command = Command::Tick { now_ms: 0xdead_dead_dead };
-/// Entries of a directory. They fill several segments.
+/// The number of entries in a test directory: enough to fill several segments.
 const COUNT: u64 = 60;
 
-/// No known command panics, so the tests of this crate have one that does.
+/// No real command is known to panic, so this crate's tests define one that does.
 pub(crate) fn panic_at_poison(commands: &[Command]) {
     assert!(!commands.contains(&POISON), "the poison was applied");
 }
@@ -47,7 +47,7 @@ struct History {
     snapshot: Option<u64>,
     purged: Option<u64>,
     committed: Option<u64>,
-    /// An entry with another payload than the usual one.
+    /// An entry with a custom payload.
     odd: Option<(u64, Payload)>,
 }
 
@@ -112,7 +112,7 @@ fn damage(folder: &TempDir, prefix: &str, index: u64) {
 }
 
 #[tokio::test]
-async fn entries_behind_the_known_commit_are_applied_and_named() {
+async fn entries_past_the_known_commit_are_applied_and_reported() {
     let folder = History { snapshot: Some(20), purged: Some(15), committed: Some(56), odd: None }.write().await;
     let all = replayed(&folder, None);
     assert_eq!((all.index, all.unconfirmed.clone()), (COUNT - 1, 57..COUNT));
@@ -121,7 +121,7 @@ async fn entries_behind_the_known_commit_are_applied_and_named() {
 }
 
 #[tokio::test]
-async fn a_torn_tail_and_left_overs_stay_in_the_directory() {
+async fn a_torn_tail_and_leftovers_stay_in_the_directory() {
     let folder = History::default().write().await;
     fs::remove_file(folder.path().join("log-end")).unwrap();
     fs::remove_file(folder.path().join("in-use.lock")).unwrap();
@@ -135,7 +135,7 @@ async fn a_torn_tail_and_left_overs_stay_in_the_directory() {
 }
 
 #[tokio::test]
-async fn a_stop_must_lie_between_the_snapshot_and_the_end_of_the_log() {
+async fn the_stop_index_must_be_between_the_snapshot_and_the_end_of_the_log() {
     let folder = History { snapshot: Some(20), committed: Some(50), ..History::default() }.write().await;
     for stop in [21, 40, COUNT] {
         let stopped = replayed(&folder, Some(stop));
@@ -147,7 +147,7 @@ async fn a_stop_must_lie_between_the_snapshot_and_the_end_of_the_log() {
 }
 
 #[tokio::test]
-async fn an_entry_that_panics_or_is_malformed_is_named_and_can_be_left_out() {
+async fn a_panicking_or_malformed_entry_is_reported_and_can_be_left_out() {
     let malformed = Payload(Bytes::from_static(&[1, 1, 0xff, 0xff]).into());
     for (odd, said, commands) in [(payload(POISON), "poison", Some(vec![POISON])), (malformed, "malformed", None)] {
         let folder = History { odd: Some((30, odd)), ..History::default() }.write().await;
@@ -160,7 +160,7 @@ async fn an_entry_that_panics_or_is_malformed_is_named_and_can_be_left_out() {
 }
 
 #[tokio::test]
-async fn a_node_names_the_entry_that_panics_and_the_runbook() {
+async fn the_error_names_the_panicking_entry_and_the_runbook() {
     let history = History { odd: Some((30, payload(POISON))), committed: Some(40), ..History::default() };
     let folder = history.write().await;
     let copy = tempfile::tempdir().unwrap();
@@ -178,7 +178,7 @@ async fn a_node_names_the_entry_that_panics_and_the_runbook() {
 #[tokio::test]
 async fn a_damaged_log_is_used_up_to_the_damage_only_on_request() {
     let folder = History { snapshot: Some(30), ..History::default() }.write().await;
-    // The snapshot makes up for the first damage.
+    // The snapshot covers the first damaged entry.
     damage(&folder, "log-0", 3);
     damage(&folder, "log-0", 50);
     for stop in [None, Some(51)] {
@@ -191,7 +191,7 @@ async fn a_damaged_log_is_used_up_to_the_damage_only_on_request() {
 }
 
 #[tokio::test]
-async fn a_damaged_snapshot_is_passed_over_only_if_the_log_is_complete() {
+async fn a_damaged_snapshot_is_skipped_only_if_the_log_is_complete() {
     let complete = History { snapshot: Some(30), ..History::default() }.write().await;
     damage(&complete, SNAPSHOT_PREFIX, 30);
     let all = replayed(&complete, None);

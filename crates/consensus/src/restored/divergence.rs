@@ -1,7 +1,7 @@
-//! Notices that the primary's log contradicts what this node has applied.
+//! Detects when the primary's log contradicts what this node has applied.
 //!
-//! What was applied was committed once, so no primary can lack it, unless the others were put back from older copies. This node's
-//! state is then one of its own: it can neither go on with the primary's log nor take part in elections.
+//! Applied entries were committed, so no primary can lack them unless the other nodes were restored from older copies. In that case this
+//! node's state has diverged: it can neither follow the primary's log nor take part in elections.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -22,17 +22,17 @@ use crate::types::{LogId, TypeConfig, Vote, term_of};
 const CONFIRM_TIMEOUT: Duration = Duration::from_secs(2);
 const PAUSE: Duration = Duration::from_millis(100);
 
-/// The primary's log has another entry where this node has applied one.
+/// The primary's log has a different entry at an index that this node has applied.
 #[derive(Debug, thiserror::Error)]
-#[error("the entry {claimed} contradicts what this node has applied")]
+#[error("entry {claimed} contradicts what this node has applied")]
 pub(crate) struct Contradiction {
     claimed: LogId,
 }
 
-/// Whether this node diverges from the cluster.
+/// Tracks whether this node has diverged from the cluster.
 #[derive(Default)]
 pub(crate) struct Divergence {
-    /// A node that leads, by its own word, with another log.
+    /// A node that claims to be the leader and has a conflicting log.
     suspected: Mutex<Option<NodeId>>,
     found: Mutex<Option<String>>,
     changed: Notify,
@@ -44,12 +44,12 @@ impl Divergence {
         self.changed.notify_waiters();
     }
 
-    /// Why this node cannot follow the primary, if so.
+    /// Why this node cannot follow the primary, if it has diverged.
     pub(crate) fn reason(&self) -> Option<String> {
         self.found.lock().clone()
     }
 
-    /// Waits until it cannot.
+    /// Waits until this node has diverged, and returns the reason.
     pub(crate) async fn happened(&self) -> String {
         self.until(|divergence| divergence.reason()).await
     }
@@ -74,7 +74,7 @@ pub(crate) struct History {
 }
 
 impl History {
-    /// Refuses entries that take the place of applied ones. Raft would do so silently, and leave the state as it is.
+    /// Rejects entries that would replace applied ones. Raft would replace them silently and leave the state unchanged.
     pub(crate) fn check(&self, request: &AppendEntriesRequest<TypeConfig>) -> Result<(), Contradiction> {
         let view = self.published.view();
         if view.index == 0 || !self.is_leader(&request.vote) {
@@ -83,7 +83,7 @@ impl History {
         let sent = request.prev_log_id.into_iter().chain(request.entries.iter().map(|entry| entry.log_id));
         let contradicts = |id: &LogId| {
             let held = if id.index == view.index { Some(view.term) } else { self.log.term_at(id.index) };
-            // Terms only grow along the log, also where it is purged.
+            // Terms never decrease along the log, including its purged part.
             term_of(id) > view.term || held.is_some_and(|term| term != term_of(id))
         };
         match sent.take_while(|id| id.index <= view.index).find(contradicts) {
@@ -95,21 +95,21 @@ impl History {
         }
     }
 
-    /// A leader has sent what contradicts this node's log.
+    /// Records that a leader has sent entries that contradict this node's log.
     pub(crate) fn suspect(&self, leader: &Vote) {
         if self.is_leader(leader) {
             self.divergence.suspect(NodeId(leader.leader_id.voted_for));
         }
     }
 
-    /// One of an earlier term may have entries that were never committed.
+    /// A leader from an earlier term does not count: it may have entries that were never committed.
     fn is_leader(&self, vote: &Vote) -> bool {
         vote.committed && vote.leader_id.term >= self.log.term()
     }
 }
 
-/// Takes a contradiction for true when a majority confirms the leader that it came from: no single node can stop another one. Ends
-/// with a divergence that is certain.
+/// Accepts a contradiction only once a majority confirms the leader that sent it, so that no single node can stop another. Ends when the
+/// divergence is certain.
 pub(crate) async fn confirm_divergence(
     divergence: Arc<Divergence>,
     right: Arc<VotingRight>,
@@ -120,8 +120,8 @@ pub(crate) async fn confirm_divergence(
         if read::ask(leader, transport.as_ref(), Instant::now() + CONFIRM_TIMEOUT).await.is_some() {
             right.suspend();
             let reason = format!(
-                "this node has applied changes that the log of the primary, node {leader}, does not have: its data are of another \
-                 moment than those of the other nodes"
+                "this node has applied changes that the log of the primary, node {leader}, does not have: its data is from a \
+                 different point in time than that of the other nodes"
             );
             *divergence.found.lock() = Some(reason);
             divergence.changed.notify_waiters();

@@ -1,18 +1,18 @@
 //! Nodes that start from a copy of their data directory.
 //!
-//! Raft relies on nodes that remember what they have acknowledged and whom they have voted for. One that is put back from an older
-//! copy does not: with its vote, a node could become primary that lacks acknowledged changes. One from a newer copy than the others'
-//! holds changes that the primary's log does not have, and would keep a state of its own.
+//! Raft relies on nodes remembering what they have acknowledged and how they have voted. A node restored from an older copy does not, so
+//! its vote could elect a primary that lacks acknowledged changes. A node restored from a newer copy than the others holds changes that the
+//! primary's log lacks, and its state would stay different.
 //!
 //! | file | subject |
 //! |---|---|
-//! | `origin` | tells a data directory from a copy of it |
+//! | `origin` | distinguishes a data directory from a copy of it |
 //! | `right` | the right to vote, which a copy does not have |
-//! | `survey` | what other nodes say of themselves, and what follows from it |
-//! | `rejoin` | how a node gets its right back |
-//! | `divergence` | notices that the primary's log contradicts what this node has applied |
+//! | `survey` | asks the other nodes for their state, and decides how to rejoin |
+//! | `rejoin` | how a node regains its right to vote |
+//! | `divergence` | detects when the primary's log contradicts what this node has applied |
 //!
-//! Not here: what is done with a node that diverges. It begins with an empty directory, which is its owner's work.
+//! Not here: handling a node that has diverged. The owner of the consensus restarts it with an empty directory.
 
 mod divergence;
 mod origin;

@@ -1,8 +1,8 @@
-//! Tells the data directory of a node from a copy of it.
+//! Distinguishes a node's data directory from a copy of it.
 //!
-//! A copy says nothing of what the node has acknowledged since it was made, and nothing in the copied files shows that they are
-//! copies. But they are new files. So one file names its own identity, which no copy keeps. It is written again at each start, so
-//! that a tool that leaves unchanged files alone does not leave this one either.
+//! A copy lacks whatever the node has acknowledged since it was made, and the contents of copied files do not reveal that they are copies.
+//! They are new files, though. So one file stores its own file system identity, which no copy preserves. The file is rewritten at each
+//! start, so that a tool that skips unchanged files does not skip this one.
 
 use std::io;
 
@@ -11,7 +11,7 @@ use crate::disk::{Disk, FileIdentity, read_all};
 const NAME: &str = "origin";
 const TEMPORARY_NAME: &str = "origin.new";
 
-/// The stored form: number and time of creation, each u64, and a checksum of both, u32, little endian.
+/// Encoding, little endian: file number u64, creation time u64, and a checksum of both, u32.
 fn encode(identity: FileIdentity) -> Vec<u8> {
     let mut bytes = identity.number.to_le_bytes().to_vec();
     bytes.extend_from_slice(&identity.created_ns.to_le_bytes());
@@ -20,8 +20,8 @@ fn encode(identity: FileIdentity) -> Vec<u8> {
     bytes
 }
 
-/// Whether the directory is where this node has written it. It is not known to be in an empty one, nor in one of a build that kept
-/// no origin.
+/// Whether this is the original directory that this node wrote. Returns `false` for an empty directory, and for one from a build that did
+/// not record its origin.
 pub(crate) fn is_in_place(disk: &dyn Disk) -> io::Result<bool> {
     let file = match disk.open(NAME) {
         Ok(file) => file,
@@ -31,7 +31,7 @@ pub(crate) fn is_in_place(disk: &dyn Disk) -> io::Result<bool> {
     Ok(read_all(file.as_ref())? == encode(file.identity()?))
 }
 
-/// Notes that this node knows all that it has acknowledged, in this directory.
+/// Records that this directory holds everything the node has acknowledged.
 pub(crate) fn record(disk: &dyn Disk) -> io::Result<()> {
     let file = disk.create(TEMPORARY_NAME)?;
     file.write_at(0, &encode(file.identity()?))?;
@@ -47,7 +47,7 @@ mod tests {
     use crate::sim::SimDisk;
 
     #[test]
-    fn a_copy_of_a_directory_is_known_and_the_directory_itself_too() {
+    fn a_directory_is_distinguished_from_its_copy() {
         let folders = [tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap()];
         let [original, other] = folders.each_ref().map(|folder| DirectoryDisk::open(folder.path()).unwrap());
         assert!(!is_in_place(&original).unwrap(), "nothing is known of an empty one");
@@ -57,7 +57,7 @@ mod tests {
         }
         std::fs::copy(folders[0].path().join(NAME), folders[1].path().join(NAME)).unwrap();
         assert!(!is_in_place(&other).unwrap());
-        // Put back into the file that is there, as `cp` does.
+        // Overwrite the existing file in place, as `cp` does.
         record(&other).unwrap();
         std::fs::copy(folders[0].path().join(NAME), folders[1].path().join(NAME)).unwrap();
         assert!(!is_in_place(&other).unwrap());
@@ -66,7 +66,7 @@ mod tests {
     }
 
     #[test]
-    fn a_crash_does_not_make_a_copy_of_a_directory() {
+    fn a_directory_is_not_mistaken_for_a_copy_after_a_crash() {
         let disk = SimDisk::new();
         record(&disk).unwrap();
         disk.crash();

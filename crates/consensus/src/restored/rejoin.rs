@@ -1,8 +1,8 @@
-//! How a node that may have forgotten something gets its right to vote back.
+//! How a node that may have lost data regains its right to vote.
 //!
-//! It has nothing to fear from its past when it has applied all that a primary has committed, and a majority has confirmed that
-//! primary meanwhile. Where no primary can be elected without it, since too many nodes start from copies, the newest log among
-//! them leads: that is a cluster that was restored as a whole.
+//! The node can safely vote again once it has applied everything a primary has committed, and a majority has confirmed that primary in the
+//! meantime. If so many nodes start from copies that no primary can be elected without them, the whole cluster was restored, and the node
+//! with the newest log becomes the leader.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -23,12 +23,12 @@ use crate::state_machine::Published;
 use crate::transport::Transport;
 use crate::types::{LeaderId, Raft, Vote};
 
-/// Nodes that do not answer are waited for so long: one of them may have the newest copy.
+/// How long to wait for nodes that do not answer, since one of them may have the newest copy.
 const ABSENT_WAIT: Duration = Duration::from_secs(5);
 const PAUSE: Duration = Duration::from_millis(100);
 const CONFIRM_TIMEOUT: Duration = Duration::from_secs(1);
-/// Entries of equal term and index count as equal. A copy that is not there yet may hold entries of terms that the others do not know:
-/// between two copies of a backup there are fewer elections than this.
+/// Entries with the same term and index count as equal, and a copy that has not started yet may hold entries from terms that the other
+/// nodes have never seen. So this many terms are skipped: more than the number of elections between two copies in a backup.
 const SKIPPED_TERMS: u64 = 1 << 16;
 /// No node has this id.
 const NOBODY: u64 = 0;
@@ -43,16 +43,16 @@ pub(crate) struct Rejoin {
     pub(crate) disk: Arc<dyn Disk>,
     pub(crate) contact: Arc<Contact>,
     pub(crate) right: Arc<VotingRight>,
-    /// Whether the log held anything when the node started: an empty one has nothing that others could take for theirs.
+    /// Whether the log had any entries at startup. An empty log has none that other nodes could mistake for their own.
     pub(crate) had_log: bool,
 }
 
 impl Rejoin {
-    /// Ends when the node has its right back, or when Raft has stopped.
+    /// Ends when the node has regained its right to vote, or when Raft has stopped.
     pub(crate) async fn run(self) {
         if self.had_log {
             tracing::warn!(
-                "this data directory is a copy, or comes from a build that did not tell copies apart: the node votes again when \
+                "this data directory is a copy, or comes from a build that could not detect copies: the node votes again when \
                  it has caught up with a primary"
             );
         }
@@ -83,23 +83,23 @@ impl Rejoin {
         let disk = Arc::clone(&self.disk);
         let recorded = run_blocking(self.disk.as_ref(), move || record(disk.as_ref())).await;
         if let Err(error) = recorded {
-            tracing::warn!(%error, "the data directory cannot be marked: at its next start the node waits for a primary again");
+            tracing::warn!(%error, "cannot mark the data directory: the node will wait for a primary again at its next start");
         }
         self.right.restore();
         self.raft.runtime_config().elect(true);
         self.contact.wake();
         if self.had_log {
-            tracing::info!("the node has caught up and votes again");
+            tracing::info!("the node has caught up and can vote again");
         }
     }
 
-    /// Whether this node has applied all that a primary had committed which a majority has confirmed just now.
+    /// Whether this node has applied everything committed by a primary that a majority has just confirmed.
     async fn is_caught_up(&self) -> bool {
         let deadline = Instant::now() + CONFIRM_TIMEOUT;
         let vote = self.raft.server_metrics().borrow_watched().vote;
         let read = linearizable_view(&self.raft, self.node, self.transport.as_ref(), &self.published, deadline);
         let Ok(view) = read.await else { return false };
-        // A state that is further than the primary's has not come from it: a new primary begins with an entry of its own term.
+        // A state that is ahead of the primary's did not come from it: a new primary starts with an entry of its own term.
         vote.committed && view.term >= vote.leader_id.term
     }
 
@@ -117,9 +117,9 @@ impl Rejoin {
         survey::judge(self.node, &answers, is_complete)
     }
 
-    /// Brings this node's term far above `highest`, so that what is written from now on is of terms that no copy knows.
+    /// Raises this node's term far above `highest`, so that new entries have terms that appear in no copy.
     async fn skip_terms(&self, highest: u64) -> bool {
-        tracing::warn!("most voters start from copies: the newest log among them is that of the cluster");
+        tracing::warn!("most voters started from copies: the cluster continues with the newest log among them");
         let vote = Vote { leader_id: LeaderId { term: highest + SKIPPED_TERMS, voted_for: NOBODY }, committed: false };
         self.raft.vote(VoteRequest::new(vote, self.log.last_log_id())).await.is_ok_and(|answer| answer.vote_granted)
     }

@@ -1,4 +1,4 @@
-//! Whether this node may help to elect a primary, and whom it follows meanwhile.
+//! Whether this node may vote, and which primaries it follows until it may.
 
 use parking_lot::Mutex;
 
@@ -7,17 +7,17 @@ use crate::types::LogId;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Right {
     Full,
-    /// The node may have forgotten what it acknowledged: a primary that it helps to elect could lack that. Nor may a former primary
-    /// find a majority in it that the node has turned away from: it follows those of this term on, if any.
+    /// The node may have lost data it acknowledged, so a primary elected with its vote could lack that data. It also must not give a
+    /// majority to a former primary that it had already abandoned, so it only follows primaries from this term onwards, or none while the
+    /// term is unknown.
     Suspended {
         follows_from: Option<u64>,
     },
-    /// So many nodes may have forgotten something that the others cannot elect anybody: then the newest log that is known is as
-    /// good as it gets.
+    /// So many nodes may have lost data that the rest cannot elect a primary. The newest known log is then the best available.
     NewestLog(Option<LogId>),
 }
 
-/// This node's right to vote and to stand for election; one for all parts of the node.
+/// This node's right to vote and to stand for election, shared by all parts of the node.
 #[derive(Debug)]
 pub(crate) struct VotingRight(Mutex<Right>);
 
@@ -26,7 +26,7 @@ impl VotingRight {
         Self(Mutex::new(Right::Full))
     }
 
-    /// An empty node learns from the first primary that it hears who the others are.
+    /// An empty node learns about the other members from the first primary that contacts it.
     pub(crate) fn suspended(is_empty: bool) -> Self {
         Self(Mutex::new(Right::Suspended { follows_from: is_empty.then_some(0) }))
     }
@@ -35,7 +35,7 @@ impl VotingRight {
         *self.0.lock() == Right::Full
     }
 
-    /// Whether it may help to elect a node, itself or another one, whose log ends with `last`.
+    /// Whether this node may vote for a candidate (possibly itself) whose log ends with `last`.
     pub(crate) fn covers(&self, last: Option<LogId>) -> bool {
         match *self.0.lock() {
             Right::Full => true,
@@ -44,7 +44,7 @@ impl VotingRight {
         }
     }
 
-    /// Whether it takes entries from a primary of this term.
+    /// Whether this node accepts entries from a primary of this term.
     pub(crate) fn follows(&self, term: u64) -> bool {
         match *self.0.lock() {
             Right::Suspended { follows_from } => follows_from.is_some_and(|from| term >= from),

@@ -15,18 +15,18 @@ use crate::transport::{Lane, Transport};
 use crate::types::{LogId, Raft, log_id, term_of};
 use crate::wire::{self, Kind, WireError};
 
-/// A node that is there answers sooner.
+/// A running node answers well within this time.
 const ANSWER_TIMEOUT: Duration = Duration::from_millis(300);
 
-/// A node as it sees itself.
+/// A node's report of its own state.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Situation {
-    /// Whether it may have forgotten what it acknowledged.
+    /// Whether the node may have lost data it had acknowledged.
     is_restored: bool,
     term: u64,
-    /// Term and index of the last entry of its log.
+    /// Term and index of the node's last log entry.
     last: Option<(u64, u64)>,
-    /// The voters that it knows.
+    /// The voters according to this node.
     voters: BTreeSet<u64>,
 }
 
@@ -55,7 +55,7 @@ async fn ask_one(node: NodeId, transport: &dyn Transport) -> Option<Result<Situa
     Some(wire::accept_answer(&answer))
 }
 
-/// Whether each of `nodes` has its vote; of those that do not answer, nothing is known.
+/// Asks each of `nodes` whether it can vote. The result is unknown for nodes that do not answer.
 pub(crate) async fn ask_for_votes(
     nodes: &BTreeSet<NodeId>,
     transport: &dyn Transport,
@@ -63,7 +63,7 @@ pub(crate) async fn ask_for_votes(
     let question = |node: NodeId| async move {
         let votes = match ask_one(node, transport).await {
             Some(Ok(situation)) => Some(!situation.is_restored),
-            // A node of release 0.1 does not know the question, and always votes.
+            // A version 0.1 node does not support this request, and always votes.
             Some(Err(WireError::Refused { .. })) => Some(true),
             Some(Err(_)) | None => None,
         };
@@ -75,17 +75,17 @@ pub(crate) async fn ask_for_votes(
 /// The next step for a node that may have lost data.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Verdict {
-    /// Too little is known of the others.
+    /// Too little is known about the other nodes.
     Wait,
-    /// The others can elect a primary that has everything: it follows one of this term or a later one.
+    /// The other nodes can elect a primary that has all the data. This node follows a primary from this term or a later one.
     Follow { term: u64 },
-    /// There is nobody else.
+    /// There are no other nodes.
     Alone,
-    /// Too few nodes are left that remember everything. The newest log leads; its term is above `term`.
+    /// Too few nodes still have all their data. The node with the newest log becomes the leader, in a term above `term`.
     NewestLog { last: Option<LogId>, term: u64 },
 }
 
-/// `answers` are those of the nodes that were asked and of this one, `node`. If some are missing, they are waited for until `is_complete`.
+/// `answers` come from the nodes that were asked and from this one, `node`. Missing answers are waited for until `is_complete` is set.
 pub(super) fn judge(node: NodeId, answers: &BTreeMap<NodeId, Situation>, is_complete: bool) -> Verdict {
     // The node with the newest log has the most recent membership.
     let Some(newest) = answers.values().max_by_key(|situation| situation.last) else { return Verdict::Wait };
@@ -95,7 +95,7 @@ pub(super) fn judge(node: NodeId, answers: &BTreeMap<NodeId, Situation>, is_comp
         voters.iter().filter(answer).count()
     };
     let (half, term) = (voters.len() / 2, answers.values().map(|situation| situation.term).max().unwrap_or_default());
-    // Each primary that this node has ever voted for is known to one of them.
+    // At least one of these nodes knows every primary that this node has ever voted for.
     if count(false) > half {
         return Verdict::Follow { term };
     }
@@ -115,7 +115,7 @@ pub(super) fn judge(node: NodeId, answers: &BTreeMap<NodeId, Situation>, is_comp
 mod tests {
     use super::*;
 
-    /// Nodes 1, 2, … of a cluster of `voters`: whether each is restored, and the index of its last entry.
+    /// Builds the answers for a cluster of `voters`. Each tuple is a node's id, whether it was restored, and its last index.
     fn answers(voters: u64, nodes: &[(u64, bool, u64)]) -> BTreeMap<NodeId, Situation> {
         let situation = |is_restored, index| Situation {
             is_restored,
@@ -127,7 +127,7 @@ mod tests {
     }
 
     #[test]
-    fn restored_nodes_elect_only_if_the_others_cannot() {
+    fn restored_nodes_vote_only_if_the_others_cannot_elect_a_primary() {
         let newest = |index: u64| Verdict::NewestLog { last: Some(log_id(index / 10, index)), term: index / 10 };
         for (voters, nodes, expected) in [
             (1, &[(1, true, 5)][..], Verdict::Alone),
@@ -136,7 +136,7 @@ mod tests {
             (3, &[(1, true, 5), (2, true, 70)], newest(70)),
             (3, &[(1, true, 5), (2, true, 70), (3, false, 90)], newest(90)),
             (3, &[(1, true, 5), (2, true, 70), (3, true, 60)], newest(70)),
-            // Both are needed for each majority, so the other one has everything.
+            // Every majority includes both nodes, so the other one has all the data.
             (2, &[(1, true, 5), (2, false, 70)], newest(70)),
             (5, &[(1, true, 5), (2, true, 70)], Verdict::Follow { term: 7 }),
             (5, &[(1, true, 5), (2, true, 70), (3, true, 50)], newest(70)),
@@ -150,7 +150,7 @@ mod tests {
     }
 
     #[test]
-    fn the_newest_log_says_who_votes() {
+    fn the_newest_log_determines_the_voters() {
         let mut answers = answers(1, &[(1, true, 5), (2, false, 70), (3, false, 70)]);
         answers.get_mut(&NodeId(2)).unwrap().voters = (1..=3).collect();
         answers.get_mut(&NodeId(3)).unwrap().voters = (1..=3).collect();

@@ -1,9 +1,9 @@
-//! The runtime under Raft: tokio, with a random generator that can be seeded and watch channels that keep their order.
+//! Raft's async runtime: tokio, with a seedable random generator and watch channels that wake receivers in a fixed order.
 //!
-//! openraft draws election timeouts from the runtime's generator. In production each thread is seeded from the operating
-//! system. A simulation seeds the one thread it runs on, and with a paused clock the whole cluster becomes deterministic.
-//! openraft itself is fit for that (checked in `0.10.0-alpha.37`): its selects are biased, and it iterates over no
-//! `HashMap`. Code of this crate keeps to the same: `biased` selects, ordered maps, tokio's clock, [`random_u64`].
+//! openraft draws election timeouts from the runtime's generator. In production, each thread is seeded by the operating system. A
+//! simulation seeds its single thread, and with a paused clock the whole cluster becomes deterministic. openraft itself allows this
+//! (checked in `0.10.0-alpha.37`): its selects are biased, and it never iterates over a `HashMap`. This crate follows the same rules:
+//! `biased` selects, ordered maps, tokio's clock and [`random_u64`].
 
 mod watch;
 
@@ -21,7 +21,7 @@ thread_local! {
     static GENERATOR: Cell<u64> = Cell::new(rand::random());
 }
 
-/// Seeds the generator of this thread. For tests and simulations, which run a whole cluster on one thread.
+/// Seeds this thread's generator. For tests and simulations, which run a whole cluster on one thread.
 pub fn seed_randomness(seed: u64) {
     GENERATOR.set(seed);
 }
@@ -40,7 +40,7 @@ pub fn random_below(bound: u64) -> u64 {
     random_u64().checked_rem(bound).unwrap_or(0)
 }
 
-/// The generator as openraft wants to see it.
+/// Adapts the generator to the interface that openraft expects.
 pub(crate) struct ThreadRandom;
 
 impl rand_core::TryRng for ThreadRandom {
@@ -62,7 +62,7 @@ impl rand_core::TryRng for ThreadRandom {
     }
 }
 
-/// tokio, with [`ThreadRandom`] in the place of the operating system's generator.
+/// tokio, with [`ThreadRandom`] instead of the operating system's generator.
 #[derive(Debug)]
 pub(crate) struct RaftRuntime {
     tokio: TokioRuntime,
@@ -86,7 +86,7 @@ impl AsyncRuntime for RaftRuntime {
         T: Future + OptionalSend + 'static,
         T::Output: OptionalSend + 'static,
     {
-        // Boxed: tokio's code for a task is compiled for each type of future.
+        // Boxed, because tokio's task code is compiled once per future type.
         TokioRuntime::spawn::<BoxFuture<'static, T::Output>>(Box::pin(future))
     }
 

@@ -1,7 +1,7 @@
-//! A watch channel that wakes its receivers in the order in which they wait.
+//! A watch channel that wakes its receivers in the order they started waiting.
 //!
-//! tokio's spreads its receivers over eight lists at random, to lower contention, and its generator cannot be seeded. A
-//! simulation needs the same order every time; the few receivers of Raft's channels don't contend.
+//! tokio's channel spreads its receivers randomly over eight lists to reduce contention, and its generator cannot be seeded. A simulation
+//! needs the same order every time, and Raft's channels have too few receivers for contention to matter.
 
 use std::ops::Deref;
 use std::sync::Arc;
@@ -14,14 +14,14 @@ use tokio::sync::Notify;
 
 struct Shared<T> {
     value: RwLock<T>,
-    /// Counts the values; changed under the lock of the value.
+    /// Incremented for each new value, while the value's lock is held.
     version: AtomicU64,
     senders: AtomicUsize,
     receivers: AtomicUsize,
     changed: Notify,
 }
 
-/// The kind of channel, for openraft.
+/// The watch channel type for openraft.
 pub(crate) struct OrderedWatch;
 
 pub(crate) struct OrderedSender<T>(Arc<Shared<T>>);
@@ -31,7 +31,7 @@ pub(crate) struct OrderedReceiver<T> {
     seen: u64,
 }
 
-/// The value while it is looked at; the sender waits meanwhile.
+/// A borrow of the value, which blocks the sender while it is held.
 pub(crate) struct Watched<'a, T>(RwLockReadGuard<'a, T>);
 
 impl<T> Deref for Watched<'_, T> {
@@ -127,7 +127,7 @@ impl<T: OptionalSend + OptionalSync> WatchSender<OrderedWatch, T> for OrderedSen
 impl<T: OptionalSend + OptionalSync> WatchReceiver<OrderedWatch, T> for OrderedReceiver<T> {
     async fn changed(&mut self) -> Result<(), RecvError> {
         loop {
-            // Made before the check: it hears of everything from here on.
+            // Created before the check, so that no notification is missed.
             let changed = self.shared.changed.notified();
             let version = self.shared.version.load(Ordering::Acquire);
             if version != self.seen {

@@ -6,7 +6,7 @@ use crate::runtime::random_below;
 /// A sector is written whole or not at all; a longer write may be torn between sectors.
 const SECTOR_BYTES: u64 = 512;
 
-/// Loses what was not synced, at random: each write whole, in part, or not at all.
+/// Randomly keeps, tears or discards each unsynced write.
 pub(super) fn crash(store: &mut Store) {
     store.epoch += 1;
     let kept_changes = random_below(store.unsynced_changes.len() as u64 + 1) as usize;
@@ -32,7 +32,7 @@ fn lose_unsynced(contents: &mut Contents) {
     contents.current = contents.durable.clone();
 }
 
-/// Writes a random choice of the sectors that the write touches.
+/// Writes a random subset of the sectors that the write touches.
 fn tear(durable: &mut Vec<u8>, offset: u64, bytes: &[u8]) {
     let end = offset + bytes.len() as u64;
     let mut at = offset;

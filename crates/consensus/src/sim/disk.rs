@@ -1,8 +1,7 @@
-//! A disk in memory that can be crashed, filled up and made to fail.
+//! An in-memory disk that can crash, fill up and fail.
 //!
-//! A crash keeps what was synced; each unsynced write is kept, lost or torn at a sector's border, and unsynced changes of
-//! the directory are kept up to some point. Handles from before the crash fail from then on, so that a task of the old
-//! process cannot write to the new one's files.
+//! A crash keeps all synced data. Each unsynced write is kept, lost or torn at a sector boundary, and unsynced directory changes are kept
+//! up to some point. Handles opened before the crash then fail, so that a task from the old process cannot write to the new one's files.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -18,11 +17,11 @@ use crate::runtime::random_below;
 /// The faults currently injected into the disk.
 #[derive(Clone, Debug, Default)]
 pub struct DiskFaults {
-    /// Writes that would make the files larger than this together fail with `StorageFull`.
+    /// Writes fail with `StorageFull` if they would take the total size of all files above this.
     pub capacity_bytes: Option<u64>,
     /// Every sync fails.
     pub fail_syncs: bool,
-    /// Writes to the file of this name succeed, but store a wrong last byte.
+    /// Writes to the file with this name succeed, but corrupt the last byte.
     pub garbled_file: Option<&'static str>,
     /// A batch takes up to this long.
     pub latency_max: Duration,
@@ -41,7 +40,7 @@ pub(super) enum DirectoryChange {
 pub(super) struct Contents {
     pub(super) current: Vec<u8>,
     pub(super) durable: Vec<u8>,
-    /// Written and not yet synced, in order.
+    /// Writes that have not been synced yet, in order.
     pub(super) unsynced: Vec<(u64, Vec<u8>)>,
 }
 
@@ -57,11 +56,11 @@ pub(super) struct Store {
     file_syncs: u64,
 }
 
-/// The files of a disk as they were at some moment.
+/// A point-in-time copy of a disk's files.
 #[derive(Clone, Debug, Default)]
 pub struct DiskCopy(BTreeMap<String, Vec<u8>>);
 
-/// The device; clones share it.
+/// The simulated device. Clones share the same contents.
 #[derive(Clone, Debug, Default)]
 pub struct SimDisk {
     store: Arc<Mutex<Store>>,
@@ -73,12 +72,12 @@ impl SimDisk {
         Self::default()
     }
 
-    /// Crashes the machine: unsynced writes may be lost or torn, open handles die.
+    /// Simulates a machine crash: unsynced writes may be lost or torn, and open handles become invalid.
     pub fn crash(&self) {
         crash::crash(&mut self.store.lock());
     }
 
-    /// Copies what is durable, as a backup does that is made while the node is stopped.
+    /// Copies the durable contents, like a backup of a stopped node.
     pub fn copy(&self) -> DiskCopy {
         let store = self.store.lock();
         let durable =
@@ -86,7 +85,7 @@ impl SimDisk {
         DiskCopy(store.durable_names.iter().filter_map(durable).collect())
     }
 
-    /// Puts a copy in place of all files; open handles die. An empty copy is a new disk.
+    /// Replaces all files with a copy and invalidates open handles. An empty copy simulates a new disk.
     pub fn restore(&self, copy: &DiskCopy) {
         let mut store = self.store.lock();
         store.epoch += 1;
@@ -103,7 +102,7 @@ impl SimDisk {
         store.durable_names = store.names.clone();
     }
 
-    /// Sets what is wrong from now on.
+    /// Sets the faults to inject from now on.
     pub fn set_faults(&self, faults: DiskFaults) {
         self.store.lock().faults = faults;
     }
@@ -113,7 +112,7 @@ impl SimDisk {
         self.store.lock().file_syncs
     }
 
-    /// Changes the bytes of a file behind everybody's back, durably. For tests of damage.
+    /// Durably modifies a file's bytes, bypassing all handles. For tests of damaged files.
     pub fn damage(&self, name: &str, change: impl FnOnce(&mut Vec<u8>)) -> io::Result<()> {
         let mut store = self.store.lock();
         let number = *store.names.get(name).ok_or(io::ErrorKind::NotFound)?;
@@ -139,7 +138,7 @@ impl Disk for SimDisk {
     fn create(&self, name: &str) -> io::Result<Arc<dyn DiskFile>> {
         let mut store = self.store.lock();
         let number = match store.names.get(name) {
-            // The same file, for everybody who has it open: it is cut to nothing.
+            // Truncate the existing file, so that open handles still refer to it.
             Some(number) => *number,
             None => {
                 store.next_number += 1;
@@ -224,7 +223,7 @@ impl Contents {
     }
 }
 
-/// Writes into a vector that grows.
+/// Writes at an offset, growing the vector if necessary.
 pub(super) fn overwrite(target: &mut Vec<u8>, offset: u64, bytes: &[u8]) {
     let start = offset as usize;
     let end = start + bytes.len();

@@ -1,4 +1,4 @@
-//! A network in memory: delays, losses, partitions, nodes that are gone.
+//! An in-memory network with delays, message loss, partitions and dead nodes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -16,41 +16,41 @@ use crate::consensus::Consensus;
 use crate::runtime::random_below;
 use crate::transport::{Lane, Transport, TransportError};
 
-/// How bad the network is, between any two nodes.
+/// The faults on the link between any two nodes.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct LinkFaults {
-    /// A message takes at least this long.
+    /// The minimum delay of a message.
     pub delay_min: Duration,
-    /// And at most this long.
+    /// The maximum delay of a message.
     pub delay_max: Duration,
-    /// So many of a thousand messages are lost.
+    /// Messages lost per thousand.
     pub losses_per_mille: u64,
 }
 
 #[derive(Default)]
 struct Wires {
-    /// Nodes that run, each with the number of its start.
+    /// The running nodes, each with its start number.
     nodes: BTreeMap<NodeId, (u64, Consensus)>,
     starts: u64,
     cut: BTreeSet<(NodeId, NodeId)>,
     faults: LinkFaults,
-    /// The last request on each way: the next one is not handed over before it, as on one connection.
+    /// The last request on each route. The next one is not delivered before it, as on a single connection.
     last: BTreeMap<(NodeId, NodeId, Lane), oneshot::Receiver<()>>,
 }
 
-/// The wires between all nodes; clones share them.
+/// The links between all nodes. Clones share the same network.
 #[derive(Clone, Default)]
 pub struct SimNetwork {
     wires: Arc<Mutex<Wires>>,
 }
 
 impl SimNetwork {
-    /// A perfect network without nodes.
+    /// A network with no faults and no nodes.
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// The transport for a node that is about to start. Transports of its earlier starts no longer work.
+    /// The transport for a node that is about to start. Transports from its earlier starts stop working.
     pub fn transport(&self, node: NodeId) -> SimTransport {
         let mut wires = self.wires.lock();
         wires.starts += 1;
@@ -58,12 +58,12 @@ impl SimNetwork {
         SimTransport { network: self.clone(), node, start: wires.starts }
     }
 
-    /// The node answers from now on.
+    /// Attaches a node, which answers calls from now on.
     pub fn attach(&self, transport: &SimTransport, consensus: Consensus) {
         self.wires.lock().nodes.insert(transport.node, (transport.start, consensus));
     }
 
-    /// The node is gone: calls to it are refused, calls under way are lost.
+    /// Detaches a node: new calls to it are refused, and calls in progress are lost.
     pub fn detach(&self, node: NodeId) {
         self.wires.lock().nodes.remove(&node);
     }
@@ -73,7 +73,7 @@ impl SimNetwork {
         self.wires.lock().faults = faults;
     }
 
-    /// Cuts the link from one node to another, one way.
+    /// Cuts the link from one node to another, in that direction only.
     pub fn cut(&self, from: NodeId, to: NodeId) {
         self.wires.lock().cut.insert((from, to));
     }
@@ -88,7 +88,7 @@ impl SimNetwork {
         }
     }
 
-    /// Mends all links.
+    /// Restores all links.
     pub fn heal(&self) {
         self.wires.lock().cut.clear();
     }
@@ -98,7 +98,7 @@ impl SimNetwork {
         self.wires.lock().cut.contains(&(from, to))
     }
 
-    /// Carries a message that has no answer; returns whether it arrives at a node that runs.
+    /// Simulates a one-way message, and returns whether it reaches a running node.
     pub async fn carry(&self, from: NodeId, to: NodeId) -> bool {
         let passes = self.passes(from, to);
         sleep(self.delay()).await;
@@ -117,7 +117,7 @@ impl SimNetwork {
         faults.delay_min + Duration::from_micros(random_below(spread + 1))
     }
 
-    /// A place behind the requests that were sent that way before.
+    /// Queues a request after those already sent on this route.
     fn queue(&self, way: (NodeId, NodeId, Lane)) -> Place {
         let (handed_over, next) = oneshot::channel();
         let before = self.wires.lock().last.insert(way, next);
@@ -128,13 +128,13 @@ impl SimNetwork {
         self.wires.lock().nodes.get(&node).cloned()
     }
 
-    /// Whether that start of the node still runs; one that is not attached yet may call already.
+    /// Whether this start of the node is still running. A node may make calls before it is attached.
     fn is_current(&self, node: NodeId, start: u64) -> bool {
         self.wires.lock().nodes.get(&node).is_some_and(|(current, _)| *current == start)
     }
 }
 
-/// A request's place on its way; whoever is behind it goes on when it is dropped.
+/// A request's position in the queue of its route. Dropping it releases the next request.
 struct Place {
     before: Option<oneshot::Receiver<()>>,
     _handed_over: oneshot::Sender<()>,
@@ -143,7 +143,7 @@ struct Place {
 impl Place {
     async fn turn(&mut self) {
         if let Some(before) = self.before.take() {
-            // Handed over, or lost.
+            // The previous request was either delivered or lost.
             let _ = before.await;
         }
     }
@@ -191,7 +191,7 @@ impl Transport for SimTransport {
             return Err(unreachable("connection refused"));
         };
         let from = self.node;
-        // The peer goes on with a request even if the caller no longer waits.
+        // The peer keeps handling a request even if the caller has stopped waiting.
         let mut handling = Box::pin(async move { peer.handle(from, lane, request.concat().into()).await });
         let first = handling.as_mut().now_or_never();
         drop(place);

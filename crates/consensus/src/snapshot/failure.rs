@@ -1,6 +1,6 @@
-//! A snapshot that could not be made: why, and when the node tries again.
+//! A failed snapshot: the reason, and when the node will retry.
 //!
-//! A small file records the failure, so that a restart ends neither the alert nor the attempts.
+//! The failure is recorded in a small file, so that both the alert and the retries survive a restart.
 
 use std::io;
 use std::time::Duration;
@@ -9,18 +9,18 @@ use crate::disk::{Disk, read_all};
 
 const NAME: &str = "snapshot.failed";
 
-/// The pause doubles with each failure: an attempt writes and reads the whole state.
+/// The pause doubles with each failure, because every attempt writes and reads the whole state.
 const FIRST_PAUSE: Duration = Duration::from_secs(10);
 const PAUSE_MAX: Duration = Duration::from_secs(600);
-/// The pause on a full disk, where each attempt takes room from the log for a while.
+/// The pause on a full disk, where each attempt temporarily takes space away from the log.
 const FULL_PAUSE: Duration = Duration::from_secs(60);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Failure {
-    /// The log index of the state. Only a snapshot at this index or a later one ends the failure.
+    /// The log index of the state. Only a snapshot at this index or later clears the failure.
     pub(crate) index: u64,
     pub(crate) reason: String,
-    /// Earlier failures in a row since the process started.
+    /// The number of consecutive earlier failures since the process started.
     pub(crate) repeats: u32,
 }
 
@@ -36,7 +36,7 @@ impl Failure {
         file.sync()
     }
 
-    /// The recorded failure. On a full disk its file may have stayed empty.
+    /// Reads the recorded failure. On a full disk, the file may be empty.
     pub(super) fn recorded(disk: &dyn Disk) -> Option<Self> {
         let bytes = read_all(disk.open(NAME).ok()?.as_ref()).unwrap_or_default();
         let text = String::from_utf8_lossy(&bytes);

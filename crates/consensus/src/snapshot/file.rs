@@ -1,6 +1,6 @@
-//! The file of a snapshot: a head that says what it is about, the state, and a checksum of all.
+//! The snapshot file: a header with metadata, the state, and a checksum over both.
 //!
-//! Layout, little endian: magic, version u16, length of the meta data u32, meta data (postcard), state, crc32 u32.
+//! Layout, little endian: magic, version u16, metadata length u32, metadata (postcard), state, crc32 u32.
 
 use std::cell::Cell;
 use std::io::{self, Read, Write};
@@ -17,26 +17,24 @@ use crate::types::SnapshotMeta;
 const MAGIC: [u8; 8] = *b"FLTLSNP\0";
 const VERSION: u16 = 1;
 const CHECKSUM_BYTES: u64 = 4;
-/// The meta data holds the membership: far below this.
+/// The metadata holds the membership, which is far smaller than this.
 const META_BYTES_MAX: usize = 1 << 20;
 const BUFFER_BYTES: usize = 1 << 20;
-/// A snapshot is synced in pieces of this size while it is written: one sync of the whole would hold up the syncs of the log
-/// on the same device for as long as the device takes for all of it.
+/// A snapshot is synced in pieces of this size. A single sync at the end would block the log's syncs on the same device until the
+/// whole file was written.
 const SYNC_EVERY_BYTES: u64 = 4 << 20;
-/// After each of them the writer rests so many times as long as it took: the disk is there for those who wait for the log.
+/// After each synced piece, the writer pauses for this multiple of the time the piece took, to leave the disk free for the log.
 const RESTS: u32 = 3;
 
 /// Why a snapshot could not be written or read.
 #[derive(Debug, thiserror::Error)]
 pub enum SnapshotError {
-    /// The disk failed.
+    /// An I/O operation failed.
     #[error("cannot {action} snapshot {file}")]
     Io {
         /// The operation that failed.
         action: &'static str,
-        /// The file.
         file: String,
-        /// The cause.
         source: io::Error,
     },
     /// The file is damaged.
@@ -45,27 +43,20 @@ pub enum SnapshotError {
          join again"
     )]
     Corrupt {
-        /// The file.
         file: String,
         /// The kind of damage found.
         reason: &'static str,
     },
-    /// A version wrote it that this one does not know.
+    /// The file has a format that this version does not support.
     #[error("snapshot {file} has format {found}; this version reads format {VERSION}")]
     UnknownVersion {
-        /// The file.
         file: String,
-        /// Its format.
+        /// The file's format.
         found: u16,
     },
-    /// The state in it is unreadable.
+    /// The state in the file is unreadable.
     #[error("the state in snapshot {file} cannot be read or written")]
-    State {
-        /// The file.
-        file: String,
-        /// The cause.
-        source: flotilla_model::SnapshotError,
-    },
+    State { file: String, source: flotilla_model::SnapshotError },
     /// A new snapshot does not hold the state that was written to it.
     #[error("the new snapshot cannot be read back: {reason}")]
     NotReadBack {
@@ -75,7 +66,7 @@ pub enum SnapshotError {
 }
 
 impl SnapshotError {
-    /// Whether the file does not hold what was written to it, or is of a version that is not known.
+    /// Whether the file is corrupt or has an unknown version.
     pub(crate) fn is_damage(&self) -> bool {
         match self {
             Self::Io { .. } | Self::NotReadBack { .. } => false,
@@ -95,7 +86,7 @@ impl SnapshotError {
         causes.map(ToString::to_string).collect::<Vec<_>>().join(": ")
     }
 
-    /// Whether there was no room for it.
+    /// Whether the disk was full.
     pub(crate) fn is_full(&self) -> bool {
         let (Self::Io { source, .. } | Self::State { source: flotilla_model::SnapshotError::Io(source), .. }) = self
         else {
@@ -105,7 +96,7 @@ impl SnapshotError {
     }
 }
 
-/// An open snapshot; stays readable when a newer one takes its place.
+/// An open snapshot. It stays readable after a newer one replaces it.
 #[derive(Clone)]
 pub(crate) struct SnapshotFile {
     pub(crate) name: String,
@@ -119,7 +110,7 @@ impl std::fmt::Debug for SnapshotFile {
 }
 
 impl SnapshotFile {
-    /// Stands for a snapshot where there is none.
+    /// A placeholder for when there is no snapshot.
     pub(crate) fn none() -> Self {
         Self { name: "none".to_owned(), file: Arc::new(Nothing) }
     }
@@ -133,8 +124,8 @@ impl SnapshotFile {
         SnapshotError::Corrupt { file: self.name.clone(), reason }
     }
 
-    /// Writes a snapshot and makes it durable, under the name it has now, and rests for `rest` in all meanwhile. Says where the data
-    /// of events lies in it.
+    /// Writes and syncs a snapshot under its current name, pausing for at most `rest` in total. Returns the offsets of the event data in
+    /// the file.
     pub(super) fn write(&self, meta: &SnapshotMeta, state: &State, rest: Duration) -> Result<Moves, SnapshotError> {
         let position = Cell::new(0);
         let mut writer = Counted { inner: ChecksummedWriter::new(self.file.as_ref(), rest), bytes: &position };
@@ -153,7 +144,7 @@ impl SnapshotFile {
         Ok(moves)
     }
 
-    /// Reads and checks the whole snapshot. The data of events is read from it when it is needed.
+    /// Reads and verifies the whole snapshot. Event data stays in the file and is read on demand.
     pub(crate) fn read(&self, payloads: &PayloadStore) -> Result<(SnapshotMeta, State), SnapshotError> {
         let data_file = payloads.file(&self.file).map_err(self.io("read"))?;
         let (meta, state) =
@@ -161,14 +152,14 @@ impl SnapshotFile {
         if state.was_read_with_repairs() {
             tracing::warn!(
                 file = self.name,
-                "the digest of this snapshot of an earlier release does not match, as happens after folders from below depth 500 \
-                 were moved; its checksum is right, so it is used. Run 'flotilla sync verify' and make a backup"
+                "the digest of this snapshot from an earlier release does not match, which happens after folders deeper than 500 levels \
+                 were moved; its checksum is correct, so it is used. Run 'flotilla sync verify' and make a backup"
             );
         }
         Ok((meta, state))
     }
 
-    /// Proves that a starting node would find `meta` and a state with this digest in the file.
+    /// Verifies that a starting node would find `meta` and a state with this digest in the file.
     pub(super) fn read_back(&self, meta: &SnapshotMeta, digest: u64) -> Result<(), SnapshotError> {
         let reason = match self.read_with(|reader, _| State::check_snapshot(reader)) {
             Ok((found, _)) if found != *meta => "its log position or membership differs".to_owned(),
@@ -196,7 +187,7 @@ impl SnapshotFile {
         Ok((meta, state))
     }
 
-    /// Gives the length of the head, too.
+    /// Also returns the length of the header.
     fn read_head(&self, reader: &mut impl Read) -> Result<(SnapshotMeta, u64), SnapshotError> {
         let mut head = [0; 14];
         reader.read_exact(&mut head).map_err(|_| self.corrupt("too short"))?;
@@ -210,25 +201,25 @@ impl SnapshotFile {
         }
         let meta_bytes = u32::from_le_bytes([rest[2], rest[3], rest[4], rest[5]]) as usize;
         if meta_bytes > META_BYTES_MAX {
-            return Err(self.corrupt("meta data too long"));
+            return Err(self.corrupt("metadata too long"));
         }
         let mut meta = vec![0; meta_bytes];
         reader.read_exact(&mut meta).map_err(|_| self.corrupt("too short"))?;
-        let read = postcard::from_bytes(&meta).map_err(|_| self.corrupt("unreadable meta data"))?;
+        let read = postcard::from_bytes(&meta).map_err(|_| self.corrupt("unreadable metadata"))?;
         Ok((read, (head.len() + meta.len()) as u64))
     }
 }
 
-/// Writes whole blocks: all buffers are full, but the last one.
+/// Writes whole blocks: every buffer except the last is full.
 struct ChecksummedWriter<'a> {
     file: &'a dyn DiskFile,
     buffer: Vec<u8>,
-    /// Where the buffer goes.
+    /// The file offset of the buffer.
     offset: u64,
     synced: u64,
-    /// Since the last rest.
+    /// When the last pause ended.
     working: Instant,
-    /// The total time that the writer may still spend resting.
+    /// The total time that the writer may still spend pausing.
     rest: Duration,
     hasher: crc32fast::Hasher,
 }
@@ -282,7 +273,7 @@ impl Write for ChecksummedWriter<'_> {
     }
 }
 
-/// An empty file that takes no room.
+/// An empty file that uses no disk space.
 struct Nothing;
 
 impl DiskFile for Nothing {

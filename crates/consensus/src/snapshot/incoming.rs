@@ -1,7 +1,7 @@
-//! Puts the pieces of a snapshot together that a leader sends.
+//! Assembles a snapshot from the pieces that a leader sends.
 //!
-//! The sender names an offset with each piece; the answer says which one is wanted next. So a lost piece is sent again, and
-//! a new leader that sends another snapshot begins anew.
+//! Each piece carries its offset, and the response names the next offset needed. A lost piece is therefore sent again, and a new leader
+//! that sends a different snapshot starts from the beginning.
 
 use std::io;
 use std::sync::Arc;
@@ -12,7 +12,7 @@ use super::SnapshotFile;
 use super::store::INCOMING_NAME;
 use crate::disk::{Disk, DiskFile};
 
-/// No snapshot comes near this; a longer one is refused.
+/// Far larger than any real snapshot; anything longer is rejected.
 const SNAPSHOT_BYTES_MAX: u64 = 1 << 40;
 
 /// The snapshot being received.
@@ -23,7 +23,7 @@ struct Transfer {
     file: Arc<dyn DiskFile>,
 }
 
-/// The receiving end; at most one snapshot at a time.
+/// Receives at most one snapshot at a time.
 #[derive(Default)]
 pub(crate) struct Incoming {
     transfer: Option<Transfer>,
@@ -31,14 +31,14 @@ pub(crate) struct Incoming {
 
 /// The result of receiving one piece.
 pub(crate) enum Received {
-    /// The sender goes on at this offset.
+    /// The sender should continue at this offset.
     Wanted(u64),
     /// All pieces are on the disk.
     Complete(SnapshotFile),
 }
 
 impl Incoming {
-    /// Takes a piece. `id` tells snapshots apart, `length` is that of the whole one. Blocks.
+    /// Stores a piece. `id` identifies the snapshot, and `length` is its total length. Blocks.
     pub(crate) fn take(
         &mut self,
         disk: &dyn Disk,
@@ -48,7 +48,7 @@ impl Incoming {
         bytes: &Bytes,
     ) -> io::Result<Received> {
         if length > SNAPSHOT_BYTES_MAX {
-            return Err(io::Error::new(io::ErrorKind::InvalidInput, "the snapshot is longer than any may be"));
+            return Err(io::Error::new(io::ErrorKind::InvalidInput, "the snapshot exceeds the maximum size"));
         }
         let known = self.transfer.as_ref().is_some_and(|transfer| transfer.id == id && transfer.length == length);
         if !known {

@@ -1,14 +1,14 @@
-//! Snapshots: the whole state in one file, so that the log behind it can be dropped.
+//! Snapshots: the whole state in one file, so that the log entries it covers can be dropped.
 //!
-//! A snapshot is written from a clone of the state while writes go on. It gets its name only when it is durable and has been read
-//! back from the disk. The newest one is kept. Sending one to a follower is in `crate::network`.
+//! A snapshot is written from a clone of the state while writes continue. It gets its final name only once it is durable and has been read
+//! back from disk. Only the newest one is kept. `crate::network` sends snapshots to followers.
 //!
 //! | file | subject |
 //! |---|---|
 //! | `store` | the current snapshot, and how the next one replaces it |
-//! | `file`, `reader` | the format, written and read |
+//! | `file`, `reader` | writing and reading the format |
 //! | `incoming` | the pieces that a primary sends |
-//! | `failure` | a snapshot that could not be made |
+//! | `failure` | failed snapshots |
 
 mod failure;
 mod file;

@@ -1,4 +1,4 @@
-//! Reads the file of a snapshot past the page cache, which could show bytes that the disk does not hold.
+//! Reads a snapshot file, bypassing the page cache, which could return bytes that are not on the disk.
 
 use std::io::{self, Read};
 
@@ -16,7 +16,7 @@ pub(super) struct ChecksummedReader<'a> {
     filled: usize,
     taken: usize,
     hasher: crc32fast::Hasher,
-    /// The bytes behind the content.
+    /// The bytes after the content.
     stored_checksum: Vec<u8>,
 }
 
@@ -40,7 +40,7 @@ impl<'a> ChecksummedReader<'a> {
         Ok(count > 0)
     }
 
-    /// Reads the rest of the file, and returns whether its checksum is right.
+    /// Reads the rest of the file, and returns whether its checksum is correct.
     pub(super) fn finish(mut self) -> io::Result<bool> {
         while self.stored_checksum.len() < size_of::<u32>() && self.fill()? {}
         Ok(self.stored_checksum == self.hasher.finalize().to_le_bytes())

@@ -1,4 +1,4 @@
-//! Which snapshot is the current one, and how the next one takes its place.
+//! Tracks the current snapshot and replaces it with the next one.
 
 use std::io;
 use std::sync::Arc;
@@ -16,7 +16,7 @@ pub(crate) const PREFIX: &str = "snapshot-";
 const BUILDING_NAME: &str = "snapshot.building";
 pub(super) const INCOMING_NAME: &str = "snapshot.incoming";
 const COPY_BYTES: u64 = 1 << 20;
-/// The log grows while the writer of a snapshot rests, so that it does not rest for longer than this in all.
+/// Limits the total time that the snapshot writer pauses, because the log keeps growing in the meantime.
 const REST_MAX: Duration = Duration::from_secs(60);
 
 fn name_of(meta: &SnapshotMeta) -> String {
@@ -24,7 +24,7 @@ fn name_of(meta: &SnapshotMeta) -> String {
     format!("{PREFIX}{index:016x}-{term:016x}")
 }
 
-/// The snapshots of a data directory; clones share it. All calls block.
+/// The snapshots in a data directory. Clones share the same store. All calls block.
 #[derive(Clone)]
 pub(crate) struct SnapshotStore {
     disk: Arc<dyn Disk>,
@@ -57,7 +57,7 @@ impl SnapshotStore {
         let file = store.disk.open_direct(&newest).map_err(io("open", &newest))?;
         let snapshot = SnapshotFile { name: newest, file };
         let (meta, state) = snapshot.read(payloads)?;
-        // A crash came before the removal of the one before.
+        // The node crashed before it could remove the previous snapshot.
         for name in &snapshots {
             store.disk.remove(name).map_err(io("remove", name))?;
         }
@@ -78,8 +78,7 @@ impl SnapshotStore {
         self.failure.lock().clone()
     }
 
-    /// Writes a snapshot, reads it back, and makes it the current one, unless there is a newer one. The data of events is read from it
-    /// from then on.
+    /// Writes a snapshot, reads it back, and makes it the current one unless a newer one exists. From then on, event data is read from it.
     pub(crate) fn build(&self, meta: &SnapshotMeta, state: &State) -> Result<SnapshotFile, SnapshotError> {
         let io = |source| SnapshotError::Io { action: "make", file: BUILDING_NAME.to_owned(), source };
         self.disk.create(BUILDING_NAME).map_err(io)?;
@@ -112,7 +111,7 @@ impl SnapshotStore {
         failure
     }
 
-    /// Reads a snapshot that came from elsewhere and makes it the current one.
+    /// Reads a snapshot received from another node and makes it the current one.
     pub(crate) fn install(&self, meta: &SnapshotMeta, snapshot: SnapshotFile) -> Result<State, SnapshotError> {
         let (_, state) = snapshot.read(&self.payloads)?;
         if name_of(meta) == snapshot.name && self.is_own(&snapshot.name)? {
@@ -138,7 +137,7 @@ impl SnapshotStore {
         Ok(names.iter().any(|own| own == name))
     }
 
-    /// Gives a durable file its final name and drops the one before.
+    /// Gives a durable file its final name and removes the previous snapshot.
     fn publish(&self, meta: &SnapshotMeta, snapshot: SnapshotFile) -> Result<SnapshotFile, SnapshotError> {
         let mut current = self.current.lock();
         let name = name_of(meta);
@@ -161,7 +160,7 @@ impl SnapshotStore {
         let index = meta.last_log_id.map_or(0, |id| id.index);
         let ended = self.failure.lock().take_if(|failure| failure.index <= index);
         if ended.is_some() {
-            tracing::info!(index, "snapshots succeed again");
+            tracing::info!(index, "snapshots are succeeding again");
             Failure::forget(self.disk.as_ref());
         }
         Ok(published)

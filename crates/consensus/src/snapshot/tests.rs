@@ -1,4 +1,4 @@
-//! Snapshots come back as they were, and damage is refused.
+//! Snapshots round-trip, and damaged ones are rejected.
 
 use std::sync::Arc;
 
@@ -48,7 +48,7 @@ fn the_newest_snapshot_is_found_after_a_crash() {
 }
 
 #[test]
-fn an_older_snapshot_that_a_crash_brought_back_is_removed() {
+fn an_older_snapshot_that_reappears_after_a_crash_is_removed() {
     let disk = Arc::new(SimDisk::new());
     let (store, _) = open(&disk).unwrap();
     let older = store.build(&meta(5), &state(5)).unwrap();
@@ -59,7 +59,7 @@ fn an_older_snapshot_that_a_crash_brought_back_is_removed() {
 }
 
 #[test]
-fn a_damaged_snapshot_is_refused_by_name() {
+fn a_damaged_snapshot_is_rejected_and_the_error_names_the_file() {
     let disk = Arc::new(SimDisk::new());
     let file = open(&disk).unwrap().0.build(&meta(5), &state(5)).unwrap();
     let length = file.file.length().unwrap() as usize;
@@ -75,7 +75,7 @@ fn a_damaged_snapshot_is_refused_by_name() {
 }
 
 #[test]
-fn pieces_make_a_snapshot_even_when_some_come_twice() {
+fn a_snapshot_is_assembled_even_if_some_pieces_arrive_twice() {
     let source = Arc::new(SimDisk::new());
     let original = open(&source).unwrap().0.build(&meta(5), &state(50)).unwrap();
     let bytes = Bytes::from(read_all(original.file.as_ref()).unwrap());
@@ -99,7 +99,7 @@ fn pieces_make_a_snapshot_even_when_some_come_twice() {
 }
 
 #[test]
-fn lengths_that_no_snapshot_has_are_refused() {
+fn impossible_snapshot_lengths_are_rejected() {
     let disk = SimDisk::new();
     let mut incoming = Incoming::default();
     assert!(incoming.take(&disk, 1, u64::MAX, 0, &Bytes::new()).is_err());
@@ -107,7 +107,7 @@ fn lengths_that_no_snapshot_has_are_refused() {
 }
 
 #[test]
-fn reading_back_finds_any_damage_and_another_state() {
+fn reading_back_detects_any_damage_and_a_different_state() {
     let disk = Arc::new(SimDisk::new());
     let (file, digest) = (open(&disk).unwrap().0.build(&meta(5), &state(5)).unwrap(), state(5).digest());
     file.read_back(&meta(5), digest).unwrap();
@@ -132,7 +132,7 @@ fn a_bad_snapshot_does_not_replace_one_of_the_same_name() {
 }
 
 #[test]
-fn a_failure_outlives_a_crash_and_older_snapshots() {
+fn a_failure_survives_a_crash_and_is_not_cleared_by_older_snapshots() {
     let disk = Arc::new(SimDisk::new());
     let failure = open(&disk).unwrap().0.give_up(9, "no luck".to_owned());
     disk.crash();

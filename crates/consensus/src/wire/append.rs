@@ -1,4 +1,4 @@
-//! `AppendEntries`: vote, entry before, commit position, entries.
+//! Encoding of `AppendEntries`: vote, previous entry, commit position, entries.
 
 use bytes::{BufMut, Bytes};
 use flotilla_model::NodeId;
@@ -20,7 +20,7 @@ const ENTRY_HEAD_BYTES: usize = 21;
 
 type Request = AppendEntriesRequest<TypeConfig>;
 
-/// The message in its pieces: large payloads are handed on as they are.
+/// Encodes the message as pieces, so that large payloads are not copied.
 pub(crate) fn encode_append(request: &Request) -> Result<Vec<Bytes>, WireError> {
     let payloads: Vec<_> =
         request.entries.iter().map(|entry| entry_codec::encode(&entry.payload)).collect::<Result<_, _>>()?;
@@ -43,8 +43,8 @@ pub(crate) fn encode_append(request: &Request) -> Result<Vec<Bytes>, WireError> 
     Ok(message.end())
 }
 
-/// Reads and checks the body. openraft trusts that entries follow each other and that the vote is a leader's; a peer that
-/// breaks this is refused here.
+/// Decodes and validates the body. openraft assumes that the entries are consecutive and that the vote is a leader's, so a message that
+/// violates this is rejected here.
 pub(crate) fn decode_append(from: NodeId, body: Bytes) -> Result<Request, WireError> {
     let mut reader = Reader(body);
     let vote = reader.vote()?;
@@ -68,7 +68,8 @@ pub(crate) fn decode_append(from: NodeId, body: Bytes) -> Result<Request, WireEr
         }
         let length = reader.u32()? as usize;
         let payload = entry_codec::decode(kind, Pieces::apart(reader.bytes(length)?))?;
-        // An entry that cannot be applied stops a node at each start. To read all commands here would hold up each write.
+        // An entry that cannot be applied stops a node at every start. Check only the head: decoding all commands would slow down every
+        // write.
         if let EntryPayload::Normal(batch) = &payload {
             batch::head(batch)?;
         }

@@ -37,7 +37,7 @@ const STATUS_OK: u8 = 0;
 const STATUS_REFUSED: u8 = 1;
 const REFUSAL_BYTES_MAX: usize = 1024;
 
-/// A request or an answer was refused; the text goes to the peer.
+/// The reason for rejecting a request or an answer. The text is sent to the peer.
 pub(crate) struct Refusal(pub(crate) String);
 
 impl<E: std::error::Error> From<E> for Refusal {
@@ -61,7 +61,7 @@ pub(crate) fn answer(body: &impl Serialize) -> Result<Bytes, Refusal> {
     Ok(postcard::to_extend(body, vec![VERSION, STATUS_OK])?.into())
 }
 
-/// An answer that says why there is none.
+/// Encodes a refusal as an answer.
 pub(crate) fn refuse(refusal: Refusal) -> Bytes {
     let text = refusal.0.as_bytes();
     let mut bytes = vec![VERSION, STATUS_REFUSED];
@@ -80,14 +80,14 @@ fn open(message: &Bytes) -> Result<(u8, Bytes), WireError> {
     }
 }
 
-/// The kind and the body of a request.
+/// Splits a request into its kind and body.
 pub(crate) fn accept_request(message: &Bytes) -> Result<(Kind, Bytes), WireError> {
     let (found, body) = open(message)?;
     let kind = Kind::ALL.into_iter().find(|kind| *kind as u8 == found);
     Ok((kind.ok_or(WireError::UnknownKind { found })?, body))
 }
 
-/// The body of an answer.
+/// Decodes the body of an answer.
 pub(crate) fn accept_answer<T: DeserializeOwned>(message: &Bytes) -> Result<T, WireError> {
     let (status, body) = open(message)?;
     match status {
@@ -96,7 +96,7 @@ pub(crate) fn accept_answer<T: DeserializeOwned>(message: &Bytes) -> Result<T, W
     }
 }
 
-/// A postcard body, whole.
+/// Decodes a postcard body, which must have no trailing bytes.
 pub(crate) fn body_of<T: DeserializeOwned>(body: &Bytes) -> Result<T, WireError> {
     let (value, rest) = postcard::take_from_bytes(body)?;
     if rest.is_empty() { Ok(value) } else { Err(WireError::TrailingBytes { count: rest.len() }) }

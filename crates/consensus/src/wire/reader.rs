@@ -1,4 +1,4 @@
-//! Reads fields off the head of a message, and writes them.
+//! Reads fields from the front of a message, and writes them.
 
 use bytes::{Buf, BufMut, Bytes};
 

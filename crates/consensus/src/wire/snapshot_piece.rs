@@ -1,4 +1,4 @@
-//! A piece of a snapshot on its way to a follower.
+//! The message that carries a piece of a snapshot to a follower.
 
 use bytes::{BufMut, Bytes};
 use flotilla_model::NodeId;
@@ -11,9 +11,9 @@ use crate::types::Vote;
 
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct SnapshotPiece {
-    /// The leader that sends it.
+    /// The vote of the sending leader.
     pub(crate) vote: Vote,
-    /// Tells one snapshot from another.
+    /// Identifies the snapshot.
     pub(crate) id: u64,
     /// The length of the whole snapshot.
     pub(crate) length: u64,
@@ -23,9 +23,9 @@ pub(crate) struct SnapshotPiece {
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) enum SnapshotPieceAnswer {
-    /// Go on at this offset.
+    /// The sender should continue at this offset.
     Wanted(u64),
-    /// All is there and installed, or refused for a higher vote: this is the follower's vote.
+    /// The snapshot was installed, or rejected because of a higher vote. Holds the follower's vote.
     Finished(Vote),
 }
 

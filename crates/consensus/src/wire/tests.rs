@@ -1,4 +1,4 @@
-//! Messages come back as they were; anything else is refused without a panic.
+//! Valid messages round-trip; anything else is rejected without a panic.
 
 use bytes::Bytes;
 use flotilla_model::NodeId;
@@ -39,7 +39,7 @@ fn decode(message: &Bytes) -> Result<AppendEntriesRequest<TypeConfig>, WireError
 }
 
 #[test]
-fn append_entries_comes_back() {
+fn append_entries_round_trips() {
     let request = sample();
     let decoded = decode(&encode(&request)).unwrap();
     assert_eq!(format!("{decoded:?}"), format!("{request:?}"));
@@ -69,7 +69,7 @@ fn large_payloads_are_not_copied_when_sent() {
 }
 
 #[test]
-fn a_cut_message_is_refused_at_any_length() {
+fn a_truncated_message_is_rejected_at_any_length() {
     let message = encode(&sample());
     for length in 0..message.len() {
         assert!(decode(&message.slice(..length)).is_err(), "{length} bytes");
@@ -79,7 +79,7 @@ fn a_cut_message_is_refused_at_any_length() {
 }
 
 #[test]
-fn what_no_leader_would_send_is_refused() {
+fn messages_that_no_leader_would_send_are_rejected() {
     let refused = |change: fn(&mut AppendEntriesRequest<TypeConfig>)| {
         let mut request = sample();
         change(&mut request);
@@ -96,7 +96,7 @@ fn what_no_leader_would_send_is_refused() {
 }
 
 #[test]
-fn snapshot_pieces_come_back_and_bad_ones_are_refused() {
+fn snapshot_pieces_round_trip_and_bad_ones_are_rejected() {
     let piece =
         SnapshotPiece { vote: vote(2), id: 7, length: 100, offset: 90, bytes: Bytes::from_static(b"0123456789") };
     let decode = |bytes: Bytes| SnapshotPiece::decode(LEADER, accept_request(&bytes).unwrap().1);
@@ -109,7 +109,7 @@ fn snapshot_pieces_come_back_and_bad_ones_are_refused() {
 }
 
 #[test]
-fn answers_and_refusals_are_told_apart() {
+fn answers_are_distinguished_from_refusals() {
     let answered = answer(&7_u64).unwrap_or_else(refuse);
     assert_eq!(accept_answer::<u64>(&answered).unwrap(), 7);
     let refused = refuse(Refusal("not today".to_owned()));

@@ -9,7 +9,7 @@ use flotilla_model::NodeId;
 use crate::harness::{Cluster, NODES, set, time, value, wait_until};
 
 #[tokio::test(start_paused = true)]
-async fn every_node_takes_proposals_and_sees_its_own() {
+async fn every_node_accepts_proposals_and_sees_its_own_writes() {
     let cluster = Cluster::formed(|_| ()).await;
     for node in NODES {
         let name = format!("from-{node}");
@@ -26,7 +26,7 @@ async fn every_node_takes_proposals_and_sees_its_own() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn all_nodes_killed_at_once_come_back_with_everything() {
+async fn nothing_is_lost_when_all_nodes_are_killed_together() {
     let mut cluster = Cluster::formed(|_| ()).await;
     for number in 0..300 {
         let node = cluster.node(1 + number % 3);
@@ -46,14 +46,14 @@ async fn all_nodes_killed_at_once_come_back_with_everything() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn without_a_majority_nothing_is_acknowledged_and_the_answer_says_so() {
+async fn without_a_majority_nothing_is_acknowledged_and_the_error_explains_why() {
     let mut cluster = Cluster::formed(|config| config.propose_timeout_ms = 2000).await;
     cluster.crash(NodeId(2)).await;
     cluster.crash(NodeId(3)).await;
     let error = cluster.node(1).propose(set("lonely", 1)).await.unwrap_err();
     assert_eq!(error, ProposeError::Unknown, "it is in the log of one node and may come through later");
     assert!(!error.is_safe_to_retry());
-    // That took longer than the lease of node 1, which takes nothing more without one.
+    // Node 1's lease expired in the meantime, so it no longer accepts writes.
     let (later, waited) = time(cluster.node(1).propose(set("lonely", 2))).await;
     assert_eq!(later, Err(ProposeError::NoPrimary), "now it is not even appended");
     assert!(later.unwrap_err().is_safe_to_retry());
@@ -67,7 +67,7 @@ async fn without_a_majority_nothing_is_acknowledged_and_the_answer_says_so() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_primary_with_a_full_disk_gives_way() {
+async fn a_primary_with_a_full_disk_steps_down() {
     let cluster = Cluster::formed(|_| ()).await;
     let full = DiskFaults { capacity_bytes: Some(1), ..DiskFaults::default() };
     cluster.disks[&NodeId(1)].set_faults(full);
@@ -85,7 +85,7 @@ async fn a_primary_with_a_full_disk_gives_way() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn shutdown_answers_everybody() {
+async fn shutdown_answers_every_pending_proposal() {
     let cluster = Cluster::formed(|_| ()).await;
     let node = cluster.node(2).clone();
     let proposals: Vec<_> = (0..50)

@@ -18,7 +18,7 @@ async fn survivors_elect(cluster: &Cluster, next: Option<NodeId>) -> Duration {
 }
 
 #[tokio::test(start_paused = true)]
-async fn evidence_of_death_makes_the_next_in_order_lead_at_once() {
+async fn the_next_node_takes_over_immediately_when_the_primary_is_known_to_be_dead() {
     for next in [NodeId(2), NodeId(3)] {
         let mut cluster = Cluster::formed(|_| ()).await;
         cluster.node(1).propose(set("before", 1)).await.unwrap();
@@ -32,7 +32,7 @@ async fn evidence_of_death_makes_the_next_in_order_lead_at_once() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn evidence_at_one_survivor_is_enough() {
+async fn one_survivor_detecting_the_dead_primary_is_enough() {
     let mut cluster = Cluster::formed(|_| ()).await;
     cluster.crash(NodeId(1)).await;
     cluster.node(2).suspect_dead(NodeId(1), Some(NodeId(2))).await;
@@ -42,7 +42,7 @@ async fn evidence_at_one_survivor_is_enough() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn when_the_next_one_is_dead_too_another_one_stands() {
+async fn another_node_takes_over_if_the_successor_is_dead_too() {
     let mut cluster = Cluster::formed(|_| ()).await;
     cluster.crash(NodeId(1)).await;
     let waited = survivors_elect(&cluster, None).await;
@@ -51,13 +51,13 @@ async fn when_the_next_one_is_dead_too_another_one_stands() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn silence_alone_elects_in_promotion_order() {
+async fn a_silent_primary_is_replaced_in_promotion_order() {
     for (ranks, expected) in [([0, 1, 2], 2), ([0, 2, 1], 3)] {
         let mut cluster = Cluster::formed(|_| ()).await;
         for (node, rank) in NODES.into_iter().zip(ranks) {
             cluster.node(node.0).set_rank(rank);
         }
-        // Time is paused, so this is a step, not a guess: some heartbeats after the forming, and then none.
+        // Time is paused, so this sleep is exact: a few heartbeats after the cluster forms, and then none.
         tokio::time::sleep(Duration::from_millis(300)).await;
         cluster.crash(NodeId(1)).await;
         let (_, waited) = time(wait_until("a survivor leads", || cluster.primary().is_some())).await;
@@ -66,9 +66,9 @@ async fn silence_alone_elects_in_promotion_order() {
     }
 }
 
-/// A heartbeat whose answer takes longer than the time to the next one counts all the same.
+/// A heartbeat still counts if its response takes longer than the heartbeat interval.
 #[tokio::test(start_paused = true)]
-async fn sites_far_apart_have_a_primary_that_takes_writes_and_elect_another() {
+async fn writes_and_failover_work_between_distant_sites() {
     let mut cluster = Cluster::formed(|_| ()).await;
     for (node, rank) in NODES.into_iter().zip(0..) {
         cluster.node(node.0).set_rank(rank);
@@ -90,7 +90,7 @@ async fn sites_far_apart_have_a_primary_that_takes_writes_and_elect_another() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_wrong_suspicion_loses_nothing() {
+async fn a_false_suspicion_loses_nothing() {
     let cluster = Cluster::formed(|_| ()).await;
     cluster.node(1).propose(set("before", 1)).await.unwrap();
     cluster.node(2).suspect_dead(NodeId(1), Some(NodeId(2))).await;
@@ -98,7 +98,7 @@ async fn a_wrong_suspicion_loses_nothing() {
     cluster.node(1).propose(set("after", 2)).await.unwrap();
     cluster.wait_converged().await;
     assert_eq!(value(cluster.node(1), "before").as_deref(), Some("1"));
-    // A suspicion of somebody who does not lead is nothing.
+    // Suspecting a node that is not the leader has no effect.
     cluster.node(3).suspect_dead(NodeId(1), Some(NodeId(3))).await;
     // An election would be over by then; time is paused.
     tokio::time::sleep(Duration::from_secs(2)).await;
@@ -116,7 +116,7 @@ async fn leadership_is_handed_over_on_request() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_cut_off_primary_acknowledges_nothing_and_comes_back_as_a_follower() {
+async fn an_isolated_primary_acknowledges_nothing_and_rejoins_as_a_follower() {
     let cluster = Cluster::formed(|config| config.propose_timeout_ms = 1500).await;
     cluster.network.isolate(NodeId(1), NODES);
     let lost = cluster.node(1).propose(set("lost", 1));
@@ -138,13 +138,13 @@ async fn a_cut_off_primary_acknowledges_nothing_and_comes_back_as_a_follower() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_was_forwarded_to_a_silent_primary_holds_up_nothing_once_another_one_leads() {
+async fn writes_forwarded_to_a_silent_primary_do_not_block_writes_to_the_new_one() {
     let cluster = Cluster::formed(|_| ()).await;
     cluster.node(3).propose(set("before", 1)).await.unwrap();
     cluster.network.isolate(NodeId(1), NODES);
-    // More than go to the primary at once; each again until it is in.
+    // More writes than can be in flight at the same time. Each is retried until it succeeds.
     let write = async |number: u64| {
-        // One after the other, in paused time.
+        // Stagger the writes. Time is paused.
         tokio::time::sleep(Duration::from_millis(number * 5)).await;
         while let Err(error) = cluster.node(3).propose(set(&format!("p{number}"), number)).await {
             assert!(matches!(error, ProposeError::Unknown | ProposeError::NoPrimary), "{error}");
@@ -158,7 +158,7 @@ async fn what_was_forwarded_to_a_silent_primary_holds_up_nothing_once_another_on
 }
 
 #[tokio::test(start_paused = true)]
-async fn statements_of_a_primary_that_is_cut_off_do_not_reach_the_next() {
+async fn statements_from_an_isolated_primary_do_not_reach_its_successor() {
     let cluster = Cluster::formed(|_| ()).await;
     let old = cluster.node(1);
     let tick = |now_ms| [Command::Tick { now_ms }];

@@ -1,8 +1,8 @@
-//! Messages of a peer, made by hand.
+//! Hand-built peer messages.
 
 use bytes::{BufMut, Bytes};
 
-/// The vote of an elected leader as messages carry it.
+/// An elected leader's vote in wire format.
 fn vote(term: u64, leader: u64) -> Vec<u8> {
     let mut bytes = Vec::new();
     bytes.put_u64_le(term);
@@ -11,7 +11,7 @@ fn vote(term: u64, leader: u64) -> Vec<u8> {
     bytes
 }
 
-/// `AppendEntries`, with entries as they are encoded: the first two of the log.
+/// An `AppendEntries` request with already encoded entries: the first two of the log.
 pub(crate) fn append(term: u64, leader: u64, entries: &[&[u8]]) -> Bytes {
     let mut bytes = vec![1, 1];
     bytes.extend(vote(term, leader));
@@ -28,7 +28,7 @@ pub(crate) fn append(term: u64, leader: u64, entries: &[&[u8]]) -> Bytes {
     bytes.into()
 }
 
-/// A candidate asks for a vote (2), or whether it would get it (3).
+/// A vote request (kind 2) or a pre-vote request (kind 3).
 pub(crate) fn candidacy(kind: u8, term: u64, candidate: u8) -> Bytes {
     let mut bytes = vec![1, kind];
     let mut rest = term;
@@ -40,7 +40,7 @@ pub(crate) fn candidacy(kind: u8, term: u64, candidate: u8) -> Bytes {
     bytes.into()
 }
 
-/// A piece of a snapshot that is `length` long.
+/// A piece of a snapshot whose total size is `length`.
 pub(crate) fn snapshot_piece(term: u64, leader: u64, length: usize, offset: usize, piece: &[u8]) -> Bytes {
     let mut bytes = vec![1, 4];
     bytes.extend(vote(term, leader));
@@ -52,7 +52,7 @@ pub(crate) fn snapshot_piece(term: u64, leader: u64, length: usize, offset: usiz
     bytes.into()
 }
 
-/// A follower asks how far it must apply before it reads.
+/// A follower's request for a read index.
 pub(crate) const READ_INDEX_REQUEST: [u8; 2] = [1, 17];
 
 /// The primary's answer, for an index below 128.

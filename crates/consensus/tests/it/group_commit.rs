@@ -1,4 +1,4 @@
-//! Commands that are proposed together share log entries and syncs; a lone one goes out at once.
+//! Commands that are proposed together share log entries and syncs; a lone command is sent immediately.
 
 use std::time::Duration;
 
@@ -37,10 +37,10 @@ async fn two_hundred_proposals_take_few_entries_and_few_syncs() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_lone_proposal_waits_for_nobody() {
+async fn a_lone_proposal_is_not_delayed() {
     let cluster = Cluster::formed(|_| ()).await;
     for _ in 0..10 {
-        // There and back to a follower, each 1 ms.
+        // One round trip to a follower, 1 ms each way.
         let (applied, waited) = time(cluster.node(1).propose(set("lone", 1))).await;
         applied.unwrap();
         assert!(waited < Duration::from_millis(6), "{waited:?}");
@@ -48,7 +48,7 @@ async fn a_lone_proposal_waits_for_nobody() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn many_commands_of_one_caller_are_applied_in_order_in_one_entry() {
+async fn commands_from_one_caller_are_applied_in_order_in_one_entry() {
     let cluster = Cluster::formed(|_| ()).await;
     let commands: Vec<_> = (0..100).map(|number| set("counter", number)).collect();
     let applied = cluster.node(2).propose_many(&commands).await.unwrap();
@@ -60,7 +60,7 @@ async fn many_commands_of_one_caller_are_applied_in_order_in_one_entry() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_no_entry_can_hold_is_refused() {
+async fn a_proposal_too_large_for_one_entry_is_rejected() {
     let cluster = Cluster::formed(|_| ()).await;
     let commands: Vec<_> = (0..1025).map(|number| set("counter", number)).collect();
     let refused = cluster.node(1).propose_many(&commands).await;

@@ -1,4 +1,4 @@
-//! Builds clusters and waits for what must come true.
+//! Builds test clusters and waits for conditions.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -39,7 +39,7 @@ pub(crate) fn value(consensus: &Consensus, name: &str) -> Option<String> {
 }
 
 impl Cluster {
-    /// Nodes with empty disks, none of them in a cluster.
+    /// Starts nodes with empty disks that belong to no cluster yet.
     pub(crate) async fn begin(configure: fn(&mut Config)) -> Self {
         let network = SimNetwork::new();
         let millisecond = Duration::from_millis(1);
@@ -48,7 +48,7 @@ impl Cluster {
         Self { network, disks, running: BTreeMap::new(), configure }
     }
 
-    /// A cluster of all three, node 1 its primary.
+    /// Forms a three-node cluster with node 1 as its primary.
     pub(crate) async fn formed(configure: fn(&mut Config)) -> Self {
         let mut cluster = Self::begin(configure).await;
         for node in NODES {
@@ -72,7 +72,7 @@ impl Cluster {
         self.start_over(node, &transport, Arc::clone(&transport) as _).await;
     }
 
-    /// The same for a node whose calls pass through `transport` before they reach its end of the network.
+    /// Starts a node whose calls pass through `transport` before they reach its end of the network.
     pub(crate) async fn start_over(&mut self, node: NodeId, end: &SimTransport, transport: Arc<dyn Transport>) {
         let mut config = Config::new(node);
         config.rank = node.0 as u32 - 1;
@@ -84,7 +84,7 @@ impl Cluster {
         self.running.insert(node, consensus);
     }
 
-    /// The process is killed; what was not synced may be lost.
+    /// Kills the node; unsynced data may be lost.
     pub(crate) async fn crash(&mut self, node: NodeId) {
         self.network.detach(node);
         self.disks[&node].crash();
@@ -111,7 +111,7 @@ impl Cluster {
         self.primary().unwrap()
     }
 
-    /// All nodes that run have applied the same, and have the same digest.
+    /// Waits until all running nodes have the same applied index and digest.
     pub(crate) async fn wait_converged(&self) {
         wait_until("all nodes are at one index", || {
             let statuses = self.statuses();
@@ -127,7 +127,7 @@ impl Cluster {
     }
 }
 
-/// Has a node make a snapshot, and reads its file.
+/// Triggers a snapshot on a node and reads its file.
 pub(crate) async fn snapshot_of(cluster: &Cluster, node: NodeId) -> Vec<u8> {
     let consensus = &cluster.running[&node];
     consensus.trigger_snapshot().await.unwrap();
@@ -140,7 +140,7 @@ pub(crate) async fn snapshot_of(cluster: &Cluster, node: NodeId) -> Vec<u8> {
     bytes
 }
 
-/// Waits, in the runtime's time, until something is true.
+/// Waits, on the runtime's clock, until a condition holds.
 pub(crate) async fn wait_until(what: &str, predicate: impl Fn() -> bool) {
     let poll = async {
         while !predicate() {
@@ -150,7 +150,7 @@ pub(crate) async fn wait_until(what: &str, predicate: impl Fn() -> bool) {
     assert!(timeout(Duration::from_secs(90), poll).await.is_ok(), "waited in vain until {what}");
 }
 
-/// How long something takes in the runtime's time.
+/// Measures how long `work` takes on the runtime's clock.
 pub(crate) async fn time<T>(work: impl Future<Output = T>) -> (T, Duration) {
     let start = Instant::now();
     let result = work.await;

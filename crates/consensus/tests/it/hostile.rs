@@ -40,7 +40,7 @@ async fn a_batch_that_cannot_be_read_never_reaches_the_log() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn no_peer_can_bring_the_terms_to_their_end() {
+async fn a_peer_cannot_exhaust_the_terms() {
     for term in [u64::MAX, u64::MAX / 2, 1 << 40] {
         let cluster = Cluster::formed(|_| ()).await;
         let before = cluster.node(1).status().term;
@@ -59,7 +59,7 @@ async fn no_peer_can_bring_the_terms_to_their_end() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_batch_that_is_none_is_refused_by_followers() {
+async fn followers_reject_a_malformed_batch() {
     let mut cluster = Cluster::begin(|_| ()).await;
     cluster.start(NodeId(3)).await;
     for (batch, status) in [(&b"garbage"[..], 1), (&[], 1), (&[9, 0], 1), (&[1, 0xff, 0xff, 3], 1), (&[1, 0], 0)] {
@@ -69,7 +69,7 @@ async fn a_batch_that_is_none_is_refused_by_followers() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_snapshot_that_its_sender_cannot_have_is_refused() {
+async fn a_snapshot_that_its_sender_cannot_have_is_rejected() {
     let cluster = Cluster::formed(|_| ()).await;
     cluster.node(1).transfer_leadership(NodeId(2)).await.unwrap();
     wait_until("node 2 leads", || cluster.primary() == Some(NodeId(2))).await;
@@ -86,7 +86,7 @@ async fn a_snapshot_that_its_sender_cannot_have_is_refused() {
     }
     assert_eq!(fresh.node(3).view().digest, cluster.node(2).view().digest);
 
-    // Nor can it end before what is committed here.
+    // The snapshot also cannot end before this node's commit position.
     let longer = Cluster::formed(|_| ()).await;
     for number in 0..20 {
         longer.node(1).propose(set("longer", number)).await.unwrap();

@@ -1,4 +1,4 @@
-//! A queue with more data than shall be in memory: nodes keep it in files, and nobody sees a difference.
+//! A queue whose data exceeds the memory limit: nodes keep the data in files, with no visible difference.
 
 use std::time::Duration;
 
@@ -75,7 +75,7 @@ fn check(node: &Consensus, count: u64) {
 }
 
 #[tokio::test(start_paused = true)]
-async fn its_data_outlives_restarts_and_reaches_who_was_away() {
+async fn queued_data_survives_restarts_and_reaches_a_node_that_was_offline() {
     let mut cluster = Cluster::formed(configure).await;
     prepare(&cluster).await;
     publish(&cluster, 1..=150).await;

@@ -1,10 +1,10 @@
-//! Three nodes in one process, over a network in memory, with a paused clock.
+//! Three nodes in one process, on an in-memory network, with a paused clock.
 //!
 //! | file | subject |
 //! |---|---|
-//! | `harness`, `forged` | clusters, and messages made by hand |
+//! | `harness`, `forged` | test clusters and hand-built messages |
 //! | `durability`, `real_disk`, `group_commit`, `snapshots`, `long_queue` | the log |
-//! | `failover`, `membership`, `restored`, `replace` | nodes that die, join, or come back with other data |
+//! | `failover`, `membership`, `restored`, `replace` | nodes that die, join, or return with different data |
 //! | `reads` | linearizable reads |
 //! | `hostile`, `unreadable` | bad messages and commands |
 

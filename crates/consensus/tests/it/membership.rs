@@ -1,4 +1,4 @@
-//! Members come and go while the cluster works.
+//! Members join and leave while the cluster is running.
 
 use std::collections::BTreeSet;
 
@@ -9,7 +9,7 @@ use flotilla_model::NodeId;
 use crate::harness::{Cluster, NODES, address, set, wait_until};
 
 #[tokio::test(start_paused = true)]
-async fn a_learner_follows_votes_and_leaves() {
+async fn a_learner_can_follow_become_a_voter_and_leave() {
     let mut cluster = Cluster::begin(|_| ()).await;
     for node in NODES {
         cluster.start(node).await;
@@ -60,7 +60,7 @@ async fn a_lone_voter_does_not_wait_for_a_successor_that_cannot_lead() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_primary_that_is_removed_gives_way() {
+async fn a_removed_primary_steps_down() {
     let cluster = Cluster::formed(|_| ()).await;
     cluster.node(1).remove(NodeId(1)).await.unwrap();
     wait_until("another node leads", || {
@@ -72,7 +72,7 @@ async fn a_primary_that_is_removed_gives_way() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn no_majority_comes_to_need_a_node_that_has_lost_its_data() {
+async fn a_change_never_makes_the_majority_depend_on_a_node_that_lost_its_data() {
     let mut cluster = Cluster::formed(|_| ()).await;
     cluster.crash(NodeId(2)).await;
     cluster.disks[&NodeId(2)].restore(&DiskCopy::default());

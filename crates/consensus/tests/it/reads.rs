@@ -30,7 +30,7 @@ impl Transport for LongLog {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_read_ends_although_the_entry_that_it_waits_for_is_replaced() {
+async fn a_read_completes_even_if_the_entry_it_waits_for_is_replaced() {
     let mut cluster = Cluster::formed(|_| ()).await;
     cluster.crash(NodeId(3)).await;
     let network = Arc::new(cluster.network.transport(NodeId(3)));

@@ -36,7 +36,7 @@ async fn start(folder: &Path) -> Result<Consensus, StartError> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_single_node_keeps_everything_over_restarts() {
+async fn a_single_node_keeps_everything_across_restarts() {
     let folder = tempfile::tempdir().unwrap();
     let node = start(folder.path()).await.unwrap();
     node.initialize(address(NodeId(1))).await.unwrap();
@@ -65,7 +65,7 @@ async fn a_single_node_keeps_everything_over_restarts() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_cluster_begins_with_the_state_of_a_backup() {
+async fn a_cluster_can_start_from_the_state_in_a_backup() {
     let folder = tempfile::tempdir().unwrap();
     let mut state = State::default();
     let create = Command::CreateCluster { id: 1, name: "test".to_owned(), parameters: Vec::new(), now_ms: 1 };
@@ -117,7 +117,7 @@ async fn propose_together(nodes: &BTreeMap<NodeId, Consensus>, prefix: &str, cou
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn three_nodes_take_thousands_of_proposals_and_survive_the_primary() {
+async fn three_nodes_handle_thousands_of_proposals_and_survive_losing_the_primary() {
     let folder = tempfile::tempdir().unwrap();
     let network = SimNetwork::new();
     let mut nodes = BTreeMap::new();

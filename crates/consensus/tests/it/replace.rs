@@ -1,4 +1,4 @@
-//! A node whose state has come to differ is found and mended, while the cluster works.
+//! A node whose state has diverged is detected and repaired while the cluster is running.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -15,7 +15,7 @@ async fn write(cluster: &Cluster, range: std::ops::Range<u64>) {
     }
 }
 
-/// Whether two nodes agree at the latest index that both have a digest of.
+/// Whether two nodes agree at the latest index for which both have a digest.
 fn agree(first: &Consensus, second: &Consensus) -> bool {
     let digests = |node: &Consensus| -> BTreeMap<u64, u64> {
         node.recent_digests().into_iter().map(|one| (one.index, one.digest)).collect()
@@ -25,13 +25,13 @@ fn agree(first: &Consensus, second: &Consensus) -> bool {
     pair.0 == pair.1
 }
 
-/// Node 3 gets a state that nobody else has.
+/// Gives node 3 a state that differs from the other nodes' state.
 async fn damage(cluster: &Cluster) {
     let view = cluster.node(3).view();
     let mut state = State::clone(&view.state);
     state.apply(&set("damage", 1)).unwrap();
     cluster.node(3).replace_state(view.index, state).await.unwrap();
-    // More than the last entries, so that all recent digests are of the damaged state.
+    // Write enough entries that all recent digests are of the damaged state.
     write(cluster, 0..40).await;
     cluster_caught_up(cluster).await;
 }
@@ -41,7 +41,7 @@ async fn cluster_caught_up(cluster: &Cluster) {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_damaged_state_is_found_and_mended_under_load() {
+async fn a_damaged_state_is_detected_and_repaired_under_load() {
     let mut cluster = Cluster::formed(|_| {}).await;
     write(&cluster, 0..100).await;
     cluster.wait_converged().await;
@@ -51,7 +51,7 @@ async fn a_damaged_state_is_found_and_mended_under_load() {
     assert!(agree(cluster.node(1), cluster.node(2)));
     assert_eq!(value(cluster.node(3), "damage").as_deref(), Some("1"));
 
-    // The other's state is older by the time it arrives: the log behind it is applied to it.
+    // The good state is out of date by the time it arrives, so the later log entries are applied to it.
     let good = cluster.node(1).view();
     write(&cluster, 100..150).await;
     let (mended, ()) =
@@ -62,7 +62,7 @@ async fn a_damaged_state_is_found_and_mended_under_load() {
     assert!(agree(cluster.node(1), cluster.node(3)));
     assert_eq!(cluster.node(1).view().digest, cluster.node(3).view().digest);
 
-    // And what it starts again from is mended too.
+    // The snapshot that the node restarts from is repaired too.
     wait_until("a snapshot is made", || cluster.node(3).status().snapshot_index >= Some(at)).await;
     cluster.crash(NodeId(3)).await;
     cluster.start(NodeId(3)).await;
@@ -71,11 +71,11 @@ async fn a_damaged_state_is_found_and_mended_under_load() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_snapshot_that_was_begun_before_the_mend_is_not_the_last_word() {
+async fn a_snapshot_started_before_the_repair_is_superseded() {
     let mut cluster = Cluster::formed(|_| {}).await;
     damage(&cluster).await;
     wait_until("there is a snapshot", || cluster.node(3).status().snapshot_index.is_some()).await;
-    // A snapshot of the wrong state is under way for a while.
+    // Keep a snapshot of the wrong state in progress for a while.
     let disk = &cluster.disks[&NodeId(3)];
     disk.set_faults(DiskFaults { latency_max: Duration::from_secs(10), ..DiskFaults::default() });
     cluster.node(3).trigger_snapshot().await.unwrap();
@@ -93,12 +93,12 @@ async fn a_snapshot_that_was_begun_before_the_mend_is_not_the_last_word() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_cluster_that_stands_still_is_mended_at_once() {
+async fn a_node_in_an_idle_cluster_is_repaired_immediately() {
     let cluster = Cluster::formed(|_| {}).await;
     damage(&cluster).await;
     let (good, last) = (cluster.node(1).view(), cluster.node(3).status().last_log_index);
     let at = cluster.node(3).replace_state(good.index, State::clone(&good.state)).await.unwrap();
-    // Nothing was written for it, and nobody had to.
+    // The repair needed no log entry.
     assert_eq!((at, cluster.node(3).status().last_log_index), (good.index, last));
     assert_eq!(value(cluster.node(3), "damage"), None);
     assert_eq!(cluster.node(3).view().digest, good.digest);

@@ -1,5 +1,5 @@
-//! Nodes that are put back from copies of their disks: nobody keeps a state of its own, and nothing acknowledged is lost by a node that
-//! has forgotten it.
+//! Nodes restored from copies of their disks: no node keeps a divergent state, and a node that has lost acknowledged data does not cause
+//! the cluster to lose it.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -16,7 +16,7 @@ async fn write(cluster: &Cluster, name: &str) {
     cluster.running[&primary].propose(set(name, 1)).await.unwrap().outcome.unwrap();
 }
 
-/// Stops each node in turn, copies its disk, starts it, and writes something: the copies are of different moments.
+/// Stops each node in turn, copies its disk, restarts it and writes something, so that the copies are from different points in time.
 async fn rolling_backup(cluster: &mut Cluster) -> BTreeMap<NodeId, DiskCopy> {
     let mut copies = BTreeMap::new();
     for node in NODES {
@@ -24,7 +24,7 @@ async fn rolling_backup(cluster: &mut Cluster) -> BTreeMap<NodeId, DiskCopy> {
         copies.insert(node, cluster.disks[&node].copy());
         cluster.start(node).await;
         write(cluster, &format!("after-{node}")).await;
-        // A node notes with the next entries that it has committed those before.
+        // A node records that entries are committed only when it writes later ones.
         for number in 0..3 {
             write(cluster, &format!("more-{node}-{number}")).await;
         }
@@ -54,7 +54,7 @@ fn small_log(config: &mut Config) {
     config.kept_entries = 1;
 }
 
-/// The newest copy starts when the others have gone on without it.
+/// The newest copy starts after the other nodes have continued without it.
 async fn the_newest_copy_starts_last(configure: fn(&mut Config)) {
     let mut cluster = Cluster::formed(configure).await;
     let copies = rolling_backup(&mut cluster).await;
@@ -68,7 +68,7 @@ async fn the_newest_copy_starts_last(configure: fn(&mut Config)) {
     cluster.start(NodeId(3)).await;
     let reason =
         timeout(Duration::from_secs(60), cluster.node(3).diverged()).await.expect("it keeps a state of its own");
-    assert!(reason.contains("another moment"), "{reason}");
+    assert!(reason.contains("different point in time"), "{reason}");
     start_empty(&mut cluster, NodeId(3)).await;
     cluster.wait_converged().await;
     assert_eq!(value(cluster.node(3), "since").as_deref(), Some("1"));
@@ -82,12 +82,12 @@ async fn a_node_from_a_newer_copy_than_the_others_does_not_keep_its_state() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn nor_does_it_when_all_is_in_snapshots() {
+async fn a_node_from_a_newer_copy_does_not_keep_a_state_that_is_all_in_snapshots() {
     the_newest_copy_starts_last(small_log).await;
 }
 
 #[tokio::test(start_paused = true)]
-async fn of_copies_that_start_together_the_newest_counts() {
+async fn the_newest_copy_wins_when_all_copies_start_together() {
     for order in [[1, 2, 3], [3, 2, 1]] {
         let mut cluster = Cluster::formed(|_| ()).await;
         let copies = rolling_backup(&mut cluster).await;
@@ -102,7 +102,7 @@ async fn of_copies_that_start_together_the_newest_counts() {
             assert_eq!(value(cluster.node(node), "after-2").as_deref(), Some("1"), "node {node}");
             assert_eq!(cluster.node(node).divergence(), None);
         }
-        // The copies are as good as any other data now.
+        // From here on, the copies are treated like any other data.
         wait_until("all vote", || cluster.statuses().iter().all(|status| !status.is_restored)).await;
         cluster.crash(NodeId(1)).await;
         cluster.start(NodeId(1)).await;
@@ -111,7 +111,7 @@ async fn of_copies_that_start_together_the_newest_counts() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_node_that_has_forgotten_what_it_acknowledged_elects_nobody_who_lacks_it() {
+async fn a_node_that_lost_acknowledged_data_does_not_elect_a_node_that_lacks_it() {
     let mut cluster = Cluster::formed(|_| ()).await;
     cluster.crash(NodeId(2)).await;
     let old = cluster.disks[&NodeId(2)].copy();
@@ -120,7 +120,7 @@ async fn a_node_that_has_forgotten_what_it_acknowledged_elects_nobody_who_lacks_
     cluster.crash(NodeId(3)).await;
     write(&cluster, "acknowledged").await;
 
-    // Only nodes 1 and 2 have it; node 2 forgets it, and node 1 is away.
+    // Only nodes 1 and 2 have the write. Node 2 loses it, and node 1 is down.
     for node in [1, 2] {
         cluster.crash(NodeId(node)).await;
     }
@@ -142,7 +142,7 @@ async fn a_node_that_has_forgotten_what_it_acknowledged_elects_nobody_who_lacks_
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_older_copy_catches_up_with_a_cluster_that_went_on() {
+async fn an_older_copy_catches_up_with_the_running_cluster() {
     for configure in [|_: &mut Config| (), small_log] {
         let mut cluster = Cluster::formed(configure).await;
         cluster.crash(NodeId(3)).await;
@@ -167,7 +167,7 @@ async fn an_older_copy_catches_up_with_a_cluster_that_went_on() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_cluster_of_one_comes_back_from_a_copy() {
+async fn a_single_node_cluster_can_be_restored_from_a_copy() {
     let mut cluster = Cluster::begin(|_| ()).await;
     cluster.start(NodeId(1)).await;
     cluster.node(1).initialize(address(NodeId(1))).await.unwrap();

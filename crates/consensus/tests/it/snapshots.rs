@@ -1,4 +1,4 @@
-//! The log stays bounded, and who is far behind catches up by a snapshot.
+//! The log stays bounded, and a node that is far behind catches up from a snapshot.
 
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ use crate::forged::snapshot_piece;
 use crate::harness::{Cluster, NODES, set, snapshot_of, time, value, wait_until};
 
 fn small_log(config: &mut flotilla_consensus::Config) {
-    // The audit log makes this state larger than the log of it, so ten times as many entries are waited for.
+    // The audit log makes this state larger than its Raft log, so a snapshot waits for ten times as many entries.
     config.snapshot_entries = 20;
     config.snapshot_pause = Duration::ZERO;
     config.kept_entries = 10;
@@ -25,7 +25,7 @@ async fn write(cluster: &Cluster, range: std::ops::Range<u64>) {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_node_that_is_far_behind_catches_up_by_a_snapshot() {
+async fn a_node_that_is_far_behind_catches_up_from_a_snapshot() {
     let mut cluster = Cluster::formed(small_log).await;
     cluster.crash(NodeId(3)).await;
     write(&cluster, 0..500).await;
@@ -38,16 +38,16 @@ async fn a_node_that_is_far_behind_catches_up_by_a_snapshot() {
     write(&cluster, 500..520).await;
     cluster.wait_converged().await;
 
-    // And it starts again from what it was sent.
+    // The node also restarts from the snapshot it received.
     cluster.crash(NodeId(3)).await;
     cluster.start(NodeId(3)).await;
     cluster.wait_converged().await;
 }
 
-/// The primary waits up to half a second between attempts to reach a node. The snapshot can overtake such an attempt, which then goes
-/// on in a part of the log that is purged.
+/// The primary waits up to half a second between attempts to reach a node. The snapshot can overtake such an attempt, which then resumes in
+/// a purged part of the log.
 #[tokio::test(start_paused = true)]
-async fn a_node_with_an_empty_disk_gets_entries_after_its_snapshot_whenever_it_starts() {
+async fn an_empty_node_receives_the_entries_after_its_snapshot_whenever_it_starts() {
     for phase in (0..500).step_by(100) {
         let mut cluster = Cluster::formed(|config| {
             config.snapshot_entries = 1_000_000;
@@ -70,7 +70,7 @@ async fn a_node_with_an_empty_disk_gets_entries_after_its_snapshot_whenever_it_s
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_log_is_bounded_and_all_comes_back_from_snapshot_and_log() {
+async fn the_log_is_bounded_and_the_state_is_recovered_from_snapshot_and_log() {
     let mut cluster = Cluster::formed(small_log).await;
     write(&cluster, 0..600).await;
     cluster.wait_converged().await;
@@ -104,7 +104,7 @@ async fn checkpoints_are_equal_on_all_nodes() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_snapshot_on_request_is_made_while_writes_go_on() {
+async fn writes_continue_during_a_requested_snapshot() {
     let cluster = Cluster::formed(|_| ()).await;
     write(&cluster, 0..20).await;
     cluster.node(2).trigger_snapshot().await.unwrap();
@@ -117,7 +117,7 @@ fn used_bytes(disk: &SimDisk) -> u64 {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_node_without_room_for_a_snapshot_goes_on_and_makes_it_when_there_is() {
+async fn a_node_without_space_for_a_snapshot_keeps_running_and_takes_it_later() {
     let cluster = Cluster::formed(|config| config.segment_bytes = 1 << 20).await;
     let disk = &cluster.disks[&NodeId(3)];
     disk.set_faults(DiskFaults { capacity_bytes: Some(used_bytes(disk) + 100), ..DiskFaults::default() });
@@ -138,7 +138,7 @@ fn garble(cluster: &Cluster, file: Option<&'static str>) {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_snapshot_that_cannot_be_read_back_leaves_the_former_one_and_the_log() {
+async fn an_unreadable_new_snapshot_leaves_the_previous_one_and_the_log_in_place() {
     let mut cluster = Cluster::formed(small_log).await;
     write(&cluster, 0..50).await;
     cluster.wait_converged().await;
@@ -164,7 +164,7 @@ async fn a_snapshot_that_cannot_be_read_back_leaves_the_former_one_and_the_log()
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_failed_snapshot_is_tried_again_less_and_less_often() {
+async fn a_failed_snapshot_is_retried_with_increasing_pauses() {
     let cluster = Cluster::formed(|_| ()).await;
     garble(&cluster, Some("snapshot.building"));
     cluster.node(3).trigger_snapshot().await.unwrap();
@@ -222,7 +222,7 @@ async fn a_snapshot_is_sent_again_while_it_is_installed() {
             let piece = snapshot_piece(term, 1, length, range.start, &snapshot[range]);
             fresh.node(3).handle(NodeId(1), Lane::Raft, piece)
         };
-        // The connection breaks some time or other, and its requests with it.
+        // The connection breaks at a random moment, which cancels its requests.
         let _ = tokio::time::timeout(Duration::from_millis(random_below(200)), send(0..length)).await;
         send(0..length / 2).await;
         send(length / 2..length).await;

@@ -1,4 +1,4 @@
-//! A command that decoding would refuse never enters the log.
+//! A command that cannot be decoded never enters the log.
 
 use flotilla_consensus::ProposeError;
 use flotilla_log::{ProposalError, ReplicatedLog};
@@ -6,7 +6,7 @@ use flotilla_model::{AccountName, Command, EncodedCommand, KindName, NewEvent, N
 
 use crate::harness::{Cluster, set, value};
 
-/// Decoding refuses data beyond its limit, which the constructor leaves to its caller.
+/// Decoding rejects oversized data, but the constructor leaves that check to its caller.
 fn unreadable() -> Command {
     let event = NewEvent::new(KindName::parse("order").unwrap(), Payload::new(&vec![0; Payload::MAX_LENGTH + 1]));
     let account = AccountName::parse("alice").unwrap();

@@ -48,7 +48,7 @@ fn is_damage(error: &LogError) -> bool {
     }
 }
 
-/// The entries from `needed` up to the next damage. Damage in older segments does not matter: the snapshot has their entries.
+/// Reads the entries from `needed` up to the next damage. Damage in older segments does not matter: the snapshot covers their entries.
 fn sound_part(disk: &dyn Disk, needed: u64) -> Result<Index, LogError> {
     let names = disk.list().map_err(LogError::io("list", "the data directory"))?;
     let numbers: Vec<u64> = names.iter().filter_map(|name| segment_number(name)).collect();
@@ -68,7 +68,7 @@ fn sound_part(disk: &dyn Disk, needed: u64) -> Result<Index, LogError> {
         let mut recovery = Recovery { disk, newest: numbers.last().copied(), shortest: 0, recovered };
         let fails = |number: &u64| recovery.replay_segment(*number, *number == rest[0], &mut memory).is_err();
         let failed = rest.iter().position(fails).unwrap_or(rest.len());
-        // The segment that failed may be sound, and only follow a missing one.
+        // The segment that failed may be intact and merely follow a missing one.
         rest = &rest[failed.max(1)..];
         let index = recovery.recovered.index;
         if index.first() > needed {

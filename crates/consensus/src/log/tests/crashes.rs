@@ -1,4 +1,4 @@
-//! Crashes at any moment lose nothing that was acknowledged.
+//! A crash at any moment loses nothing that was acknowledged.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,7 +14,7 @@ use crate::runtime::{random_below, seed_randomness};
 use crate::sim::{DiskFaults, SimDisk};
 use crate::types::log_id;
 
-/// Appends without waiting, crashes somewhere in it, opens again: again and again on one disk.
+/// Repeatedly appends without waiting, crashes partway through and reopens the same disk.
 async fn crash_and_reopen(seed: u64) {
     seed_randomness(seed);
     let disk = Arc::new(SimDisk::new());
@@ -67,8 +67,8 @@ async fn acknowledged_entries_and_votes_survive_crashes() {
     }
 }
 
-/// The same with a log that is purged as it grows, so that old segments are used again. Gives how many were kept for that, and how
-/// often a write to one was cut off.
+/// The same test with a log that is purged as it grows, so that old segments are reused. Returns how many segments were kept for reuse, and
+/// how many writes to them were torn.
 async fn crash_and_purge(seed: u64) -> (usize, usize) {
     seed_randomness(seed);
     let disk = Arc::new(SimDisk::new());
@@ -110,7 +110,7 @@ async fn crash_and_purge(seed: u64) -> (usize, usize) {
     (kept_segments, torn)
 }
 
-/// Whether the newest segment was begun on the remains of another.
+/// Whether the newest segment reuses the file of an older one.
 fn newest_began_used(disk: &SimDisk) -> bool {
     let Some(name) = disk.list().unwrap().into_iter().rfind(|name| segment_number(name).is_some()) else {
         return false;
@@ -120,7 +120,7 @@ fn newest_began_used(disk: &SimDisk) -> bool {
 }
 
 #[tokio::test(start_paused = true)]
-async fn segments_that_are_used_again_lose_nothing_in_crashes() {
+async fn reused_segments_lose_nothing_in_crashes() {
     let (mut kept_segments, mut torn) = (0, 0);
     for seed in 0..300 {
         let (kept_here, torn_here) = crash_and_purge(seed).await;
@@ -134,7 +134,7 @@ async fn segments_that_are_used_again_lose_nothing_in_crashes() {
 }
 
 #[tokio::test]
-async fn purged_segments_are_removed_or_used_again_and_the_rest_is_found() {
+async fn purged_segments_are_removed_or_reused_and_the_rest_is_recovered() {
     let segments = |disk: &SimDisk| disk.list().unwrap().iter().filter(|name| segment_number(name).is_some()).count();
     let disk = Arc::new(SimDisk::new());
     let mut log = open(&disk).unwrap();

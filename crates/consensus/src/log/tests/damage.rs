@@ -1,4 +1,4 @@
-//! Damage is refused with an error that names the file and the place.
+//! A damaged log is rejected with an error that names the file and the offset.
 
 use std::sync::Arc;
 
@@ -43,7 +43,7 @@ fn refuses_each_flipped_bit(disk: &Arc<SimDisk>, name: &str, positions: impl Ite
 }
 
 #[tokio::test]
-async fn a_flipped_bit_in_the_middle_is_refused_wherever_it_is() {
+async fn a_flipped_bit_anywhere_in_the_middle_is_rejected() {
     let disk = Arc::new(SimDisk::new());
     filled(&disk, 20).await;
     let name = segment_name(1);
@@ -52,12 +52,12 @@ async fn a_flipped_bit_in_the_middle_is_refused_wherever_it_is() {
     assert_eq!(entries(&open(&disk).unwrap()).await.len(), 20);
 }
 
-/// A log whose newest segment was written over another one, and the name of that segment.
+/// Creates a log whose newest segment reuses an old file, and returns that segment's name and header.
 pub(super) async fn filled_over_used(disk: &Arc<SimDisk>) -> (String, SegmentHeader) {
     let mut log = open(disk).unwrap();
     append_range(&mut log, 1, 0..300).await;
     log.purge(log_id(1, 290)).await.unwrap();
-    // Two segments on: the next one was made before there were any to use again.
+    // Advance by two segments, because the next one was prepared before any could be reused.
     let mut next = 300;
     let found = loop {
         append_range(&mut log, 1, next..next + 1).await;
@@ -75,7 +75,7 @@ pub(super) async fn filled_over_used(disk: &Arc<SimDisk>) -> (String, SegmentHea
 }
 
 #[tokio::test]
-async fn a_flipped_bit_in_a_segment_that_is_used_again_is_refused() {
+async fn a_flipped_bit_in_a_reused_segment_is_rejected() {
     let disk = Arc::new(SimDisk::new());
     let (name, header) = filled_over_used(&disk).await;
     let log = open(&disk).unwrap();
@@ -96,7 +96,7 @@ async fn a_flipped_bit_in_a_segment_that_is_used_again_is_refused() {
     assert_eq!(entries(&open(&disk).unwrap()).await, kept);
 }
 
-/// Cuts each segment to each of these lengths, which are counted from its end if they are negative.
+/// Truncates each segment to each of these lengths. Negative lengths count from the end.
 fn refuses_other_lengths(disk: &Arc<SimDisk>, lengths: &[i64]) {
     for name in segments(disk) {
         let whole = read_all(disk.open(&name).unwrap().as_ref()).unwrap();
@@ -120,7 +120,7 @@ fn refuses_other_lengths(disk: &Arc<SimDisk>, lengths: &[i64]) {
 }
 
 #[tokio::test]
-async fn a_segment_that_is_not_as_long_as_it_was_made_is_refused() {
+async fn a_segment_whose_length_has_changed_is_rejected() {
     let lengths = [0, 30, 64, 500, 4096, -4096, -1, 9 << 10];
     let disk = Arc::new(SimDisk::new());
     filled(&disk, 200).await;
@@ -131,7 +131,7 @@ async fn a_segment_that_is_not_as_long_as_it_was_made_is_refused() {
 }
 
 #[tokio::test]
-async fn a_frame_that_is_larger_than_a_segment_gets_a_longer_one() {
+async fn an_oversized_frame_gets_a_longer_segment() {
     let disk = Arc::new(SimDisk::new());
     let mut log = open(&disk).unwrap();
     append_range(&mut log, 1, 0..3).await;
@@ -147,12 +147,12 @@ async fn a_frame_that_is_larger_than_a_segment_gets_a_longer_one() {
 }
 
 #[tokio::test]
-async fn what_was_there_when_the_log_was_closed_must_be_there() {
+async fn records_missing_after_a_clean_close_are_reported_as_damage() {
     let disk = Arc::new(SimDisk::new());
     filled(&disk, 20).await;
     let name = segment_name(1);
     let used = used_bytes(&disk, &name);
-    // Like a write that was cut off, but there was none.
+    // This looks like a torn write, but there was no crash.
     disk.damage(&name, |bytes| bytes[used - 100..].fill(0)).unwrap();
     assert!(matches!(open(&disk), Err(LogError::Corrupt { file, .. }) if file == name));
 }
@@ -199,7 +199,7 @@ async fn any_missing_segment_is_refused() {
 }
 
 #[tokio::test]
-async fn a_torn_tail_is_cut_and_the_log_goes_on() {
+async fn a_torn_tail_is_truncated_and_writing_continues() {
     let disk = Arc::new(SimDisk::new());
     filled(&disk, 5).await;
     let name = segment_name(1);
@@ -220,7 +220,7 @@ async fn a_torn_tail_is_cut_and_the_log_goes_on() {
 }
 
 #[tokio::test]
-async fn a_segment_whose_first_write_is_cut_off_knows_of_no_commit_in_it() {
+async fn a_torn_first_write_of_a_segment_leaves_no_commit_of_its_entries() {
     let disk = Arc::new(SimDisk::new());
     let mut log = open(&disk).unwrap();
     let mut manifest = Vec::new();

@@ -1,4 +1,4 @@
-//! Logs that earlier builds wrote open completely. A sample that is there never changes.
+//! Logs written by earlier builds can be opened in full. Existing samples must never change.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -12,7 +12,7 @@ use crate::disk::{Disk, read_all};
 use crate::sim::SimDisk;
 use crate::types::log_id;
 
-/// Written by the first build whose segments have version 2; its heads do not say how long they are.
+/// Written by the first build with segment version 2, whose segment headers do not record the file length.
 fn samples() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/golden/log-v2")
 }
@@ -30,7 +30,7 @@ async fn write_samples() {
 }
 
 #[tokio::test]
-async fn a_log_of_version_2_opens_completely_and_goes_on() {
+async fn a_version_2_log_opens_in_full_and_accepts_appends() {
     if std::env::var_os("UPDATE_GOLDEN").is_some() && !samples().exists() {
         write_samples().await;
     }

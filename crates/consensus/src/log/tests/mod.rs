@@ -15,7 +15,7 @@ use super::{LogError, LogSettings, LogStore};
 use crate::disk::Disk;
 use crate::types::{Entry, EntryPayload, LeaderId, LogId, Payload, TypeConfig, Vote, log_id};
 
-/// Small segments, and a cache that holds next to nothing, so that every path is taken.
+/// Small segments and a tiny cache, so that every code path is exercised.
 const SETTINGS: LogSettings = LogSettings { segment_bytes: 8 << 10, cache_bytes: 1 << 10 };
 
 fn open(disk: &Arc<impl Disk>) -> Result<LogStore, LogError> {

@@ -1,4 +1,4 @@
-//! The log against a plain vector, through any sequence of operations and restarts.
+//! Compares the log with a plain vector over arbitrary sequences of operations and restarts.
 
 use std::sync::Arc;
 
@@ -12,10 +12,10 @@ use crate::types::{Entry, LogId, log_id};
 #[derive(Clone, Debug)]
 enum Action {
     Append(u64),
-    /// Keeps this share of what is there, in percent.
+    /// Keeps this percentage of the entries.
     Truncate(u64),
     Purge(u64),
-    /// Purges behind the end, as the installation of a snapshot does.
+    /// Purges past the end, as installing a snapshot does.
     PurgeBeyond(u64),
     Reopen,
     Crash,
