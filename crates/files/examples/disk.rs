@@ -1,4 +1,4 @@
-//! Measures the blob store on the disk of a folder, to choose between its options:
+//! Benchmarks the blob store on the disk that holds FOLDER, to compare its options:
 //! `cargo run --release -p flotilla-files --example disk -- FOLDER [large|small|read|start]…`
 #![allow(clippy::print_stdout, clippy::unwrap_used, reason = "a tool for developers, at a terminal")]
 
@@ -19,7 +19,7 @@ use futures::{StreamExt, future::join_all};
 use tokio::{runtime::Handle, sync::oneshot};
 
 const RUNS: usize = 3;
-/// Runs of each kind, so many that they can be compared within a few per cent.
+/// Enough runs of each kind to compare them to within a few per cent.
 const READS: usize = 21;
 
 #[tokio::main]
@@ -148,7 +148,7 @@ async fn small(folder: &Path, direct_io: bool, appenders: usize, clients: usize,
     );
 }
 
-/// In turns with and without the checksums of its pieces; an older build wrote none.
+/// Reads alternately with and without piece checksums; older builds wrote none.
 async fn read(folder: &Path) {
     const BYTES: u64 = 1 << 30;
     const PART_BYTES: u64 = 64 << 20;
@@ -162,7 +162,7 @@ async fn read(folder: &Path) {
     let mut figures = [("checked", vec![], vec![]), ("unchecked", vec![], vec![])];
     for _ in 0..READS {
         let mut sums = [(Duration::ZERO, Duration::ZERO); 2];
-        // Part by part: whatever else the disk does meanwhile meets both.
+        // Alternate part by part, so that other disk activity affects both kinds equally.
         for start in (0..BYTES).step_by(PART_BYTES as usize) {
             for (kind, (elapsed, processor)) in sums.iter_mut().enumerate() {
                 if kind == 0 {
@@ -229,7 +229,7 @@ async fn start(folder: &Path) {
     println!("start: opened with {} blobs and no index in {:.2} s", store.len(), begin.elapsed().as_secs_f64());
 }
 
-/// A cluster of one.
+/// The replicator for a single-node cluster.
 struct Nobody;
 
 #[async_trait::async_trait]

@@ -1,7 +1,7 @@
-//! Reused buffers in memory for disks.
+//! A pool of reusable buffers for direct I/O.
 //!
-//! Memory touched for the first time costs as much as the write itself. A buffer becomes a shared `Bytes` without a copy and comes back to the
-//! pool when its last holder (disk or replica) drops it.
+//! Touching memory for the first time costs as much as the write itself. A buffer becomes a shared `Bytes` without a copy, and returns to
+//! the pool when its last holder (disk or replica) drops it.
 
 use std::sync::{
     Arc,
@@ -15,8 +15,8 @@ use parking_lot::Mutex;
 pub(crate) const SMALLEST_BUFFER: usize = 64 << 10;
 pub(crate) const LARGEST_BUFFER: usize = 1 << 20;
 const CLASSES: usize = 5;
-/// Buffers from here on lie several in a huge page, which stays as long as one of them is used. Smaller ones are those of slow uploads: of a thousand,
-/// each could keep a page.
+/// Buffers of at least this size share a huge page, which stays allocated while any of them is in use. Smaller buffers belong to slow
+/// uploads, and a thousand of those could each pin a page.
 const HUGE_PAGE_BUFFER: usize = 256 << 10;
 
 /// Idle buffers by size class: 64 KiB, 128, 256, 512, 1 MiB.
@@ -39,12 +39,12 @@ impl BufferPool {
         })
     }
 
-    /// Bytes of buffers in use now.
+    /// The total size of the buffers currently in use.
     pub fn used_bytes(&self) -> usize {
         self.used_bytes.load(Ordering::Relaxed)
     }
 
-    /// The most that was ever in use.
+    /// The peak of [`BufferPool::used_bytes`].
     pub fn used_peak_bytes(&self) -> usize {
         self.used_peak_bytes.load(Ordering::Relaxed)
     }
@@ -67,7 +67,7 @@ impl BufferPool {
         Buffer { storage, length: 0, pool: Arc::clone(self) }
     }
 
-    /// One buffer of a new page. The others wait for whoever comes next, too many or not: their page is there anyway.
+    /// Splits a new page and returns one buffer. The rest join the pool even if that exceeds its limit, since the page is allocated anyway.
     fn split_page(&self, class: usize) -> BytesMut {
         let capacity = SMALLEST_BUFFER << class;
         let mut page = huge_pages(HUGE_PAGE_BYTES);
@@ -80,7 +80,7 @@ impl BufferPool {
         first
     }
 
-    /// Keeps a buffer for later, if not too many are. A huge page goes back to the system whole: its buffers are kept until all are idle.
+    /// Keeps a buffer for reuse unless the pool is full. A huge page can only be freed whole, so its buffers are kept until all are idle.
     fn keep(&self, storage: BytesMut) {
         let (capacity, page) = (storage.len(), page_of(&storage));
         let class = class_of(capacity);
@@ -101,7 +101,7 @@ impl BufferPool {
     }
 }
 
-/// Where the huge page begins that a buffer lies in.
+/// The start address of the huge page that contains a buffer.
 fn page_of(storage: &BytesMut) -> usize {
     let address = storage.as_ptr() as usize;
     address - address % HUGE_PAGE_BYTES
@@ -132,7 +132,7 @@ impl Buffer {
         &self.storage[..self.length]
     }
 
-    /// Copies as much of `source` as fits; says how much that was.
+    /// Copies as much of `source` as fits, and returns the number of bytes copied.
     pub(crate) fn fill_from(&mut self, source: &[u8]) -> usize {
         let count = source.len().min(self.storage.len() - self.length);
         self.storage[self.length..self.length + count].copy_from_slice(&source[..count]);
@@ -140,14 +140,14 @@ impl Buffer {
         count
     }
 
-    /// The filled part with zeros after it, up to the end of a block.
+    /// The filled part, padded with zeros to a whole block.
     pub(crate) fn padded(&mut self) -> &[u8] {
         let padded = self.length.next_multiple_of(BLOCK_BYTES);
         self.storage[self.length..padded].fill(0);
         &self.storage[..padded]
     }
 
-    /// The first `length` bytes, to be read into; they count as filled.
+    /// Returns the first `length` bytes as the target of a read, and marks them as filled.
     pub(crate) fn for_reading(&mut self, length: usize) -> &mut [u8] {
         self.length = length.min(self.storage.len());
         &mut self.storage[..self.length]
@@ -171,7 +171,7 @@ impl Drop for Buffer {
     }
 }
 
-/// Whether a slice may be handed to direct I/O as it is.
+/// Whether a slice can be used for direct I/O without copying.
 pub(crate) fn is_aligned(slice: &[u8]) -> bool {
     slice.len().is_multiple_of(BLOCK_BYTES) && slice.as_ptr().align_offset(BLOCK_BYTES) == 0
 }
@@ -212,10 +212,10 @@ mod tests {
     }
 
     #[test]
-    fn pages_of_a_burst_go_back_in_whatever_order_their_buffers_do() {
+    fn pages_are_freed_after_a_burst_in_any_order_of_buffer_release() {
         let pool = BufferPool::new(2 * HUGE_PAGE_BYTES);
         let mut buffers: Vec<_> = (0..80).map(|_| pool.take(256 << 10)).collect();
-        // One of each page first, then the next of each.
+        // Release the first buffer of each page, then the second of each, and so on.
         buffers.sort_by_key(|buffer| buffer.storage.as_ptr() as usize % HUGE_PAGE_BYTES);
         drop(buffers);
         let idle = pool.idle.lock();

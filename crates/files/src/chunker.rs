@@ -1,6 +1,6 @@
-//! Gathers the small pieces of a network body into aligned chunks that disk and replicas share without another copy.
+//! Gathers the small pieces of a network body into aligned chunks, which the disk and the replicas share without another copy.
 //!
-//! The chunk grows while the source is fast and shrinks when it is slow: a thousand slow uploads must not hold a megabyte each.
+//! Chunks grow while the source is fast and shrink when it is slow, so that a thousand slow uploads do not hold a megabyte each.
 
 use std::{
     sync::Arc,
@@ -11,11 +11,11 @@ use bytes::{Buf, Bytes};
 
 use crate::buffer::{Buffer, BufferPool, SMALLEST_BUFFER};
 
-/// The longest chunk of the mesh. With half of it, a large upload is about a tenth slower.
+/// The mesh's maximum chunk size. At half this size, a large upload is about 10% slower.
 const CHUNK_BYTES_MAX: usize = 1 << 20;
-/// A chunk filled sooner than this is doubled.
+/// If a chunk fills faster than this, the chunk size doubles.
 const FAST: Duration = Duration::from_millis(20);
-/// A chunk that took longer than this is halved.
+/// If a chunk takes longer than this, the chunk size is halved.
 const SLOW: Duration = Duration::from_millis(200);
 
 pub(crate) struct Chunker {
@@ -29,7 +29,7 @@ impl Chunker {
         Self { pool, filling: None, chunk_bytes: SMALLEST_BUFFER }
     }
 
-    /// Takes bytes off the piece until a chunk is full or the piece is empty.
+    /// Consumes bytes from `piece` until a chunk is full or the piece is empty.
     pub(crate) fn push(&mut self, piece: &mut Bytes) -> Option<Bytes> {
         if piece.is_empty() {
             return None;
@@ -89,7 +89,7 @@ mod tests {
     }
 
     #[test]
-    fn slow_sources_hold_little() {
+    fn slow_sources_use_little_memory() {
         let mut chunker = Chunker::new(BufferPool::new(0));
         for _ in 0..9 {
             chunker.adapt(Duration::from_millis(1));

@@ -1,4 +1,4 @@
-//! The numbers of this crate, each with its reason.
+//! This crate's settings, each with its rationale.
 
 use std::{path::PathBuf, sync::Arc, time::Duration};
 
@@ -11,26 +11,26 @@ use crate::{DiskGate, OpenGate};
 #[derive(Clone)]
 pub struct BlobStoreConfig {
     pub directory: PathBuf,
-    /// Blobs up to this size share segments: one sync for many. Beyond it the bytes dominate the sync.
+    /// Blobs up to this size share segments, so that one sync covers many. For larger blobs, the write costs more than the sync.
     pub small_limit_bytes: u64,
     /// A segment is sealed at this size. Small enough to be rewritten when much of it is dead, large enough that a million
     /// blobs of 64 KiB are 500 files.
     pub segment_bytes: u64,
-    /// Threads that append to segments, each to its own: while one waits for its sync, another fills.
+    /// The number of appender threads, each with its own segment. While one waits for its sync, another can write.
     pub appenders: usize,
-    /// Small blobs waiting for an appender; further writers wait (the source is slowed down).
+    /// How many small blobs may wait for an appender. Further writers block, which slows down their source.
     pub appender_queue: usize,
-    /// New blobs are refused below this, so that log and state can still be written. Compaction may use half of it for a moment,
-    /// or a full disk would not get free.
+    /// New blobs are rejected when free space falls below this, so that the log and the state can still be written. Compaction may briefly
+    /// use half of the reserve; otherwise it could never free a full disk.
     pub reserve_bytes: u64,
-    /// Contents are written past the page cache, since what the kernel writes back by itself stands before the syncs that people wait for;
-    /// and read past it when nobody has read them lately.
+    /// Bypass the page cache for writes, because the kernel's writeback delays the syncs that clients are waiting for. Reads bypass it too,
+    /// unless the blob was read recently.
     pub direct_io: bool,
-    /// Idle buffers kept for reuse; memory touched for the first time costs as much as the write itself.
+    /// Total size of the idle buffers kept for reuse. Touching memory for the first time costs as much as the write itself.
     pub idle_buffer_bytes: usize,
     /// Injects disk failures in tests.
     pub gate: Arc<dyn DiskGate>,
-    /// Where the store's threads show that they were started again.
+    /// The registry in which the store's threads report their restarts.
     pub loops: Loops,
 }
 
@@ -54,19 +54,19 @@ impl BlobStoreConfig {
 /// How copies move between nodes.
 #[derive(Clone)]
 pub struct FilesConfig {
-    /// A replica that takes no bytes for so long is given up and another candidate is used.
+    /// A replica that accepts no bytes for this long is abandoned in favour of another candidate.
     pub replica_stall_timeout: Duration,
     /// A replica that has all bytes must confirm its sync within this time.
     pub replica_finish_timeout: Duration,
-    /// When it has not confirmed after this time, a spare node gets a copy, too; the first to confirm counts.
+    /// If a replica has not confirmed after this time, a spare node gets a copy too. The first confirmation counts.
     pub replica_patience: Duration,
-    /// Chunks queued for one replica. Two keep the link busy; more would only be memory.
+    /// Chunks queued for one replica. Two keep the link busy; more would only use memory.
     pub replica_queue_chunks: usize,
-    /// Gives a small content that the log carries and its holders have not written to disk yet.
+    /// Looks up small contents that were carried in the log and that their holders have not written to disk yet.
     pub carried: Arc<dyn Fn(BlobId) -> Option<Payload> + Send + Sync>,
-    /// Asked when no node gives a blob.
+    /// The fallback when no node can serve a blob.
     pub objects: Option<Arc<dyn crate::ObjectSource>>,
-    /// Bytes per second of repair and scrub together on this node. Read for each chunk, so that a change holds immediately.
+    /// The combined rate limit for repair and scrub on this node. Read for each chunk, so that a change takes effect immediately.
     pub background_bytes_per_second: Arc<dyn Fn() -> u64 + Send + Sync>,
 }
 

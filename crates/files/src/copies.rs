@@ -1,5 +1,5 @@
-//! The end of an upload: waits until enough nodes have confirmed their copy. A spare node gets one when another failed, and
-//! also when another takes long to answer: a node that stands still must not hold up every upload until it is declared lost.
+//! The last stage of an upload: waits until enough nodes have confirmed their copy. A spare node gets a copy when another node fails or is
+//! slow to answer, so that a stalled node does not delay every upload until it is declared lost.
 
 use flotilla_model::{BlobId, NodeId};
 use futures::{StreamExt, future::FutureExt, stream::FuturesUnordered};
@@ -29,7 +29,7 @@ impl<'a> Copies<'a> {
         Self { files, blob, digest, open, confirmations: confirmations.into_iter().collect(), good: vec![files.node] }
     }
 
-    /// The nodes that hold the blob, this one first: `wanted` of them, or all that there can be.
+    /// Returns the nodes that hold the blob, this one first: `wanted` of them, or as many as possible.
     pub(crate) async fn settle(mut self, spare: Vec<NodeId>, wanted: usize) -> Vec<NodeId> {
         let mut spare = spare.into_iter();
         let mut patience_ends = Instant::now() + self.files.config.replica_patience;
@@ -44,7 +44,7 @@ impl<'a> Copies<'a> {
                 }
                 () = sleep_until(patience_ends), if spare.len() > 0 => {
                     if let Some(node) = spare.next() {
-                        tracing::info!(slow = ?self.open, spare = %node, blob = %self.blob, "sends a copy to a spare node");
+                        tracing::info!(slow = ?self.open, spare = %node, blob = %self.blob, "sending a copy to a spare node");
                         self.send_again(node);
                     }
                     patience_ends = Instant::now() + self.files.config.replica_patience;
@@ -52,12 +52,12 @@ impl<'a> Copies<'a> {
                 else => break,
             }
         }
-        // The others are given up with their confirmations; what they may have stored meanwhile goes.
+        // Stop waiting for the remaining nodes, and remove anything they have stored in the meantime.
         self.files.remove_everywhere(self.blob, self.open);
         self.good
     }
 
-    /// Notes an answer; says whether it is the right one.
+    /// Records a node's answer, and returns whether it has the expected digest.
     fn enter(&mut self, node: NodeId, result: Result<BlobDigest, ReplicaError>) -> bool {
         self.open.retain(|open| *open != node);
         match result.and_then(|copy| if copy == self.digest { Ok(()) } else { Err(ReplicaError::Mismatch) }) {
@@ -66,7 +66,7 @@ impl<'a> Copies<'a> {
                 true
             }
             Err(error) => {
-                tracing::warn!(%node, blob = %self.blob, %error, "a node did not take its copy");
+                tracing::warn!(%node, blob = %self.blob, %error, "a node did not store its copy");
                 Counters::add(&self.files.store.counters().replica_failures, 1);
                 self.files.remove_everywhere(self.blob, vec![node]);
                 false
@@ -103,5 +103,5 @@ pub(crate) async fn send_copy(
             break;
         }
     }
-    fan_out.end(digest).await.pop().ok_or_else(|| StreamError::Aborted("no node can take the file".into()))
+    fan_out.end(digest).await.pop().ok_or_else(|| StreamError::Aborted("no node can store the file".into()))
 }

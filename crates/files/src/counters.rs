@@ -1,4 +1,4 @@
-//! Figures of the blob store and of replication, for metrics and status pages.
+//! Counters for the blob store and replication, used by metrics and status pages.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -21,10 +21,10 @@ macro_rules! counters {
 }
 
 counters! {
-    /// Blobs that became durable here.
+    /// Blobs written durably on this node.
     blobs_written,
     bytes_written,
-    /// Small blobs appended to segments, and the syncs that this took.
+    /// Small blobs appended to segments, and the syncs needed for them.
     segment_appends,
     segment_syncs,
     /// Large blobs finished, and the syncs of their directory.
@@ -35,10 +35,10 @@ counters! {
     writes_failed,
     /// Blobs whose contents did not match their checksum.
     corrupt_found,
-    /// Copies that a node failed to take, and copies sent again to another node.
+    /// Copies that a node failed to store, and copies resent to another node.
     replica_failures,
     replica_replays,
-    /// Downloads that went on from another holder.
+    /// Downloads that continued from another holder.
     read_failovers,
     repaired_blobs,
     repaired_bytes,

@@ -1,4 +1,4 @@
-//! Reads a part of a blob from wherever it is, and goes on elsewhere when a source fails in the middle.
+//! Reads a range of a blob from any source that has it, and switches to another source if one fails midway.
 
 use std::{collections::VecDeque, ops::Range, time::Duration};
 
@@ -14,14 +14,14 @@ use crate::{
 #[derive(Clone, Debug)]
 pub struct ReadRequest {
     pub blob: BlobId,
-    /// Checksum and length, as the state has them.
+    /// The checksum and length recorded in the state.
     pub digest: BlobDigest,
     pub range: ByteRange,
     /// Nodes that hold the blob, best first.
     pub holders: Vec<NodeId>,
 }
 
-/// Bytes on their way.
+/// A download in progress.
 pub struct Download {
     pub length: u64,
     pub chunks: ChunkStream,
@@ -43,9 +43,9 @@ struct State {
     untried: VecDeque<Origin>,
     current: ChunkStream,
     origin: Origin,
-    /// Where the current source began.
+    /// The offset at which the current source started.
     begun_at: u64,
-    /// Present when the whole blob came from other nodes: then it is checked before its last bytes are given out.
+    /// Set if the whole blob comes from other nodes. The blob is then verified before its last bytes are returned.
     hasher: Option<Hasher>,
     ended: bool,
 }
@@ -88,7 +88,7 @@ pub(crate) async fn read(files: &Files, request: ReadRequest) -> Result<Download
     Ok(Download { length: range.end - range.start, chunks: Box::pin(stream::unfold(state, next_chunk)) })
 }
 
-/// Reads a part of a content that the log carries.
+/// Reads a range of contents that are carried in the log.
 async fn carried(blob: BlobId, bytes: Payload, range: Range<u64>) -> Option<Download> {
     let read = if bytes.is_in_memory() {
         bytes.read()
@@ -98,7 +98,7 @@ async fn carried(blob: BlobId, bytes: Payload, range: Range<u64>) -> Option<Down
     let bytes = match read {
         Ok(bytes) => bytes,
         Err(error) => {
-            tracing::warn!(%blob, %error, "contents within the log cannot be read; a holder may have them");
+            tracing::warn!(%blob, %error, "cannot read contents carried in the log; a holder may have them");
             return None;
         }
     };
@@ -172,7 +172,7 @@ async fn open_next(
     while let Some(origin) = untried.pop_front() {
         match open(files, blob, range.clone(), origin).await {
             Ok(chunks) => return Some((chunks, origin)),
-            Err(error) => tracing::warn!(%blob, ?origin, %error, "a source could not give a blob"),
+            Err(error) => tracing::warn!(%blob, ?origin, %error, "a source could not serve a blob"),
         }
     }
     None

@@ -1,4 +1,4 @@
-//! Error types, by operation. Causes are shared, because one failed sync fails many blobs.
+//! Error types, one per operation. Causes are reference-counted, because one failed sync fails many blobs.
 
 use std::{io, sync::Arc};
 
@@ -21,15 +21,15 @@ pub enum OpenError {
 pub enum StoreError {
     #[error("blob {0} is not stored on this node")]
     NotFound(BlobId),
-    #[error("blob {0} is already stored with other contents")]
+    #[error("blob {0} is already stored with different contents")]
     Conflict(BlobId),
     #[error("blob {0} was removed before it was stored")]
     Removed(BlobId),
     #[error("the disk is full: {free_bytes} bytes are free, {needed_bytes} are needed in addition to the reserve")]
     NoSpace { free_bytes: u64, needed_bytes: u64 },
-    #[error("contents of blob {blob} are not what was announced")]
+    #[error("the contents of blob {blob} do not match what was announced")]
     Mismatch { blob: BlobId, expected: BlobDigest, actual: BlobDigest },
-    #[error("the bytes of blob {blob} are not those that its sender has hashed")]
+    #[error("the bytes of blob {blob} differ from those that its sender hashed")]
     Unsealed { blob: BlobId },
     #[error("blob {blob} is damaged on the disk")]
     Corrupt { blob: BlobId },
@@ -51,7 +51,7 @@ impl StoreError {
         }
     }
 
-    /// The disk says that it does not have the bytes any more, as opposed to: not now.
+    /// Whether the error means that the bytes are permanently lost, rather than temporarily unavailable.
     pub(crate) fn is_loss(&self) -> bool {
         let Self::Io { source, .. } = self else { return false };
         let is_bad_sector = [Errno::IO, Errno::NODATA].map(|errno| Some(errno.raw_os_error()));
@@ -60,7 +60,7 @@ impl StoreError {
     }
 }
 
-/// Another node did not do what it was asked.
+/// A request to another node failed.
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum ReplicaError {
     #[error("node cannot be reached: {0}")]
@@ -71,11 +71,11 @@ pub enum ReplicaError {
     NotFound,
     #[error("node refused: {0}")]
     Refused(String),
-    #[error("node stored other bytes than were sent")]
+    #[error("node stored bytes that differ from those sent")]
     Mismatch,
 }
 
-/// A stream of chunks broke off.
+/// A chunk stream was interrupted.
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum StreamError {
     #[error("source gave up: {0}")]
@@ -88,38 +88,38 @@ pub enum StreamError {
     Damaged { blob: BlobId },
 }
 
-/// An upload did not become durable; nothing of it is left.
+/// An upload failed before it became durable, and left nothing behind.
 #[derive(Debug, thiserror::Error)]
 pub enum UploadError {
-    #[error("{wanted} nodes must hold the file, {reached} can")]
+    #[error("{wanted} nodes must hold the file, but only {reached} can")]
     TooFewNodes { wanted: usize, reached: usize },
     #[error("more than the allowed {limit_bytes} bytes")]
     TooLarge { limit_bytes: u64 },
-    #[error("{actual} bytes came, {announced} were announced")]
+    #[error("received {actual} bytes, but {announced} were announced")]
     WrongLength { announced: u64, actual: u64 },
-    #[error("checksum is not the announced one")]
+    #[error("the checksum does not match the announced one")]
     WrongChecksum { actual: BlobDigest },
-    #[error("source broke off")]
+    #[error("the source was interrupted")]
     Source(#[source] Box<dyn std::error::Error + Send + Sync>),
     #[error(transparent)]
     Store(#[from] StoreError),
 }
 
-/// No node could give the bytes.
+/// No node could serve the bytes.
 #[derive(Debug, thiserror::Error)]
 pub enum ReadError {
     #[error("range is beyond the {length} bytes of the file")]
     InvalidRange { length: u64 },
-    #[error("none of the {tried} holders could give the file")]
+    #[error("none of the {tried} holders could serve the file")]
     NoHolder { tried: usize },
-    #[error("the file waits for the virus scanner")]
+    #[error("the file is waiting for the virus scanner")]
     Held,
 }
 
-/// A lost or damaged copy could not be made good.
+/// A lost or damaged copy could not be repaired.
 #[derive(Debug, thiserror::Error)]
 pub enum RepairError {
-    #[error("none of the holders could give the blob; last: node {node}: {source}")]
+    #[error("none of the holders could serve the blob; last: node {node}: {source}")]
     NoHolder { node: NodeId, source: StreamError },
     #[error("no holder to fetch from")]
     NoCandidate,
@@ -132,7 +132,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_loss_is_not_a_passing_failure() {
+    fn data_loss_is_distinguished_from_a_transient_failure() {
         let lost = |errno: Errno| StoreError::io("read a blob")(errno.into()).is_loss();
         for (errno, expected) in [
             (Errno::IO, true),

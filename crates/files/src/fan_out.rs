@@ -1,5 +1,4 @@
-//! Sends the chunks of one blob to several nodes while they come. A slow node slows the source down; one that stands still or
-//! fails is given up.
+//! Sends a blob's chunks to several nodes as they arrive. A slow node slows down the source; a node that stalls or fails is abandoned.
 
 use std::{pin::Pin, sync::Arc, time::Duration};
 
@@ -29,7 +28,7 @@ struct Target {
     failure: Option<ReplicaError>,
 }
 
-/// Dropped before its end, every node discards what it got.
+/// If this is dropped before the end of the stream, every node discards what it has received.
 pub(crate) struct FanOut {
     targets: Vec<Target>,
     checksum: crc32fast::Hasher,
@@ -62,7 +61,7 @@ impl FanOut {
         self.targets.iter().filter(|target| target.failure.is_none()).count()
     }
 
-    /// Gives every node the chunk; returns when all have room for the next.
+    /// Sends the chunk to every node, and returns when all have room for the next one.
     pub(crate) async fn send(&mut self, chunk: &Bytes) {
         self.checksum.update(chunk);
         for target in self.targets.iter_mut().filter(|target| target.failure.is_none()) {
@@ -70,7 +69,7 @@ impl FanOut {
         }
     }
 
-    /// Ends the stream with the seal. Each confirmation resolves when the bytes are durable on its node; dropping it gives the node up.
+    /// Ends the stream with the seal. Each confirmation resolves when the bytes are durable on its node; dropping it abandons that node.
     pub(crate) async fn end(mut self, digest: BlobDigest) -> Vec<Confirmation> {
         let stall_timeout = self.config.replica_stall_timeout;
         let end = Piece::End(Seal { digest, checksum: self.checksum.finalize() });
@@ -81,15 +80,15 @@ impl FanOut {
     }
 }
 
-/// A node, and what it made durable.
+/// Resolves to a node and the digest of what it stored durably.
 pub(crate) type Confirmation = Pin<Box<dyn Future<Output = (NodeId, Result<BlobDigest, ReplicaError>)> + Send>>;
 
 impl Target {
     async fn send(&mut self, piece: Piece, stall_timeout: Duration) {
         match timeout(stall_timeout, self.pieces.send(piece)).await {
             Ok(Ok(())) => {}
-            // The reason is the result of the sending task.
-            Ok(Err(_)) => self.failure = Some(ReplicaError::Unreachable("it stopped taking bytes".into())),
+            // The sending task's result has the actual reason.
+            Ok(Err(_)) => self.failure = Some(ReplicaError::Unreachable("it stopped accepting bytes".into())),
             Err(_) => self.failure = Some(ReplicaError::Stalled),
         }
     }
@@ -121,11 +120,11 @@ fn chunks_of(waiting: mpsc::Receiver<Piece>, sealed: oneshot::Sender<Seal>) -> C
         match waiting.recv().await {
             Some(Piece::Chunk(chunk)) => Some((Ok(chunk), Some((waiting, sealed)))),
             Some(Piece::End(seal)) => {
-                // The receiver is gone if the copy was given up.
+                // The receiver is gone if the copy was abandoned.
                 let _ = sealed.send(seal);
                 None
             }
-            None => Some((Err(StreamError::Aborted("upload was given up".into())), None)),
+            None => Some((Err(StreamError::Aborted("the upload was abandoned".into())), None)),
         }
     }))
 }

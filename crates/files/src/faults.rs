@@ -1,4 +1,4 @@
-//! A gate before every write and sync, so that tests can make the disk fail or fill. In production it is always open.
+//! A hook before every write and sync, so that tests can simulate a failing or full disk. In production it allows everything.
 
 use std::io;
 
@@ -13,7 +13,7 @@ pub enum DiskOperation {
 }
 
 pub trait DiskGate: Send + Sync + 'static {
-    /// Called before the operation; an error replaces it.
+    /// Called before the operation. If it returns an error, the operation fails with that error.
     fn before(&self, operation: DiskOperation, length_bytes: u64) -> io::Result<()>;
 
     /// The free space to report, given the amount measured on the disk.

@@ -1,4 +1,4 @@
-//! The facade: what gateways and actors do with file contents.
+//! The facade through which gateways and actors access file contents.
 
 use std::sync::Arc;
 
@@ -26,7 +26,7 @@ pub struct Files {
 }
 
 impl Files {
-    /// `runtime` carries the sending to other nodes, which must not share one thread with a gateway's connections.
+    /// `runtime` runs the transfers to other nodes, which must not share a single thread with a gateway's connections.
     pub fn new(
         node: NodeId,
         store: BlobStore,
@@ -42,8 +42,8 @@ impl Files {
         &self.store
     }
 
-    /// Streams a body to the disk and to other nodes; returns when it is durable on as many as were asked for. On an error, and
-    /// when the future is dropped, nothing is left (what another node could not be told to remove, its sweep removes).
+    /// Streams a body to the disk and to other nodes, and returns once it is durable on the requested number of nodes. An error or a
+    /// dropped future leaves nothing behind; a node that cannot be told to remove its copy removes it in its next sweep.
     pub async fn upload<S, E>(&self, request: UploadRequest, source: S) -> Result<StoredBlob, UploadError>
     where
         S: Stream<Item = Result<Bytes, E>>,
@@ -52,12 +52,12 @@ impl Files {
         upload::upload(self, request, source).await
     }
 
-    /// Opens a part of a blob, from the local disk or else from a holder; it goes on with the next holder when one fails.
+    /// Opens a range of a blob, from the local disk or else from a holder. If a holder fails, the download continues with the next one.
     pub async fn read(&self, request: ReadRequest) -> Result<Download, ReadError> {
         download::read(self, request).await
     }
 
-    /// Fetches a missing or damaged copy from a holder, at the background rate. It counts only when its checksum is right.
+    /// Fetches a missing or damaged copy from a holder, at the background rate. The copy is accepted only if its checksum is correct.
     pub async fn repair(
         &self,
         blob: BlobId,
@@ -67,7 +67,7 @@ impl Files {
         repair::repair(self, blob, expected, holders).await
     }
 
-    /// Sends a further copy of a local blob to another node; when it returns, that one has it on disk.
+    /// Sends an additional copy of a local blob to another node, and returns once that node has it on disk.
     pub async fn send_copy(&self, blob: BlobId, node: NodeId) -> Result<(), StreamError> {
         let digest = self.store.reader(blob).await?.digest();
         let (_, sent) = send_copy(self, blob, digest, node).await?.await;
@@ -79,7 +79,7 @@ impl Files {
         scrub::scrub(self, after, limit_bytes).await
     }
 
-    /// Deletes local blobs that nothing names and that are older than the grace time. Call it only with a view that is caught up.
+    /// Deletes unreferenced local blobs that are older than the grace period. Only call this with an up-to-date view.
     pub async fn sweep(
         &self,
         known: impl Fn(BlobId) -> bool,
@@ -89,7 +89,7 @@ impl Files {
         scrub::sweep(&self.store, &self.named, known, grace_ms, now_ms).await
     }
 
-    /// Deletes a blob here and on the given nodes, in the background; what fails is left to the sweep.
+    /// Deletes a blob locally and, in the background, on the given nodes. The sweep cleans up after any failures.
     pub async fn remove(&self, blob: BlobId, holders: &[NodeId]) -> Result<(), StoreError> {
         self.remove_everywhere(blob, holders.to_vec());
         self.store.delete(blob).await.map(|_| ())
@@ -101,17 +101,17 @@ impl Files {
             return;
         }
         let (replicator, limit) = (Arc::clone(&self.replicator), self.config.replica_finish_timeout);
-        // Ends after the last answer or its timeout.
+        // The task ends after the last answer or timeout.
         self.runtime.spawn(async move {
             for node in nodes {
                 if !matches!(tokio::time::timeout(limit, replicator.remove(node, blob)).await, Ok(Ok(()))) {
-                    tracing::debug!(%node, %blob, "could not remove a copy; its sweep will");
+                    tracing::debug!(%node, %blob, "could not remove a copy; the node's sweep will remove it");
                 }
             }
         });
     }
 
-    /// Whether a node answers, as far as is known without asking it.
+    /// Whether a node is believed to be reachable. Does not contact the node.
     pub fn reaches(&self, node: NodeId) -> bool {
         node == self.node || self.replicator.reaches(node)
     }

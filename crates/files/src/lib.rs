@@ -1,25 +1,25 @@
 //! File contents: the local disk, with replicas on other nodes.
 //!
-//! A blob is written once, by streaming, and named by an id. The namespace (which path shows which blob) lives in the replicated
-//! state, so nothing is renamed after a commit, and a blob that no row of the state names is swept after a grace time.
+//! A blob is written once, as a stream, and identified by an id. The namespace (which path refers to which blob) lives in the replicated
+//! state, so nothing is renamed after a commit. A blob that the state does not reference is swept after a grace period.
 //!
-//! - [`BlobStore`] keeps blobs on one disk: small ones share append-only segments and one sync for many, large ones have a file
-//!   of their own, written with direct I/O from reused buffers.
-//! - [`Files`] is the facade for gateways and actors: an upload is done when enough nodes have synced the same bytes.
+//! - [`BlobStore`] keeps blobs on one disk. Small blobs share append-only segments, with one sync for many; large blobs have their own
+//!   file, written with direct I/O from reused buffers.
+//! - [`Files`] is the facade for gateways and actors. An upload is complete when enough nodes have synced the same bytes.
 //! - [`Replicator`] is the port to other nodes; [`FileService`] is its other end.
 //!
-//! This crate knows no protocol and no actor.
+//! This crate is independent of protocols and actors.
 //!
 //! | file | subject |
 //! |---|---|
-//! | `files`, `config`, `counters` | the handle, its settings and figures |
+//! | `files`, `config`, `counters` | the handle, its settings and its counters |
 //! | `upload`, `chunker`, `fan_out`, `copies` | an upload, from its body to confirmed copies |
 //! | `download` | reads from whichever node has a copy |
 //! | `replicator` | blobs to and from other nodes |
-//! | `repair`, `scrub`, `rate`, `probe` | care in the background |
-//! | `missing` | files of the state whose contents are missing |
+//! | `repair`, `scrub`, `rate`, `probe` | background maintenance |
+//! | `missing` | files in the state whose contents are missing |
 //! | `store` | the local disk |
-//! | `buffer`, `stream`, `faults` | memory, streams, and failures for tests |
+//! | `buffer`, `stream`, `faults` | memory, streams, and fault injection for tests |
 
 mod buffer;
 mod chunker;

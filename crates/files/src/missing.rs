@@ -1,14 +1,14 @@
-//! Files whose contents are missing, by account and path: for `doctor`, and for the report of a backup.
+//! Lists files whose contents are missing, by account and path. Used by `doctor` and by the backup report.
 
 use std::fmt;
 
 use flotilla_model::{BlobId, State};
 use serde::Serialize;
 
-/// More names would not be read; `flotilla files list --unavailable` has all files.
+/// Nobody would read a longer list; `flotilla files list --unavailable` shows all files.
 const NAMES_MAX: usize = 10;
 
-/// Files, upload parts, events, files of runs and quarantined files that lack their contents.
+/// Files, upload parts, events, run files and quarantined files whose contents are missing.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct MissingFiles {
     pub count: u64,
@@ -16,14 +16,14 @@ pub struct MissingFiles {
     pub names: Vec<String>,
 }
 
-/// Whether the state knows no place that has the content.
+/// Whether the state has no record of any location that holds the contents.
 pub fn is_nowhere(state: &State, blob: BlobId) -> bool {
     let is_elsewhere = || state.objects.contains(&blob) || state.blobs.carried().contains(&blob);
     state.blobs.get(&blob).is_none_or(|row| !row.holders.iter().any(|node| state.is_member(*node)) && !is_elsewhere())
 }
 
 impl MissingFiles {
-    /// Asks `is_missing` about every reference to a content. This takes seconds for millions of files: call it on a thread that may block.
+    /// Calls `is_missing` for every blob reference. This takes seconds for millions of files, so call it on a thread that may block.
     pub fn find(state: &State, mut is_missing: impl FnMut(BlobId) -> bool) -> Self {
         let mut found = Self::default();
         let mut check = |blob, name: fmt::Arguments<'_>| {

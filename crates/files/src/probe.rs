@@ -1,4 +1,4 @@
-//! Whether the disk still takes writes, and how fast: a primary that cannot write must hand over.
+//! Checks whether the disk still accepts writes, and how fast. A primary that cannot write must hand over.
 
 use std::{
     fs::File,
@@ -16,7 +16,7 @@ use tokio::runtime::Handle;
 
 use crate::{BlobStore, DiskGate, DiskOperation, StoreError};
 
-/// Writes and syncs one block of its own file. One at a time: a disk that hangs holds one thread, not more and more.
+/// Writes and syncs one block in a dedicated file. Only one probe runs at a time, so a hung disk ties up only one thread.
 #[derive(Clone)]
 pub struct DiskProbe {
     path: std::path::PathBuf,
@@ -35,15 +35,17 @@ impl DiskProbe {
         }
     }
 
-    /// The file that is written.
+    /// The probe's file.
     pub fn path(&self) -> &std::path::Path {
         &self.path
     }
 
-    /// The time of one write with sync. Callers put their own limit around it; while an earlier probe hangs, this is an error.
+    /// Measures one write plus sync. Callers apply their own timeout. Fails while an earlier probe is still hanging.
     pub async fn measure(&self) -> Result<Duration, StoreError> {
         if self.running.swap(true, Ordering::AcqRel) {
-            return Err(StoreError::io("probe the disk while an earlier probe hangs")(io::ErrorKind::TimedOut.into()));
+            return Err(StoreError::io("probe the disk while an earlier probe is hanging")(
+                io::ErrorKind::TimedOut.into(),
+            ));
         }
         let (path, gate, running) = (self.path.clone(), Arc::clone(&self.gate), Running(Arc::clone(&self.running)));
         let probing = self.runtime.spawn_blocking(move || {
@@ -56,7 +58,7 @@ impl DiskProbe {
     }
 }
 
-/// A probe that is under way; over when this is dropped, also by a panic.
+/// Marks a probe as running until dropped, including by a panic.
 struct Running(Arc<AtomicBool>);
 
 impl Drop for Running {

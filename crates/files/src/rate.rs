@@ -1,20 +1,20 @@
-//! A bound on the bytes per second of background work.
+//! Limits the bytes per second of background work.
 
 use std::{sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep_until};
 
-/// Work that was idle may begin at once, but saves up no more than this.
+/// Work that has been idle may start immediately, but accumulates no more credit than this.
 const BURST: Duration = Duration::from_millis(100);
 
 pub struct RateLimiter {
-    /// Zero stands for one byte per second: work that must stop is not begun.
+    /// Zero is treated as one byte per second. To stop work entirely, do not start it.
     bytes_per_second: Arc<dyn Fn() -> u64 + Send + Sync>,
     pace: Pace,
 }
 
-/// The bytes that were granted, for a rate that each caller names.
+/// Tracks the bytes granted so far. Each caller supplies the rate.
 #[derive(Default)]
 pub struct Pace {
     /// When the bytes granted so far will have been spent.
@@ -26,14 +26,14 @@ impl RateLimiter {
         Self { bytes_per_second, pace: Pace::default() }
     }
 
-    /// Returns when `bytes` may be moved.
+    /// Waits until `bytes` may be transferred.
     pub async fn acquire(&self, bytes: u64) {
         self.pace.acquire(bytes, (self.bytes_per_second)()).await;
     }
 }
 
 impl Pace {
-    /// Returns when `bytes` may be moved. Callers share the rate in the order in which they ask.
+    /// Waits until `bytes` may be transferred. Callers share the rate in first-come, first-served order.
     pub async fn acquire(&self, bytes: u64, bytes_per_second: u64) {
         let cost = Duration::from_secs_f64(bytes as f64 / bytes_per_second.max(1) as f64);
         let start = {

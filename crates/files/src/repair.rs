@@ -1,4 +1,4 @@
-//! Makes a missing or damaged local copy good from another node.
+//! Repairs a missing or damaged local copy from another node.
 
 use std::sync::Arc;
 
@@ -8,7 +8,7 @@ use tokio::time::timeout;
 
 use crate::{BlobDigest, ByteRange, Counters, Files, RepairError, ReplicaError, StoreError, StreamError};
 
-/// A copy that is durable here, with the right checksum.
+/// A repaired copy that is durable on this node and has the correct checksum.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Repaired {
     pub from: NodeId,
@@ -30,7 +30,7 @@ pub(crate) async fn repair(
                 Counters::add(&counters.repaired_bytes, digest.length);
                 return Ok(Repaired { from: node, digest });
             }
-            // The disk is at fault, not the holder: another would not help.
+            // The local disk is at fault, so trying another holder would not help.
             Err(StreamError::Store(error)) if !matches!(error, StoreError::Mismatch { .. }) => return Err(error.into()),
             Err(source) => {
                 tracing::warn!(%blob, %node, error = %source, "could not repair a blob from a node");
@@ -49,7 +49,7 @@ async fn fetch(files: &Files, blob: BlobId, expected: BlobDigest, node: NodeId) 
     let limiter = Arc::clone(&files.background);
     let mut length = 0;
     while let Some(chunk) = timeout(stall_timeout, chunks.next()).await.map_err(|_| ReplicaError::Stalled)? {
-        // An error of the holder's disk is not one of ours.
+        // Do not mistake an error from the holder's disk for a local one.
         let chunk = chunk.map_err(|error| StreamError::Aborted(error.to_string()))?;
         length += chunk.len() as u64;
         if length > expected.length {

@@ -1,4 +1,4 @@
-//! The port to the blobs of other nodes, and what a node does when another one asks for its own.
+//! The port to other nodes' blobs, and the service that handles their requests for this node's blobs.
 
 use async_trait::async_trait;
 use bytes::Bytes;
@@ -11,11 +11,11 @@ use crate::{BlobDigest, BlobStore, ByteRange, ChunkStream, Remains, ReplicaError
 
 #[async_trait]
 pub trait Replicator: Send + Sync + 'static {
-    /// Whether a node answers, as far as is known without asking it.
+    /// Whether a node is believed to be reachable. Does not contact the node.
     fn reaches(&self, node: NodeId) -> bool;
 
-    /// Sends the chunks of a blob and then their seal to a node. The node answers when they are durable there, with their digest. When
-    /// the stream ends in an error, or the future is dropped, the node must discard what came.
+    /// Sends a blob's chunks to a node, followed by their seal. The node answers with the digest once they are durable. If the stream ends
+    /// in an error or the future is dropped, the node must discard what it has received.
     async fn put(
         &self,
         node: NodeId,
@@ -25,10 +25,10 @@ pub trait Replicator: Send + Sync + 'static {
         seal: oneshot::Receiver<Seal>,
     ) -> Result<BlobDigest, ReplicaError>;
 
-    /// Fetches a part of a blob from a node.
+    /// Fetches a range of a blob from a node.
     async fn get(&self, node: NodeId, blob: BlobId, range: ByteRange) -> Result<ChunkStream, ReplicaError>;
 
-    /// Removes a blob on a node; done too when it has none.
+    /// Removes a blob from a node. Also succeeds if the node does not have it.
     async fn remove(&self, node: NodeId, blob: BlobId) -> Result<(), ReplicaError>;
 }
 
@@ -37,7 +37,7 @@ pub trait Replicator: Send + Sync + 'static {
 pub trait ObjectSource: Send + Sync + 'static {
     fn has(&self, blob: BlobId) -> bool;
 
-    /// The source has deadlines of its own.
+    /// The source applies its own timeouts.
     async fn get(&self, blob: BlobId, range: std::ops::Range<u64>) -> Result<ChunkStream, crate::StreamError>;
 }
 
@@ -52,13 +52,13 @@ impl FileService {
         Self { store, remains: None }
     }
 
-    /// Passes on what has come of large copies of unknown length that break off. While the queue is full, it is discarded.
+    /// Sends the received part of each interrupted large copy of unknown length to `remains`. Parts are discarded while that queue is full.
     pub fn with_remains(self, remains: mpsc::Sender<Remains>) -> Self {
         Self { remains: Some(remains), ..self }
     }
 
-    /// Stores a copy; answers when it is durable. A stream that breaks off leaves nothing in the store. Nodes up to release 0.4 send no `seal`, so this node
-    /// hashes the bytes itself.
+    /// Stores a copy and answers once it is durable. An interrupted stream leaves nothing in the store. Nodes up to release 0.4 send no
+    /// `seal`, in which case this node hashes the bytes itself.
     pub async fn handle_put(
         &self,
         blob: BlobId,
@@ -68,7 +68,8 @@ impl FileService {
     ) -> Result<BlobDigest, StreamError> {
         let writer = self.store.writer(blob, length)?;
         let mut writer = if seal.is_some() { writer.of_copy() } else { writer };
-        // Pieces are copied while the processor's cache has them. The connection reuses their memory, and the disk takes the chunks as they are.
+        // Copy the pieces while they are in the CPU cache. The connection can then reuse their memory, and the disk can write the chunks
+        // directly.
         let mut chunker = Chunker::new(self.store.buffers().clone());
         let failure = loop {
             let mut piece = match chunks.next().await {
@@ -91,7 +92,7 @@ impl FileService {
             return Err(error);
         }
         let Some(seal) = seal else { return Ok(writer.finish(None).await?) };
-        let seal = seal.await.map_err(|_| StreamError::Aborted("the bytes came without their seal".into()))?;
+        let seal = seal.await.map_err(|_| StreamError::Aborted("the bytes arrived without their seal".into()))?;
         Ok(writer.finish_sealed(seal).await?)
     }
 
@@ -100,7 +101,7 @@ impl FileService {
         Ok((reader.digest(), reader.stream(range)?))
     }
 
-    /// Says whether the blob was here. A copy that is still being stored ends in an error.
+    /// Returns whether the blob was here. A copy that is still being stored will fail.
     pub async fn handle_remove(&self, blob: BlobId) -> Result<bool, StoreError> {
         self.store.delete_for_good(blob).await
     }

@@ -1,4 +1,4 @@
-//! Background care of the local disk: re-reading what is stored, and deleting what nothing names.
+//! Background maintenance of the local disk: re-reads stored blobs and deletes unreferenced ones.
 
 use std::collections::BTreeSet;
 
@@ -16,7 +16,7 @@ pub struct ScrubReport {
     pub checked_bytes: u64,
     /// Blobs to be repaired from other nodes.
     pub corrupt: Vec<BlobId>,
-    /// Where the next scrub goes on; nothing when the end was reached.
+    /// Where the next scrub continues; `None` if this one reached the end.
     pub next_after: Option<BlobId>,
 }
 
@@ -39,7 +39,7 @@ pub(crate) async fn scrub(files: &Files, mut after: Option<BlobId>, limit_bytes:
                 // Deleted since it was listed.
                 Ok(_) | Err(StoreError::NotFound(_)) => {}
                 Err(StoreError::Corrupt { .. }) => report.corrupt.push(blob),
-                Err(error) => tracing::warn!(%blob, %error, "a stored blob cannot be checked now"),
+                Err(error) => tracing::warn!(%blob, %error, "a stored blob cannot be checked at the moment"),
             }
             report.checked_blobs += 1;
             report.checked_bytes += stat.length;
@@ -69,12 +69,12 @@ async fn verify(files: &Files, blob: BlobId) -> Result<BlobDigest, StoreError> {
     }
 }
 
-/// An upload is given at least this rate to come to its command: its first copy is complete long before the last one.
+/// Time is allowed for an upload as slow as this to reach its command, because its first copy can be complete long before the last one.
 const SLOWEST_BYTES_PER_MS: u64 = 1_000;
-/// For smaller blobs that makes no difference.
+/// For smaller blobs, the extra time is negligible.
 const LARGE_BYTES: u64 = 8 << 20;
 
-/// Large blobs that a sweep has found named. Nobody is still sending these: once nothing names them they may go.
+/// Large blobs that a sweep has seen referenced. Their upload is complete, so they need no extra time once they become unreferenced.
 pub(crate) type Named = Mutex<BTreeSet<BlobId>>;
 
 pub(crate) async fn sweep(

@@ -1,4 +1,4 @@
-//! Streams of bytes, ranges of them, and what names their content.
+//! Byte streams, byte ranges and content digests.
 
 use std::{ops::Range, pin::Pin};
 
@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::StreamError;
 
-/// Chunks of one blob in order. The end without an error means that all bytes came; an error means that they did not.
+/// A blob's chunks, in order. The blob is complete if and only if the stream ends without an error.
 pub type ChunkStream = Pin<Box<dyn Stream<Item = Result<Bytes, StreamError>> + Send>>;
 
 /// A blob's SHA-256 and length, computed over synced bytes.
@@ -27,7 +27,7 @@ pub struct Seal {
     pub checksum: u32,
 }
 
-/// A part of a blob: bytes from `start` up to but not including `end`; without an end, up to the blob's own.
+/// A range of a blob, from `start` up to but excluding `end`. Without an `end`, it extends to the end of the blob.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ByteRange {
     pub start: u64,
@@ -41,7 +41,7 @@ impl ByteRange {
         Self { start: range.start, end: Some(range.end) }
     }
 
-    /// The bounds within a blob of `length` bytes, or nothing if they reach beyond it.
+    /// The bounds within a blob of `length` bytes, or `None` if they extend past it.
     pub fn within(&self, length: u64) -> Option<Range<u64>> {
         let end = self.end.unwrap_or(length);
         (self.start <= end && end <= length).then_some(self.start..end)
@@ -61,7 +61,7 @@ pub async fn collect(mut stream: ChunkStream, limit_bytes: usize) -> Result<Byte
     Ok(all.freeze())
 }
 
-/// SHA-256 over bytes as they pass.
+/// A streaming SHA-256 hasher.
 #[derive(Clone)]
 pub(crate) struct Hasher {
     context: ring::digest::Context,

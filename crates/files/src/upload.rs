@@ -1,6 +1,6 @@
-//! One upload: to the local disk and, at the same time, to other nodes. It is done when enough of them have synced equal bytes.
+//! Streams an upload to the local disk and to other nodes at the same time. It is complete when enough nodes have synced identical bytes.
 //!
-//! A small upload only stays in memory: the command that names the file carries the bytes to all nodes.
+//! A small upload stays in memory instead: the command that records the file carries its bytes to all nodes.
 
 use std::{mem, time::Duration};
 
@@ -14,22 +14,22 @@ use crate::{
     fan_out::FanOut, stream::Hasher,
 };
 
-/// How long bytes wait for the rest of their chunk before they go to the other nodes without it. A client of 1 kB/s fills a chunk in
-/// a minute: the other nodes would take the silence for a dead connection long before.
+/// How long a partial chunk may wait before it is sent to the other nodes anyway. At 1 kB/s a client needs a minute to fill a chunk, and
+/// the other nodes would treat the silence as a dead connection long before that.
 const CHUNK_PATIENCE: Duration = Duration::from_secs(1);
 
 #[derive(Clone, Debug)]
 pub struct UploadRequest {
     pub blob: BlobId,
-    /// The length, if the client announced it. Another one is an error.
+    /// The length, if the client announced it. Any other length is an error.
     pub length: Option<u64>,
     /// The checksum, if the client announced it.
     pub sha256: Option<Sha256>,
-    /// More bytes than this are refused.
+    /// The maximum size of the upload.
     pub limit_bytes: u64,
     /// Nodes that must hold the blob, this one included.
     pub replicas: usize,
-    /// Other nodes that may hold it, best first; those beyond the needed ones stand in for failures.
+    /// Other nodes that may hold the blob, best first. Surplus candidates replace nodes that fail.
     pub candidates: Vec<NodeId>,
     /// Uploads up to this length stay in memory. Values above [`GATHERED_MAX`] have no further effect.
     pub gathered_max: usize,
@@ -54,7 +54,7 @@ where
     E: Into<Box<dyn std::error::Error + Send + Sync>>,
 {
     if let Some(length) = request.length.filter(|length| *length > request.limit_bytes) {
-        tracing::debug!(length, limit = request.limit_bytes, "refused an upload by its announced length");
+        tracing::debug!(length, limit = request.limit_bytes, "rejected an upload because of its announced length");
         return Err(UploadError::TooLarge { limit_bytes: request.limit_bytes });
     }
     let mut candidates = candidates_of(files, &request);
@@ -68,7 +68,7 @@ where
     let mut outlet =
         Outlet { files, request: &request, nodes: &candidates, alive_min, writer, fan_out: None, first: None };
     let (length, last) = outlet.stream(source).await?;
-    // Without its holders the cluster may have no majority. Streaming finds that out before a command is proposed.
+    // If the holders are unreachable, the cluster may have no majority. Streaming detects that before a command is proposed.
     let is_reachable = candidates.iter().all(|node| files.replicator.reaches(*node));
     if let Some(gathered) = outlet.gathered(&last).filter(|_| is_reachable) {
         let digest = Hasher::digest_of(&gathered);
@@ -111,7 +111,7 @@ fn candidates_of(files: &Files, request: &UploadRequest) -> Vec<NodeId> {
     candidates
 }
 
-/// Passes a body to the disk and the other nodes, as soon as it is too long for memory.
+/// Passes a body to the disk and the other nodes once it is too large to stay in memory.
 struct Outlet<'a> {
     files: &'a Files,
     request: &'a UploadRequest,
@@ -150,7 +150,7 @@ impl Outlet<'_> {
                 piece = source.next() => piece,
                 _ = ticks.tick(), if chunker.filling().len() > ahead || self.first.is_some() => {
                     self.send_first().await?;
-                    // A copy: the disk gets the chunk whole and aligned.
+                    // Send a copy, so that the disk still gets the whole, aligned chunk.
                     let early = Bytes::copy_from_slice(&chunker.filling()[ahead..]);
                     ahead += early.len();
                     self.send(&early).await?;
@@ -209,7 +209,7 @@ impl Outlet<'_> {
         self.put(chunk, ahead).await
     }
 
-    /// Writes a chunk and sends it, without what went ahead.
+    /// Writes a chunk and sends it to the other nodes, except for the `ahead` bytes that were already sent.
     async fn put(&mut self, chunk: Bytes, ahead: usize) -> Result<(), UploadError> {
         self.send(&chunk.slice(ahead..)).await?;
         Ok(self.writer.write(chunk).await?)

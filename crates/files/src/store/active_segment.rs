@@ -41,7 +41,8 @@ impl ActiveSegment {
             .and_then(|()| File::open(shared.layout.segments()))
             .and_then(|directory| directory.sync_all());
         if let Err(error) = begun {
-            // On a full disk every batch comes by here: leave no file each time. What cannot be removed, the next start removes.
+            // On a full disk every batch ends up here, so do not leave a file behind each time. If removal fails, the next start cleans
+            // up.
             let _ = std::fs::remove_file(&path);
             return Err(error);
         }
@@ -62,7 +63,7 @@ impl ActiveSegment {
         self.length
     }
 
-    /// Writes an aligned batch at the end.
+    /// Appends an aligned batch.
     pub(crate) fn write(&mut self, batch: &[u8]) -> io::Result<()> {
         self.file.write_all_at(batch, self.length)?;
         self.length += batch.len() as u64;
@@ -73,12 +74,12 @@ impl ActiveSegment {
         self.file.sync_data()
     }
 
-    /// Notes a record that counts, for the index of the segment.
+    /// Adds an accepted record to the segment's index.
     pub(crate) fn record(&mut self, header: &RecordHeader, offset: u32) {
         self.rows.push(IndexRow::of(header, offset));
     }
 
-    /// Ends the segment. Without its index it would be scanned at the next start, so a failure is only noted.
+    /// Seals the segment. A segment without an index is simply scanned at the next start, so a failure is only logged.
     pub(crate) fn seal(self, shared: &Shared) {
         let contents = SegmentContents { rows: self.rows, written_bytes: self.length };
         if contents.rows.is_empty() {

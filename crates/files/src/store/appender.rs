@@ -1,7 +1,7 @@
-//! Group commit of small blobs: whatever waits is laid out as one batch, written with one call and made durable with one sync.
+//! Group commit for small blobs: all pending blobs form one batch, which is written with one call and made durable with one sync.
 //!
-//! Each thread appends to a segment of its own, all take from one bounded queue; so while one waits for its sync, the next
-//! batch gathers for another.
+//! Each thread appends to its own segment, and all threads read from one bounded queue. While one thread waits for its sync, the next batch
+//! accumulates for another.
 
 use std::{
     io, mem,
@@ -27,20 +27,20 @@ use super::{
 };
 use crate::{Counters, DiskOperation, StoreError};
 
-/// A batch is cut here: beyond it, one write takes longer than its sync.
+/// The maximum batch size. Beyond it, a write takes longer than its sync.
 const BATCH_BYTES: usize = 2 << 20;
 
-/// The most that may be configured as a small blob.
+/// The upper bound for the configurable size limit of small blobs.
 pub(crate) const SMALL_LIMIT_BYTES_MAX: u64 = 1 << 20;
 
 /// How a finished blob enters the index.
 #[derive(Clone, Debug)]
 pub(crate) enum Entering {
-    /// An equal blob that is there already is kept; a different one is a conflict.
+    /// An identical existing blob is kept; a different one is a conflict.
     New,
-    /// Takes the place of a damaged copy.
+    /// The blob replaces a damaged copy.
     Replacing,
-    /// Moved by compaction, if it is still there.
+    /// Compaction moved the blob; this applies only if the blob is still at the given place.
     Moved(Place),
 }
 
@@ -61,11 +61,11 @@ pub(crate) struct Appenders {
     open_segments: Vec<OpenSegment>,
 }
 
-/// The segment that one thread appends to. The thread holds the lock during a batch; between two, compaction may seal the segment.
+/// The segment that one thread appends to. The thread holds the lock during a batch; between batches, compaction may seal the segment.
 type OpenSegment = Arc<Mutex<Option<ActiveSegment>>>;
 
 impl Appenders {
-    /// `next_generation` must be above all that are on the disk.
+    /// `next_generation` must be higher than every generation on disk.
     pub(crate) fn start(shared: &Arc<Shared>, next_generation: u32) -> io::Result<Self> {
         let (queue, waiting) = mpsc::channel(shared.config.appender_queue.max(1));
         let waiting = Arc::new(Mutex::new(waiting));
@@ -102,7 +102,7 @@ impl Appenders {
         let queue = self.queue.lock().clone().ok_or(StoreError::Closed)?;
         let room = match entering {
             Entering::Moved(_) => None,
-            // Alone in its batch, it takes whole blocks.
+            // If the blob is alone in its batch, it occupies whole blocks.
             _ => Some(self.space.take(record_span(header.length.into()).next_multiple_of(BLOCK_BYTES as u64))?),
         };
         if !matches!(entering, Entering::New) {
@@ -113,7 +113,7 @@ impl Appenders {
         answer.await.map_err(|_| StoreError::Closed)?
     }
 
-    /// Seals those of these segments that are open, so that their space can be freed. Blocks.
+    /// Seals any of these segments that are open, so that their space can be freed. Blocks.
     pub(crate) fn seal(&self, shared: &Shared, numbers: &[u32]) {
         for open in &self.open_segments {
             let taken = open.lock().take_if(|segment| numbers.contains(&segment.number()));
@@ -121,7 +121,7 @@ impl Appenders {
         }
     }
 
-    /// Finishes what waits, seals the segments and ends the threads. Blocks.
+    /// Finishes pending appends, seals the segments and stops the threads. Blocks.
     pub(crate) fn close(&self) {
         drop(self.queue.lock().take());
         for thread in mem::take(&mut *self.threads.lock()) {
@@ -145,7 +145,7 @@ impl Appender {
 
     /// Ends when every sender is gone.
     fn run(&mut self, waiting: &Mutex<mpsc::Receiver<Append>>, open: &OpenSegment) {
-        // A run that panicked has left its segment behind, and what that holds is not known.
+        // If the previous run panicked, it left a segment whose contents are unknown.
         seal(open.lock().take(), &self.shared);
         while let Some(batch) = next_batch(waiting) {
             let mut segment = open.lock();
@@ -162,7 +162,7 @@ impl Appender {
                 };
                 // Free the reservation before replying: the caller may need the space immediately.
                 drop(append.room);
-                // A receiver that is gone has given up its upload; the sweep removes the blob.
+                // If the receiver is gone, the upload was abandoned and the sweep will remove the blob.
                 let _ = append.reply.send(result);
             }
             seal(segment.take_if(|segment| segment.length() >= self.shared.config.segment_bytes), &self.shared);
@@ -170,7 +170,7 @@ impl Appender {
         seal(open.lock().take(), &self.shared);
     }
 
-    /// Writes and syncs a batch; says where its records begin, in its order.
+    /// Writes and syncs a batch, and returns the offsets of its records in order.
     fn store(&mut self, segment: &mut Option<ActiveSegment>, batch: &[Append]) -> Result<Vec<u32>, StoreError> {
         let segment = match segment {
             Some(segment) => segment,
@@ -197,7 +197,7 @@ impl Appender {
         Ok(offsets)
     }
 
-    /// Enters a durable record into the index, and into that of its segment if it counts.
+    /// Adds a durable record to the store's index and, if it is accepted there, to its segment's index.
     fn enter(&self, segment: Option<&mut ActiveSegment>, append: &Append, offset: u32) -> Result<(), StoreError> {
         let segment = segment.ok_or(StoreError::Closed)?;
         let header = &append.header;
@@ -225,8 +225,8 @@ fn seal(segment: Option<ActiveSegment>, shared: &Shared) {
     }
 }
 
-/// Everything that waits, at least one, up to the size of a batch. The lock is held while waiting: the other threads are then
-/// idle or busy with a batch of their own, and one that comes back waits for its turn.
+/// Collects all pending appends: at least one, and up to the batch size. The lock is held while waiting. That is harmless, because the
+/// other threads are idle or busy with their own batch, and simply wait their turn.
 fn next_batch(waiting: &Mutex<mpsc::Receiver<Append>>) -> Option<Vec<Append>> {
     let mut waiting = waiting.lock();
     let first = waiting.blocking_recv()?;

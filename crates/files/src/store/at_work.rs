@@ -1,4 +1,4 @@
-//! Runs the batches of one blob through a value, such as a hasher or a file, on a blocking thread. The thread is free while no batch waits.
+//! Feeds a blob's batches to a value, such as a hasher or a file, on a blocking thread. The thread is released while no batch is queued.
 
 use std::{collections::VecDeque, sync::Arc};
 
@@ -11,7 +11,7 @@ use tokio::{
 
 use crate::StoreError;
 
-/// One batch in progress and two waiting keep the thread busy while the source pauses. More would only take memory.
+/// One batch in progress and two queued keep the thread busy while the source pauses. More would only use memory.
 const BATCHES_MAX: u32 = 3;
 
 /// Processes the batches in order.
@@ -26,7 +26,7 @@ pub(super) struct AtWork<T: Work> {
 }
 
 struct Inner<T> {
-    /// `None` while a thread has it.
+    /// `None` while a thread is using the value.
     value: Option<Box<T>>,
     waiting: VecDeque<Batch>,
     failure: Option<StoreError>,
@@ -44,7 +44,7 @@ impl<T: Work> AtWork<T> {
         Self { inner: Arc::new(Mutex::new(inner)), room, runtime: runtime.clone() }
     }
 
-    /// Queues a batch, when there is room. After a failure every call returns it.
+    /// Waits for room and queues a batch. After a failure, every call returns that error.
     pub(super) async fn push(&self, chunks: Arc<[Bytes]>) -> Result<(), StoreError> {
         let room = Arc::clone(&self.room).acquire_owned().await.map_err(|_| StoreError::Closed)?;
         let mut inner = self.inner.lock();
@@ -70,7 +70,7 @@ impl<T: Work> AtWork<T> {
     }
 }
 
-/// Fails the batches that still wait when their thread panics.
+/// Fails the queued batches if their thread panics.
 struct Panics<'a, T>(&'a Mutex<Inner<T>>);
 
 impl<T> Drop for Panics<'_, T> {
@@ -102,7 +102,7 @@ fn work_off<T: Work>(shared: &Mutex<Inner<T>>, mut value: Box<T>) {
                 }
             }
         };
-        // The last batch keeps its permit until the value is back in its place, so that `settle` finds it there.
+        // The last batch keeps its permit until the value has been put back, so that `settle` finds it.
         drop(done.take());
         if let Err(failure) = value.take(&batch.chunks) {
             shared.lock().fail(failure);
@@ -144,7 +144,7 @@ mod tests {
     }
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-    async fn batches_are_worked_off_in_their_order() {
+    async fn batches_are_processed_in_order() {
         let at_work = AtWork::new(Lengths::default(), &Handle::current());
         for length in 0..50 {
             at_work.push(batch(length)).await.unwrap();

@@ -1,4 +1,4 @@
-//! The memory in which an appender lays out the records of a batch, reused for every batch.
+//! The buffer in which an appender lays out a batch's records. It is reused for every batch.
 
 use bytes::BytesMut;
 use flotilla_disk_memory::{BLOCK_BYTES, blocks, huge_pages};
@@ -24,12 +24,12 @@ impl BatchBuffer {
 
     pub(crate) fn push(&mut self, bytes: &[u8]) {
         let end = self.length + bytes.len();
-        assert!(end <= self.storage.len(), "a batch is cut before its buffer is full");
+        assert!(end <= self.storage.len(), "a batch must end before its buffer is full");
         self.storage[self.length..end].copy_from_slice(bytes);
         self.length = end;
     }
 
-    /// Zeros up to a multiple of `alignment`.
+    /// Pads with zeros to a multiple of `alignment`.
     pub(crate) fn pad_to(&mut self, alignment: usize) {
         let padded = self.length.next_multiple_of(alignment);
         self.storage[self.length..padded].fill(0);

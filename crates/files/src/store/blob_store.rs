@@ -1,4 +1,4 @@
-//! The handle of the store.
+//! The handle to the blob store.
 
 use std::{collections::BTreeSet, sync::Arc};
 
@@ -24,13 +24,13 @@ use crate::{
     StreamError, stream::Hasher,
 };
 
-/// Shared, threads and the runtime on which blocking jobs run (not that of a caller, whose own runtime may be one thread).
+/// The shared state, the threads, and the runtime for blocking jobs. The caller's runtime is not used, because it may be single-threaded.
 pub(crate) struct StoreParts {
     pub(crate) shared: Arc<Shared>,
     pub(crate) appenders: Appenders,
     pub(crate) directory_sync: DirectorySync,
     pub(crate) runtime: Handle,
-    /// Held during a compaction: two would replace the same index.
+    /// Held during a compaction, because two concurrent ones would replace the same index.
     pub(crate) compacting: tokio::sync::Mutex<()>,
 }
 
@@ -47,7 +47,7 @@ impl StoreParts {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BlobStat {
     pub length: u64,
-    /// When it was finished here; after a restart, for large blobs, the time of the start.
+    /// When the blob was completed on this node. After a restart, large blobs report the startup time.
     pub created_ms: u64,
 }
 
@@ -58,7 +58,7 @@ pub struct BlobStore {
 }
 
 impl BlobStore {
-    /// Opens a directory, which must not be in use. Blocks for the time of the start; blocking jobs run on `runtime`.
+    /// Opens a directory, which must not be in use. Blocks until the store is ready. Later blocking jobs run on `runtime`.
     pub fn open(config: BlobStoreConfig, runtime: Handle) -> Result<Self, OpenError> {
         let (shared, next_generation) = open::open(config)?;
         let shared = Arc::new(shared);
@@ -79,12 +79,12 @@ impl BlobStore {
         })
     }
 
-    /// Begins a new blob. With `announced`, one that does not fit on the disk is refused now instead of in the middle.
+    /// Starts a new blob. If its length is `announced`, a blob that does not fit on the disk is rejected now rather than midway.
     pub fn writer(&self, blob: BlobId, announced: Option<u64>) -> Result<BlobWriter, StoreError> {
         self.writer_entering(blob, announced, Entering::New)
     }
 
-    /// Begins a copy whose sender has hashed it: see [`BlobWriter::finish_sealed`].
+    /// Starts a copy that its sender has already hashed; see [`BlobWriter::finish_sealed`].
     pub fn copy_writer(&self, blob: BlobId, announced: Option<u64>) -> Result<BlobWriter, StoreError> {
         Ok(self.writer(blob, announced)?.of_copy())
     }
@@ -97,7 +97,7 @@ impl BlobStore {
         writer.finish_sealed(seal).await.map(drop)
     }
 
-    /// Begins a copy that takes the place of the one that is here, if any: for repair.
+    /// Starts a copy that replaces the local one, if any. Used for repair.
     pub fn replacing_writer(&self, blob: BlobId, announced: Option<u64>) -> Result<BlobWriter, StoreError> {
         self.writer_entering(blob, announced, Entering::Replacing)
     }
@@ -112,7 +112,7 @@ impl BlobStore {
         Ok(BlobWriter::new(Arc::clone(&self.parts), blob, announced, entering))
     }
 
-    /// Not of a blob that was found damaged.
+    /// Opens a blob for reading. Fails if the blob is known to be damaged.
     pub async fn reader(&self, blob: BlobId) -> Result<BlobReader, StoreError> {
         if self.is_damaged(blob) {
             return Err(StoreError::Corrupt { blob });
@@ -132,12 +132,12 @@ impl BlobStore {
         self.parts.shared.index.contains(blob)
     }
 
-    /// Whether a blob was found damaged, and waits for [`Files::repair`](crate::Files::repair).
+    /// Whether a blob is known to be damaged and is waiting for [`Files::repair`](crate::Files::repair).
     pub fn is_damaged(&self, blob: BlobId) -> bool {
         self.parts.shared.damaged.contains(blob)
     }
 
-    /// All of these.
+    /// All blobs that are known to be damaged.
     pub fn damaged(&self) -> BTreeSet<BlobId> {
         self.parts.shared.damaged.all()
     }
@@ -147,7 +147,7 @@ impl BlobStore {
         Some(BlobStat { length: entry.length, created_ms: entry.created_ms })
     }
 
-    /// Blobs after the given one in the order of ids, at most `limit`.
+    /// Lists up to `limit` blobs after the given one, ordered by id.
     pub fn list(&self, after: Option<BlobId>, limit: usize) -> Vec<(BlobId, BlobStat)> {
         let entries = self.parts.shared.index.list(after, limit);
         entries
@@ -160,7 +160,7 @@ impl BlobStore {
         self.parts.shared.index.len()
     }
 
-    /// Lengths of all blobs together.
+    /// The total size of all blobs.
     pub fn bytes(&self) -> u64 {
         self.parts.shared.index.bytes()
     }
@@ -174,7 +174,7 @@ impl BlobStore {
         self.verify_at(blob, None).await
     }
 
-    /// The same, no faster than the limiter allows.
+    /// Like [`BlobStore::verify`], but rate-limited.
     pub(crate) async fn verify_at(&self, blob: BlobId, pace: Option<&RateLimiter>) -> Result<BlobDigest, StoreError> {
         let reader = self.reader_of_any(blob, Purpose::Check).await?;
         let expected = reader.digest();
@@ -200,8 +200,8 @@ impl BlobStore {
         Err(StoreError::Corrupt { blob })
     }
 
-    /// Removes a blob; says whether it was here. The removal of a small one is durable only when its segment is compacted: after
-    /// a crash it may be back, until the sweep.
+    /// Removes a blob and returns whether it existed. Removing a small blob only becomes durable when its segment is compacted, so after a
+    /// crash it may reappear until the next sweep.
     pub async fn delete(&self, blob: BlobId) -> Result<bool, StoreError> {
         let Some(entry) = self.parts.shared.index.remove(blob, None) else { return Ok(false) };
         self.parts.shared.damaged.forget(blob);
@@ -218,23 +218,23 @@ impl BlobStore {
             .await
     }
 
-    /// The disk has lost a blob, and says so.
+    /// Records that the disk reported a blob as lost.
     pub(crate) fn found_lost(&self, blob: BlobId) {
         self.parts.shared.found_damaged(blob);
     }
 
-    /// The same for a blob that may be on its way to the disk: then it is refused there.
+    /// Like [`BlobStore::delete`], but also rejects the blob if it is still being written.
     pub(crate) async fn delete_for_good(&self, blob: BlobId) -> Result<bool, StoreError> {
         self.parts.shared.removed.remember(blob);
         self.delete(blob).await
     }
 
-    /// Frees the space of deleted small blobs. Rewrites at most `limit` segments for it.
+    /// Frees the space of deleted small blobs, rewriting at most `limit` segments.
     pub async fn compact(&self, limit: usize) -> Result<CompactionReport, StoreError> {
         compaction::compact(&self.parts, limit).await
     }
 
-    /// Bytes free on the disk, the reserve included.
+    /// Free bytes on the disk, including the reserve.
     pub fn free_bytes(&self) -> Result<u64, StoreError> {
         self.parts.shared.space.measure()
     }
@@ -259,10 +259,10 @@ impl BlobStore {
         &self.parts.shared.config.directory
     }
 
-    /// Finishes what waits and seals the segments, so that the next start needs no scan. Later appends fail.
+    /// Finishes pending appends and seals the segments, so that the next start needs no scan. Later appends fail.
     pub async fn close(&self) {
         let parts = Arc::clone(&self.parts);
-        // The only failure is a runtime that shuts down, and then a scan does what the seal would have saved.
+        // This only fails if the runtime is shutting down. The next start then scans the unsealed segments.
         let _ = self.parts.runtime.spawn_blocking(move || parts.appenders.close()).await;
     }
 }

@@ -1,12 +1,13 @@
-//! Checksums of the pieces of a large blob. They lie behind its contents in the same file, so that whatever part is read can be checked
-//! before it leaves the store: its SHA-256 says nothing of a part, and costs more than reading does.
+//! Checksums for the pieces of a large blob. They follow the contents in the same file, so that any range can be verified before it leaves
+//! the store. The blob's SHA-256 cannot verify a range, and computing it costs more than reading.
 //!
-//! A checksum that is damaged itself does not match its piece: they need no further one. Whether a file has them is seen by its length:
-//! an older build wrote the contents alone.
+//! The checksums need no checksum of their own, because a damaged one does not match its piece. The file's length shows whether it has
+//! them: older builds wrote only the contents.
 
 use std::{fs::File, io, mem, ops::Range, os::unix::fs::FileExt};
 
-/// Bytes under one checksum, as it is on disk. The least that is read of a blob, while a terabyte has 16 MiB of checksums.
+/// The bytes covered by one checksum; part of the on-disk format. This is the smallest read from a blob, and gives 16 MiB of checksums per
+/// terabyte.
 pub(crate) const PIECE_BYTES: u64 = 256 << 10;
 const CHECKSUM_BYTES: u64 = 4;
 
@@ -15,19 +16,19 @@ pub(crate) fn checksums_length(length: u64) -> u64 {
     length.div_ceil(PIECE_BYTES) * CHECKSUM_BYTES
 }
 
-/// The whole pieces around a part of a blob of this length.
+/// Extends a range to whole pieces, within a blob of this length.
 pub(crate) fn pieces_around(part: &Range<u64>, length: u64) -> Range<u64> {
     part.start - part.start % PIECE_BYTES..part.end.next_multiple_of(PIECE_BYTES).min(length)
 }
 
-/// The checksums that were written for whole pieces of a blob of this length.
+/// Reads the stored checksums for a range of whole pieces, from a blob of this length.
 pub(crate) fn read_checksums(file: &File, length: u64, pieces: &Range<u64>) -> io::Result<Vec<u8>> {
     let mut checksums = vec![0; checksums_length(pieces.end - pieces.start) as usize];
     file.read_exact_at(&mut checksums, length + checksums_length(pieces.start))?;
     Ok(checksums)
 }
 
-/// Made while the contents pass.
+/// Computes the checksums as the contents stream through.
 #[derive(Default)]
 pub(crate) struct Checksums {
     finished: Vec<u8>,
@@ -59,7 +60,7 @@ impl Checksums {
         checksums.finish()
     }
 
-    /// As they are written behind the contents.
+    /// Returns the checksums in the form that is written after the contents.
     pub(crate) fn finish(mut self) -> Vec<u8> {
         if self.piece_bytes > 0 {
             self.end_piece();
@@ -73,7 +74,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_piece_has_its_crc_32_however_the_bytes_come() {
+    fn each_piece_gets_its_crc_32_however_the_input_is_split() {
         let bytes: Vec<u8> = (0..PIECE_BYTES * 2 + 9).map(|at| (at % 251) as u8).collect();
         let pieces = bytes.chunks(PIECE_BYTES as usize);
         let expected: Vec<u8> = pieces.flat_map(|piece| crc32fast::hash(piece).to_le_bytes()).collect();
@@ -86,7 +87,7 @@ mod tests {
     }
 
     #[test]
-    fn a_part_is_read_with_all_its_pieces() {
+    fn a_range_is_extended_to_whole_pieces() {
         const PIECE: u64 = PIECE_BYTES;
         for (part, expected) in [
             (0..1, 0..PIECE),

@@ -1,8 +1,8 @@
-//! Frees the space of deleted small blobs, the cheapest way first.
+//! Frees the space of deleted small blobs, trying the cheapest method first.
 //!
 //! 1. A segment without live blobs is removed.
-//! 2. Holes free the whole blocks of deleted contents, and nothing is moved: see `holes`.
-//! 3. A segment that still wastes much is rewritten: its live blobs move to the end of an open segment.
+//! 2. Punching holes frees the whole blocks of deleted contents without moving anything; see `holes`.
+//! 3. A segment that still wastes a lot of space is rewritten: its live blobs move to the end of an open segment.
 
 use std::{fs::File, sync::Arc};
 
@@ -21,36 +21,36 @@ use super::segment::{INDEX_ROW_BYTES, IndexRow, read_payload};
 use super::shared::Shared;
 use crate::{Counters, StoreError};
 
-/// The most live bytes that are moved to free one dead byte. This bounds the writes that deletions cause.
+/// The maximum number of live bytes moved to free one dead byte. This bounds the writes that deletions cause.
 const MOVED_PER_FREED: u64 = 4;
-/// The same on a disk with less than twice its reserve, where space matters more than writes.
+/// The same limit when free space is below twice the reserve, so that space matters more than writes.
 const MOVED_PER_FREED_WHEN_FULL: u64 = 32;
 /// Blobs move in groups that share syncs. Uploads wait behind one group at most.
 const GROUP_BYTES: u64 = 1 << 20;
 const GROUP_BLOBS: usize = 128;
-/// A segment shrinks each time that this part of the reserve has been moved, so that a full disk needs no room for a whole segment.
+/// A segment is shrunk each time this fraction of the reserve has been moved, so that a full disk needs no room for a whole segment.
 const STEPS_PER_RESERVE: u64 = 12;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct CompactionReport {
     pub segments_removed: usize,
     pub blobs_moved: usize,
-    /// Segments kept because a blob in them is damaged: its repair frees them.
+    /// Segments that were kept because they contain a damaged blob. Repairing the blob frees them.
     pub segments_kept: usize,
 }
 
-/// Holes must free at least as much as the new index takes to write.
+/// Punching holes must free at least as many bytes as writing the new index costs.
 fn is_worth_punching(segment: &SegmentUse) -> bool {
     segment.sealed && segment.punchable_bytes > segment.live_blobs * INDEX_ROW_BYTES as u64
 }
 
 fn is_worth_rewriting(segment: &SegmentUse, moved_per_freed: u64) -> bool {
-    // Such a segment consists of holes or of the padding of small batches.
+    // A sparse segment consists mostly of holes or of the padding of small batches.
     let is_sparse = segment.live_bytes * 3 < segment.written_bytes;
     segment.sealed && (is_sparse || segment.dead_bytes * moved_per_freed >= segment.live_bytes)
 }
 
-/// A segment that fails does not hold up the others, which may make room for it. The first error is returned at the end.
+/// A failure in one segment does not stop the others, which may make room for it. The first error is returned at the end.
 pub(crate) async fn compact(parts: &Arc<StoreParts>, limit: usize) -> Result<CompactionReport, StoreError> {
     let _alone = parts.compacting.lock().await;
     let (shared, mut report) = (&parts.shared, CompactionReport::default());
@@ -71,7 +71,7 @@ pub(crate) async fn compact(parts: &Arc<StoreParts>, limit: usize) -> Result<Com
     result.map(|()| report)
 }
 
-/// Seals the open segments that have deleted blobs and would then give space back.
+/// Seals the open segments whose deleted blobs could then be reclaimed.
 async fn seal_wasteful(parts: &Arc<StoreParts>, moved_per_freed: u64) -> Result<(), StoreError> {
     let numbers = parts.shared.index.segments(|segment| {
         let sealed = SegmentUse { sealed: true, ..*segment };
@@ -103,7 +103,7 @@ async fn punch(parts: &StoreParts, number: u32) -> Result<(), StoreError> {
     parts.blocking(move || holes::punch(&shared, number).map_err(StoreError::io("free space in a segment"))).await
 }
 
-/// Moves the live blobs from the last to the first, so that the segment can shrink meanwhile.
+/// Moves the live blobs from last to first, so that the segment can shrink along the way.
 async fn rewrite(parts: &StoreParts, number: u32, report: &mut CompactionReport) -> Result<(), StoreError> {
     let shared = Arc::clone(&parts.shared);
     let rows = move || holes::live_and_dead(&shared, number).map_err(StoreError::io("read a segment"));
@@ -126,7 +126,7 @@ async fn rewrite(parts: &StoreParts, number: u32, report: &mut CompactionReport)
     remove(parts, number, report).await
 }
 
-/// The last rows, at least one.
+/// Takes a group of at least one row from the end.
 fn take_group(rows: &mut Vec<IndexRow>) -> Vec<IndexRow> {
     let mut bytes = 0;
     let has_room = |row: &&IndexRow| {
@@ -140,7 +140,7 @@ fn take_group(rows: &mut Vec<IndexRow>) -> Vec<IndexRow> {
 
 /// Returns how many blobs were moved.
 async fn move_group(parts: &StoreParts, number: u32, rows: Vec<IndexRow>) -> Result<usize, StoreError> {
-    // At worst each blob is alone in its batch, and takes whole blocks.
+    // At worst, each blob is alone in its batch and occupies whole blocks.
     let blocks = rows.iter().map(|row| record_span(row.length.into()).next_multiple_of(BLOCK_BYTES as u64));
     let _room = parts.shared.space.take_of_reserve(blocks.sum())?;
     let shared = Arc::clone(&parts.shared);
@@ -150,7 +150,7 @@ async fn move_group(parts: &StoreParts, number: u32, rows: Vec<IndexRow>) -> Res
             match read_live(&shared, number, offset, blob)? {
                 Some(record) => records.push((offset, record)),
                 None if shared.index.contains(blob) => {
-                    tracing::warn!(segment = number, %blob, "a damaged blob keeps its segment")
+                    tracing::warn!(segment = number, %blob, "cannot free a segment that contains a damaged blob")
                 }
                 None => {}
             }
@@ -163,7 +163,7 @@ async fn move_group(parts: &StoreParts, number: u32, rows: Vec<IndexRow>) -> Res
     join_all(appends).await.into_iter().try_fold(0, |moved, appended| appended.map(|()| moved + 1))
 }
 
-/// A record with its contents, or nothing if it is damaged.
+/// Reads a record and its contents; `None` if it is damaged.
 fn read_live(
     shared: &Shared,
     number: u32,

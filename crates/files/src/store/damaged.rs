@@ -1,17 +1,17 @@
-//! Blobs that were found damaged, until a good copy takes their place or they are removed. They are not read for anybody, but stay on
-//! the disk: a damaged copy may be the last that there is.
+//! Tracks blobs that are known to be damaged, until they are replaced by a good copy or removed. They are never served, but they stay on
+//! disk because a damaged copy may be the only one left.
 
 use std::collections::BTreeSet;
 
 use flotilla_model::BlobId;
 use parking_lot::Mutex;
 
-/// In memory only: re-reading finds them again after a restart.
+/// Kept in memory only; after a restart, re-reading finds the damage again.
 #[derive(Default)]
 pub(crate) struct Damaged(Mutex<BTreeSet<BlobId>>);
 
 impl Damaged {
-    /// Says whether it is new.
+    /// Returns whether the blob was newly added.
     pub(crate) fn add(&self, blob: BlobId) -> bool {
         self.0.lock().insert(blob)
     }

@@ -1,4 +1,4 @@
-//! Opening files for direct I/O, where the file system offers it.
+//! Opens files for direct I/O where the file system supports it.
 
 use std::{
     fs::{File, OpenOptions},
@@ -7,7 +7,7 @@ use std::{
     path::Path,
 };
 
-/// Creates a file that must not exist, past the page cache if `direct` and possible. Callers write aligned blocks either way.
+/// Creates a new file, with direct I/O if `direct` is set and it is supported. Callers write aligned blocks either way.
 pub(crate) fn create_new(path: &Path, direct: bool) -> io::Result<File> {
     let mut options = OpenOptions::new();
     options.read(true).write(true).create_new(true).mode(0o600);
@@ -24,7 +24,7 @@ pub(crate) fn create_new(path: &Path, direct: bool) -> io::Result<File> {
     }
 }
 
-/// Opens a file for reading, past the page cache if `direct` and possible; says which it is.
+/// Opens a file for reading, with direct I/O if `direct` is set and it is supported. Also returns whether direct I/O is used.
 pub(crate) fn open_existing(path: &Path, direct: bool) -> io::Result<(File, bool)> {
     if direct {
         let flags = rustix::fs::OFlags::DIRECT.bits() as i32;

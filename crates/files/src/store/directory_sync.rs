@@ -1,4 +1,4 @@
-//! Makes names durable: one sync of a directory for all that wait for it.
+//! Makes file names durable, with one directory sync for all waiting callers.
 
 use std::{fs::File, io, sync::Arc, thread};
 
@@ -7,7 +7,7 @@ use tokio::sync::{mpsc, oneshot};
 
 use crate::{Counters, DiskGate, DiskOperation, StoreError};
 
-/// Renames that wait for a sync. Each belongs to one upload, which waits; more uploads wait at the channel.
+/// How many renames may wait for a sync. Each belongs to one waiting upload; further uploads block on the channel.
 const QUEUE_BOUND: usize = 1024;
 
 type Reply = oneshot::Sender<Result<(), StoreError>>;
@@ -52,7 +52,7 @@ fn run(directory: &File, gate: &dyn DiskGate, counters: &Counters, waiting: &mut
             .and_then(|()| directory.sync_all())
             .map_err(StoreError::io("sync the blob directory"));
         for reply in replies {
-            // A receiver that is gone has given up its upload.
+            // If the receiver is gone, the upload was abandoned.
             let _ = reply.send(result.clone());
         }
     }

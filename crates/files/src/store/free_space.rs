@@ -1,8 +1,8 @@
-//! How much room the disk has besides the reserve, which belongs to the log.
+//! Tracks the free disk space above the reserve, which is kept for the log.
 //!
-//! Asking the disk for each write would cost more than many a write itself. It is asked now and then; in between, what was taken
-//! is counted. Bytes that are under way while it is asked may or may not be in its answer: they count as if they were not. So
-//! however many write at once, the reserve stays.
+//! Querying the disk before every write would often cost more than the write. So it is queried periodically, and reservations are counted
+//! in between. Writes in progress during a query may or may not be reflected in the result, and are assumed not to be. The reserve is
+//! therefore preserved however many writers there are.
 
 use std::{
     path::PathBuf,
@@ -14,7 +14,7 @@ use parking_lot::Mutex;
 
 use crate::{DiskGate, StoreError};
 
-/// The log and others write to the same disk: within this they cannot use up the reserve unnoticed.
+/// The log and other writers share the disk, but cannot use up the reserve within this interval.
 const LOOK_INTERVAL: Duration = Duration::from_millis(100);
 /// Bytes that may be reserved before free space is measured again: a blob's disk usage is not exactly its length.
 const LOOK_BYTES: u64 = 8 << 20;
@@ -29,15 +29,15 @@ pub(crate) struct FreeSpace {
 #[derive(Default)]
 struct Known {
     looked_at: Option<Instant>,
-    /// At that time, without what was under way.
+    /// Free bytes at the last measurement, minus the writes then in progress.
     free_bytes: u64,
-    /// Since then.
+    /// Bytes reserved since the last measurement.
     taken_bytes: u64,
-    /// Not certainly on the disk yet.
+    /// Reserved bytes that may not be on the disk yet.
     under_way_bytes: u64,
 }
 
-/// Bytes that are being written; to be dropped when they are there, or given up.
+/// A reservation for bytes that are being written. Drop it when the write completes or is abandoned.
 pub(crate) struct Room {
     space: Arc<FreeSpace>,
     bytes: u64,
@@ -56,22 +56,22 @@ impl FreeSpace {
 
     /// Measures the free bytes on the disk, including the reserve.
     pub(crate) fn measure(&self) -> Result<u64, StoreError> {
-        let figures =
-            rustix::fs::statvfs(&self.directory).map_err(|error| StoreError::io("ask for free space")(error.into()))?;
+        let figures = rustix::fs::statvfs(&self.directory)
+            .map_err(|error| StoreError::io("query the free space")(error.into()))?;
         Ok(self.gate.free_bytes(figures.f_bavail * figures.f_frsize))
     }
 
-    /// Whether so many bytes would fit now.
+    /// Checks whether this many bytes would fit now.
     pub(crate) fn check(&self, bytes: u64) -> Result<(), StoreError> {
         self.look(&mut self.known.lock(), bytes, self.reserve_bytes)
     }
 
-    /// Room for bytes that are written next.
+    /// Reserves space for an upcoming write.
     pub(crate) fn take(self: &Arc<Self>, bytes: u64) -> Result<Room, StoreError> {
         self.take_above(self.reserve_bytes, bytes)
     }
 
-    /// Room for what frees more than it takes: on a disk that is full up to the reserve nothing would get it free otherwise.
+    /// Reserves space, using the reserve if necessary, for work that frees more than it uses. Otherwise a full disk could never be freed.
     pub(crate) fn take_of_reserve(self: &Arc<Self>, bytes: u64) -> Result<Room, StoreError> {
         self.take_above(self.reserve_bytes / 2, bytes)
     }
@@ -87,7 +87,7 @@ impl FreeSpace {
         Ok(Room { space: Arc::clone(self), bytes })
     }
 
-    /// Asks the disk if what is known is old; also before it refuses, as something may have been deleted.
+    /// Measures again if the last measurement is stale, and also before rejecting a request, since something may have been deleted.
     fn look(&self, known: &mut Known, needed_bytes: u64, floor_bytes: u64) -> Result<(), StoreError> {
         let wanted_bytes = needed_bytes.saturating_add(floor_bytes);
         let is_recent = known.looked_at.is_some_and(|at| at.elapsed() < LOOK_INTERVAL);

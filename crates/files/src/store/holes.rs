@@ -1,7 +1,7 @@
-//! Frees the space of deleted records where they lie: punches holes into a sealed segment, and cuts off its dead end.
+//! Frees the space of deleted records in place, by punching holes in a sealed segment and truncating its dead tail.
 //!
-//! The index is replaced or removed first, so that no start finds a record whose bytes are gone. Record headers stay, because a scan needs them to
-//! get from one record to the next; it leaves out a record whose contents do not match their checksum.
+//! The index is replaced or removed first, so that a restart never finds a record whose bytes are gone. Record headers stay, because a scan
+//! needs them to get from one record to the next. A scan skips any record whose contents do not match their checksum.
 
 use std::{
     fs::{File, Metadata},
@@ -56,7 +56,7 @@ pub(super) fn punch(shared: &Shared, number: u32) -> io::Result<()> {
         let mode = FallocateFlags::PUNCH_HOLE | FallocateFlags::KEEP_SIZE;
         fallocate(&file, mode, range.start, range.end - range.start).map_err(io::Error::from)
     });
-    // Bytes that stay count as dead, so that compaction rewrites the segment on a file system without holes.
+    // Any remaining bytes count as dead, so that compaction rewrites the segment on a file system that does not support holes.
     shared.index.segment_measured(number, &before, dead_bytes(&contents.rows, &file.metadata()?));
     match punched {
         Err(error) if error.kind() != io::ErrorKind::Unsupported => return Err(error),
@@ -65,8 +65,8 @@ pub(super) fn punch(shared: &Shared, number: u32) -> io::Result<()> {
     if is_indexed { Ok(()) } else { replace_index(&shared.layout, number, &contents) }
 }
 
-/// Returns `false` if the disk has no room even for the new index. The segment then has none until the holes have made room, and a start
-/// meanwhile scans it.
+/// Returns `false` if the disk has no room even for the new index. The segment then has no index until the holes have made room, and a
+/// restart in the meantime scans it.
 fn replace_or_remove_index(shared: &Shared, number: u32, contents: &SegmentContents) -> io::Result<bool> {
     let allowed = shared.config.gate.before(DiskOperation::Rename, 0);
     match allowed.and_then(|()| replace_index(&shared.layout, number, contents)) {
@@ -79,7 +79,7 @@ fn replace_or_remove_index(shared: &Shared, number: u32, contents: &SegmentConte
     }
 }
 
-/// The bytes between and behind the live records that take space on the disk, without the padding of batches.
+/// The bytes between and after the live records that occupy disk space, excluding batch padding.
 pub(super) fn dead_bytes(live: &[IndexRow], file: &Metadata) -> u64 {
     let (mut gap_bytes, mut end) = (0, SEGMENT_HEADER_BYTES as u64);
     let records = live.iter().map(|row| (u64::from(row.offset), row.end()));

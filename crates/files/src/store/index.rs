@@ -1,5 +1,5 @@
-//! Where each blob is, in memory: rebuilt at start from file names and segment indexes, kept small (checksums of small blobs stay
-//! on disk with them).
+//! The in-memory index of blob locations, rebuilt at startup from file names and segment indexes. To keep it small, the checksums of small
+//! blobs stay on disk with their records.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +12,7 @@ use super::record::{content_blocks, record_span};
 pub(crate) enum Place {
     /// A record in a segment, by the offset of its header.
     Segment { number: u32, offset: u32 },
-    /// A file of its own, whose name holds the checksum.
+    /// A separate file, whose name contains the checksum.
     Large { sha256: Box<Sha256> },
 }
 
@@ -23,7 +23,7 @@ pub(crate) struct Entry {
     pub(crate) place: Place,
 }
 
-/// How much of a segment is still wanted.
+/// How much of a segment is still in use.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct SegmentUse {
     pub(crate) live_bytes: u64,
@@ -32,14 +32,14 @@ pub(crate) struct SegmentUse {
     pub(crate) sealed: bool,
     /// Bytes of deleted or moved records that still take space on the disk.
     pub(crate) dead_bytes: u64,
-    /// The part of them that holes can free.
+    /// The portion of the dead bytes that punching holes can free.
     pub(crate) punchable_bytes: u64,
 }
 
 #[derive(Default)]
 struct Tables {
     blobs: BTreeMap<BlobId, Entry>,
-    /// Lengths of all blobs together.
+    /// The total size of all blobs.
     bytes: u64,
     segments: BTreeMap<u32, SegmentUse>,
 }
@@ -99,7 +99,7 @@ impl Index {
         self.tables.read().bytes
     }
 
-    /// Blobs after the given one, in order of their ids.
+    /// Lists the blobs after the given one, ordered by id.
     pub(crate) fn list(&self, after: Option<BlobId>, limit: usize) -> Vec<(BlobId, Entry)> {
         use std::ops::Bound::{Excluded, Unbounded};
         let lower = after.map_or(Unbounded, Excluded);
@@ -112,12 +112,12 @@ impl Index {
             .collect()
     }
 
-    /// Adds a blob, or replaces its place; gives back the entry that it replaced.
+    /// Adds a blob or replaces its entry, and returns the previous entry.
     pub(crate) fn put(&self, blob: BlobId, entry: Entry) -> Option<Entry> {
         self.tables.write().put(blob, entry)
     }
 
-    /// Adds a blob unless it is there already; then the entry that is there.
+    /// Adds a blob. If it already exists, returns the existing entry as the error.
     pub(crate) fn put_new(&self, blob: BlobId, entry: Entry) -> Result<(), Entry> {
         let mut tables = self.tables.write();
         match tables.blobs.get(&blob) {
@@ -129,7 +129,7 @@ impl Index {
         }
     }
 
-    /// Moves a blob if it is still where it was; a deleted or replaced one stays so.
+    /// Moves a blob if it is still at `from`. A blob that was deleted or replaced is left alone.
     pub(crate) fn relocate(&self, blob: BlobId, from: &Place, to: Place) -> bool {
         let mut tables = self.tables.write();
         let Some(entry) = tables.blobs.get(&blob).filter(|entry| entry.place == *from).cloned() else {
@@ -139,7 +139,7 @@ impl Index {
         true
     }
 
-    /// Removes a blob if it is still at `place` (anywhere without one).
+    /// Removes a blob if it is still at `place`, or unconditionally if `place` is `None`.
     pub(crate) fn remove(&self, blob: BlobId, place: Option<&Place>) -> Option<Entry> {
         let mut tables = self.tables.write();
         if let Some(place) = place
@@ -215,7 +215,7 @@ mod tests {
     }
 
     #[test]
-    fn listing_pages_in_order() {
+    fn listing_returns_pages_in_order() {
         let index = Index::default();
         for blob in [5, 1, 3] {
             index.put(BlobId(blob), small(1, blob as u32));

@@ -1,5 +1,5 @@
-//! One large blob while it is written: a file under `incoming/` until its bytes are durable, then renamed to its final name.
-//! All functions block and run on the blocking threads of the runtime.
+//! A large blob that is being written. The file stays in `incoming/` until its bytes are durable, and is then renamed to its final name.
+//! All functions block, and run on the runtime's blocking threads.
 
 use std::{
     fs::File,
@@ -28,16 +28,16 @@ use crate::{
     buffer::{Buffer, is_aligned},
 };
 
-/// Bytes that are gathered when the chunks that come are not aligned.
+/// The size of the buffer that collects unaligned chunks.
 const TAIL_BYTES: usize = 256 << 10;
-/// Room reserved at a time.
+/// How much disk space is reserved at a time.
 const RESERVE_BYTES: u64 = 64 << 20;
 
 pub(crate) struct LargeFile {
     shared: Arc<Shared>,
     blob: BlobId,
     file: File,
-    /// The temporary name, while there is one to remove.
+    /// The temporary path, for as long as it needs cleaning up.
     part: Option<PathBuf>,
     checksums: Checksums,
     tail: Buffer,
@@ -65,8 +65,8 @@ impl LargeFile {
         })
     }
 
-    /// Reserves room for what comes next, so that the blob lies in few pieces. Not for all that was announced: a client could
-    /// take the whole disk by its word alone.
+    /// Reserves space for the next writes to limit fragmentation. It does not reserve the whole announced length, or a client could claim
+    /// the entire disk without sending any data.
     fn reserve(&mut self, end: u64) -> Result<(), StoreError> {
         if end <= self.reserved_bytes || self.reserved_bytes >= self.announced {
             return Ok(());
@@ -78,7 +78,7 @@ impl LargeFile {
             Err(Errno::NOSPC | Errno::DQUOT) => {
                 return Err(StoreError::NoSpace { free_bytes: 0, needed_bytes: length });
             }
-            // Not every file system can reserve: then room is taken for each write.
+            // If the file system cannot preallocate, space is reserved for each write instead.
             Err(_) => self.announced = 0,
         }
         Ok(())
@@ -124,7 +124,7 @@ impl LargeFile {
         Ok(())
     }
 
-    /// Makes the bytes durable and gives the file its name; the caller then syncs the directory and enters the blob.
+    /// Makes the bytes durable and gives the file its final name. The caller then syncs the directory and adds the blob to the index.
     pub(crate) fn finish(mut self, actual: BlobDigest, entering: &Entering) -> Result<FinishedLarge, StoreError> {
         if matches!(entering, Entering::New) {
             self.shared.is_stored(self.blob, &actual)?;
@@ -133,7 +133,7 @@ impl LargeFile {
         self.push(&checksums)?;
         self.write_tail()?;
         let file_length = actual.length + checksums.len() as u64;
-        self.file.set_len(file_length).map_err(StoreError::io("cut a blob to its length"))?;
+        self.file.set_len(file_length).map_err(StoreError::io("truncate a blob to its length"))?;
         let gate = &self.shared.config.gate;
         gate.before(DiskOperation::Sync, 0)
             .and_then(|()| self.file.sync_data())
@@ -150,10 +150,10 @@ impl LargeFile {
         Ok(FinishedLarge { shared: Arc::clone(&self.shared), blob: self.blob, digest: actual, entry })
     }
 
-    /// Gives the file up, but keeps its bytes readable.
+    /// Abandons the file, but keeps its bytes readable.
     pub(crate) fn into_remains(mut self, runtime: Handle) -> Option<Remains> {
         let length = self.written_bytes.checked_sub(1)? / PIECE_BYTES * PIECE_BYTES;
-        // The handle for writing may be one for direct I/O.
+        // Reopen the file, because the write handle may use direct I/O.
         let file = Arc::new(File::open(self.part.as_ref().filter(|_| length > 0)?).ok()?);
         let checksums = std::mem::take(&mut self.checksums).finish();
         Some(Remains { blob: self.blob, length, file, checksums, runtime })
@@ -175,8 +175,8 @@ impl Drop for LargeFile {
     }
 }
 
-/// A large blob whose bytes are durable, and whose name will be with the next sync of the directory. Dropped before it is entered,
-/// because nobody waits for it any more, it leaves nothing.
+/// A large blob whose bytes are durable, and whose name will be after the next directory sync. If it is dropped before being indexed,
+/// because the caller stopped waiting, it leaves nothing behind.
 pub(crate) struct FinishedLarge {
     shared: Arc<Shared>,
     blob: BlobId,
@@ -199,7 +199,7 @@ impl FinishedLarge {
 
 impl Drop for FinishedLarge {
     fn drop(&mut self) {
-        // A repeated request has the file of the first one, which is entered.
+        // A repeated request shares its file with the first one, which is already indexed.
         if self.shared.index.get(self.blob).is_none_or(|present| present.place != self.entry.place) {
             self.shared.discard(self.blob, &self.entry);
         }

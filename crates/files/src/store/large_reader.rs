@@ -1,4 +1,4 @@
-//! Reads a large blob, the next chunks ahead. What is not as it was written does not leave here.
+//! Reads a large blob with read-ahead. Corrupted bytes are never returned.
 
 use std::{collections::VecDeque, fs::File, io, ops::Range, os::unix::fs::FileExt, sync::Arc};
 
@@ -17,12 +17,12 @@ use super::{
 };
 use crate::{BlobDigest, BufferPool, StoreError, StreamError};
 
-/// Bytes of one read: few hops for many bytes.
+/// The size of one read: large, to minimize thread hand-offs.
 const READ_BYTES: u64 = 512 << 10;
-const _: () = assert!(READ_BYTES.is_multiple_of(PIECE_BYTES), "a read has whole pieces");
-/// Reads under way for one download: while one chunk is sent, the disk works on the next ones. Bounds its memory, too.
+const _: () = assert!(READ_BYTES.is_multiple_of(PIECE_BYTES), "a read must cover whole pieces");
+/// Concurrent reads per download: while one chunk is sent, the disk reads the next ones. This also bounds a download's memory.
 const READS_AHEAD: usize = 2;
-/// Most files are read by a step and one partner, and would only push others out of the page cache. Whoever comes next reads through it.
+/// Most files are read only by a step and by one partner, and would just evict other data from the page cache. Further reads use the cache.
 const READS_OF_FEW: u32 = 2;
 
 pub(crate) struct LargeReader {
@@ -30,7 +30,7 @@ pub(crate) struct LargeReader {
     entry: Entry,
     file: File,
     direct: bool,
-    /// The same file through the page cache: one page of it holds the checksums of 256 MiB. None if an older build wrote it.
+    /// The same file, read through the page cache, where one page holds the checksums for 256 MiB. `None` if an older build wrote the file.
     checksums: Option<File>,
 }
 
@@ -38,7 +38,7 @@ pub(crate) struct LargeReader {
 #[derive(Clone, Copy)]
 pub(crate) enum Purpose {
     Use,
-    /// The disk is to be checked, not the memory that holds what was read before.
+    /// Verification, which must read the disk rather than the page cache.
     Check,
 }
 
@@ -95,7 +95,7 @@ impl LargeReader {
         Ok(read.bytes.slice(read.wanted))
     }
 
-    /// Direct reads begin and end at multiples of the alignment; what is too much is left out.
+    /// Direct reads must start and end on aligned offsets; the excess is trimmed.
     fn read_range(&self, pool: &Arc<BufferPool>, range: Range<u64>) -> io::Result<Bytes> {
         let alignment = if self.direct { BLOCK_BYTES as u64 } else { 1 };
         let start = range.start - range.start % alignment;
@@ -104,7 +104,7 @@ impl LargeReader {
         let mut buffer = pool.take(length);
         let space = buffer.for_reading(length);
         let mut read = 0;
-        // A direct read is short at the end of the file only.
+        // A direct read is only short at the end of the file.
         while read < wanted {
             match self.file.read_at(&mut space[read..], start + read as u64) {
                 Ok(0) => return Err(io::ErrorKind::UnexpectedEof.into()),
@@ -139,8 +139,8 @@ impl ReadAhead {
         }
     }
 
-    /// Checks a chunk here and not where it was read: the disk is busy with the next ones meanwhile, and whoever encrypts these bytes finds
-    /// them in the processor's cache.
+    /// Verifies a chunk here rather than on the reading thread. The disk can read the next chunks in the meantime, and the bytes are in the
+    /// CPU cache when they are encrypted.
     async fn take(&mut self, reading: Reading) -> Result<Bytes, StoreError> {
         let read = reading.await.map_err(|_| StoreError::Closed)?.map_err(StoreError::io("read a blob"))?;
         self.keep_reading();

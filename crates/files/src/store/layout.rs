@@ -1,14 +1,14 @@
-//! Names in the blob directory.
+//! The layout of the blob directory.
 //!
 //! ```text
 //! lock                        held while a process uses the directory
-//! incoming/<blob>.<n>.part    large blobs being written; whatever is here at start is a leftover
+//! incoming/<blob>.<n>.part    large blobs being written; anything found here at startup is a leftover
 //! large/<blob>-<length>-<sha256>   the contents, then the checksums of their pieces
 //! segments/<number>.segment   small blobs, appended
-//! segments/<number>.index     what a sealed segment holds; without it the segment is scanned
+//! segments/<number>.index     the records of a sealed segment; without it the segment is scanned
 //! segments/<number>.next      the next index of a segment, while it is written
 //! ```
-//! A large blob's name holds all that must be known of it, so that a start reads names only, and it appears by one rename.
+//! A large blob's name holds all its metadata, so startup only reads names, and a single rename publishes the blob.
 
 use std::path::{Path, PathBuf};
 
@@ -58,7 +58,7 @@ impl Layout {
     }
 }
 
-/// The blob that a file name under `large/` stands for.
+/// Parses the blob id and digest from a file name in `large/`.
 pub(crate) fn parse_large_name(name: &str) -> Option<(BlobId, BlobDigest)> {
     let mut parts = name.split('-');
     let (blob, length, sha256) = (parts.next()?, parts.next()?, parts.next()?);
@@ -92,7 +92,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_come_back() {
+    fn file_names_round_trip() {
         let layout = Layout { root: PathBuf::from("x") };
         let digest = BlobDigest { sha256: Sha256([0xa5; 32]), length: 77 };
         let path = layout.large_blob(BlobId(42), &digest);
@@ -103,7 +103,7 @@ mod tests {
     }
 
     #[test]
-    fn foreign_names_are_not_blobs() {
+    fn unrelated_file_names_are_not_blobs() {
         for name in ["", "-", "a-b-c", "00000000000000000000000000-1-zz", "00000000000000000000000000-1"] {
             assert_eq!(parse_large_name(name), None, "{name}");
         }

@@ -2,11 +2,11 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `blob_store`, `shared`, `open`, `layout`, `index` | the handle, the start, and where each blob is |
-//! | `writer`, `reader`, `at_work` | one blob in or out |
+//! | `blob_store`, `shared`, `open`, `layout`, `index` | the handle, startup, and blob locations |
+//! | `writer`, `reader`, `at_work` | writing and reading one blob |
 //! | `appender`, `batch`, `active_segment`, `segment`, `record` | small blobs in segments |
-//! | `compaction`, `holes` | the space of deleted small blobs |
-//! | `large_file`, `large_reader`, `checksums`, `read_lately`, `remains` | large blobs in files of their own |
+//! | `compaction`, `holes` | reclaiming the space of deleted small blobs |
+//! | `large_file`, `large_reader`, `checksums`, `read_lately`, `remains` | large blobs in separate files |
 //! | `damaged`, `removed` | blobs that must not be read or stored |
 //! | `read_only` | the blobs of a stopped node, read without changing its directory |
 //! | `direct`, `directory_sync`, `free_space` | the file system |

@@ -1,4 +1,4 @@
-//! The start on a directory: takes its lock, removes the leftovers of a crash, and rebuilds the index from names and segments.
+//! Opens a directory: takes its lock, removes leftovers from a crash, and rebuilds the index from file names and segments.
 
 use std::collections::HashMap;
 use std::fs::{self, File};
@@ -26,7 +26,7 @@ use crate::{BlobStoreConfig, BufferPool, Counters, OpenError};
 /// Offsets in a segment are 32 bits.
 const SEGMENT_BYTES_MAX: u64 = 1 << 30;
 
-/// Gives the parts that all use, and the next generation of replacing records.
+/// Returns the shared state and the next generation number for replacement records.
 pub(crate) fn open(mut config: BlobStoreConfig) -> Result<(Shared, u32), OpenError> {
     config.small_limit_bytes = config.small_limit_bytes.min(SMALL_LIMIT_BYTES_MAX);
     config.segment_bytes = config.segment_bytes.min(SEGMENT_BYTES_MAX);
@@ -82,12 +82,12 @@ fn empty_incoming(layout: &Layout) -> io::Result<()> {
 }
 
 fn load_large(layout: &Layout, index: &Index) -> io::Result<()> {
-    // Their own times are not in their names. As of now is the safe side: the sweep gives them its grace time anew.
+    // File names do not include the creation time. Using the current time is safe: it restarts the sweep's grace period.
     let created_ms = now_ms();
     for entry in fs::read_dir(layout.large())? {
         let name = entry?.file_name();
         let Some((blob, digest)) = name.to_str().and_then(parse_large_name) else {
-            tracing::warn!(?name, "ignored a file that is no blob");
+            tracing::warn!(?name, "ignored a file that is not a blob");
             continue;
         };
         let place = Place::Large { sha256: Box::new(digest.sha256) };
@@ -111,8 +111,8 @@ pub(crate) struct Segments {
     pub(crate) highest_generation: u32,
 }
 
-/// Enters what the segments hold into the index. Of several records of a blob, that of the highest generation counts; of equal
-/// ones, the first. The others were refused, or would have been removed with their segment.
+/// Adds the segments' records to the index. If a blob has several records, the highest generation wins, and within a generation the first
+/// record. The others were rejected, or would have been removed with their segment.
 pub(crate) fn load_segments(layout: &Layout, index: &Index) -> io::Result<Segments> {
     let mut numbers = Vec::new();
     for entry in fs::read_dir(layout.segments())? {
@@ -122,7 +122,7 @@ pub(crate) fn load_segments(layout: &Layout, index: &Index) -> io::Result<Segmen
     }
     numbers.sort_unstable();
     let mut found = Segments { highest_number: numbers.last().copied().unwrap_or(0), highest_generation: 0 };
-    // Only of blobs that were replaced, which are few.
+    // Only tracks blobs that were replaced, which are rare.
     let mut generations: HashMap<BlobId, u32> = HashMap::new();
     for number in numbers {
         let (mut contents, is_sealed) = match read_index(layout, number) {
@@ -157,28 +157,32 @@ pub(crate) fn load_segments(layout: &Layout, index: &Index) -> io::Result<Segmen
     Ok(found)
 }
 
-/// Reads a segment that was open when the process died and cuts its torn tail; appends go to new segments.
+/// Scans a segment that was open when the process died, and truncates its torn tail. Further appends go to new segments.
 fn scan_after_crash(layout: &Layout, number: u32) -> io::Result<SegmentContents> {
     let path = layout.segment(number);
     let contents = scan(&path, number)?;
     let file = File::options().write(true).open(&path)?;
     let length = file.metadata()?.len();
     if length > contents.written_bytes {
-        tracing::warn!(segment = number, cut_bytes = length - contents.written_bytes, "cut the torn tail of a segment");
+        tracing::warn!(
+            segment = number,
+            cut_bytes = length - contents.written_bytes,
+            "truncated the torn tail of a segment"
+        );
         file.set_len(contents.written_bytes)?;
     }
     Ok(contents)
 }
 
-/// An index whose segment is gone would be believed for the next segment of its number. An unfinished index is of no use.
+/// Removes an unfinished index, or one whose segment is gone and that would be mistaken for the index of the next segment with that number.
 fn remove_orphan(path: &Path) -> io::Result<()> {
     let is = |wanted: &str| path.extension().is_some_and(|extension| extension == wanted);
     let is_orphan = is("next") || (is("index") && !path.with_extension("segment").try_exists()?);
     if is_orphan { fs::remove_file(path) } else { Ok(()) }
 }
 
-/// Removes a segment and its index; done too when they are gone. The index goes first: without it the segment is scanned, while
-/// an index alone would stand for the next segment of its number.
+/// Removes a segment and its index, and succeeds if they are already gone. The index is removed first: a segment without an index is just
+/// scanned, while a leftover index would be applied to the next segment with that number.
 pub(crate) fn remove_segment(layout: &Layout, number: u32) -> io::Result<()> {
     for path in [layout.segment_index(number), layout.segment(number)] {
         match fs::remove_file(path) {
@@ -194,7 +198,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_removal_that_is_cut_short_leaves_no_index_behind() {
+    fn an_interrupted_removal_leaves_no_index_behind() {
         let directory = tempfile::tempdir().unwrap();
         let layout = Layout { root: directory.path().to_path_buf() };
         // A directory cannot be unlinked, which simulates a crash before the segment is removed.

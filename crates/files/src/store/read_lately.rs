@@ -1,19 +1,19 @@
-//! How often large blobs were read lately: one that goes to many is worth its place in the page cache.
+//! Counts recent reads of large blobs. A blob with many readers is worth keeping in the page cache.
 
 use std::collections::VecDeque;
 
 use flotilla_model::BlobId;
 use parking_lot::Mutex;
 
-/// More of them would not stay in the page cache together.
+/// More blobs than this would not fit in the page cache together.
 const REMEMBERED: usize = 256;
 
-/// The one that was read last at the end.
+/// Ordered from least to most recently read.
 #[derive(Default)]
 pub(crate) struct ReadLately(Mutex<VecDeque<(BlobId, u32)>>);
 
 impl ReadLately {
-    /// Counts that a blob is read; gives how often it was before.
+    /// Counts a read, and returns the number of earlier reads.
     pub(crate) fn count(&self, blob: BlobId) -> u32 {
         let mut blobs = self.0.lock();
         let place = blobs.iter().position(|(there, _)| *there == blob);
@@ -31,7 +31,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_latest_are_counted() {
+    fn only_the_most_recently_read_blobs_are_counted() {
         let lately = ReadLately::default();
         assert!((0..256).all(|blob| lately.count(BlobId(blob)) == 0));
         assert_eq!(lately.count(BlobId(0)), 1);

@@ -19,7 +19,7 @@ use crate::{BlobDigest, StoreError};
 
 const BUFFER_BYTES: u64 = 256 << 10;
 
-/// A blob directory that stays as it is. All calls block.
+/// A blob directory that is never modified. All calls block.
 pub struct ReadOnlyStore {
     layout: Layout,
     small: HashMap<BlobId, Vec<StoredCopy>>,
@@ -34,7 +34,7 @@ pub enum FoundCopy {
     Absent,
 }
 
-/// Where the bytes of a blob begin.
+/// The location of a blob's bytes.
 #[derive(Clone, Debug)]
 pub struct StoredCopy {
     file: Arc<Path>,
@@ -42,7 +42,7 @@ pub struct StoredCopy {
 }
 
 impl ReadOnlyStore {
-    /// Lists the small blobs. A missing directory is an empty store, as a witness has.
+    /// Lists the small blobs. A missing directory, as on a witness, counts as an empty store.
     pub fn open(directory: &Path) -> Result<Self, StoreError> {
         let layout = Layout { root: directory.to_owned() };
         let mut small: HashMap<_, Vec<_>> = HashMap::new();
@@ -68,7 +68,8 @@ impl ReadOnlyStore {
         Ok(Self { layout, small })
     }
 
-    /// Reads the copies of a blob until one is sound. An error, such as a missing permission, says nothing about the blob.
+    /// Reads the copies of a blob until it finds an intact one. An error, such as a missing permission, does not imply that the blob is
+    /// damaged.
     pub fn find(&self, blob: BlobId, digest: BlobDigest) -> Result<FoundCopy, StoreError> {
         let path = self.layout.large_blob(blob, &digest);
         let is_large = path.try_exists().map_err(StoreError::io("look for a blob"))?;
@@ -105,7 +106,7 @@ pub struct VerifyingReader<R> {
     inner: R,
     expected: BlobDigest,
     hasher: Hasher,
-    /// Known at the end of the bytes.
+    /// Set once all bytes have been read.
     matches: Option<bool>,
 }
 

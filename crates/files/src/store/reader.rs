@@ -1,4 +1,4 @@
-//! Reads one blob. Small ones come whole with one read, large ones stream; all are checked.
+//! Reads one blob. Small blobs take a single read, and large ones are streamed. Both are verified.
 
 use std::{fs::File, sync::Arc};
 
@@ -15,7 +15,7 @@ use super::{
 };
 use crate::{BlobDigest, ByteRange, ChunkStream, Counters, StoreError};
 
-/// An open blob. It stays readable to its end when the blob is deleted meanwhile.
+/// An open blob. It stays readable even if the blob is deleted.
 pub struct BlobReader {
     blob: BlobId,
     digest: BlobDigest,
@@ -60,7 +60,7 @@ impl BlobReader {
         self.digest
     }
 
-    /// Streams a part of the blob.
+    /// Streams a range of the blob.
     pub fn stream(self, range: ByteRange) -> Result<ChunkStream, StoreError> {
         let length = self.digest.length;
         let range = range.within(length).ok_or(StoreError::InvalidRange { length })?;

@@ -1,7 +1,7 @@
-//! The binary forms in a segment: its header, and the header of each record.
+//! The binary formats of the segment header and the record header.
 //!
-//! Every segment draws a random salt, and each record repeats it: contents that a partner uploads can never pass for a record
-//! when a torn segment is scanned. Version 1 of both forms is named by its magic.
+//! Every segment has a random salt, which each record repeats, so uploaded contents can never pass for a record when a torn segment is
+//! scanned. The magic numbers identify version 1 of both formats.
 
 use std::ops::Range;
 
@@ -18,15 +18,15 @@ pub(crate) const RECORD_ALIGNMENT: usize = 8;
 const SEGMENT_MAGIC: &[u8; 8] = b"FLSEGM01";
 const RECORD_MAGIC: &[u8; 4] = b"FLR1";
 
-/// The head of one stored blob; its contents follow at once.
+/// The header of a stored blob. The contents follow immediately.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct RecordHeader {
     pub(crate) blob: BlobId,
     pub(crate) sha256: Sha256,
     pub(crate) length: u32,
     pub(crate) created_ms: u64,
-    /// 0 for a new blob. A repaired copy, or one moved by compaction, has a higher number than all such copies before it: of
-    /// several records of a blob, the highest counts, wherever they are.
+    /// 0 for a new blob. A copy written by repair or compaction gets a higher number than all earlier such copies. If a blob has several
+    /// records, the highest generation wins, wherever they are stored.
     pub(crate) generation: u32,
 }
 
@@ -49,7 +49,7 @@ impl RecordHeader {
         bytes
     }
 
-    /// The record, if these bytes are one of the segment with this salt.
+    /// Decodes a record header; `None` unless the bytes are a valid header with this salt.
     pub(crate) fn decode(bytes: &[u8; RECORD_HEADER_BYTES], salt: u64) -> Option<Self> {
         if &bytes[0..4] != RECORD_MAGIC
             || bytes[64..72] != salt.to_le_bytes()
@@ -69,7 +69,7 @@ impl RecordHeader {
     }
 }
 
-/// Bytes that a record takes, up to where the next may start.
+/// The space that a record occupies, including padding.
 pub(crate) fn record_span(length: u64) -> u64 {
     (RECORD_HEADER_BYTES as u64 + length).next_multiple_of(RECORD_ALIGNMENT as u64)
 }
@@ -91,7 +91,7 @@ pub(crate) fn encode_segment_header(number: u32, salt: u64) -> Vec<u8> {
     bytes
 }
 
-/// The salt, if these bytes are the header of that segment.
+/// Returns the salt if these bytes are a valid header for segment `number`.
 pub(crate) fn decode_segment_header(bytes: &[u8], number: u32) -> Option<u64> {
     let bytes = bytes.get(..24)?;
     if &bytes[0..8] != SEGMENT_MAGIC
@@ -117,7 +117,7 @@ mod tests {
     };
 
     #[test]
-    fn any_flipped_bit_is_noticed() {
+    fn any_flipped_bit_is_detected() {
         let bytes = HEADER.encode(11);
         assert_eq!(RecordHeader::decode(&bytes, 11), Some(HEADER));
         let later = RecordHeader { generation: 70_000, ..HEADER };
@@ -143,7 +143,7 @@ mod tests {
     }
 
     #[test]
-    fn segment_headers_name_their_segment() {
+    fn a_segment_header_identifies_its_segment() {
         let bytes = encode_segment_header(3, 11);
         assert_eq!(decode_segment_header(&bytes, 3), Some(11));
         assert_eq!(decode_segment_header(&bytes, 4), None);

@@ -1,4 +1,5 @@
-//! The beginning of a copy whose sender has gone. It exists only as an open file, so it ends with this value and with the process.
+//! The received part of a copy whose sender is gone. It exists only as an open file, so it disappears when this value is dropped or the
+//! process exits.
 
 use std::{fs::File, os::unix::fs::FileExt, sync::Arc};
 
@@ -12,7 +13,7 @@ use crate::{ChunkStream, StoreError, StreamError};
 
 pub struct Remains {
     pub blob: BlobId,
-    /// Whole pieces, and at least one byte less than has come.
+    /// A whole number of pieces, and at least one byte less than was received.
     pub length: u64,
     pub(super) file: Arc<File>,
     pub(super) checksums: Vec<u8>,
@@ -20,7 +21,7 @@ pub struct Remains {
 }
 
 impl Remains {
-    /// The bytes, compared with the checksums that were computed when they came.
+    /// Streams the bytes, verifying them against the checksums computed on receipt.
     pub fn chunks(self) -> ChunkStream {
         let (length, remains) = (self.length, Arc::new(self));
         let read = move |offset: u64| {

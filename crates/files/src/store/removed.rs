@@ -1,12 +1,12 @@
-//! Copies that were removed while they may still be on their way to the disk: a removal can overtake the append that it is meant for,
-//! because the node that gave the upload up does not wait for it. Such a copy must not appear afterwards.
+//! Remembers copies that were removed while they may still be being written. A removal can overtake the append it refers to, because the
+//! node that abandoned the upload does not wait for that append. Such a copy must not appear afterwards.
 
 use std::collections::VecDeque;
 
 use flotilla_model::BlobId;
 use parking_lot::Mutex;
 
-/// More removals than happen while one append waits for its sync; one that is forgotten too early is left to the sweep.
+/// More removals than can happen while one append waits for its sync. If one is forgotten too early, the sweep removes the copy.
 const REMEMBERED_MAX: usize = 4096;
 
 #[derive(Default)]
@@ -33,7 +33,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn remembers_the_latest_only() {
+    fn only_the_most_recent_removals_are_remembered() {
         let removed = Removed::default();
         for number in 0..=REMEMBERED_MAX as u128 {
             removed.remember(BlobId(number));

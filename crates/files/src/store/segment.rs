@@ -1,4 +1,4 @@
-//! Reading segments: the index of a sealed one, the scan of one that a crash left open, and single records.
+//! Reads segments: the index of a sealed segment, a scan of one left open by a crash, and single records.
 
 use std::{fs::File, io, io::Write, os::unix::fs::FileExt, path::Path};
 
@@ -15,7 +15,7 @@ use crate::stream::Hasher;
 const INDEX_MAGIC: &[u8; 8] = b"FLSEGX01";
 pub(crate) const INDEX_ROW_BYTES: usize = 36;
 
-/// One blob of a segment, as its index says.
+/// One blob's row in a segment index.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct IndexRow {
     pub(crate) blob: BlobId,
@@ -31,7 +31,7 @@ impl IndexRow {
         Self { blob, offset, length, created_ms, generation }
     }
 
-    /// The offset behind its record.
+    /// The offset just past the record.
     pub(crate) fn end(&self) -> u64 {
         u64::from(self.offset) + record_span(self.length.into())
     }
@@ -44,12 +44,12 @@ pub(crate) struct SegmentContents {
     pub(crate) written_bytes: u64,
 }
 
-/// Writes the index of a sealed segment. It saves a scan and no more, so it needs no sync: a torn one is not used.
+/// Writes the index of a sealed segment. The index only saves a scan, so it needs no sync; a torn one is ignored.
 pub(crate) fn write_index(layout: &Layout, number: u32, contents: &SegmentContents) -> io::Result<()> {
     std::fs::write(layout.segment_index(number), encode_index(number, contents))
 }
 
-/// Replaces the index durably: the former one names records whose bytes are about to go.
+/// Replaces the index durably, because the old one lists records whose bytes are about to be freed.
 pub(crate) fn replace_index(layout: &Layout, number: u32, contents: &SegmentContents) -> io::Result<()> {
     let next = layout.next_segment_index(number);
     let written = File::create(&next).and_then(|mut file| {
@@ -57,7 +57,7 @@ pub(crate) fn replace_index(layout: &Layout, number: u32, contents: &SegmentCont
         file.sync_all()
     });
     if written.is_err() {
-        // The next start removes a file that stays.
+        // If this fails, the next start removes the file.
         let _ = std::fs::remove_file(&next);
         return written;
     }
@@ -81,7 +81,7 @@ fn encode_index(number: u32, contents: &SegmentContents) -> Vec<u8> {
     bytes
 }
 
-/// The index of a sealed segment; nothing if there is none or it is damaged.
+/// Reads the index of a sealed segment; `None` if it is missing or damaged.
 pub(crate) fn read_index(layout: &Layout, number: u32) -> Option<SegmentContents> {
     let bytes = std::fs::read(layout.segment_index(number)).ok()?;
     let (bytes, checksum) = bytes.split_last_chunk::<4>()?;
@@ -106,9 +106,9 @@ fn decode_row(bytes: &[u8]) -> Option<IndexRow> {
     })
 }
 
-/// Scans a segment that was not sealed. Batches are padded to the alignment and a batch is written only after the one before it
-/// was synced, so the first place at such a boundary that holds no record is the end; within the last batch, records whose
-/// contents did not reach the disk are left out.
+/// Scans an unsealed segment. Batches are padded to the alignment, and each is written only after the previous one was synced, so the
+/// segment ends at the first such boundary without a record. Within the last batch, records whose contents did not reach the disk are
+/// skipped.
 pub(crate) fn scan(path: &Path, number: u32) -> io::Result<SegmentContents> {
     let file = File::open(path)?;
     let file_bytes = file.metadata()?.len();
@@ -134,14 +134,14 @@ pub(crate) fn scan(path: &Path, number: u32) -> io::Result<SegmentContents> {
             contents.rows.push(IndexRow::of(&header, position as u32));
             contents.written_bytes = end.next_multiple_of(BLOCK_BYTES as u64);
         } else {
-            tracing::warn!(segment = number, blob = %header.blob, "left out a record that was deleted or did not reach the disk");
+            tracing::warn!(segment = number, blob = %header.blob, "skipped a record that was deleted or did not reach the disk");
         }
         position = end;
     }
     Ok(contents)
 }
 
-/// The salt of a segment, if its header is whole.
+/// Reads a segment's salt, if its header is intact.
 pub(crate) fn read_salt(file: &File, number: u32) -> io::Result<Option<u64>> {
     let mut header = [0; 24];
     match file.read_exact_at(&mut header, 0) {
@@ -151,7 +151,7 @@ pub(crate) fn read_salt(file: &File, number: u32) -> io::Result<Option<u64>> {
     }
 }
 
-/// The contents of a record, or nothing if they do not match its checksum.
+/// Reads a record's contents; `None` if they do not match its checksum.
 pub(crate) fn read_payload(file: &File, offset: u64, header: &RecordHeader) -> io::Result<Option<Bytes>> {
     let mut payload = vec![0; header.length as usize];
     match file.read_exact_at(&mut payload, offset + RECORD_HEADER_BYTES as u64) {
@@ -166,7 +166,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_index_comes_back_and_a_damaged_one_does_not() {
+    fn an_index_round_trips_and_a_damaged_one_is_rejected() {
         let directory = tempfile::tempdir().unwrap();
         let layout = Layout { root: directory.path().to_path_buf() };
         std::fs::create_dir(layout.segments()).unwrap();

@@ -36,15 +36,15 @@ pub(crate) struct Shared {
     pub(crate) counters: Arc<Counters>,
     pub(crate) next_segment: AtomicU32,
     pub(crate) next_part: AtomicU64,
-    /// Held while any part of the store lives; closing it releases the directory.
+    /// Held as long as any part of the store exists; closing it unlocks the directory.
     pub(crate) _lock: File,
 }
 
 impl Shared {
-    /// Enters a new blob. One with the same contents may be there already, from a repeated request: then nothing is entered.
+    /// Adds a new blob to the index. Adds nothing if a repeated request has already stored the same contents.
     pub(crate) fn enter_new(&self, blob: BlobId, entry: Entry, digest: &BlobDigest) -> Result<bool, StoreError> {
         match self.index.put_new(blob, entry.clone()) {
-            // Asked after entering it, as a removal is remembered before it looks: one of the two sees the other.
+            // Check after inserting. A removal is recorded before it looks at the index, so at least one side sees the other.
             Ok(()) if self.removed.contains(blob) => {
                 self.index.remove(blob, Some(&entry.place));
                 Err(StoreError::Removed(blob))
@@ -55,7 +55,7 @@ impl Shared {
         }
     }
 
-    /// Enters a blob in place of a damaged copy.
+    /// Replaces a damaged copy in the index.
     pub(crate) fn enter_replacing(&self, blob: BlobId, entry: Entry) -> bool {
         let place = entry.place.clone();
         let replaced = self.index.put(blob, entry);
@@ -66,19 +66,19 @@ impl Shared {
         true
     }
 
-    /// Whether a new blob is there already, with the same contents; with others it is a conflict. Asked before its bytes are
-    /// written: afterwards, a crash could not tell which came first.
+    /// Whether a new blob already exists with the same contents; different contents are a conflict. Checked before the bytes are written,
+    /// because recovery after a crash could not tell which of two records came first.
     pub(crate) fn is_stored(&self, blob: BlobId, digest: &BlobDigest) -> Result<bool, StoreError> {
         let Some(present) = self.index.get(blob) else { return Ok(false) };
         match self.digest_at(blob, &present) {
             Ok(stored) if stored == *digest => Ok(true),
             Ok(_) => Err(StoreError::Conflict(blob)),
-            // Compaction has just moved it, or it was deleted: the end decides.
+            // The blob was just moved by compaction, or deleted. Check again when the write is indexed.
             Err(_) => Ok(false),
         }
     }
 
-    /// A damaged copy has been read. One that has taken its place meanwhile is not meant.
+    /// Marks a blob as damaged after a read, unless that copy has been replaced in the meantime.
     pub(crate) fn read_damaged(&self, blob: BlobId, entry: &Entry) {
         if self.index.get(blob).as_ref() == Some(entry) {
             self.found_damaged(blob);
@@ -92,7 +92,7 @@ impl Shared {
         }
     }
 
-    /// Frees what an entry that left the index took on disk. Space in segments is freed by compaction.
+    /// Frees the disk space of an entry that has left the index. Space in segments is freed by compaction instead.
     pub(crate) fn discard(&self, blob: BlobId, entry: &Entry) {
         if let Place::Large { sha256 } = &entry.place {
             let path = self.layout.large_blob(blob, &BlobDigest { sha256: **sha256, length: entry.length });
@@ -116,7 +116,7 @@ impl Shared {
         }
     }
 
-    /// The header of a record, which must be that of the blob.
+    /// Reads a record header, which must belong to `blob`.
     pub(crate) fn record_at(
         &self,
         file: &File,

@@ -1,7 +1,8 @@
-//! Writes one blob by streaming. It is small until it proves large; dropped before its end, it leaves nothing.
+//! Writes one blob as a stream. The blob is treated as small until it turns out to be large. A writer that is dropped early leaves nothing
+//! behind.
 //!
-//! Hashing is slower than the disk, so one thread hashes a large blob while another writes it. Copies are not hashed: their sender seals the bytes
-//! with the digest and a cheap checksum.
+//! Hashing is slower than the disk, so one thread hashes a large blob while another writes it. Copies are not hashed: their sender seals
+//! the bytes with the digest and a cheap checksum.
 
 use std::{mem, sync::Arc};
 
@@ -20,7 +21,7 @@ use super::{
 };
 use crate::{BlobDigest, Counters, Seal, StoreError, stream::Hasher};
 
-/// Chunks are handed to a blocking thread when so many bytes have come: few hops for many bytes.
+/// Chunks are passed to a blocking thread once this many bytes have accumulated, to minimize thread hand-offs.
 const HOP_BYTES: usize = 256 << 10;
 
 pub struct BlobWriter {
@@ -62,11 +63,11 @@ impl Work for Hasher {
     }
 }
 
-/// How the writer learns the digest.
+/// How the writer obtains the digest.
 enum Sums {
-    /// A large blob is hashed on the way.
+    /// A large blob is hashed as it streams.
     Hash(AtWork<Hasher>),
-    /// A small blob is hashed at its end.
+    /// A small blob is hashed once it is complete.
     Later,
     /// A copy has a seal. The checksum and the length are cheaper to update here than on another thread.
     Checksum(crc32fast::Hasher, u64),
@@ -96,13 +97,13 @@ impl BlobWriter {
         }
     }
 
-    /// Makes this the writer of a copy, which ends with [`BlobWriter::finish_sealed`].
+    /// Turns this into the writer of a copy, which must be completed with [`BlobWriter::finish_sealed`].
     pub(crate) fn of_copy(mut self) -> Self {
         self.sums = Sums::Checksum(crc32fast::Hasher::new(), 0);
         self
     }
 
-    /// Takes the next bytes. Returns when the writer is ready for more; the bytes may still be on their way to the disk.
+    /// Writes the next bytes. Returns when the writer is ready for more; the bytes may not be on the disk yet.
     pub async fn write(&mut self, chunk: Bytes) -> Result<(), StoreError> {
         let result = self.take(chunk).await;
         self.count_failure(&result);
@@ -166,7 +167,7 @@ impl BlobWriter {
         Ok(digest)
     }
 
-    /// The bytes of a large blob whose source has broken off.
+    /// Returns the received bytes of a large blob whose source was interrupted.
     pub(crate) async fn into_remains(mut self) -> Option<Remains> {
         self.flush().await.ok()?;
         let State::Large { disk, .. } = &self.state else { return None };
@@ -185,7 +186,7 @@ impl BlobWriter {
         self.finish(None).await
     }
 
-    /// Makes the blob durable and visible, if its contents are the expected ones. On an error nothing is left.
+    /// Makes the blob durable and visible if its contents match `expected`. An error leaves nothing behind.
     pub async fn finish(mut self, expected: Option<BlobDigest>) -> Result<BlobDigest, StoreError> {
         let result = self.end(expected).await;
         self.count_failure(&result);
@@ -231,7 +232,7 @@ impl BlobWriter {
         let mut disk = disk.settle().await?;
         let entering = self.entering.clone();
         let finished = self.parts.blocking(move || {
-            // The file does not exist yet if no bytes came.
+            // The file does not exist yet if no bytes were written.
             disk.take(&[])?;
             disk.file.take().ok_or(StoreError::Closed)?.finish(actual, &entering)
         });

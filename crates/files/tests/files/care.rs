@@ -34,7 +34,7 @@ async fn a_flipped_bit_is_found_and_repaired_from_a_holder() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn only_what_is_lost_counts_as_damaged() {
+async fn a_transient_error_does_not_count_as_damage() {
     let fleet = fleet(2);
     let files = fleet.files(1);
     let (blob, bytes) = (BlobId(1), bytes_of(800_000, 1));
@@ -42,7 +42,7 @@ async fn only_what_is_lost_counts_as_damaged() {
     let path = files_in(&fleet.node(1).store.directory().join("large")).remove(0);
     let aside = fleet.node(1).store.directory().join("aside");
     std::fs::rename(&path, &aside).unwrap();
-    // A name that leads to itself stands for whatever keeps a file from being opened for a while.
+    // A symlink loop simulates any temporary failure to open the file.
     std::os::unix::fs::symlink(&path, &path).unwrap();
     assert_eq!(files.scrub(None, u64::MAX).await.corrupt, []);
     std::fs::rename(&aside, &path).unwrap();
@@ -54,7 +54,7 @@ async fn only_what_is_lost_counts_as_damaged() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_garbled_repair_does_not_count() {
+async fn a_corrupted_repair_is_rejected() {
     let fleet = fleet(3);
     let bytes = bytes_of(400_000, 1);
     fleet.files(2).upload(fleet.request(5, 2, &[3]), body(&bytes, 50_000)).await.unwrap();
@@ -71,7 +71,7 @@ async fn a_garbled_repair_does_not_count() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn scrubbing_goes_on_where_it_stopped() {
+async fn scrubbing_resumes_where_it_stopped() {
     let fleet = fleet(1);
     let files = fleet.files(1);
     for blob in 1..=5 {
@@ -84,7 +84,7 @@ async fn scrubbing_goes_on_where_it_stopped() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn unnamed_blobs_are_swept_after_the_grace_time_only() {
+async fn unreferenced_blobs_are_swept_only_after_the_grace_period() {
     let fleet = fleet(1);
     let files = fleet.files(1);
     for (blob, size) in [(1, 100), (2, 100), (3, 900_000)] {
@@ -103,7 +103,7 @@ async fn unnamed_blobs_are_swept_after_the_grace_time_only() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_large_blob_that_was_named_goes_as_soon_as_a_small_one() {
+async fn a_once_referenced_large_blob_is_swept_as_soon_as_a_small_one() {
     let fleet = fleet(1);
     let files = fleet.files(1);
     for blob in 1..=2 {

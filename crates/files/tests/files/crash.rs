@@ -32,7 +32,7 @@ fn only_segment(directory: &Path) -> PathBuf {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_writer_dropped_before_its_end_leaves_nothing() {
+async fn an_unfinished_writer_leaves_nothing_behind() {
     let directory = tempfile::tempdir().unwrap();
     let store = open(directory.path());
     for size in [1_000, 2_000_000] {
@@ -71,10 +71,10 @@ async fn acknowledged_blobs_survive_and_unfinished_ones_are_swept() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_torn_tail_is_cut_wherever_it_is_torn() {
+async fn a_torn_tail_is_truncated_at_any_offset() {
     let (_directory, copy) = crashed_copy(3).await;
     let whole = fs::read(only_segment(&copy)).unwrap();
-    let record = 12_288; // One record of 10,000 bytes, padded to the block: the appends came one by one.
+    let record = 12_288; // One record of 10,000 bytes, padded to whole blocks, because the appends were made one at a time.
     assert_eq!(whole.len(), 4096 + 3 * record);
     for torn in [1, 79, 80, 81, 4_096, 10_000, 10_079] {
         let image = tempfile::tempdir().unwrap();
@@ -91,7 +91,7 @@ async fn a_torn_tail_is_cut_wherever_it_is_torn() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn garbage_and_zeros_at_the_end_are_no_blobs() {
+async fn trailing_garbage_and_zeros_are_not_read_as_blobs() {
     let (_directory, copy) = crashed_copy(2).await;
     for tail in [vec![0; 50_000], bytes_of(50_000, 77).to_vec()] {
         let image = tempfile::tempdir().unwrap();
@@ -105,7 +105,7 @@ async fn garbage_and_zeros_at_the_end_are_no_blobs() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn uploaded_records_cannot_pass_for_records() {
+async fn uploaded_bytes_cannot_pass_for_segment_records() {
     // A partner who knows the format uploads the bytes of another segment, block-aligned as in a real one.
     let (_directory, foreign) = crashed_copy(3).await;
     let forged = fs::read(only_segment(&foreign)).unwrap();
@@ -136,7 +136,7 @@ async fn an_empty_or_headless_segment_is_removed() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn of_a_batch_that_was_not_synced_only_whole_records_appear() {
+async fn only_complete_records_survive_from_an_unsynced_batch() {
     let directory = tempfile::tempdir().unwrap();
     let (live, copy) = (directory.path().join("live"), directory.path().join("copy"));
     let disk = std::sync::Arc::new(FaultyDisk::default());
@@ -147,10 +147,10 @@ async fn of_a_batch_that_was_not_synced_only_whole_records_appear() {
     for number in 1..=4_u64 {
         let store = store.clone();
         let mut upload = Box::pin(async move { put(&store, BlobId(number.into()), &bytes_of(10_000, number)).await });
-        // The first step of a small one puts it into the queue.
+        // The first poll of a small upload puts it in the queue.
         assert!(upload.as_mut().now_or_never().is_none(), "it waits for its sync");
         uploads.push(upload);
-        // The first is alone in its batch, the others wait and make the second.
+        // The first blob is alone in its batch; the others wait and form the second batch.
         wait_until("the first waits for its sync", || disk.syncs.load(std::sync::atomic::Ordering::SeqCst) >= 1).await;
     }
     disk.hold_syncs.store(false, std::sync::atomic::Ordering::SeqCst);
@@ -171,7 +171,7 @@ async fn of_a_batch_that_was_not_synced_only_whole_records_appear() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_index_of_a_segment_that_is_gone_is_not_believed_for_the_next_one() {
+async fn a_leftover_index_is_not_used_for_the_next_segment_with_its_number() {
     let directory = tempfile::tempdir().unwrap();
     let (live, copy) = (directory.path().join("live"), directory.path().join("copy"));
     let store = open(&live);

@@ -1,4 +1,4 @@
-//! Bytes of a large blob that change on the disk.
+//! On-disk corruption of large blobs.
 
 use std::{fs::File, os::unix::fs::FileExt, path::PathBuf};
 
@@ -40,7 +40,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 48, ..ProptestConfig::default() })]
 
     #[test]
-    fn no_read_gives_a_byte_that_was_flipped(
+    fn no_read_returns_a_flipped_byte(
         length in 262_145..1_800_000_usize,
         at: Index,
         mask in 1..=u8::MAX,
@@ -52,7 +52,7 @@ proptest! {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_file_that_is_cut_off_is_damaged() {
+async fn a_truncated_file_counts_as_damaged() {
     let directory = tempfile::tempdir().unwrap();
     let store = open(directory.path());
     for (blob, missing_bytes) in [(BlobId(1), 1), (BlobId(2), 500_000)] {
@@ -64,9 +64,9 @@ async fn a_file_that_is_cut_off_is_damaged() {
     }
 }
 
-/// An older build wrote the contents and nothing behind them.
+/// Older builds wrote only the contents.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_file_without_checksums_of_its_pieces_is_read_and_verified() {
+async fn a_file_without_piece_checksums_is_read_and_verified() {
     let directory = tempfile::tempdir().unwrap();
     let store = open(directory.path());
     let bytes = bytes_of(1_200_000, 1);
@@ -87,13 +87,13 @@ fn read_from_disk() -> u64 {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_disk_is_verified_and_not_what_memory_holds_of_it() {
-    // A file system in memory has no disk.
+async fn verification_reads_the_disk_rather_than_the_page_cache() {
+    // Avoid an in-memory file system, which has no disk to read.
     let directory = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
     let store = open(directory.path());
     let bytes = bytes_of(3_000_000, 1);
     put(&store, BLOB, &bytes).await.unwrap();
-    // As often as it takes for the page cache to have it.
+    // Read often enough for the blob to enter the page cache.
     for _ in 0..4 {
         assert_eq!(get(&store, BLOB, ByteRange::ALL).await.unwrap(), bytes);
     }

@@ -1,4 +1,4 @@
-//! Deleted small blobs give their space back in the next compaction, and cause few writes.
+//! The next compaction reclaims the space of deleted small blobs, with few writes.
 
 use std::{io, path::Path, sync::Arc, sync::atomic::Ordering};
 
@@ -9,7 +9,7 @@ use tokio::runtime::Handle;
 
 const MIB: u64 = 1 << 20;
 
-/// With segments of the usual size, which stay open.
+/// Opens a store with the default segment size, so that segments stay open.
 fn open_with(directory: &Path, gate: Arc<dyn DiskGate>, reserve_bytes: u64) -> BlobStore {
     let config = BlobStoreConfig { gate, reserve_bytes, appenders: 1, ..BlobStoreConfig::new(directory) };
     BlobStore::open(config, Handle::current()).unwrap()
@@ -39,7 +39,7 @@ async fn assert_holds_exactly(store: &BlobStore, blobs: impl Iterator<Item = u12
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_open_segment_goes_with_its_last_blob() {
+async fn an_open_segment_is_removed_with_its_last_blob() {
     for length in [0, 100, 250_000] {
         let directory = tempfile::tempdir().unwrap();
         let store = open_with(directory.path(), Arc::new(OpenGate), 0);
@@ -52,7 +52,7 @@ async fn an_open_segment_goes_with_its_last_blob() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn holes_free_a_mostly_live_segment_and_survive_a_crash_and_the_loss_of_the_index() {
+async fn holes_in_a_mostly_live_segment_survive_a_crash_and_the_loss_of_the_index() {
     let (directory, length) = (tempfile::tempdir().unwrap(), 250_000);
     let place = directory.path().join("running");
     let store = open_with(&place, Arc::new(OpenGate), 0);
@@ -114,7 +114,7 @@ async fn a_segment_is_rewritten_where_holes_do_not_help() {
         let before = used_bytes(directory.path());
         delete(&store, (0..200).step_by(8)).await;
         assert_eq!(store.compact(usize::MAX).await.unwrap().blobs_moved, 0, "an eighth is not worth the writes");
-        // A restart does not forget the dead bytes. Blobs that it brings back are swept again.
+        // The dead byte count survives a restart. Blobs that reappear are swept again.
         store.close().await;
         drop(store);
         let store = open_with(directory.path(), disk, 0);
@@ -147,7 +147,7 @@ async fn a_full_disk_rewrites_a_segment_that_is_larger_than_its_reserve() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_segment_whose_index_found_no_room_is_freed() {
+async fn a_segment_is_freed_even_if_there_was_no_room_for_its_index() {
     let directory = tempfile::tempdir().unwrap();
     let store = open(directory.path());
     for blob in 0..12 {
@@ -164,11 +164,11 @@ async fn a_segment_whose_index_found_no_room_is_freed() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn files_that_pass_through_are_hardly_written_again() {
+async fn short_lived_files_are_rarely_rewritten() {
     let (directory, length) = (tempfile::tempdir().unwrap(), 60_000);
     let store = open_with(directory.path(), Arc::new(OpenGate), 0);
     let mut moved = 0;
-    // Each round is a minute; a file stays for ten.
+    // Each round represents a minute, and a file is kept for ten.
     for round in 0..40 {
         for blob in round * 5..round * 5 + 5 {
             put(&store, BlobId(blob), &bytes_of(length, blob as u64)).await.unwrap();

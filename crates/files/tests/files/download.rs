@@ -1,4 +1,4 @@
-//! Reading from here and from elsewhere.
+//! Reading from the local disk and from other nodes.
 
 use crate::support::*;
 use flotilla_files::*;
@@ -30,7 +30,7 @@ async fn any_node_serves_any_file() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_next_holder_goes_on_in_the_middle() {
+async fn a_download_continues_midway_from_the_next_holder() {
     let bytes = bytes_of(3_000_000, 3);
     for mood in [Mood::Unreachable, Mood::FailsAfter(1_200_000), Mood::HangsAfter(700_000)] {
         let (fleet, request) = fleet_with(&bytes).await;
@@ -46,7 +46,7 @@ async fn the_next_holder_goes_on_in_the_middle() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn holders_that_fail_after_a_while_are_asked_again() {
+async fn a_holder_that_fails_after_delivering_bytes_is_tried_again() {
     let bytes = bytes_of(3_000_000, 3);
     let (fleet, request) = fleet_with(&bytes).await;
     [2, 3].iter().for_each(|node| fleet.node(*node).set(Mood::FailsAfter(700_000)));
@@ -54,7 +54,7 @@ async fn holders_that_fail_after_a_while_are_asked_again() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn damage_on_the_way_is_noticed_before_the_last_bytes() {
+async fn corruption_in_transit_is_detected_before_the_last_bytes() {
     let bytes = bytes_of(3_000_000, 3);
     let (fleet, request) = fleet_with(&bytes).await;
     fleet.node(2).set(Mood::Garbles);
@@ -62,7 +62,7 @@ async fn damage_on_the_way_is_noticed_before_the_last_bytes() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_damaged_local_copy_is_served_from_elsewhere() {
+async fn a_damaged_local_copy_is_served_from_another_node() {
     let bytes = bytes_of(40_000, 3);
     let (fleet, request) = fleet_with(&bytes).await;
     let segment = &files_in(&fleet.node(2).store.directory().join("segments"))[0];
@@ -73,7 +73,7 @@ async fn a_damaged_local_copy_is_served_from_elsewhere() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn damage_within_a_large_copy_is_served_by_nobody() {
+async fn damaged_bytes_of_a_large_copy_are_never_served() {
     for size in [800_000, 3_000_000] {
         let bytes = bytes_of(size, 3);
         for (node, range) in [(1, 0..size), (1, 650_000..700_000), (2, 0..size), (2, 650_000..700_000)] {
@@ -92,7 +92,7 @@ async fn damage_within_a_large_copy_is_served_by_nobody() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn nothing_to_read_is_a_clear_error() {
+async fn reading_an_unavailable_blob_gives_a_clear_error() {
     let bytes = bytes_of(100, 3);
     let (fleet, request) = fleet_with(&bytes).await;
     fleet.node(2).set(Mood::Unreachable);

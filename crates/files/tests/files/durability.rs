@@ -38,7 +38,7 @@ async fn many_small_blobs_share_a_sync() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn large_blobs_wait_for_their_bytes_and_their_name() {
+async fn large_blobs_wait_until_their_bytes_and_name_are_synced() {
     let directory = tempfile::tempdir().unwrap();
     let (store, disk) = open_faulty(directory.path());
     put(&store, BlobId(1), &bytes_of(1_000_000, 1)).await.unwrap();
@@ -46,7 +46,7 @@ async fn large_blobs_wait_for_their_bytes_and_their_name() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_full_disk_is_told_and_leaves_nothing() {
+async fn a_full_disk_is_reported_and_leaves_nothing_behind() {
     let directory = tempfile::tempdir().unwrap();
     let (store, disk) = open_faulty(directory.path());
     for operation in [DiskOperation::Create, DiskOperation::Write, DiskOperation::Sync, DiskOperation::Rename] {
@@ -57,7 +57,7 @@ async fn a_full_disk_is_told_and_leaves_nothing() {
             let blob = BlobId(size as u128);
             *disk.failing.lock() = Some((operation, io::ErrorKind::StorageFull));
             let result = put(&store, blob, &bytes_of(size, 1)).await;
-            // A segment that exists already needs no creation.
+            // An existing segment does not need to be created.
             if !(operation == DiskOperation::Create && result.is_ok()) {
                 assert!(result.as_ref().is_err_and(is_no_space), "{operation:?} {size}: {result:?}");
             }
@@ -72,7 +72,7 @@ async fn a_full_disk_is_told_and_leaves_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_broken_disk_is_not_a_full_one() {
+async fn a_broken_disk_is_not_reported_as_full() {
     let directory = tempfile::tempdir().unwrap();
     let (store, disk) = open_faulty(directory.path());
     *disk.failing.lock() = Some((DiskOperation::Sync, io::ErrorKind::Other));
@@ -83,9 +83,9 @@ async fn a_broken_disk_is_not_a_full_one() {
     assert!(DiskProbe::new(&store).measure().await.is_ok());
 }
 
-/// The store's own threads live as long as it does. Small blobs take one way, large ones the other.
+/// The store's threads live as long as the store. Small and large blobs take different code paths.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_panic_costs_a_write_and_no_thread() {
+async fn a_panic_fails_one_write_but_kills_no_thread() {
     let directory = tempfile::tempdir().unwrap();
     let (disk, loops) = (Arc::new(FaultyDisk::default()), Loops::default());
     let config = BlobStoreConfig { appenders: 1, gate: disk.clone(), loops: loops.clone(), ..config(directory.path()) };
@@ -114,7 +114,7 @@ async fn a_panic_costs_a_write_and_no_thread() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_hanging_probe_holds_one_thread() {
+async fn a_hanging_probe_ties_up_only_one_thread() {
     let directory = tempfile::tempdir().unwrap();
     let (store, disk) = open_faulty(directory.path());
     disk.hold_syncs.store(true, Ordering::SeqCst);

@@ -1,15 +1,15 @@
-//! The crate from outside: real disks, other nodes in memory.
+//! Black-box tests of the crate, with real disks and in-memory peers.
 //!
 //! | file | subject |
 //! |---|---|
 //! | `support` | stores, and replicators that can fail |
 //! | `store`, `model`, `space`, `deleted` | one disk |
-//! | `missing` | files of a state without contents |
+//! | `missing` | files in the state whose contents are missing |
 //! | `durability`, `crash`, `damage`, `care` | syncs, crashes, damage and repair |
 //! | `read_only` | the directory of a stopped node |
 //! | `upload`, `download` | several nodes |
 
-// The helpers are tests too, though clippy cannot see it.
+// The helper functions are test code too, but clippy does not recognize them as such.
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
 
 mod care;

@@ -1,4 +1,4 @@
-//! Files without contents are counted and named.
+//! Files with missing contents are counted and listed.
 
 use flotilla_files::{MissingFiles, is_nowhere};
 use flotilla_model::*;
@@ -90,7 +90,7 @@ fn lost(state: &State) -> MissingFiles {
 }
 
 #[test]
-fn every_reference_to_a_content_without_a_row_is_named() {
+fn every_reference_to_a_blob_without_a_row_is_listed() {
     let mut state = cluster();
     store(&mut state, 1);
     append(&mut state, 2);
@@ -102,7 +102,7 @@ fn every_reference_to_a_content_without_a_row_is_named() {
 }
 
 #[test]
-fn contents_without_a_holder_are_counted_and_the_first_ten_named() {
+fn blobs_without_a_holder_are_counted_and_the_first_ten_are_listed() {
     let mut state = cluster();
     (1..=20).for_each(|blob| store(&mut state, blob));
     state.members = Table::default();

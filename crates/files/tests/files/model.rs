@@ -1,4 +1,4 @@
-//! Any sequence of operations, restarts and crashes against a map in memory.
+//! Compares the store with an in-memory map over arbitrary sequences of operations, restarts and crashes.
 
 use std::collections::BTreeMap;
 
@@ -19,9 +19,9 @@ enum Operation {
         blob: u8,
     },
     Compact,
-    /// Orderly, with sealed segments.
+    /// A clean restart, which seals the segments.
     Restart,
-    /// From an image of the disk taken while the store runs. Deleted blobs may be back; nothing else may differ.
+    /// A restart from an image of the disk taken while the store runs. Deleted blobs may reappear; nothing else may differ.
     Crash,
 }
 
@@ -38,7 +38,7 @@ fn operations() -> impl Strategy<Value = Vec<Operation>> {
     prop::collection::vec(one, 1..60)
 }
 
-/// Contents that tell which write they came from.
+/// Contents that identify the write they came from.
 fn contents(blob: u8, length: usize, step: usize) -> bytes::Bytes {
     bytes_of(length, u64::from(blob) << 32 | step as u64)
 }
@@ -53,7 +53,7 @@ async fn run(operations: Vec<Operation>) {
     let mut deleted: BTreeMap<u8, bytes::Bytes> = BTreeMap::new();
     for (step, operation) in operations.into_iter().enumerate() {
         match operation {
-            // An id is used once: a deleted blob is not written anew.
+            // Ids are never reused, so a deleted blob is not written again.
             Operation::Put { blob, .. } if deleted.contains_key(&blob) => {}
             Operation::Put { blob, length } => {
                 let bytes = contents(blob, length, step);
@@ -95,7 +95,7 @@ async fn run(operations: Vec<Operation>) {
                 place = next;
             }
         }
-        // After a restart, deleted blobs may be back until they are swept: here, at once.
+        // After a restart, deleted blobs may reappear until they are swept. This test removes them immediately.
         for (blob, bytes) in &deleted {
             if store.contains(BlobId((*blob).into())) {
                 let back = get(&store, BlobId((*blob).into()), ByteRange::ALL).await.unwrap();
@@ -118,7 +118,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 24, ..ProptestConfig::default() })]
 
     #[test]
-    fn the_store_is_a_map(operations in operations()) {
+    fn the_store_behaves_like_a_map(operations in operations()) {
         let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
         runtime.block_on(run(operations));
     }

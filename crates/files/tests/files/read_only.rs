@@ -39,7 +39,7 @@ fn everything(directory: &Path) -> Vec<(PathBuf, Vec<u8>, SystemTime)> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn every_blob_is_read_and_the_remains_of_a_crash_stay() {
+async fn every_blob_is_readable_and_crash_leftovers_are_untouched() {
     let directory = left_by_a_crash().await;
     let root = directory.path();
     fs::remove_file(root.join("lock")).unwrap();
@@ -59,9 +59,9 @@ async fn every_blob_is_read_and_the_remains_of_a_crash_stay() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn damaged_and_absent_blobs_are_told_apart() {
+async fn damaged_blobs_are_distinguished_from_absent_ones() {
     let directory = left_by_a_crash().await;
-    // A start writes the indexes of all segments.
+    // Opening the store writes the indexes of all segments.
     open(directory.path()).close().await;
     for size in [250_001, 700_000] {
         damage(directory.path(), &blob(size).1[1000..1032]);

@@ -25,13 +25,13 @@ async fn fill(mut writer: BlobWriter, length: u64) -> Result<BlobDigest, StoreEr
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn uploads_at_once_do_not_use_up_the_reserve() {
+async fn concurrent_uploads_do_not_use_up_the_reserve() {
     for (count, length, is_announced) in
         [(1, 60 * MIB, false), (4, 14 * MIB, false), (4, 14 * MIB, true), (300, 200_000, false), (300, 200_000, true)]
     {
         let directory = tempfile::tempdir().unwrap();
         let (store, disk) = open_small(directory.path(), 48 * MIB);
-        // All begin while there is room for each of them.
+        // All uploads start while each one alone would still fit.
         let begin = |blob| store.writer(BlobId(blob), is_announced.then_some(length)).unwrap();
         let writers: Vec<_> = (0..count).map(begin).collect();
         let results = join_all(writers.into_iter().map(|writer| tokio::spawn(fill(writer, length)))).await;
@@ -44,7 +44,7 @@ async fn uploads_at_once_do_not_use_up_the_reserve() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_disk_is_not_asked_for_each_upload() {
+async fn free_space_is_not_measured_for_every_upload() {
     let directory = tempfile::tempdir().unwrap();
     let (store, disk) = open_small(directory.path(), 1 << 30);
     let begin = Instant::now();
@@ -57,7 +57,7 @@ async fn the_disk_is_not_asked_for_each_upload() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn room_that_is_free_again_is_used_at_once() {
+async fn freed_space_is_usable_immediately() {
     let directory = tempfile::tempdir().unwrap();
     let (store, _disk) = open_small(directory.path(), 32 * MIB);
     for blob in 0..5 {
@@ -86,7 +86,7 @@ async fn a_full_disk_is_freed_by_compaction() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_log_that_takes_the_reserve_holds_up_nothing_that_needs_no_room() {
+async fn an_exhausted_reserve_does_not_block_operations_that_need_no_space() {
     let directory = tempfile::tempdir().unwrap();
     let (store, disk) = open_small(directory.path(), 32 * MIB);
     for blob in 1..=50 {

@@ -7,7 +7,7 @@ use flotilla_files::*;
 const SIZES: [usize; 9] = [0, 1, 4095, 4096, 65_536, 262_144, 262_145, 300_001, 3 << 20];
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn every_size_comes_back_and_survives_a_restart() {
+async fn blobs_of_every_size_round_trip_and_survive_a_restart() {
     let directory = tempfile::tempdir().unwrap();
     let store = open(directory.path());
     for (number, &size) in SIZES.iter().enumerate() {
@@ -27,7 +27,7 @@ async fn every_size_comes_back_and_survives_a_restart() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn chunks_of_any_shape_make_the_same_blob() {
+async fn chunk_sizes_do_not_affect_the_stored_blob() {
     let directory = tempfile::tempdir().unwrap();
     let store = open(directory.path());
     let bytes = bytes_of(2_500_000, 5);
@@ -91,7 +91,7 @@ async fn unexpected_contents_are_not_stored() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn deleted_blobs_are_gone_and_open_readers_go_on() {
+async fn deleted_blobs_are_gone_but_open_readers_continue() {
     let directory = tempfile::tempdir().unwrap();
     let store = open(directory.path());
     for (blob, size) in [(BlobId(1), 1_000), (BlobId(2), 2_000_000)] {
@@ -107,7 +107,7 @@ async fn deleted_blobs_are_gone_and_open_readers_go_on() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn listing_pages_through_everything() {
+async fn paged_listing_returns_every_blob() {
     let directory = tempfile::tempdir().unwrap();
     let store = open(directory.path());
     for number in [30, 10, 20] {
@@ -120,7 +120,7 @@ async fn listing_pages_through_everything() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_directory_serves_one_process() {
+async fn only_one_process_can_open_a_directory() {
     let directory = tempfile::tempdir().unwrap();
     let store = open(directory.path());
     let second = BlobStore::open(config(directory.path()), tokio::runtime::Handle::current());
@@ -131,7 +131,7 @@ async fn a_directory_serves_one_process() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn buffers_come_back_and_stay_few() {
+async fn buffers_are_reused_and_their_number_stays_small() {
     let directory = tempfile::tempdir().unwrap();
     let store = open(directory.path());
     let bytes = bytes_of(32 << 20, 3);
@@ -146,7 +146,7 @@ async fn buffers_come_back_and_stay_few() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_announced_length_does_not_take_the_disk() {
+async fn announcing_a_length_does_not_reserve_the_whole_disk() {
     use std::os::unix::fs::MetadataExt;
     let directory = tempfile::tempdir().unwrap();
     let store = open(directory.path());

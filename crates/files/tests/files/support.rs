@@ -1,4 +1,4 @@
-//! Stores in temporary folders, joined by replicators in memory that can be told to fail.
+//! Stores in temporary folders, connected by in-memory replicators with fault injection.
 
 use std::{
     collections::BTreeMap,
@@ -122,7 +122,7 @@ pub(crate) struct FaultyDisk {
     pub(crate) failing: Mutex<Option<(DiskOperation, io::ErrorKind)>>,
     pub(crate) syncs: AtomicU64,
     pub(crate) hold_syncs: AtomicBool,
-    /// Threads whose names begin so panic.
+    /// Threads whose names start with this prefix panic.
     pub(crate) panics_in: Mutex<Option<&'static str>>,
 }
 
@@ -144,13 +144,13 @@ impl DiskGate for FaultyDisk {
     }
 }
 
-/// A disk of so many bytes that holds one folder and nothing else.
+/// A disk of fixed capacity that holds a single folder.
 pub(crate) struct SmallDisk {
     pub(crate) directory: std::path::PathBuf,
     pub(crate) capacity_bytes: u64,
-    /// How often it was asked what is free.
+    /// How often the free space was queried.
     pub(crate) looks: AtomicU64,
-    /// The least that was free at any write or sync.
+    /// The lowest free space seen at any write or sync.
     pub(crate) lowest_bytes: AtomicU64,
 }
 
@@ -191,14 +191,14 @@ impl DiskGate for SmallDisk {
     }
 }
 
-/// How a node treats what it is asked.
+/// How a node responds to requests.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) enum Mood {
     Healthy,
     Unreachable,
-    /// Takes or gives so many bytes, then fails.
+    /// Transfers this many bytes, then fails.
     FailsAfter(usize),
-    /// Takes or gives so many bytes, then does nothing.
+    /// Transfers this many bytes, then hangs.
     HangsAfter(usize),
     /// Flips a bit.
     Garbles,
@@ -208,7 +208,7 @@ pub(crate) struct Node {
     pub(crate) store: BlobStore,
     pub(crate) mood: Mutex<Mood>,
     pub(crate) asked: AtomicU64,
-    /// Bytes of copies that came.
+    /// Bytes of copies received.
     pub(crate) received: AtomicU64,
     _directory: TempDir,
 }

@@ -1,4 +1,4 @@
-//! Uploads over several nodes, with nodes that fail in every way.
+//! Uploads to several nodes, with every kind of node failure.
 
 use std::{
     io,
@@ -35,7 +35,7 @@ async fn enough_nodes_hold_the_same_bytes() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_small_file_is_only_gathered() {
+async fn a_small_upload_stays_in_memory() {
     let fleet = fleet(3);
     for (blob, size, most, is_gathered) in [
         (1_u128, 0, 1_000, true),
@@ -64,7 +64,7 @@ async fn a_small_file_is_only_gathered() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_copy_is_believed_by_its_seal_alone() {
+async fn a_copy_is_verified_by_its_seal_alone() {
     let fleet = fleet(1);
     let service = FileService::new(fleet.node(1).store.clone());
     for (blob, size) in [(1, 10_000), (2, 900_000)] {
@@ -91,12 +91,12 @@ async fn a_copy_is_believed_by_its_seal_alone() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_broken_copy_leaves_checked_remains_and_no_file() {
+async fn an_interrupted_copy_leaves_verified_remains_and_no_file() {
     const PIECE: usize = 256 << 10;
     let directory = tempfile::tempdir().unwrap();
     let (store, (queue, mut remains)) = (open(directory.path()), tokio::sync::mpsc::channel(1));
     let service = FileService::new(store.clone()).with_remains(queue);
-    // A client that has sent everything must still find a byte missing.
+    // Even a client that has sent everything must find at least one byte missing.
     for (came, kept) in [(PIECE, 0), (4 * PIECE, 3 * PIECE), (4 * PIECE + 5, 3 * PIECE), (5 * PIECE + 9, 4 * PIECE)] {
         let bytes = bytes_of(came, 1);
         let broken = chunks(&bytes).chain(stream::iter([Err(StreamError::Aborted("cut".into()))]));
@@ -111,7 +111,7 @@ async fn a_broken_copy_leaves_checked_remains_and_no_file() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_the_log_carries_is_read_from_there() {
+async fn contents_carried_in_the_log_are_read_from_the_log() {
     let fleet = fleet(2);
     let bytes = bytes_of(5_000, 4);
     let carried = Payload::new(&bytes);
@@ -129,13 +129,13 @@ async fn what_the_log_carries_is_read_from_there() {
     }
 }
 
-/// The source gives nothing more until the other node has all that came before.
+/// The source sends nothing more until the other node has received all earlier bytes.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_a_slow_client_has_sent_does_not_wait_for_a_whole_chunk() {
+async fn bytes_from_a_slow_client_are_forwarded_before_the_chunk_is_full() {
     let fleet = fleet(2);
     let bytes = bytes_of(70_003, 4);
     let (source, node) = (bytes.clone(), Arc::clone(fleet.node(2)));
-    // A chunk begins in the second piece, and the third is shorter than one.
+    // A new chunk starts within the second piece, and the third piece is shorter than a chunk.
     let pieces = [(0, 1_000), (1_000, 70_000), (70_000, 70_003)];
     let slow = stream::iter(pieces).then(move |(from, to)| {
         let (source, node) = (source.clone(), Arc::clone(&node));
@@ -153,7 +153,7 @@ async fn what_a_slow_client_has_sent_does_not_wait_for_a_whole_chunk() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_spare_node_stands_in_however_the_first_fails() {
+async fn a_spare_node_takes_over_however_the_first_one_fails() {
     let bytes = bytes_of(3_000_000, 4);
     for mood in
         [Mood::Unreachable, Mood::FailsAfter(0), Mood::FailsAfter(1_000_000), Mood::HangsAfter(500_000), Mood::Garbles]
@@ -168,7 +168,7 @@ async fn a_spare_node_stands_in_however_the_first_fails() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn too_few_nodes_leave_nothing_anywhere() {
+async fn an_upload_with_too_few_nodes_leaves_nothing_behind() {
     for (moods, wanted, reached) in [
         ([Mood::Unreachable, Mood::Unreachable], 2, 1),
         ([Mood::Healthy, Mood::Unreachable], 3, 2),
@@ -184,7 +184,7 @@ async fn too_few_nodes_leave_nothing_anywhere() {
                 Err(UploadError::TooFewNodes { wanted: told, reached: got }) => {
                     assert!(told == wanted && got <= reached)
                 }
-                // A small upload fits before the link is cut.
+                // A small upload completes before the link is cut.
                 Ok(_) => assert!(size == 10_000 && moods[0] == Mood::FailsAfter(200_000)),
                 other => panic!("{other:?}"),
             }
@@ -196,7 +196,7 @@ async fn too_few_nodes_leave_nothing_anywhere() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn too_few_candidates_are_refused_before_the_body_is_read() {
+async fn an_upload_with_too_few_candidates_fails_before_the_body_is_read() {
     let fleet = fleet(2);
     let never =
         stream::poll_fn(|_| -> std::task::Poll<Option<Result<Bytes, io::Error>>> { panic!("the body was read") });
@@ -206,7 +206,7 @@ async fn too_few_candidates_are_refused_before_the_body_is_read() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_the_client_announced_must_come() {
+async fn the_body_must_match_the_announced_length_and_checksum() {
     let fleet = fleet(2);
     let files = fleet.files(1);
     let bytes = bytes_of(500_000, 4);
@@ -225,14 +225,14 @@ async fn what_the_client_announced_must_come() {
         assert!(matches!(wrong, Err(UploadError::TooLarge { limit_bytes: 499_999 })));
     }
     wait_until("nothing is left", || fleet.nodes.values().all(|node| node.store.is_empty())).await;
-    // Another id, as every upload has its own.
+    // Use a new id, since every upload has its own.
     let mut right = fleet.request(2, 2, &[2]);
     (right.sha256, right.length) = (Some(digest_of(&bytes).sha256), Some(500_000));
     files.upload(right, body(&bytes, 9_000)).await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_client_that_goes_away_leaves_nothing() {
+async fn a_disconnecting_client_leaves_nothing_behind() {
     let fleet = fleet(2);
     let files = fleet.files(1);
     let broken = body(&bytes_of(900_000, 1), 50_000).chain(stream::iter([Err(io::ErrorKind::ConnectionReset.into())]));
@@ -250,7 +250,7 @@ async fn a_client_that_goes_away_leaves_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_hanging_replica_slows_the_source_and_holds_little_memory() {
+async fn a_hanging_replica_slows_the_source_and_uses_little_memory() {
     let fleet = fleet(3);
     fleet.node(2).set(Mood::HangsAfter(1_000_000));
     let bytes = bytes_of(48 << 20, 2);
@@ -261,7 +261,7 @@ async fn a_hanging_replica_slows_the_source_and_holds_little_memory() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_that_stands_still_holds_up_no_upload() {
+async fn a_stalled_node_does_not_delay_uploads() {
     let fleet = fleet(3);
     fleet.node(2).set(Mood::HangsAfter(0));
     let bytes = bytes_of(20_000, 2);
@@ -280,7 +280,7 @@ fn chunks(bytes: &Bytes) -> ChunkStream {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_removal_that_overtakes_its_copy_still_counts() {
+async fn a_removal_that_overtakes_its_copy_still_takes_effect() {
     for size in [10_000, 2_000_000] {
         let directory = tempfile::tempdir().unwrap();
         let gate = Arc::new(FaultyDisk::default());
@@ -303,7 +303,7 @@ async fn a_removal_that_overtakes_its_copy_still_counts() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_large_copy_that_nobody_waits_for_leaves_no_file() {
+async fn an_abandoned_large_copy_leaves_no_file() {
     let directory = tempfile::tempdir().unwrap();
     let gate = Arc::new(FaultyDisk::default());
     let config = BlobStoreConfig { gate: gate.clone(), ..config(directory.path()) };
