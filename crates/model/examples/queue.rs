@@ -5,7 +5,7 @@
 
 use std::time::{Duration, Instant};
 
-// The program's allocator.
+// Use the same allocator as the server.
 use flotilla_allocator as _;
 use flotilla_model::*;
 
@@ -132,7 +132,7 @@ fn cluster() -> State {
 fn publish(kind: &str, bytes: usize) -> Command {
     let event = NewEvent::new(KindName::parse(kind).unwrap(), Payload::new(&vec![b'x'; bytes]));
     let account = AccountName::parse("bank").unwrap();
-    // Each its own bytes, as events that come off the log have.
+    // Each event gets its own bytes, like events decoded from the log.
     let events = (0..BATCH)
         .map(|_| NewEvent { data: Payload::new(&event.data.read().expect("in memory")), ..event.clone() })
         .collect();
@@ -143,7 +143,7 @@ fn done(event: EventId, attempt: u32) -> WorkResult {
     WorkResult { event, attempt, worker: WorkerId(3), steps: Vec::new(), end: WorkEnd::Done }
 }
 
-/// The time that it takes while a reader holds the view from before, as the node's readers do.
+/// Times a command while a reader holds the previous view, as a node's readers do.
 fn apply(state: &mut State, command: &Command) -> Duration {
     let view = state.clone();
     let begun = Instant::now();

@@ -1,4 +1,5 @@
-//! How programs and delegates act: API tokens and client certificates, which have at most the rights of their owner, and the accounts of delegates.
+//! Access for programs and delegates: API tokens and client certificates, which never have more rights than their owner, and the accounts
+//! assigned to delegates.
 
 use std::collections::BTreeSet;
 
@@ -7,16 +8,16 @@ use serde::{Deserialize, Serialize};
 use crate::names::AccountName;
 use crate::party::AdministratorRole;
 
-/// Most tokens of a cluster: more are a sign of a program that makes them and never revokes.
+/// The maximum number of tokens in a cluster. More would indicate a program that creates tokens and never revokes them.
 pub(crate) const API_TOKENS_MAX: usize = 1000;
 
-/// A permission that an administrator has given to a program. Kept under the hash of its secret, which is 256 random bits: none
-/// needs guarding against guesses at a hash.
+/// A permission that an administrator has given to a program, stored under the hash of its secret. The secret is 256 random bits, so the
+/// hash needs no protection against guessing.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct ApiToken {
-    /// No two tokens of a cluster have the same.
+    /// Unique within the cluster.
     pub name: AccountName,
-    /// The token ends with this administrator, or when their role no longer includes the token's.
+    /// The token is revoked when this administrator is removed, or when their role no longer includes the token's.
     pub owner: AccountName,
     pub role: AdministratorRole,
     /// The token's purpose, as free text.
@@ -24,7 +25,7 @@ pub struct ApiToken {
     /// The owner, or `local`.
     pub created_by: String,
     pub created_ms: u64,
-    /// `None`: until it is revoked.
+    /// `None` if the token is valid until it is revoked.
     pub expires_ms: Option<u64>,
 }
 
@@ -34,22 +35,22 @@ impl ApiToken {
     }
 }
 
-/// Most certificates of one administrator: more are a sign of a program that makes them and never removes.
+/// The maximum number of certificates per administrator. More would indicate a program that adds certificates and never removes them.
 pub(crate) const CERTIFICATES_MAX: usize = 20;
 
-/// A certificate that an administrator has. Kept under its SHA-256: whoever shows it and proves to have its key is its owner, whoever
-/// has issued it.
+/// An administrator's client certificate, stored under its SHA-256. A client that presents it and proves possession of its key is
+/// authenticated as its owner, regardless of the issuer.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct AdministratorCertificate {
     /// The certificate is removed together with this administrator.
     pub owner: AccountName,
-    /// As the certificate says it: for people.
+    /// The certificate's subject, for display only.
     pub subject: String,
     /// The certificate's purpose, as free text.
     pub description: String,
     pub not_before_ms: u64,
     pub not_after_ms: u64,
-    /// The owner, or who has given it to them.
+    /// The owner, or the administrator who assigned the certificate.
     pub created_by: String,
     pub created_ms: u64,
 }
@@ -60,12 +61,12 @@ impl AdministratorCertificate {
     }
 }
 
-/// Most accounts of one delegate: who looks after more looks after all.
+/// The maximum number of accounts per delegate. Anyone who manages more should have access to all accounts.
 pub(crate) const DELEGATED_ACCOUNTS_MAX: usize = 1000;
 
 /// The accounts of a delegate.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Delegation {
-    /// Each is there: one that is removed goes, so that another of its name is not theirs by accident.
+    /// Only existing accounts. A removed account is dropped, so that a new account with the same name is not delegated by accident.
     pub accounts: BTreeSet<AccountName>,
 }

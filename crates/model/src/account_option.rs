@@ -1,4 +1,4 @@
-//! Settings of a partner besides password and quotas: contact, expiry, networks, protocols, rights on folders, groups.
+//! A partner's settings other than password and quotas: contact, expiry, networks, protocols, folder rights and groups.
 
 use std::borrow::Cow;
 
@@ -13,34 +13,34 @@ use crate::state::State;
 use crate::table::Table;
 use crate::transfer::Protocol;
 
-/// Longest options of one account, all texts together.
+/// The maximum total size of all texts in one account's options.
 pub(crate) const OPTIONS_MAX_BYTES: usize = 16 << 10;
 
-/// One of them. An account has at most one of each kind, and none that says nothing. Persisted: variants are only added, at the end.
+/// A single option. An account has at most one of each kind, and empty ones are not stored. Persisted: variants are only added, at the end.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum AccountOption {
-    /// The person to ask about the partner.
+    /// The contact person for the partner.
     Contact(String),
     Notes(String),
-    /// From then on nobody logs in.
+    /// Logins are refused from this time on.
     ExpiresMs(Option<u64>),
-    /// Addresses and networks from which the partner logs in; empty: all.
+    /// Addresses and networks from which the partner may log in; empty allows all.
     Networks(Vec<String>),
-    /// Empty: all.
+    /// The allowed protocols; empty allows all.
     Protocols(Vec<Protocol>),
-    /// Rights on folders and all below them that have no rights of their own; empty: all rights everywhere.
+    /// Rights on folders, inherited by subfolders that have none of their own; empty grants all rights everywhere.
     Rights(Vec<FolderRights>),
-    /// Groups whose settings apply where the account has none of its own. The first one with a value counts.
+    /// Groups whose settings apply where the account has none of its own. The first group with a value wins.
     Groups(Vec<AccountName>),
     /// Folders that accounts in a group see among their own files. Only groups have this option.
     SharedFolders(Vec<SharedFolder>),
-    /// Most SFTP connections and HTTPS transfers together at a time, on each node.
+    /// The maximum number of concurrent SFTP connections and HTTPS transfers combined, per node.
     SessionsMax(Option<u32>),
-    /// Most bytes per second in each direction, on each node.
+    /// The maximum bytes per second in each direction, per node.
     BytesPerSecond(Option<u64>),
-    /// Protocols that ask for a one-time code. Empty: see [`State::asks_for_code`].
+    /// Protocols that require a one-time code. If empty, see [`State::asks_for_code`].
     CodeProtocols(Vec<Protocol>),
-    /// The scanner for which uploads are held.
+    /// Uploads are held until this scanner has checked them.
     HoldUntilScanned(Option<AccountName>),
     /// The partner logs in with an SSH key only; no protocol accepts a password.
     KeysOnly(bool),
@@ -52,13 +52,13 @@ pub struct PartnerGroup {
     pub(crate) options: Vec<AccountOption>,
     pub quota_bytes: Option<u64>,
     pub quota_files: Option<u64>,
-    /// Raised by every change.
+    /// Incremented by every change.
     pub version: u64,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct FolderRights {
-    /// Without slashes at its ends; empty: the top folder.
+    /// The path without leading or trailing slashes; empty for the top folder.
     pub folder: String,
     pub rights: Vec<Right>,
 }
@@ -67,21 +67,21 @@ pub struct FolderRights {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Right {
-    /// See names.
+    /// List names.
     List,
     /// Download.
     Read,
-    /// Upload, also in place of a file, and create folders.
+    /// Upload and overwrite files, and create folders.
     Write,
     Delete,
-    /// Give other names, and move to other folders.
+    /// Rename, and move to other folders.
     Rename,
 }
 
 impl Right {
     pub const ALL: [Self; 5] = [Self::List, Self::Read, Self::Write, Self::Delete, Self::Rename];
 
-    /// The name that people use.
+    /// The user-facing name.
     pub fn name(self) -> &'static str {
         match self {
             Self::List => "list",
@@ -132,7 +132,7 @@ impl AccountOption {
         }
     }
 
-    /// The feature that the cluster must have for it.
+    /// The cluster feature that this option requires.
     pub(crate) fn feature(&self) -> Feature {
         match self {
             Self::SharedFolders(_) | Self::SessionsMax(_) | Self::BytesPerSecond(_) | Self::CodeProtocols(_) => {
@@ -148,7 +148,7 @@ impl AccountOption {
     }
 }
 
-/// Puts each change in the place of the option of its kind.
+/// Applies the changes; each replaces the option of the same kind.
 pub(crate) fn changed(options: &[AccountOption], changes: &[AccountOption]) -> Vec<AccountOption> {
     let is_kind =
         |one: &AccountOption, other: &AccountOption| std::mem::discriminant(one) == std::mem::discriminant(other);
@@ -160,21 +160,21 @@ pub(crate) fn text_bytes(options: &[AccountOption]) -> usize {
     options.iter().map(AccountOption::text_bytes).sum()
 }
 
-/// The options of an account, as they are asked for.
+/// A view for looking up an account's effective options.
 #[derive(Clone, Copy, Default)]
 pub struct AccountOptions<'a> {
     own: &'a [AccountOption],
-    /// `None`: only its own.
+    /// `None` to use only the account's own options.
     groups: Option<&'a Table<AccountName, PartnerGroup>>,
 }
 
 impl<'a> AccountOptions<'a> {
-    /// Options that are not stored yet.
+    /// A view of options that are not stored yet.
     pub(crate) fn of(own: &'a [AccountOption], state: &'a State) -> Self {
         Self { own, groups: Some(&state.partner_groups) }
     }
 
-    /// Only what the account says itself.
+    /// Ignores the options inherited from groups.
     pub fn without_groups(self) -> Self {
         Self { groups: None, ..self }
     }
@@ -188,7 +188,7 @@ impl<'a> AccountOptions<'a> {
         self.find_own(&pick).or_else(of_groups)
     }
 
-    /// The groups' settings, in their order.
+    /// The groups' settings, in order of precedence.
     fn rows(self) -> impl Iterator<Item = &'a PartnerGroup> {
         self.groups.into_iter().flat_map(move |table| self.groups().iter().filter_map(|name| table.get(name)))
     }
@@ -211,19 +211,19 @@ impl<'a> AccountOptions<'a> {
         self.find(|option| if let AccountOption::ExpiresMs(at) = option { *at } else { None })
     }
 
-    /// Empty: all.
+    /// The allowed networks; empty allows all.
     pub fn networks(self) -> &'a [String] {
         let own = self.find(|option| if let AccountOption::Networks(all) = option { Some(&**all) } else { None });
         own.unwrap_or_default()
     }
 
-    /// Empty: all.
+    /// The allowed protocols; empty allows all.
     pub fn protocols(self) -> &'a [Protocol] {
         let own = self.find(|option| if let AccountOption::Protocols(all) = option { Some(&**all) } else { None });
         own.unwrap_or_default()
     }
 
-    /// Empty: all rights everywhere.
+    /// The folder rights; empty grants all rights everywhere.
     pub fn rights(self) -> &'a [FolderRights] {
         let own = self.find(|option| if let AccountOption::Rights(all) = option { Some(&**all) } else { None });
         own.unwrap_or_default()
@@ -263,7 +263,7 @@ impl<'a> AccountOptions<'a> {
         self.find(|option| matches!(option, AccountOption::KeysOnly(true)).then_some(())).is_some()
     }
 
-    /// For the audit log: empty, or what follows other words.
+    /// Describes the options for the audit log. The result is empty, or meant to be appended to other text.
     pub(crate) fn in_words(self) -> String {
         use std::fmt::Write;
         let mut words = String::new();
@@ -302,13 +302,13 @@ impl<'a> AccountOptions<'a> {
                     write!(words, ", code for {}", names.join(" "))
                 }
             };
-            // A String takes all.
+            // Writing to a `String` cannot fail.
             let _ = written;
         }
         words
     }
 
-    /// Whether the partner has the right on the entry. The nearest folder with rights decides; above all of them everything is allowed.
+    /// Whether the partner has the right on the entry. The nearest folder with rights decides; if there is none, everything is allowed.
     pub fn allows(self, right: Right, path: &str) -> bool {
         if self.rights().is_empty() {
             return true;
@@ -317,11 +317,11 @@ impl<'a> AccountOptions<'a> {
         let holders = || self.rights().iter().filter(|row| is_within(&path, &composed(&row.folder)));
         let depth = |row: &FolderRights| row.folder.split_terminator('/').count();
         let nearest = holders().map(depth).max();
-        // Two rules may name one folder in different forms of Unicode.
+        // Two rules may name the same folder in different Unicode normalization forms.
         holders().filter(|row| Some(depth(row)) == nearest).all(|row| row.rights.contains(&right))
     }
 
-    /// The same for the entry and everything that may lie below it.
+    /// Whether the partner has the right on the entry and on everything that could be below it.
     pub fn allows_within(self, right: Right, path: &str) -> bool {
         self.allows(right, path) && self.rules_within(path).all(|row| row.rights.contains(&right))
     }
@@ -338,7 +338,8 @@ fn in_words(rights: &[Right]) -> String {
     if names.is_empty() { "nothing".to_owned() } else { names.join(" ") }
 }
 
-/// Rules hold for every spelling that Unicode calls equivalent. `apply` never reads rules, so a new version of Unicode cannot split a cluster.
+/// Rules apply to all canonically equivalent Unicode spellings. `apply` never reads rules, so a new Unicode version cannot make nodes
+/// diverge.
 fn composed(path: &str) -> Cow<'_, str> {
     if path.is_ascii() { Cow::Borrowed(path) } else { ComposingNormalizerBorrowed::new_nfc().normalize(path) }
 }
@@ -353,8 +354,8 @@ impl State {
         AccountOptions { own, groups: Some(&self.partner_groups) }
     }
 
-    /// The scanner for which the account's uploads are held: its own, or that of an account whose shared folder it may write to. The path of an
-    /// upload does not matter, since the file can be moved into that folder afterwards.
+    /// The scanner that must check the account's uploads: its own, or that of an account whose shared folder it can write to. The upload's
+    /// path does not matter, since the file can be moved into that folder afterwards.
     pub fn scanner_of(&self, account: &AccountName) -> Option<&AccountName> {
         let options = self.options_of(account);
         let mut writable = options.shared_folders().filter(|folder| folder.rights.contains(&Right::Write));
@@ -362,8 +363,8 @@ impl State {
         options.hold_until_scanned().or_else(of_owner)
     }
 
-    /// Whether a login needs a one-time code beside key or password. Over HTTPS, an account without a second factor gets one; SFTP has no
-    /// place to show it, and lets such an account in.
+    /// Whether a login needs a one-time code in addition to the key or password. Over HTTPS, an account without a second factor is
+    /// enrolled; SFTP cannot display the enrolment, and lets such an account in.
     pub fn asks_for_code(&self, account: &AccountName, protocol: Protocol) -> bool {
         let protocols = self.options_of(account).code_protocols();
         match protocol {
@@ -374,18 +375,18 @@ impl State {
         }
     }
 
-    /// The options that a group gives to its accounts.
+    /// The options that a group passes on to its accounts.
     pub fn options_of_group<'a>(&'a self, group: &'a PartnerGroup) -> AccountOptions<'a> {
         AccountOptions { own: &group.options, groups: None }
     }
 
-    /// Most bytes that the account's files may have together, by its own quota or that of a group.
+    /// The limit on the total size of the account's files, from its own quota or a group's.
     pub fn quota_bytes(&self, account: &AccountName) -> Option<u64> {
         let own = self.accounts.get(account)?.quota_bytes;
         own.or_else(|| self.options_of(account).rows().find_map(|group| group.quota_bytes))
     }
 
-    /// Most files that the account may have.
+    /// The limit on the number of the account's files.
     pub fn quota_files(&self, account: &AccountName) -> Option<u64> {
         let own = self.accounts.get(account)?.quota_files;
         own.or_else(|| self.options_of(account).rows().find_map(|group| group.quota_files))
@@ -437,7 +438,7 @@ mod tests {
     }
 
     #[test]
-    fn a_change_takes_the_place_of_its_kind() {
+    fn a_change_replaces_the_option_of_the_same_kind() {
         let contact = |text: &str| AccountOption::Contact(text.to_owned());
         let before = [contact("Ann"), AccountOption::ExpiresMs(Some(1))];
         assert_eq!(changed(&before, &[contact("Bob")]), [AccountOption::ExpiresMs(Some(1)), contact("Bob")]);

@@ -1,13 +1,13 @@
-//! Certificates from CAs that speak ACME (RFC 8555): what people have asked for, and how far each is.
+//! Certificates from ACME CAs (RFC 8555): what administrators have requested, and the progress of each request.
 //!
-//! One node orders, and every node has to know what comes of it: the answers to the CA's questions, since a load balancer picks the
-//! node that is asked, and the certificate with its key, which each node puts into its own store.
+//! One node places the order, but every node needs the results: the challenge responses, because a load balancer picks the node that the CA
+//! reaches, and the certificate with its key, which each node adds to its own store.
 
 use serde::{Deserialize, Serialize};
 
 use crate::party::Sealed;
 
-/// How the CA is shown that the names are the cluster's.
+/// How the cluster proves to the CA that it controls the names.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum AcmeChallenge {
     /// In a TLS handshake on the partners' port (RFC 8737).
@@ -17,7 +17,7 @@ pub enum AcmeChallenge {
     Http01,
 }
 
-/// An account with the CA's operator, for CAs that ask for one (RFC 8555, 7.3.4).
+/// An external account binding, for CAs that require one (RFC 8555, 7.3.4).
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct AcmeExternalAccount {
     pub key_id: String,
@@ -27,11 +27,11 @@ pub struct AcmeExternalAccount {
 /// The settings that an administrator chooses for an ACME certificate.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct AcmeSettings {
-    /// The CA's directory.
+    /// The URL of the CA's ACME directory.
     pub directory_url: String,
-    /// Addresses of mail for the CA.
+    /// Contact email addresses for the CA.
     pub contacts: Vec<String>,
-    /// DNS names and addresses.
+    /// DNS names and IP addresses.
     pub names: Vec<String>,
     pub challenge: AcmeChallenge,
     pub external_account: Option<AcmeExternalAccount>,
@@ -42,19 +42,19 @@ pub struct AcmeSettings {
 pub struct AcmeAnswer {
     pub name: String,
     pub token: String,
-    /// No secret: the CA reads it in public.
+    /// Not a secret: it is served publicly for the CA.
     pub key_authorization: String,
 }
 
-/// A certificate that was issued.
+/// An issued certificate.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct AcmeIssue {
-    /// The settings that it was ordered with.
+    /// The settings that the certificate was ordered with.
     pub directory_url: String,
     pub names: Vec<String>,
-    /// The certificate and those behind it.
+    /// The certificate, followed by its chain.
     pub chain_pem: String,
-    /// Its private key in PEM.
+    /// The private key in PEM format.
     pub key: Sealed,
     /// SHA-256 of the certificate, in lower-case hexadecimal.
     pub fingerprint: String,
@@ -62,15 +62,14 @@ pub struct AcmeIssue {
     pub not_after_ms: u64,
 }
 
-/// Orders that came to nothing since the last one that did not.
+/// The failed orders since the last successful one.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct AcmeFailure {
-    /// How many.
     pub count: u32,
-    /// Why the last one, in the CA's words.
+    /// The CA's explanation of the last failure.
     pub reason: String,
     pub failed_ms: u64,
-    /// No order is made before.
+    /// The earliest time for the next order.
     pub next_ms: u64,
 }
 
@@ -78,36 +77,36 @@ pub struct AcmeFailure {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct AcmeCertificate {
     pub settings: AcmeSettings,
-    /// Rises with each change that people make: what is reported of an order that began before is refused.
+    /// Incremented by each change that an administrator makes. Results of orders started before the change are rejected.
     pub version: u64,
     /// The account with the CA, which has its own key.
     pub account: Option<Sealed>,
-    /// While an order is under way.
+    /// The challenge responses for the order in progress.
     pub answers: Vec<AcmeAnswer>,
     pub issue: Option<AcmeIssue>,
     pub failure: Option<AcmeFailure>,
-    /// People want another one although this one is good.
+    /// An administrator has requested a renewal although the certificate is still valid.
     pub is_renewal_asked: bool,
 }
 
 /// The change made by [`crate::Command::ChangeAcmeCertificate`]. Persisted: variants are only added, at the end.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum AcmeChange {
-    /// People ask for a certificate, or for another one.
+    /// An administrator requests a certificate, or changes its settings.
     Configure(AcmeSettings),
-    /// People want it renewed now.
+    /// An administrator requests an immediate renewal.
     Renew,
-    /// People want it renewed no more. What was issued stays in the nodes' stores.
+    /// An administrator stops the renewals. Issued certificates stay in the nodes' stores.
     Forget,
-    /// The primary: the account that was made with the CA.
+    /// From the primary: the account that was created at the CA.
     Account { version: u64, account: Sealed },
-    /// The primary: what the CA will ask.
+    /// From the primary: the responses to the CA's challenges.
     Answers { version: u64, answers: Vec<AcmeAnswer> },
-    /// The primary: there it is.
+    /// From the primary: the issued certificate.
     Issued { version: u64, issue: Box<AcmeIssue> },
-    /// The primary: an order came to nothing.
+    /// From the primary: an order failed.
     Failed { version: u64, reason: String, next_ms: u64 },
-    /// Within a change of the cluster secret: the same value under the new key.
+    /// During a rotation of the cluster secret: the same value, sealed under the new key.
     Seal { former: Sealed, secret: Sealed },
 }
 

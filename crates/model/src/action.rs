@@ -1,4 +1,4 @@
-//! Steps whose settings only the workers read, and the names of an account's further routes.
+//! Steps whose settings only the workers read, and the names of an account's additional routes.
 
 use serde::{Deserialize, Serialize};
 
@@ -27,7 +27,7 @@ pub enum ActionKind {
 }
 
 impl ActionKind {
-    /// The name that people use.
+    /// The user-facing name.
     pub fn name(self) -> &'static str {
         match self {
             Self::Schedule => "schedule",
@@ -52,9 +52,9 @@ impl ActionKind {
 
 /// Applications cannot publish kinds that begin with `file.`, so they cannot start these routes.
 impl KindPattern {
-    /// Beginning of the kinds of an account's further routes for files.
+    /// The kind prefix of an account's additional file routes.
     pub const NAMED_ROUTE: &str = "file.received.";
-    /// Beginning of the kinds of routes that a schedule starts.
+    /// The kind prefix of routes that a schedule starts.
     pub const SCHEDULE: &str = "file.scheduled.";
 
     pub fn schedule_name(&self) -> Option<&str> {

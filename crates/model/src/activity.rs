@@ -1,4 +1,4 @@
-//! Logins, downloads, changes of names and broken uploads of partners, and refusals of everybody. Complete uploads are in the transfer log.
+//! The activity log: partners' logins, downloads, renames and failed uploads, and all refusals. Completed uploads are in the transfer log.
 
 use serde::{Deserialize, Serialize};
 
@@ -8,11 +8,13 @@ use crate::names::{AccountName, FilePath};
 use crate::ordered_map::{OrderedMap, OrderedSet};
 use crate::transfer::Protocol;
 
-/// Longest reason of a failure, and longest address.
+/// The maximum length of a failure reason or an address.
 const TEXT_BYTES_MAX: usize = 512;
-/// A row counts once more against `Activity.maxRecords` for each so many bytes of text, so that the parameter bounds the memory too.
+/// A row counts as one extra record against `Activity.maxRecords` for every multiple of this much text, so that the parameter also bounds
+/// memory.
 const RECORD_BYTES: usize = 1024;
-/// Follows the count at the start of a failure that stands for several attempts. The layout of rows is fixed, and has no field for it.
+/// Follows the count at the start of a failure text that represents several attempts. The row layout is fixed and has no field for the
+/// count.
 const ATTEMPTS: &str = " attempts: ";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -23,16 +25,16 @@ pub enum ActivityKind {
     Rename,
     Copy,
     MakeFolder,
-    /// An upload that came to nothing. The others are in the transfer log.
+    /// A failed upload. Successful ones are in the transfer log.
     Upload,
-    /// A refused login that belongs to no account: an administrator's, or one under an unknown name. People see it as `login`.
+    /// A refused login that belongs to no account: an administrator's, or one with an unknown name. Displayed as `login`.
     OtherLogin,
     /// A change that an administrator was not allowed to make.
     RefusedChange,
 }
 
 impl ActivityKind {
-    /// One kind for each name.
+    /// One kind per user-facing name.
     pub const ALL: [Self; 8] = [
         Self::Login,
         Self::Download,
@@ -49,7 +51,7 @@ impl ActivityKind {
         !matches!(self, Self::OtherLogin | Self::RefusedChange)
     }
 
-    /// The name that people use.
+    /// The user-facing name.
     pub fn name(self) -> &'static str {
         match self {
             Self::Login | Self::OtherLogin => "login",
@@ -66,21 +68,22 @@ impl ActivityKind {
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Activity {
-    /// Unless the kind [is of an account](ActivityKind::is_of_account), this only groups rows for retention. Show [`Activity::who`].
+    /// Unless the kind [belongs to an account](ActivityKind::is_of_account), this only groups rows for retention. For display, use
+    /// [`Activity::who`].
     pub account: AccountName,
     pub kind: ActivityKind,
     pub protocol: Protocol,
-    /// Address of the client.
+    /// The client's address.
     pub remote: String,
-    /// Empty for a login. Kinds that are of no account keep the name here. Show [`Activity::shown_path`].
+    /// Empty for a login. Kinds that belong to no account store the name here. For display, use [`Activity::shown_path`].
     pub path: String,
-    /// The new name or the copy's; of a login, the key, token or certificate; of a refused change, the request.
+    /// The new name or the name of the copy. For a login, the key, token or certificate; for a refused change, the request.
     pub target: Option<String>,
-    /// Bytes that the client got.
+    /// Bytes sent to the client.
     pub bytes: u64,
-    /// The contents, if the client got them to their end.
+    /// The contents, if the client downloaded them to the end.
     pub fetched: Option<BlobId>,
-    /// Why it did not succeed.
+    /// Why the operation failed, if it did.
     pub failure: Option<String>,
     pub at_ms: u64,
 }
@@ -91,23 +94,23 @@ impl Activity {
         self.kind.is_of_account().then_some(&self.account)
     }
 
-    /// The account, or the name in a refusal that belongs to none.
+    /// The account's name or, for a refusal that belongs to no account, the name given.
     pub fn who(&self) -> &str {
         self.owner().map_or(self.path.as_str(), AccountName::as_str)
     }
 
-    /// The file or folder; empty if the row is about none.
+    /// The file or folder; empty if the row does not concern one.
     pub fn shown_path(&self) -> &str {
         if self.kind.is_of_account() { &self.path } else { "" }
     }
 
-    /// The failure of a row that stands for `attempts` refusals.
+    /// The failure text for a row that represents `attempts` refusals.
     pub fn failure_of(attempts: u64, reason: &str) -> String {
         let is_plain = attempts == 1 && count_in(reason).is_none();
         if is_plain { reason.to_owned() } else { format!("{attempts}{ATTEMPTS}{reason}") }
     }
 
-    /// The number of attempts that the row stands for.
+    /// The number of attempts that the row represents.
     pub fn attempts(&self) -> u64 {
         self.failure.as_deref().and_then(count_in).unwrap_or(1)
     }
@@ -117,7 +120,7 @@ impl Activity {
         !self.kind.is_of_account() || (self.kind == ActivityKind::Login && self.failure.is_some())
     }
 
-    /// The row with texts of bounded length. A valid path is never cut.
+    /// Truncates the row's texts to their limits. A valid path is never truncated.
     pub fn shortened(self) -> Self {
         Self {
             remote: shortened_to(self.remote, TEXT_BYTES_MAX),
@@ -128,13 +131,13 @@ impl Activity {
         }
     }
 
-    /// The length of all texts but the account's name.
+    /// The total length of all texts except the account name.
     pub fn text_bytes(&self) -> usize {
         let optional = [&self.target, &self.failure].into_iter().flatten().map(String::len);
         self.remote.len() + self.path.len() + optional.sum::<usize>()
     }
 
-    /// How often the row counts against `Activity.maxRecords`.
+    /// How many records the row counts as against `Activity.maxRecords`.
     pub(crate) fn records(&self) -> usize {
         1 + self.text_bytes() / RECORD_BYTES
     }
@@ -148,17 +151,17 @@ fn count_in(failure: &str) -> Option<u64> {
     failure.split_once(ATTEMPTS)?.0.parse().ok()
 }
 
-/// A name, and whether it is an account's.
+/// A name, and whether it belongs to an account.
 type Share = (AccountName, bool);
 
-/// Refusals may always take this fraction of `Activity.maxRecords`, in addition to the other rows if those fill the log.
+/// Refusals may always use this fraction of `Activity.maxRecords`, even if other rows already fill the log.
 const REFUSALS_DIVISOR: usize = 10;
 
-/// The shares of the activity log. Derived from the table.
+/// Each name's share of the activity log. Derived from the table.
 #[derive(Clone, Default)]
 pub(crate) struct ActivityIndex {
     actions: Shares,
-    /// Anybody can cause these, so they never displace an action.
+    /// Anybody can cause refusals, so they never displace an action.
     refusals: Shares,
 }
 
@@ -187,7 +190,7 @@ impl ActivityIndex {
         shares.resize(row.share(), |records| records - row.records());
     }
 
-    /// The number of the next row that has to leave a log with room for `limit` records.
+    /// The number of the next row to evict from a log limited to `limit` records.
     pub(crate) fn surplus(&self, limit: usize) -> Option<u64> {
         let refusals_limit = limit.saturating_sub(self.actions.records).max(limit / REFUSALS_DIVISOR);
         self.actions.surplus(limit).or_else(|| self.refusals.surplus(refusals_limit))

@@ -1,15 +1,16 @@
-//! Fields that a later release adds to a stored row. While they are unused, the row keeps its former bytes and its former digest.
+//! Fields that a later release adds to a stored row. As long as they are unused, the row's bytes and digest stay unchanged.
 
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-/// The added fields of a row. They take no memory while they have their defaults.
+/// The added fields of a row. Nothing is allocated while they have their default values.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Added<A>(Option<Arc<A>>);
 
-/// The stored form of an `Option` of the former row together with the added fields. The first two variants have the bytes of an `Option`.
+/// The stored form of an `Option` in the original row, combined with the added fields. The first two variants encode exactly like an
+/// `Option`.
 #[derive(Serialize, Deserialize)]
 pub(crate) enum OptionWith<T, A> {
     None,

@@ -1,8 +1,8 @@
-//! Attempts to upload a file over SFTP or FTPS, as the state knows them.
+//! How the state tracks attempts to upload a file over SFTP or FTPS.
 //!
-//! These clients name no upload: they ask for the size of a file and send the rest. So an attempt that has not become a file must show
-//! under its name, or the client would add its bytes to an older file. An attempt is a set of upload rows with one `created_ms`.
-//! `docs/design/appending-and-resuming.md` has the whole model.
+//! These clients have no upload id: they ask for a file's size and send the rest. An attempt that has not become a file must therefore be
+//! visible under its name, or the client would append its bytes to an older file. An attempt is a set of upload rows with the same
+//! `created_ms`. `docs/design/appending-and-resuming.md` describes the full model.
 
 use crate::command::PutCondition;
 use crate::folder::Entry;
@@ -13,7 +13,7 @@ use crate::state::{State, parameter_names};
 use crate::upload::{LENGTH_UNKNOWN, PartialUpload, UploadId};
 
 impl PartialUpload {
-    /// The contents that the row's attempt is, or was, to replace.
+    /// The contents that the row's attempt is, or was, going to replace.
     pub(crate) fn replaced(&self) -> Option<BlobId> {
         match self.condition {
             PutCondition::Attempt(replaced) => replaced,
@@ -29,7 +29,7 @@ impl PartialUpload {
 }
 
 impl State {
-    /// Whether the log knows attempts. Before that, their rows look like those of tus uploads without a length.
+    /// Whether the cluster's formats include attempts. Until then, their rows look like tus uploads without a length.
     pub fn has_attempts(&self) -> bool {
         self.formats().has(Feature::Attempts)
     }
@@ -51,12 +51,12 @@ impl State {
         !self.has_attempts() || upgraded.is_some_and(|formats| row.created_ms < formats.changed_ms)
     }
 
-    /// Whether the name is free, or has the file that an attempt began to replace.
+    /// Whether the name is free, or still has the file that an attempt started to replace.
     pub fn is_free_or_has(&self, account: &AccountName, path: &str, replaced: Option<BlobId>) -> bool {
         self.entry(account, path).is_none_or(|entry| entry.file().is_some_and(|file| Some(file.blob) == replaced))
     }
 
-    /// The row that the account sees in place of a file: the longest of the newest attempt, unless a newer file has the name.
+    /// The row that the account sees instead of a file: the longest row of the newest attempt, unless a newer file has the name.
     pub fn shown_part<'a>(&'a self, account: &'a AccountName, path: &str) -> Option<&'a PartialUpload> {
         let rows = self.attempt_rows(account).map(|(_, row)| row).filter(|row| row.path.as_str() == path);
         let is_current = |row: &&PartialUpload| match (row.condition, self.entry(account, path)) {
@@ -67,8 +67,8 @@ impl State {
         rows.max_by_key(|row| (row.created_ms, row.parts_bytes())).filter(is_current)
     }
 
-    /// Whether any account has begun to replace the file, even long ago. Its client may come back to resume, also after the folder was
-    /// renamed or through another share, so only the contents and the last name have to match.
+    /// Whether any account has started to replace the file, however long ago. Its client may return to resume, even after the folder was
+    /// renamed or through another share, so only the contents and the last path component have to match.
     pub fn is_being_replaced(&self, account: &AccountName, path: &FilePath) -> bool {
         let Some(file) = self.file(account, path).filter(|file| file.length > 0) else { return false };
         let first = (file.blob, AccountName::lowest(), UploadId(0));

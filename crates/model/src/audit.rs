@@ -1,5 +1,5 @@
-//! The audit log: who changed what, from where, and what it was before. Rows are written by `apply` together with the
-//! change itself, so that there is none without its row, on any node.
+//! The audit log: who changed what, from where, and the previous value. `apply` writes each row together with its change, so no node ever
+//! has a change without its row.
 
 use serde::{Deserialize, Serialize};
 
@@ -7,27 +7,27 @@ use crate::command::{ChangeRun, Command};
 use crate::ids::Sha256;
 use crate::ordered_map::OrderedSet;
 
-/// Longest text of a row, in bytes; longer ones are cut.
+/// The maximum length of a text in a row, in bytes. Longer texts are truncated.
 pub(crate) const TEXT_MAX_BYTES: usize = 1024;
 /// The author and the credential of rows that no user requested.
 pub(crate) const SYSTEM: (&str, &str) = ("system", "none");
 
-/// On whose behalf a command is proposed.
+/// The user on whose behalf a command is proposed.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Origin {
-    /// Name of the administrator; `local` for who has access to a node's own folder.
+    /// The administrator's name, or `local` for a user with access to a node's own folder.
     pub who: String,
-    /// Address from which the request came.
+    /// The address that the request came from.
     pub remote: String,
 }
 
-/// A command within another one, as bytes: what is nested is read one level at a time, whoever sent it.
+/// A nested command, kept as bytes so that nesting is decoded one level at a time, whoever sent it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EncodedCommand(Vec<u8>);
 
 impl EncodedCommand {
     pub fn new(command: &Command) -> Self {
-        // A command of this program has a form in which it is written to the log.
+        // Encoding cannot fail: every command can be written to the log.
         Self(postcard::to_stdvec(command).unwrap_or_default())
     }
 
@@ -37,7 +37,7 @@ impl EncodedCommand {
 }
 
 impl Command {
-    /// The largest command that one entry of the log holds, in [`Command::encoded_bytes`].
+    /// The maximum size of a command in one log entry, as measured by [`Command::encoded_bytes`].
     pub const BYTES_MAX: usize = 512 << 10;
 
     /// The size of the command in the log.
@@ -59,15 +59,15 @@ impl Command {
         }
     }
 
-    /// Whether this version knows what is within it, too. A node that went past a command of which it cannot read a part would differ
-    /// from the others. What is nested deeper is refused by every version.
+    /// Whether this version can also decode the nested commands. A node that skipped a partly unreadable command would diverge from the
+    /// others. Every version rejects deeper nesting.
     pub fn is_readable(&self) -> bool {
         let Some(inner) = self.inner() else { return true };
         inner.decode().is_some_and(|inner| inner.inner().is_none_or(|innermost| innermost.decode().is_some()))
     }
 }
 
-/// Number of a row of the audit log, in order of time.
+/// The number of an audit log row, in chronological order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct AuditId(pub u64);
@@ -89,12 +89,12 @@ pub struct AuditRecord {
     pub operation: String,
     /// The target of the operation: a name or an id.
     pub subject: String,
-    /// How the subject stood before; `None`: it was not there. Without secrets.
+    /// The subject's previous state, without secrets; `None` if it did not exist.
     pub before: Option<String>,
     pub after: Option<String>,
-    /// How the person has logged in: `password`, `token backup`. Every row has it.
+    /// How the user logged in, such as `password` or `token backup`. Present in every row.
     pub credential: Option<String>,
-    /// [`AuditRecord::hash`] of the row before. `None` in the first row of all.
+    /// [`AuditRecord::hash`] of the previous row. `None` in the very first row.
     pub previous: Option<Sha256>,
 }
 
@@ -103,8 +103,8 @@ impl AuditRecord {
         (self.origin.who.as_str(), self.credential.as_deref()) == (SYSTEM.0, Some(SYSTEM.1))
     }
 
-    /// False for rows that a partner or a stranger can cause: a partner's own changes, a partner's arrival from a directory, and the lock
-    /// after failed logins. Names of administrators contain no space.
+    /// False for rows that a partner or an outsider can cause: a partner's own changes, a partner's import from a directory, and the
+    /// lockout after failed logins. Administrator names contain no spaces.
     pub(crate) fn is_of_administrator(&self) -> bool {
         match self.origin.who.split_once(' ') {
             Some(("partner", _)) => false,
@@ -114,7 +114,7 @@ impl AuditRecord {
     }
 }
 
-/// The rows that decide what may leave the audit log. Derived from the table.
+/// The rows that determine what may be removed from the audit log. Derived from the table.
 #[derive(Clone, Default)]
 pub(crate) struct AuditIndex {
     pub(crate) of_administrators: OrderedSet<AuditId>,
@@ -142,7 +142,7 @@ impl AuditIndex {
     }
 }
 
-/// Cuts a text to what a row may hold.
+/// Truncates a text to the maximum length for a row.
 pub(crate) fn shortened(text: String) -> String {
     shortened_to(text, TEXT_MAX_BYTES)
 }
@@ -165,7 +165,7 @@ mod tests {
     use crate::command::VersionedRow;
 
     #[test]
-    fn long_texts_are_cut_between_characters() {
+    fn long_texts_are_truncated_at_a_character_boundary() {
         for length in [0, 1, 600, 1023, 1024, 1025, 2000] {
             for unit in ["a", "ä", "€"] {
                 let text = shortened(unit.repeat(length));
@@ -176,7 +176,7 @@ mod tests {
     }
 
     #[test]
-    fn bytes_that_are_no_command_are_none() {
+    fn invalid_bytes_do_not_decode_as_a_command() {
         assert_eq!(EncodedCommand(vec![255; 9]).decode(), None);
         assert_eq!(EncodedCommand(Vec::new()).decode(), None);
         let tick = Command::Tick { now_ms: 7 };
@@ -184,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn a_command_is_readable_with_all_that_is_within_it() {
+    fn a_command_is_readable_only_if_its_nested_commands_are() {
         let within = |command| Command::IfVersion { row: VersionedRow::Servers, expected_version: 1, command };
         let of_a_person = |command| {
             let origin = Origin { who: "ann".to_owned(), remote: String::new() };

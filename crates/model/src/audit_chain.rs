@@ -1,33 +1,33 @@
-//! The chain of the audit log: each row carries the hash of the row before it, so that none can be altered, put in or taken
-//! out of the middle without all later ones telling. It does not keep the newest rows from being cut off, or all of them
-//! from being made anew: against that, keep the last hash elsewhere.
+//! The audit log's hash chain. Each row carries the hash of the previous row, so altering, inserting or removing a row in the middle
+//! invalidates all later ones. The chain does not detect removal of the newest rows or regeneration of the whole log; to guard against
+//! those, store the latest hash elsewhere.
 //!
-//! Old rows of partners leave the log before old rows of administrators, which makes gaps. A [`Link`] row follows each run of partners' rows
-//! and names the row before that run, so the chain holds across the gap.
+//! Old partner rows are removed before old administrator rows, which leaves gaps. A [`Link`] row follows each run of partner rows and
+//! refers to the row before that run, so the chain stays intact across the gap.
 
 use ring::digest::{Context, SHA256};
 
 use crate::audit::{AuditId, AuditRecord, Origin, SYSTEM};
 use crate::ids::Sha256;
 
-/// Begins what is hashed, so that a row is never taken for something else.
+/// Prefixed to the hashed data, so that a row cannot be mistaken for anything else.
 const LABEL: &[u8] = b"flotilla audit v1";
-/// The texts of a link's row. Part of the format.
+/// The texts in a link row. Part of the format.
 const LINK_OPERATION: &str = "audit.link";
 const LINK_SUBJECT: &str = "row ";
 const LINK_REMOVED: &str = "partners' rows removed up to row ";
 
-/// The contents of a row that lets the rows before it leave the log, back to its anchor.
+/// The contents of a link row, which allows the rows between its anchor and itself to be removed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Link {
-    /// The newest earlier row that stays, and its hash.
+    /// The newest earlier row that is kept, and its hash.
     pub(crate) anchor: (AuditId, Sha256),
     /// The last row of the newest gap when the link was written, or 0. A gap is valid only if a later link records it.
     pub(crate) removed_until: AuditId,
 }
 
 impl Link {
-    /// The row, before it has its place in the chain.
+    /// Builds the row, before it is added to the chain.
     pub(crate) fn row(self) -> AuditRecord {
         AuditRecord {
             id: AuditId(0),
@@ -54,8 +54,8 @@ impl AuditRecord {
         Some(Link { anchor, removed_until })
     }
 
-    /// SHA-256 over the label and the fields, in the order of [`AuditRecord`] with numbers as decimal text. Each is preceded by
-    /// its length (8 bytes, big-endian), an absent one is the length of all ones: no two rows look alike. Part of the format.
+    /// SHA-256 over the label and the fields, in the order of [`AuditRecord`], with numbers as decimal text. Each field is preceded by its
+    /// length (8 bytes, big-endian), and an absent field has a length of all ones, so the encoding is unambiguous. Part of the format.
     pub fn hash(&self) -> Sha256 {
         let (id, at_ms) = (self.id.0.to_string(), self.at_ms.to_string());
         let parts: [Option<&[u8]>; 11] = [
@@ -83,31 +83,31 @@ impl AuditRecord {
     }
 }
 
-/// Where a chain does not hold.
+/// Where and how the chain is broken.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ChainError {
-    #[error("after row {after} comes row {id}: rows were taken out, put in, or put into another order")]
+    #[error("after row {after} comes row {id}: rows were removed, inserted or reordered")]
     Order { id: AuditId, after: AuditId },
-    #[error("row {id} is not what row {next} says it was: it was altered")]
+    #[error("row {id} does not match the hash recorded in row {next}: it was altered")]
     Altered { id: AuditId, next: AuditId },
-    #[error("row {id} names no predecessor: it was altered")]
+    #[error("row {id} has no hash of its predecessor: it was altered")]
     Unlinked { id: AuditId },
-    #[error("the rows before row {id} are missing, and no later row records their removal: they were taken out")]
+    #[error("the rows before row {id} are missing, and no later row records their removal: they were deleted")]
     Unrecorded { id: AuditId },
 }
 
-/// Follows a chain from its oldest row on.
+/// Verifies a chain, starting from its oldest row.
 #[derive(Clone, Debug, Default)]
 pub struct ChainCheck {
     last: Option<(AuditId, Sha256)>,
     rows: u64,
     removed_rows: u64,
-    /// The row behind the newest gap, until a link records that gap.
+    /// The row after the newest gap, until a link records that gap.
     unrecorded: Option<AuditId>,
 }
 
 impl ChainCheck {
-    /// Checks one more row against the one before. [`ChainCheck::finish`] follows the last row.
+    /// Checks the next row against the previous one. Call [`ChainCheck::finish`] after the last row.
     pub fn follow(&mut self, row: &AuditRecord) -> Result<(), ChainError> {
         let link = row.link();
         if let Some((after, hash)) = self.last {
@@ -130,12 +130,12 @@ impl ChainCheck {
         Ok(())
     }
 
-    /// Checks that the log itself has made every gap.
+    /// Checks that every gap was made by the log itself.
     pub fn finish(&self) -> Result<(), ChainError> {
         self.unrecorded.map_or(Ok(()), |id| Err(ChainError::Unrecorded { id }))
     }
 
-    /// Rows of partners that have left gaps between the checked rows.
+    /// The number of partner rows that were removed from between the checked rows.
     pub fn removed_rows(&self) -> u64 {
         self.removed_rows
     }
@@ -184,13 +184,13 @@ mod tests {
 
     #[test]
     fn the_hash_of_a_row_never_changes() {
-        // Worked out by another program after the text of `hash`.
+        // Computed by a separate program from the documentation of `hash`.
         let expected = "faf95ecf28e39d09e932101579be29fcc2f97fa6c7ce707c6a40df14c94ef733";
         assert_eq!(row(7, Some(Sha256([1; 32]))).hash().to_string(), expected);
     }
 
     #[test]
-    fn a_chain_holds_from_any_row_on() {
+    fn a_chain_can_be_verified_from_any_row() {
         let rows = chain(1..9);
         let check = checked(&rows).unwrap();
         assert_eq!(check.rows(), 8);
@@ -200,7 +200,7 @@ mod tests {
     }
 
     #[test]
-    fn every_change_of_a_row_breaks_it() {
+    fn any_change_to_a_row_breaks_the_chain() {
         type Change = fn(&mut AuditRecord);
         let changes: [Change; 8] = [
             |row| row.at_ms += 1,
@@ -221,7 +221,7 @@ mod tests {
     }
 
     #[test]
-    fn missing_moved_and_unlinked_rows_are_named() {
+    fn missing_moved_and_unlinked_rows_are_reported() {
         let mut rows = chain(1..9);
         rows.remove(4);
         assert_eq!(checked(&rows).unwrap_err(), ChainError::Order { id: AuditId(6), after: AuditId(4) });

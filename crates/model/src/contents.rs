@@ -1,10 +1,10 @@
-//! The contents of files, and whether they have enough copies.
+//! File contents, and whether they have enough copies.
 //!
-//! The log *carries* small contents, and the state keeps them until enough holders have written them to their disks. Until then every node reads
+//! The log *carries* small contents, and the state keeps them until enough holders have written them to disk. Until then, every node reads
 //! them from its state.
 //!
-//! The status, the metrics, the console and `servers remove --wait` ask how many contents lack copies, of a cluster with millions of
-//! them. So contents are counted by the nodes that hold them: few nodes make few such groups.
+//! The status, the metrics, the console and `servers remove --wait` all ask how many blobs lack copies, in clusters with millions of blobs.
+//! So blobs are counted per set of holders; with few nodes, there are few such sets.
 
 use std::ops::Deref;
 
@@ -18,19 +18,19 @@ use crate::payload::Payload;
 use crate::state::State;
 use crate::table::Table;
 
-/// All contents. They are read as a table.
+/// All blobs, readable as a table.
 #[derive(Clone, Default)]
 pub struct Contents {
     rows: Table<BlobId, BlobRecord>,
-    /// How many contents exactly these nodes hold, in ascending order.
+    /// The number of blobs held by each exact set of nodes. Each set is sorted.
     by_holders: OrderedMap<Vec<NodeId>, u64>,
     carried: Table<BlobId, CarriedContent>,
     carried_bytes: u64,
-    /// Contents that partners do not get, with the scanner that has to release them.
+    /// Blobs that are withheld from partners, each with the scanner that must release it.
     pub(crate) held: Table<BlobId, crate::AccountName>,
 }
 
-/// A small content with too few copies on disks.
+/// Small contents that do not have enough copies on disk yet.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct CarriedContent {
     pub bytes: Payload,
@@ -47,12 +47,12 @@ impl Contents {
         self.rows.insert(id, row);
     }
 
-    /// A further file, event or upload names the content.
+    /// Adds a reference from a file, event or upload.
     pub(crate) fn refer_to(&mut self, id: BlobId) {
         self.rows.update(&id, |row| row.references = row.references.saturating_add(1));
     }
 
-    /// One of them is gone. The row goes with the last.
+    /// Drops a reference. The row is removed with the last one.
     pub(crate) fn release(&mut self, id: BlobId) {
         let left = self.rows.update(&id, |row| {
             row.references = row.references.saturating_sub(1);
@@ -67,7 +67,7 @@ impl Contents {
         }
     }
 
-    /// `None` if there is no such content.
+    /// Returns `None` if the blob does not exist.
     pub(crate) fn change_holders(&mut self, id: BlobId, change: impl FnOnce(&mut Vec<NodeId>)) -> Option<()> {
         let (old, new) = self.rows.update(&id, |row| {
             let old = row.holders.clone();
@@ -85,12 +85,12 @@ impl Contents {
         &self.carried
     }
 
-    /// Lengths of all [carried](Self::carried) contents.
+    /// The total size of all [carried](Self::carried) contents.
     pub fn carried_bytes(&self) -> u64 {
         self.carried_bytes
     }
 
-    /// Keeps the bytes of a new content.
+    /// Keeps the bytes of a new blob in the state.
     pub(crate) fn carry(&mut self, id: BlobId, bytes: Payload) {
         if let Some(row) = self.rows.get(&id) {
             let awaited = row.holders.clone();
@@ -114,7 +114,7 @@ impl Contents {
         (self.carried, self.carried_bytes) = Default::default();
     }
 
-    /// Notes the copy of a node, which becomes a holder if it was none.
+    /// Records that a node has written its copy, and makes it a holder if it was not one.
     pub(crate) fn note_written(&mut self, id: BlobId, node: NodeId) {
         if !self.carried.contains(&id) {
             return;
@@ -138,7 +138,7 @@ impl Contents {
         }
     }
 
-    /// How many contents are held by nodes of which this is true.
+    /// Counts the blobs whose holders match the predicate.
     fn count(&self, is_meant: impl Fn(&[NodeId]) -> bool) -> u64 {
         self.by_holders.iter().filter(|(holders, _)| is_meant(holders)).map(|(_, count)| count).sum()
     }
@@ -179,9 +179,9 @@ impl Deref for Contents {
 
 /// The replication requirement for a file's contents.
 struct Wanted {
-    /// Full members that run and stay: nobody knows whether a node that is down comes back with its copies.
+    /// Full members that are running and not leaving. A node that is down may never return with its copies.
     running: Vec<NodeId>,
-    /// As many as a new file needs.
+    /// The number of copies that a new file needs.
     needed: usize,
 }
 
@@ -192,7 +192,7 @@ impl Wanted {
         Self { running, needed: state.needed_replicas() }
     }
 
-    /// Whether a further copy is to be made: one is missing, and there is a node that could hold it.
+    /// Whether another copy should be made: one is missing, and there is a node that could hold it.
     fn is_short(&self, holders: &[NodeId]) -> bool {
         let copies = holders.iter().filter(|node| self.running.contains(node)).count();
         // Contents without holders are in an object store.
@@ -201,27 +201,27 @@ impl Wanted {
 }
 
 impl State {
-    /// How many staying holders have a carried content on disk.
+    /// How many holders that are not leaving have written the carried contents to disk.
     pub fn written_copies(&self, id: BlobId) -> usize {
         let awaited = self.blobs.carried.get(&id).map_or(&[][..], |content| &content.awaited);
         let holders = self.blobs.get(&id).map_or(&[][..], |row| &row.holders);
         holders.iter().filter(|node| !awaited.contains(node) && self.keeps_contents(**node)).count()
     }
 
-    /// Whether a content has fewer copies than `Files.replicas` asks for and the running nodes can hold. Copies on nodes that are down or
+    /// Whether a blob has fewer copies than `Files.replicas` requires and the running nodes could hold. Copies on nodes that are down or
     /// about to be removed do not count, and witnesses hold none.
     pub fn is_short_of_copies(&self, content: &BlobRecord) -> bool {
         Wanted::of(self).is_short(&content.holders)
     }
 
-    /// How many contents are [short of copies](Self::is_short_of_copies), parts of unfinished uploads among them.
+    /// How many blobs are [short of copies](Self::is_short_of_copies), including parts of unfinished uploads.
     pub fn contents_short_of_copies(&self) -> u64 {
         let wanted = Wanted::of(self);
         self.blobs.count(|holders| wanted.is_short(holders))
     }
 
-    /// How many contents do not have their copies without this member yet. At 0 its removal takes none of them below `Files.replicas`, or
-    /// below one copy on each of the other nodes if those are fewer.
+    /// How many blobs would lack copies without this member. At 0, removing it takes no blob below `Files.replicas`, or below one copy per
+    /// remaining node if there are fewer nodes than that.
     pub fn contents_in_need_of(&self, leaving: NodeId) -> u64 {
         let wanted = Wanted::of(self);
         let runs = |node: &NodeId| self.members.get(node).is_some_and(Member::is_up);
@@ -230,21 +230,21 @@ impl State {
                 // Contents lost with other nodes cannot be copied, and are no reason to keep this node.
                 return wanted.is_short(holders) && holders.iter().any(runs);
             }
-            // Nodes that are down keep the others from making a further copy, so this one is still needed for its own.
+            // While other nodes are down, no additional copy can be made, so this node's copy is still needed.
             let staying = holders.iter().filter(|node| **node != leaving && self.keeps_contents(**node)).count();
             wanted.is_short(holders) || staying < wanted.needed
         })
     }
 
-    /// Contents that no other node holds that stays and runs. `apply` refuses a removal only for contents that nobody else holds at all, so
-    /// that a dead node can be taken out.
+    /// Counts the blobs with no copy on another node that is running and not leaving. `apply` only rejects a removal for blobs with no
+    /// other copy at all, so that a dead node can be removed.
     pub fn contents_only_on(&self, node: NodeId) -> u64 {
         let wanted = Wanted::of(self);
         let is_elsewhere = |other: &NodeId| *other != node && wanted.running.contains(other);
         self.blobs.count(|holders| holders.contains(&node) && !holders.iter().any(is_elsewhere))
     }
 
-    /// Contents that no other member holds, whether it runs or not.
+    /// Counts the blobs that no other member holds, running or not.
     pub(crate) fn contents_held_by_none_but(&self, node: NodeId) -> u64 {
         let is_other = |holder: &NodeId| *holder != node && self.members.contains(holder);
         self.blobs.count(|holders| holders.contains(&node) && !holders.iter().any(is_other))

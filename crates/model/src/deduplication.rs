@@ -1,6 +1,6 @@
-//! Idempotency keys: an application that publishes an event again under its key gets the first one's id.
+//! Idempotency keys: an application that publishes an event again with the same key gets the original event's id.
 //!
-//! The window is bounded in time (`EventQueue.deduplicationWindow`) and in number (`EventQueue.maxDeduplicationKeys`).
+//! The window is limited by time (`EventQueue.deduplicationWindow`) and by count (`EventQueue.maxDeduplicationKeys`).
 
 use std::ops::Bound;
 
@@ -11,10 +11,10 @@ use crate::ids::EventId;
 use crate::names::{AccountName, EventKey};
 use crate::state::{State, parameter_names};
 
-/// Most keys that one command forgets: a lowered bound is reached over several commands.
+/// The maximum number of keys that one command removes. A lowered limit is reached over several commands.
 const FORGOTTEN_MAX: usize = 4096;
 
-/// The event that a key stands for.
+/// The event that was published with a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct RememberedKey {
     pub event: EventId,
@@ -22,7 +22,7 @@ pub struct RememberedKey {
 }
 
 impl State {
-    /// For how long the keys of `count` more events will be remembered, if events go on to come as they do.
+    /// How long the keys of `count` more events will be remembered at the current event rate.
     pub fn remembers_keys_for_ms(&self, count: usize) -> u64 {
         let (limit, window_ms) = (self.deduplication_keys_max(), self.deduplication_window_ms());
         if count > limit {
@@ -50,7 +50,8 @@ impl State {
         self.keys_by_age.insert(event, key);
     }
 
-    /// The log's time has stood still. Whoever published shortly before that, or since then, may not know the outcome and asks now.
+    /// Extends recent keys after the log's time was stopped. Clients that published shortly before or during the outage may not know the
+    /// outcome, and will retry now.
     pub(crate) fn prolong_keys(&mut self, by_ms: u64) {
         let recent_ms = self.clock_ms().saturating_sub(CLOCK_TOLERANCE_MS);
         for key in self.keys_by_age.values().rev() {
@@ -62,7 +63,7 @@ impl State {
         }
     }
 
-    /// Drops what is out of the window.
+    /// Drops the keys that are outside the window.
     pub(crate) fn forget_keys(&mut self) {
         let limit = self.deduplication_keys_max();
         let window_ms = self.deduplication_window_ms();
@@ -81,7 +82,7 @@ impl State {
         }
     }
 
-    /// An account that is made anew under the name must not be told of events of the former one.
+    /// Drops an account's keys, so that a new account with the same name does not see the old one's events.
     pub(crate) fn forget_keys_of(&mut self, account: &AccountName) {
         let up_to = EventId(self.header.last_event);
         let mut items = if self.has_limits() { self.limits.counted_at_once } else { usize::MAX };
@@ -90,7 +91,7 @@ impl State {
         }
     }
 
-    /// Drops the account's keys behind `after` whose events are not later than `up_to`, and returns the job that is left.
+    /// Drops the account's keys after `after` whose events are no later than `up_to`, and returns the remaining job.
     pub(crate) fn drop_keys(
         &mut self,
         account: AccountName,

@@ -1,6 +1,7 @@
-//! The tracking feed: changes of transfers, partners' activity and the audit log, in the order of the log.
+//! The tracking feed: transfer changes, partner activity and audit records, in log order.
 //!
-//! Positions begin at 1 and have no holes. The oldest entries leave first, so a reader recognises a gap by the first position that is left.
+//! Positions start at 1 and are consecutive. The oldest entries are removed first, so a reader can detect a gap from the first remaining
+//! position.
 
 use std::sync::Arc;
 
@@ -36,16 +37,16 @@ pub enum FeedFact {
     Audit(Arc<AuditRecord>),
 }
 
-/// A change of a transfer.
+/// A change to a transfer.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum TransferChange {
     Received,
-    /// The file has lost its temporary name.
+    /// The file was renamed from its temporary name.
     Renamed,
     StepEnded(Box<StepReport>),
-    /// A step failed and will be tried again.
+    /// A step failed and will be retried.
     Retrying,
-    /// A step waits for a scanner or for other files.
+    /// A step is waiting for a scanner or for other files.
     Waiting,
     Processed,
     Failed,

@@ -1,4 +1,4 @@
-//! A file of an account, and the contents that files stand for.
+//! An account's files, and the contents that they refer to.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -7,33 +7,33 @@ use serde::{Deserialize, Serialize};
 
 use crate::ids::{BlobId, NodeId, Sha256, TransferId};
 
-/// The latest time that a file or folder may have: 9999-12-30 00:00 UTC. Dates of HTTP, FTP and JSON cannot express much later ones.
+/// The latest time that a file or folder may have: 9999-12-30 00:00 UTC. HTTP, FTP and JSON dates cannot express much later ones.
 pub const TIME_MAX_MS: u64 = 253_402_128_000_000;
 
-/// A file of an account.
+/// A file in an account.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct FileRecord {
     pub blob: BlobId,
     pub length: u64,
     pub sha256: Sha256,
-    /// When it came here: by an upload, a publication or a copy.
+    /// When the file arrived here, by upload, publication or copy.
     pub arrived_ms: u64,
-    /// The transfer that brought it.
+    /// The transfer that delivered the file.
     pub transfer: TransferId,
-    /// When the client has last changed the file, if it said so.
+    /// The modification time reported by the client, if any.
     pub client_modified_ms: Option<u64>,
-    /// When the partner last got the contents to their end.
+    /// When the partner last downloaded the file to its end.
     pub fetched_ms: Option<u64>,
     pub properties: Properties,
 }
 
 impl FileRecord {
-    /// The time that people read as the time of the file.
+    /// The modification time shown to users.
     pub fn modified_ms(&self) -> u64 {
         self.client_modified_ms.unwrap_or(self.arrived_ms).min(TIME_MAX_MS)
     }
 
-    /// The file as steps work on it.
+    /// The file in the form that steps work on.
     pub fn subject(&self, path: crate::FilePath) -> crate::FileSubject {
         crate::FileSubject { path, blob: self.blob, length: self.length, sha256: self.sha256, transfer: self.transfer }
     }
@@ -47,14 +47,15 @@ pub(crate) fn property_bytes(properties: &Properties) -> u64 {
     properties.iter().flat_map(|all| all.iter()).map(|(name, value)| (name.len() + value.len()) as u64).sum()
 }
 
-/// Contents, and who holds a whole, synced copy of them.
+/// A blob, and the nodes that hold a complete, synced copy of it.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct BlobRecord {
     pub length: u64,
     pub sha256: Sha256,
-    /// Nodes with a copy, in ascending order. A removed member stays among them until the backlog is worked off.
+    /// Nodes with a copy, in ascending order. A removed member stays listed until the backlog has been processed.
     pub holders: Vec<NodeId>,
-    /// Files, unended events and uploads in parts that name it. At 0 the row goes and the nodes sweep the bytes.
+    /// The number of files, unfinished events and multipart uploads that refer to the blob. At 0, the row is removed and the nodes sweep
+    /// the bytes.
     pub references: u32,
 }
 

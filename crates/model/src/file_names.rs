@@ -1,4 +1,4 @@
-//! The names that a file has had besides the path of its transfer, so that a search finds it under each of them.
+//! The names that a file has had besides its transfer's path, so that a search finds it under any of them.
 
 use serde::{Deserialize, Serialize};
 
@@ -8,7 +8,7 @@ use crate::names::{AccountName, FilePath};
 use crate::standing::TransferNotes;
 use crate::transfer::Transfer;
 
-/// A further name of a transfer's file, or the name of a file that was made from it.
+/// An additional name of a transfer's file, or the name of a file derived from it.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct KnownName {
     pub path: FilePath,
@@ -34,7 +34,7 @@ pub struct DeliveryId {
     pub(crate) position: u32,
 }
 
-/// The size up to which a transfer takes further names. Beyond it a name is not recorded, but a name at a site displaces older names.
+/// The limit on a transfer's additional names. Beyond it, new names are not recorded, except that a name at a site displaces older names.
 #[derive(Clone, Copy)]
 pub(crate) struct NameBound {
     pub(crate) names: usize,
@@ -43,7 +43,7 @@ pub(crate) struct NameBound {
 
 impl NameBound {
     pub(crate) const OF_STEPS: Self = Self { names: 1000, bytes: 64 << 10 };
-    /// Lower, because a partner can rename a file without end.
+    /// A lower limit, because a partner can rename a file indefinitely.
     pub(crate) const OF_PARTNERS: Self = Self { names: 16, bytes: 4 << 10 };
 }
 
@@ -62,7 +62,7 @@ impl KnownName {
 }
 
 impl Transfer {
-    /// The further names, oldest first.
+    /// The additional names, oldest first.
     pub fn names(&self) -> &[KnownName] {
         self.notes.get().map_or(&[], |notes| &notes.names)
     }
@@ -79,7 +79,7 @@ impl TransferNotes {
         let mut bytes: usize = self.names.iter().map(size).sum();
         for name in names {
             if let Some(delivery) = name.open_delivery() {
-                // An earlier attempt has named the same delivery.
+                // An earlier attempt has recorded a name for the same delivery.
                 if let Some(at) = self.names.iter().position(|other| other.open_delivery() == Some(delivery)) {
                     bytes -= size(&self.names.remove(at));
                 }

@@ -1,7 +1,7 @@
-//! The files of all accounts: a tree of folders for each.
+//! The files of all accounts, as one folder tree per account.
 //!
-//! Releases up to 0.2 had a flat table of paths. While nodes of them may be in the cluster, the state's digest is that of the table, and snapshots
-//! have its form.
+//! Releases up to 0.2 used a flat table of paths. As long as the cluster may contain such nodes, the state's digest and snapshots are those
+//! of the flat table.
 
 use std::sync::Arc;
 
@@ -17,10 +17,10 @@ use crate::table::row_digest;
 
 #[derive(Clone, Default)]
 pub struct FileTree {
-    /// The top folders of accounts that have anything.
+    /// The top folders of all non-empty accounts.
     tops: OrderedMap<AccountName, Arc<Folder>>,
     digest: u64,
-    /// The digest that the flat table would have, as long as it is needed.
+    /// The digest that the flat table would have, maintained for as long as it is needed.
     flat_digest: u64,
     files: u64,
 }
@@ -63,7 +63,7 @@ fn flat_digest(account: &AccountName, path: &str, file: &FileRecord) -> u64 {
 }
 
 impl FileTree {
-    /// How many files there are.
+    /// The number of files.
     pub fn len(&self) -> usize {
         self.files as usize
     }
@@ -96,7 +96,7 @@ impl FileTree {
         })
     }
 
-    /// Puts an entry, or takes it away; gives what was there.
+    /// Inserts or removes an entry, and returns the previous one.
     pub(crate) fn replace(
         &mut self,
         account: &AccountName,
@@ -113,7 +113,7 @@ impl FileTree {
         former
     }
 
-    /// Changes what an account has.
+    /// Modifies an account's tree.
     pub(crate) fn change<R>(&mut self, account: &AccountName, change: impl FnOnce(&mut Folder) -> R) -> R {
         let top = self.tops.get_or_default(account);
         // A new folder has no digest yet.
@@ -134,12 +134,12 @@ impl FileTree {
         self.digest = self.digest.wrapping_add(top.digest_as(account.as_str()));
     }
 
-    /// Gives an account a whole tree in place of the one that it has.
+    /// Replaces an account's whole tree.
     pub(crate) fn put_top(&mut self, account: &AccountName, folder: Folder) {
         self.change(account, |top| *top = folder);
     }
 
-    /// Whether no path has more names than this.
+    /// Whether no path has more than `names` components.
     pub(crate) fn is_within_depth(&self, names: u32) -> bool {
         self.tops().all(|(_, top)| top.fits(Extent { bytes: u32::MAX, names }))
     }
@@ -150,7 +150,7 @@ impl FileTree {
         (digest, files) == (self.digest, self.files) && self.tops().all(|(_, top)| top.is_summed_up())
     }
 
-    /// The flat digest computed anew.
+    /// Computes the flat digest from scratch.
     pub(crate) fn recomputed_flat_digest(&self) -> u64 {
         self.iter().fold(0, |sum, (account, path, file)| sum.wrapping_add(flat_digest(account, path.as_str(), file)))
     }
@@ -161,27 +161,27 @@ fn is_nothing(top: &Folder) -> bool {
 }
 
 impl State {
-    /// The file of that name.
+    /// The file at this path.
     pub fn file(&self, account: &AccountName, path: &FilePath) -> Option<&FileRecord> {
         self.entry(account, path.as_str())?.file()
     }
 
-    /// The file or folder of that name; the top is none.
+    /// The file or folder at this path. The top folder is not an entry.
     pub fn entry(&self, account: &AccountName, path: &str) -> Option<&Entry> {
         self.entry_at(&self.place(account, path))
     }
 
-    /// A folder (no slash at the end; empty for the top).
+    /// The folder at this path, which has no trailing slash and is empty for the top folder.
     pub fn folder(&self, account: &AccountName, path: &str) -> Option<&Folder> {
         if path.is_empty() { self.files.top(account) } else { self.entry(account, path)?.folder() }
     }
 
-    /// Whether there is a folder. The top always is.
+    /// Whether the folder exists. The top folder always does.
     pub fn folder_exists(&self, account: &AccountName, path: &str) -> bool {
         path.is_empty() || self.folder(account, path).is_some()
     }
 
-    /// The entries of a folder in the order of their names, those behind the one named `after`. Held files are left out.
+    /// A folder's entries after `after`, sorted by name. Held files are omitted.
     pub fn list_folder<'a>(
         &'a self,
         account: &'a AccountName,
@@ -192,7 +192,7 @@ impl State {
         shared.retain(|(name, _)| after.is_none_or(|after| *name > after));
         let mut shared = shared.into_iter().peekable();
         let own = self.folder(account, path).into_iter().flat_map(move |folder| folder.entries(after));
-        // A file with a temporary name is scanned only after its renaming, and its sender must be able to find it.
+        // A file with a temporary name is only scanned once it has been renamed, and its sender must be able to find it.
         let is_hidden =
             |name: &str, file: &FileRecord| self.is_held(file.blob) && !self.temporary_names().contain(name);
         let mut own =
@@ -203,7 +203,7 @@ impl State {
         })
     }
 
-    /// Files by account and folder, of one account or of all: those behind `after`.
+    /// The files after `after`, ordered by account and folder, for one account or all.
     pub fn files_after<'a>(
         &'a self,
         account: Option<&'a AccountName>,
@@ -221,7 +221,7 @@ impl State {
         })
     }
 
-    /// The usage of an account.
+    /// An account's storage usage.
     pub fn usage(&self, account: &AccountName) -> Usage {
         self.files.top(account).map(Folder::usage).unwrap_or_default()
     }

@@ -1,11 +1,11 @@
 //! Which release's formats a cluster uses.
 //!
-//! During an upgrade, nodes of two releases read the same log and each other's snapshots, and the administrator may go back. So a node
-//! writes what the former release can read until the upgrade is finished. That is one parameter, [`parameter_names::FORMATS`]: it is set
-//! when all members run the new release, and never goes back.
+//! During an upgrade, nodes of two releases read the same log and each other's snapshots, and the administrator may roll back. So until the
+//! upgrade is finished, a node only writes what the previous release can read. A single parameter, [`parameter_names::FORMATS`], records
+//! this: it is set once all members run the new release, and is never lowered.
 //!
 //! A release that stores or sends something new adds a line to [`FEATURES`], and to [`SNAPSHOTS`] if snapshots change. Commands that need
-//! the feature are named in [`Command::feature`]; they are refused before they reach the log.
+//! the feature are listed in [`Command::feature`], and are rejected before they reach the log.
 
 use std::fmt;
 
@@ -21,7 +21,7 @@ use crate::state::{State, parameter_names};
 use crate::upload::LENGTH_UNKNOWN;
 use crate::work::WorkEnd;
 
-/// A release, as far as formats go: those of one minor version share them.
+/// A release as far as formats are concerned: all releases with the same minor version share their formats.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Release {
     pub major: u32,
@@ -37,9 +37,9 @@ pub enum Feature {
     WebhookOptions,
     /// [`WorkEnd::Postponed`].
     PostponedEvents,
-    /// Folders for themselves, the clients' times, properties, locks; routes that wait for the final name.
+    /// Folders as objects in their own right, client times, properties, locks, and routes that wait for the final name.
     Folders,
-    /// [`parameter_names::QUOTED_KEYS_FROM`]: the former release would send the same event's key in another form.
+    /// [`parameter_names::QUOTED_KEYS_FROM`]: the previous release would send the same event's key in a different form.
     QuotedKeys,
     /// [`Command::ChangeSshAccess`], [`Command::ChangeSshHostKeys`], and their tables.
     Ssh,
@@ -55,22 +55,22 @@ pub enum Feature {
     SharedFolders,
     /// [`Protocol::Ftps`](crate::Protocol::Ftps) and plain FTP in the log.
     Ftps,
-    /// Sites, schedules, further routes and steps, the quarantine, the tracking feed, object stores.
+    /// Sites, schedules, additional routes and steps, the quarantine, the tracking feed and object stores.
     Automation,
-    /// Limits on what an account may keep in the state, and work that is spread over several commands. No command is new, but nodes of
-    /// the former release would apply the same commands differently.
+    /// Limits on what an account may keep in the state, and work that is spread over several commands. There are no new commands, but the
+    /// previous release would apply the existing ones differently.
     Limits,
-    /// [`PutCondition::Attempt`] and the conditions behind it, further temporary names, and a later time for each version of a file.
+    /// [`PutCondition::Attempt`] and the conditions after it, additional temporary names, and a later time for each version of a file.
     Attempts,
     /// [`ActivityKind::OtherLogin`] and [`ActivityKind::RefusedChange`].
     RefusedLogins,
-    /// Every node names its cluster to an Edge, so the Edge refuses nodes that do not.
+    /// Every node identifies its cluster to an Edge, so the Edge rejects nodes that do not.
     NamedClusters,
     /// [`AccountOption::KeysOnly`].
     KeysOnly,
     /// [`Command::StageAccounts`] and [`Command::ImportAccounts`].
     AccountImports,
-    /// Settings of integrations and steps that nodes of the former release cannot read.
+    /// Integration and step settings that the previous release cannot read.
     ServiceSettings,
     /// [`Command::NoteSite`], [`RunChange::Downloading`], and their tables.
     SiteStates,
@@ -78,15 +78,15 @@ pub enum Feature {
     TransferNotes,
 }
 
-/// A feature, the release that brought it, and its name for people.
+/// Each feature, the release that introduced it, and its user-facing name.
 const FEATURES: &[(Feature, Release, &str)] = &[
-    (Feature::AcmeCertificates, Release::new(0, 2), "certificates from CAs that speak ACME"),
-    (Feature::WebhookOptions, Release::new(0, 2), "webhooks with a CA of their own"),
-    (Feature::PostponedEvents, Release::new(0, 2), "retries at the time that a webhook's receiver names"),
-    (Feature::QuotedKeys, Release::new(0, 2), "idempotency keys in quotes"),
+    (Feature::AcmeCertificates, Release::new(0, 2), "certificates from ACME CAs"),
+    (Feature::WebhookOptions, Release::new(0, 2), "webhooks with their own CA"),
+    (Feature::PostponedEvents, Release::new(0, 2), "retries at the time requested by a webhook's receiver"),
+    (Feature::QuotedKeys, Release::new(0, 2), "quoted idempotency keys"),
     (Feature::Folders, Release::new(0, 3), "folders, times and locks of files, and partners' activity"),
     (Feature::Ssh, Release::new(0, 4), "SFTP and its keys"),
-    (Feature::CarriedContents, Release::new(0, 5), "small files within the log"),
+    (Feature::CarriedContents, Release::new(0, 5), "small files carried in the log"),
     (Feature::ChecksumOfFile, Release::new(0, 5), "checksum steps that read the file again"),
     (Feature::Integrations, Release::new(0, 6), "directories"),
     (Feature::AccountOptions, Release::new(0, 6), "groups, expiry, networks, protocols and rights of partners"),
@@ -94,21 +94,21 @@ const FEATURES: &[(Feature, Release, &str)] = &[
     (Feature::Ftps, Release::new(0, 7), "FTPS"),
     (Feature::Automation, Release::new(0, 8), "sites, schedules, steps that change files, scanning and tracking"),
     (Feature::Limits, Release::new(0, 9), "limits on the state of each account"),
-    (Feature::Attempts, Release::new(0, 9), "strict appending and resuming, and further temporary names"),
+    (Feature::Attempts, Release::new(0, 9), "strict appending and resuming, and additional temporary names"),
     (Feature::RefusedLogins, Release::new(0, 9), "records of refused administrators and unknown names"),
     (Feature::NamedClusters, Release::new(0, 9), "Edges that refuse copies restored by an earlier release"),
     (Feature::KeysOnly, Release::new(0, 9), "accounts that are limited to keys"),
     (Feature::AccountImports, Release::new(0, 9), "imports that create all accounts or none"),
-    (Feature::ServiceSettings, Release::new(0, 9), "further settings of sites, mail servers and steps"),
-    (Feature::SiteStates, Release::new(0, 9), "holding a site back after a rejected login"),
+    (Feature::ServiceSettings, Release::new(0, 9), "additional settings for sites, mail servers and steps"),
+    (Feature::SiteStates, Release::new(0, 9), "pauses for a site after a rejected login"),
     (
         Feature::TransferNotes,
         Release::new(0, 9),
-        "failed runs and further names in the transfer log, and retries with the current route",
+        "failed runs and additional names in the transfer log, and retries with the current route",
     ),
 ];
 
-/// The form of snapshots from each release on.
+/// The snapshot version used from each release onwards.
 const SNAPSHOTS: &[(Release, u32)] = &[
     (Release::OLDEST, 9),
     (Release::new(0, 2), 10),
@@ -122,14 +122,14 @@ const SNAPSHOTS: &[(Release, u32)] = &[
 ];
 
 impl Release {
-    /// Its formats are those of a cluster that says nothing else.
+    /// The formats that a cluster uses unless it has recorded newer ones.
     pub const OLDEST: Self = Self::new(0, 1);
 
     const fn new(major: u32, minor: u32) -> Self {
         Self { major, minor }
     }
 
-    /// The latest one whose formats this program knows. A later release without new formats has none of its own.
+    /// The latest release whose formats this program supports. A later release without new formats has no entry of its own.
     pub fn newest() -> Self {
         FEATURES
             .iter()
@@ -146,12 +146,12 @@ impl Release {
         Some(Self::new(number()?, number()?))
     }
 
-    /// Whether a cluster that uses its formats can use the feature.
+    /// Whether a cluster with this release's formats can use the feature.
     pub fn has(self, feature: Feature) -> bool {
         feature.line().1 <= self
     }
 
-    /// The features that this program knows and a cluster with these formats cannot use.
+    /// The features that this program supports but a cluster with these formats cannot use.
     pub fn missing_features(self) -> impl Iterator<Item = Feature> {
         FEATURES.iter().map(|(feature, ..)| *feature).filter(move |feature| !self.has(*feature))
     }
@@ -169,7 +169,7 @@ impl fmt::Display for Release {
 
 impl Feature {
     fn line(self) -> &'static (Self, Release, &'static str) {
-        // Each has its line: see the test.
+        // Every feature has a line; a test checks this.
         FEATURES.iter().find(|(feature, ..)| *feature == self).unwrap_or(&FEATURES[0])
     }
 }
@@ -181,7 +181,7 @@ impl fmt::Display for Feature {
 }
 
 impl Member {
-    /// Whether its program knows the formats of this release. One that has never run is not known to.
+    /// Whether the member's program supports this release's formats. False for a member that has never run.
     pub fn knows(&self, release: Release) -> bool {
         Release::parse(&self.version).is_some_and(|own| own >= release)
     }
@@ -195,7 +195,7 @@ impl Member {
 }
 
 impl Command {
-    /// Whether it works on a tree of folders that are kept for themselves.
+    /// Whether the command requires folders to exist in their own right.
     pub(crate) fn needs_folders(&self) -> bool {
         matches!(
             self,
@@ -255,7 +255,7 @@ impl Command {
         }
     }
 
-    /// The feature that the cluster must have for it.
+    /// The cluster feature that the command requires.
     pub fn feature(&self) -> Option<Feature> {
         let has_options = |steps: &[Step]| steps.iter().any(|step| matches!(step, Step::WebhookWith { .. }));
         let replaces = |steps: &[Step]| steps.iter().any(|step| matches!(step, Step::PublishWith { .. }));
@@ -331,7 +331,7 @@ impl Command {
 }
 
 impl State {
-    /// Whether folders are kept for themselves.
+    /// Whether folders exist in their own right.
     pub fn has_folders(&self) -> bool {
         self.formats().has(Feature::Folders)
     }
@@ -339,25 +339,25 @@ impl State {
     /// The release whose formats the cluster uses.
     pub fn formats(&self) -> Release {
         let set = self.parameter(parameter_names::FORMATS, None).and_then(|row| Release::parse(&row.value));
-        // 0.2 began its formats by itself when all nodes ran it, and left this sign.
+        // Release 0.2 switched to its formats automatically once all nodes ran it, and left this marker.
         let begun = || self.parameter(parameter_names::QUOTED_KEYS_FROM, None).map(|_| Release::new(0, 2));
         set.or_else(begun).unwrap_or(Release::OLDEST)
     }
 
-    /// Members whose program does not know the formats of a release, or is not known to.
+    /// Members that are not known to support a release's formats.
     pub fn members_before(&self, release: Release) -> impl Iterator<Item = &Member> {
         self.members.values().filter(move |member| !member.knows(release))
     }
 
-    /// Since when all members run a program that knows the formats of a release; `None`: one does not, or does not run.
+    /// Since when all members have been running a program that supports a release's formats. `None` if any member is too old or is down.
     pub fn runs_since_ms(&self, release: Release) -> Option<u64> {
         let is_ready = |member: &Member| member.is_up() && member.knows(release);
         let started_ms = self.members.values().map(|member| is_ready(member).then_some(member.changed_ms));
         started_ms.collect::<Option<Vec<_>>>()?.into_iter().max()
     }
 
-    /// Has the cluster use the formats of a release from now on. To be proposed when no member is [before](Self::members_before) it. Nodes
-    /// of every release carry it out alike.
+    /// The command that switches the cluster to a release's formats. Propose it only when no member is [older](Self::members_before). All
+    /// releases apply it identically.
     pub fn use_formats(&self, release: Release, changed_by: &str, now_ms: u64) -> Command {
         let expected_version = self.parameter(parameter_names::FORMATS, None).map_or(0, |row| row.version);
         Command::SetParameter {
@@ -370,7 +370,7 @@ impl State {
         }
     }
 
-    /// Why a command may not go into the log: a member could not read it, or the way back to the former release would be closed.
+    /// Rejects a command that a member could not read, or that would prevent a rollback to the previous release.
     pub fn check_formats(&self, command: &Command) -> Result<(), Rejection> {
         let formats = self.formats();
         if formats >= Release::newest() {

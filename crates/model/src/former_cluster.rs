@@ -1,7 +1,7 @@
-//! The clusters whose state a cluster goes on with, since it was restored from a backup of theirs.
+//! The clusters from whose backups this cluster's state was restored.
 //!
-//! Events from before keep what their cluster has told others of them: the idempotency keys of their steps. They are noted in a parameter
-//! that is in no catalogue, as text, so that the state keeps its form.
+//! Events from before a restore keep the step idempotency keys that their original cluster sent to other systems. The former clusters are
+//! recorded as text in a parameter outside the catalogue, so that the state's format does not change.
 
 use std::fmt;
 use std::str::FromStr;
@@ -13,15 +13,16 @@ use crate::party::{Parameter, Step};
 use crate::state::{State, parameter_names};
 use crate::work::StepReport;
 
-/// A cluster that a backup was taken of.
+/// A cluster that was the source of a backup.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FormerCluster {
     pub id: u128,
-    /// Its newest event in the backup.
+    /// The newest event in the backup.
     pub last_event: EventId,
-    /// Its time then.
+    /// The cluster's time at the backup.
     pub left_ms: u64,
-    /// Steps that must not be repeated, and were still to be done then, wait for a person: it may have carried them out since.
+    /// Whether steps that are unsafe to repeat, and were pending at the backup, wait for an operator. The former cluster may have run them
+    /// since.
     pub holds_steps: bool,
 }
 
@@ -33,7 +34,7 @@ impl fmt::Display for FormerCluster {
 }
 
 impl FormerCluster {
-    /// The reason for which a step waits for a person after a restore.
+    /// The reason given when a step waits for an operator after a restore.
     pub const DOUBT: &str =
         "the cluster was restored from a backup: the step may have been carried out after the backup was taken";
 }
@@ -54,15 +55,15 @@ impl FromStr for FormerCluster {
 }
 
 impl State {
-    /// The cluster that published an event, if it was another one.
+    /// The cluster that published an event, if it was not this one.
     pub fn former_cluster_of(&self, event: EventId) -> Option<FormerCluster> {
         let text = &self.parameter(parameter_names::FORMER_CLUSTERS, None)?.value;
-        // Oldest first; ids only rise.
+        // Oldest first; ids only increase.
         text.split_whitespace().filter_map(|one| one.parse().ok()).find(|one: &FormerCluster| event <= one.last_event)
     }
 
-    /// Whether a step that must not be repeated may have been carried out by a former cluster, after the backup was taken. That is over when
-    /// the step has a report from here: a person was asked then.
+    /// Whether a former cluster may have run a step that is unsafe to repeat, after the backup was taken. This no longer applies once the
+    /// step has a report from this cluster, because an operator has then been asked.
     pub fn may_have_happened_before(&self, event: &EventRecord, step: u32) -> bool {
         let Some(former) = self.former_cluster_of(event.id).filter(|former| former.holds_steps) else { return false };
         let transfer = event.file().and_then(|file| self.transfers.get(&file.transfer));
@@ -71,9 +72,9 @@ impl State {
         !reports.iter().any(is_from_here)
     }
 
-    /// Whether a person has to decide about this step of the event before it runs.
+    /// Whether an operator must make a decision before this step of the event runs.
     pub fn waits_after_restore(&self, event: &EventRecord, index: u32) -> bool {
-        // The records of deliveries are as old as the backup.
+        // The delivery records are only as recent as the backup.
         let is_unsafe =
             |step: &Step| !step.is_idempotent() || matches!(step, Step::Action { kind: ActionKind::Send, .. });
         event.route.steps.get(index as usize).is_some_and(is_unsafe) && self.may_have_happened_before(event, index)
@@ -83,7 +84,7 @@ impl State {
         self.append_restore_note(parameter_names::FORMER_CLUSTERS, &former.to_string());
     }
 
-    /// Adds a word to a parameter outside the catalogue.
+    /// Appends a word to a parameter outside the catalogue.
     pub(crate) fn append_restore_note(&mut self, name: &str, note: &str) {
         let earlier = self.parameter(name, None).map(|row| row.value.clone()).unwrap_or_default();
         let row = Parameter {

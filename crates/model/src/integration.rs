@@ -1,4 +1,4 @@
-//! Services of the company that the cluster works with, such as a directory of people.
+//! Company services that the cluster works with, such as a user directory.
 
 use serde::{Deserialize, Serialize};
 
@@ -6,27 +6,27 @@ use crate::names::AccountName;
 use crate::party::Sealed;
 use crate::state::State;
 
-/// Longest settings of one integration, with addresses and CAs.
+/// The maximum size of an integration's settings, including addresses and CAs.
 pub(crate) const INTEGRATION_MAX_BYTES: usize = 64 << 10;
-/// Most integrations that each node looks after all the time.
+/// The maximum number of integrations that every node monitors continuously.
 pub(crate) const INTEGRATIONS_MAX: usize = 50;
-/// Most sites, keys and calendars: a company has some for each partner.
+/// The maximum number of sites, keys and calendars. A company may have several per partner.
 pub(crate) const OF_PARTNERS_MAX: usize = 10_000;
 
-/// A service, as every node reaches it.
+/// How every node connects to a service.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Integration {
     /// Such as `directory`.
     pub kind: String,
-    /// Its addresses, in the order in which they are tried.
+    /// The service's addresses, in the order they are tried.
     pub urls: Vec<String>,
-    /// CAs of its certificates in PEM, besides those that the nodes trust anyway.
+    /// CAs for the service's certificates in PEM format, in addition to those that the nodes already trust.
     pub authorities_pem: String,
-    /// A password under a key of the cluster secret.
+    /// A password, encrypted under a key derived from the cluster secret.
     pub secret: Option<Sealed>,
-    /// JSON, of a form that depends on the kind. Nothing here reads it.
+    /// JSON whose schema depends on the kind. This crate does not read it.
     pub settings: String,
-    /// Raised by every change.
+    /// Incremented by every change.
     pub version: u64,
 }
 
@@ -52,7 +52,7 @@ impl Integration {
     }
 }
 
-/// Wrong passwords of a person in a directory, which would lock them there if there were more.
+/// Counts a directory user's wrong passwords. Too many would lock the user out in the directory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct DirectoryRefusals {
     pub count: u32,
@@ -60,18 +60,18 @@ pub struct DirectoryRefusals {
 }
 
 impl DirectoryRefusals {
-    /// So long they count. Directories forget them after as long, or later.
+    /// How long a wrong password counts. Directories remember them at least this long.
     pub const WINDOW_MS: u64 = 15 * 60_000;
 }
 
-/// A person whose password a directory knows. Stands in the place of a password's hash, which no password matches.
+/// A user whose password is checked by a directory. Stored in place of a password hash, and matches no password.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DirectoryPerson {
     /// The name of the integration.
     pub directory: String,
     /// An id that the directory never changes.
     pub id: String,
-    /// The directory does not know them, or does not let them in.
+    /// The user no longer exists in the directory, or may not log in.
     pub is_gone: bool,
 }
 
@@ -80,7 +80,7 @@ const GONE: &str = "$directory-gone$";
 
 impl DirectoryPerson {
     pub fn read(password_hash: &str) -> Option<Self> {
-        // A disabled administrator has a mark before it: see `Administrator::is_enabled`.
+        // A disabled administrator's hash has a prefix; see `Administrator::is_enabled`.
         let text = password_hash.trim_start_matches('!');
         let (rest, is_gone) = match text.strip_prefix(PRESENT) {
             Some(rest) => (rest, false),
@@ -97,7 +97,7 @@ impl DirectoryPerson {
 }
 
 impl State {
-    /// Wrong passwords of this person within the last quarter of an hour.
+    /// The number of wrong passwords for this user in the last 15 minutes.
     pub fn directory_refusals(&self, name: &AccountName, now_ms: u64) -> u32 {
         let row = self.directory_refusals.get(name);
         let recent = row.filter(|row| now_ms < row.first_ms.saturating_add(DirectoryRefusals::WINDOW_MS));
@@ -110,7 +110,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_person_of_a_directory_is_known_by_the_place_of_the_hash() {
+    fn a_directory_user_is_recognized_from_the_password_hash_field() {
         let ann = DirectoryPerson { directory: "corp".to_owned(), id: "a$b".to_owned(), is_gone: false };
         assert_eq!(DirectoryPerson::read(&ann.to_hash()), Some(ann.clone()));
         let gone = DirectoryPerson { is_gone: true, ..ann };

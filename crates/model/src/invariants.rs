@@ -13,9 +13,9 @@ use crate::queue::Queue;
 use crate::recount::Change;
 use crate::state::State;
 
-/// An invariant that does not hold: the code of `apply` is wrong.
+/// A violated invariant, which indicates a bug in `apply`.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("the state breaks an invariant: {0}")]
+#[error("the state violates an invariant: {0}")]
 pub struct Violation(pub String);
 
 fn ensure(holds: bool, what: impl FnOnce() -> String) -> Result<(), Violation> {
@@ -23,7 +23,7 @@ fn ensure(holds: bool, what: impl FnOnce() -> String) -> Result<(), Violation> {
 }
 
 impl State {
-    /// Checks everything that must hold. For tests and simulations: it walks through the whole state.
+    /// Checks all invariants by walking the whole state. For tests and simulations.
     pub fn check_invariants(&self) -> Result<(), Violation> {
         self.check_digests()?;
         self.check_members()?;
@@ -38,7 +38,7 @@ impl State {
         self.check_transfers()
     }
 
-    /// Checks what holds only if the cluster has had the formats of release 0.9 from its beginning. For tests.
+    /// Checks the invariants that only hold if the cluster has used the formats of release 0.9 from the start. For tests.
     pub fn check_limits(&self) -> Result<(), Violation> {
         for (account, top) in self.files.tops() {
             let mut walk = Walk::of(top);
@@ -69,7 +69,7 @@ impl State {
         ensure(owners_fit, || "the owner of a lock is too long".to_owned())
     }
 
-    /// Rows of an account end with it.
+    /// An account's rows are removed with it.
     fn check_owners(&self) -> Result<(), Violation> {
         let drops_keys = self.jobs.values().any(|job| matches!(job, Job::DropKeys { .. }));
         let owners = (self.locks.iter().map(|((owner, _), _)| ("lock", owner)))
@@ -77,12 +77,14 @@ impl State {
             .chain(self.kind_routes.iter().map(|((owner, _), _)| ("route", owner)))
             .chain(self.idempotency_keys.iter().filter(|_| !drops_keys).map(|((owner, _), _)| ("key", owner)));
         for (row, owner) in owners {
-            ensure(self.accounts.contains(owner), || format!("a {row} belongs to {owner}, which is no account"))?;
+            ensure(self.accounts.contains(owner), || format!("a {row} belongs to {owner}, which is not an account"))?;
         }
         for group in self.partner_groups.values() {
             for shared in self.options_of_group(group).own_shared_folders() {
                 let entry = self.files.top(&shared.owner).and_then(|top| top.entry(shared.folder.as_str()));
-                ensure(entry.and_then(Entry::folder).is_some(), || format!("shared {} is no folder", shared.folder))?;
+                ensure(entry.and_then(Entry::folder).is_some(), || {
+                    format!("shared path {} is not a folder", shared.folder)
+                })?;
             }
         }
         ensure(self.locks.are_indexed(), || "locks are not indexed".to_owned())
@@ -156,7 +158,7 @@ impl State {
         ensure(passes.digest() == passes.recomputed_digest(), || {
             "the running digest of the lanes' turns differs from its rows".to_owned()
         })?;
-        ensure(self.tally.is_empty(), || "counts of lanes were left over".to_owned())
+        ensure(self.tally.is_empty(), || "lane counts were left over".to_owned())
     }
 
     fn check_members(&self) -> Result<(), Violation> {
@@ -165,30 +167,30 @@ impl State {
         let members: Vec<_> = self.members.iter().map(|(id, _)| *id).collect();
         ensure(listed == members, || format!("servers {listed:?} are not the members {members:?}"))?;
         for (id, member) in self.members.iter() {
-            ensure(id.0 <= self.header.last_node, || format!("node {id} was never given out"))?;
+            ensure(id.0 <= self.header.last_node, || format!("node id {id} was never assigned"))?;
             ensure(self.authorities.contains(&member.authority), || format!("the CA of node {id} is not trusted"))?;
         }
         let of_members = |node: &crate::ids::NodeId| self.members.contains(node);
         ensure(self.certificates.iter().all(|((node, _), _)| of_members(node)), || {
-            "certificates of a node that is no member are kept".to_owned()
+            "certificates are stored for a node that is not a member".to_owned()
         })?;
         ensure(self.stopped_tms.iter().all(|(node, _)| of_members(node)), || {
-            "the TM of a node that is no member is stopped".to_owned()
+            "the TM is stopped on a node that is not a member".to_owned()
         })?;
         ensure(self.leaving.iter().all(|(node, _)| of_members(node)), || {
-            "a node that is no member is to leave".to_owned()
+            "a node that is not a member is marked as leaving".to_owned()
         })?;
         ensure(self.parameters.iter().filter_map(|((_, node), _)| node.as_ref()).all(of_members), || {
-            "a parameter of a node that is no member is kept".to_owned()
+            "a parameter is stored for a node that is not a member".to_owned()
         })?;
-        ensure(self.secret_rotations.len() <= 1, || "two secrets are being changed at once".to_owned())
+        ensure(self.secret_rotations.len() <= 1, || "two secret rotations are in progress".to_owned())
     }
 
     fn check_access(&self) -> Result<(), Violation> {
         for token in self.api_tokens.values() {
             let owner = self.administrators.get(&token.owner);
             ensure(owner.is_some_and(|owner| owner.role.includes(token.role)), || {
-                format!("API token {} may more than its owner", token.name)
+                format!("API token {} has more rights than its owner", token.name)
             })?;
         }
         let of_sessions = self.login_sessions.values().map(|session| &session.administrator);
@@ -196,22 +198,28 @@ impl State {
         let of_factors = self.second_factors.iter().map(|(name, _)| name);
         let of_certificates = self.administrator_certificates.values().map(|row| &row.owner);
         for name in of_sessions.chain(of_failures).chain(of_factors).chain(of_certificates) {
-            ensure(self.administrators.contains(name), || format!("{name} is kept, who is no administrator"))?;
+            ensure(self.administrators.contains(name), || {
+                format!("a row exists for {name}, who is not an administrator")
+            })?;
         }
         let mut of_partners = self.ssh_keys.iter().map(|((owner, _), _)| owner);
         ensure(of_partners.all(|owner| self.accounts.contains(owner)), || "a key belongs to no account".to_owned())?;
         let mut with_factor = self.partner_factors.iter().map(|(owner, _)| owner);
-        ensure(with_factor.all(|owner| self.accounts.contains(owner)), || "a factor of no account".to_owned())?;
+        ensure(with_factor.all(|owner| self.accounts.contains(owner)), || {
+            "a second factor belongs to no account".to_owned()
+        })?;
         let mut with_options = self.account_options.iter().map(|(owner, _)| owner);
-        ensure(with_options.all(|owner| self.accounts.contains(owner)), || "options of no account".to_owned())?;
+        ensure(with_options.all(|owner| self.accounts.contains(owner)), || "options belong to no account".to_owned())?;
         let groups = |owner| self.options_of(owner).groups();
         let mut grouped = self.account_options.iter().flat_map(|(owner, _)| groups(owner));
-        ensure(grouped.all(|group| self.partner_groups.contains(group)), || "an account is in no group".to_owned())?;
+        ensure(grouped.all(|group| self.partner_groups.contains(group)), || {
+            "an account is in a group that does not exist".to_owned()
+        })?;
         for (name, delegation) in self.delegations.iter() {
             let role = self.administrators.get(name).map(|row| row.role);
-            ensure(role == Some(AdministratorRole::Delegate), || format!("{name} has accounts and is no delegate"))?;
+            ensure(role == Some(AdministratorRole::Delegate), || format!("{name} has accounts but is not a delegate"))?;
             ensure(delegation.accounts.iter().all(|account| self.accounts.contains(account)), || {
-                format!("{name} looks after an account that is not there")
+                format!("{name} manages an account that does not exist")
             })?;
         }
         Ok(())
@@ -220,14 +228,14 @@ impl State {
     fn check_uploads(&self) -> Result<(), Violation> {
         let mut partial_bytes: BTreeMap<_, u64> = BTreeMap::new();
         for ((account, id), upload) in self.uploads.iter() {
-            ensure(self.accounts.contains(account), || format!("upload {id} is of no account"))?;
-            ensure(upload.offset() <= upload.length, || format!("upload {id} has more than its file"))?;
+            ensure(self.accounts.contains(account), || format!("upload {id} belongs to no account"))?;
+            ensure(upload.offset() <= upload.length, || format!("upload {id} is longer than its file"))?;
             ensure(upload.transfer.is_none() || upload.parts.is_empty(), || {
-                format!("upload {id} is over and has parts")
+                format!("upload {id} is finished but still has parts")
             })?;
             for part in &upload.parts {
                 let length = self.blobs.get(&part.blob).map(|blob| blob.length);
-                ensure(length == Some(part.length), || format!("part {} of {id} has another length", part.blob))?;
+                ensure(length == Some(part.length), || format!("part {} of {id} has the wrong length", part.blob))?;
                 *partial_bytes.entry(account.clone()).or_default() += part.length;
             }
             let expiry = (upload.expires_ms, account.clone(), *id);
@@ -238,12 +246,14 @@ impl State {
         let is_indexed =
             attempts.collect::<std::collections::BTreeSet<_>>().iter().eq(self.attempts_by_replaced.iter());
         ensure(is_indexed, || "the index of attempts is wrong".to_owned())?;
-        ensure(self.upload_expiries.len() == self.uploads.len(), || "uploads that are none expire".to_owned())?;
+        ensure(self.upload_expiries.len() == self.uploads.len(), || {
+            "the expiry index lists uploads that do not exist".to_owned()
+        })?;
         ensure(partial_bytes.iter().eq(self.partial_bytes.iter()), || "bytes of parts are miscounted".to_owned())?;
         ensure(self.partner_sessions.are_indexed(), || "partners' sessions are not indexed".to_owned())?;
         for (id, session) in self.partner_sessions.iter() {
             let is_enabled = self.accounts.get(&session.account).is_some_and(|account| account.enabled);
-            ensure(is_enabled, || format!("session {id} is of an account that may not log in"))?;
+            ensure(is_enabled, || format!("session {id} belongs to an account that may not log in"))?;
         }
         Ok(())
     }
@@ -251,7 +261,7 @@ impl State {
     fn check_contents(&self) -> Result<(), Violation> {
         let mut references: BTreeMap<BlobId, i64> = BTreeMap::new();
         for (account, top) in self.files.tops() {
-            ensure(self.accounts.contains(account), || format!("{account} has files and is no account"))?;
+            ensure(self.accounts.contains(account), || format!("{account} has files but is not an account"))?;
             for file in Walk::of(top).filter_map(Entry::file) {
                 *references.entry(file.blob).or_default() += 1;
                 let row = self.blobs.get(&file.blob).map(|row| (row.length, row.sha256));
@@ -279,13 +289,15 @@ impl State {
             *references.entry(one.file.blob).or_default() += 1;
         }
         let rows: BTreeMap<_, _> = self.blobs.iter().map(|(id, blob)| (*id, i64::from(blob.references))).collect();
-        ensure(rows == references, || format!("blobs are referred to by {references:?}, their rows say {rows:?}"))?;
-        ensure(self.blobs.are_counted(), || "contents are miscounted by their holders".to_owned())?;
-        ensure(self.blobs.are_carried_rightly(), || "carried contents are not those of their rows".to_owned())?;
-        ensure(self.files.is_summed_up(), || "the sums of folders are wrong".to_owned())?;
+        ensure(rows == references, || {
+            format!("blobs have the reference counts {references:?}, but their rows record {rows:?}")
+        })?;
+        ensure(self.blobs.are_counted(), || "the counts of blobs by holder are wrong".to_owned())?;
+        ensure(self.blobs.are_carried_rightly(), || "carried contents do not match their rows".to_owned())?;
+        ensure(self.files.is_summed_up(), || "the folder totals are wrong".to_owned())?;
         let is_flat = !self.has_folders();
         ensure(!is_flat || self.files.flat_digest() == self.files.recomputed_flat_digest(), || {
-            "the digest of the files' flat table is wrong".to_owned()
+            "the digest of the flat file table is wrong".to_owned()
         })?;
         let drops_holders = self.jobs.values().any(|job| matches!(job, Job::DropHolders { .. }));
         for (id, blob) in self.blobs.iter() {
@@ -294,7 +306,7 @@ impl State {
             ensure(blob.holders.is_sorted_by(|a, b| a < b), || format!("holders of {id} are not in order"))?;
             for node in &blob.holders {
                 ensure(self.members.contains(node) || drops_holders, || {
-                    format!("{id} is held by {node}, which is no member")
+                    format!("{id} is held by {node}, which is not a member")
                 })?;
             }
         }
@@ -309,12 +321,14 @@ impl State {
         ensure(queue == self.queue, || "the indexes of the event queue are wrong".to_owned())?;
         for event in self.events.values() {
             let id = event.id;
-            ensure(id.0 <= self.header.last_event, || format!("event {id} was never given out"))?;
+            ensure(id.0 <= self.header.last_event, || format!("event id {id} was never assigned"))?;
             if let EventState::Leased(lease) = &event.state {
                 let session = self.members.get(&lease.node).and_then(|member| member.session);
                 ensure(session == Some(lease.session), || format!("event {id} is leased to a process that is gone"))?;
                 ensure(lease.attempt == event.attempt, || format!("event {id} is leased under an old attempt"))?;
-                ensure(lease.expires_ms >= self.lease_check_ms, || format!("the lease on {id} ends unseen"))?;
+                ensure(lease.expires_ms >= self.lease_check_ms, || {
+                    format!("the lease on {id} would expire unnoticed")
+                })?;
             }
             ensure(self.lanes.contains(&event.lane), || format!("event {id} is in no lane"))?;
             self.check_order(event)?;
@@ -322,7 +336,7 @@ impl State {
         let totals = self.header.totals;
         let over = totals.events_discarded + totals.events_expired + totals.events_cancelled;
         let ended = totals.events_completed + over + self.events.len() as u64;
-        ensure(ended == totals.events_published, || "events were lost or doubled".to_owned())
+        ensure(ended == totals.events_published, || "events were lost or duplicated".to_owned())
     }
 
     /// Among the events with one ordering key, all but the first must be blocked.
@@ -339,9 +353,11 @@ impl State {
             let totals = lane.totals;
             let ended = totals.completed + totals.discarded + totals.expired + totals.cancelled;
             let queued = self.lane_counts(*id).all();
-            ensure(totals.published == ended + queued, || format!("lane {} has lost count: {lane:?}", lane.name))?;
+            ensure(totals.published == ended + queued, || {
+                format!("lane {} has inconsistent counts: {lane:?}", lane.name)
+            })?;
         }
-        ensure(self.lane_ids.len() == self.lanes.len(), || "lanes that are none are indexed".to_owned())
+        ensure(self.lane_ids.len() == self.lanes.len(), || "the index lists lanes that do not exist".to_owned())
     }
 
     fn check_keys(&self) -> Result<(), Violation> {
@@ -362,12 +378,14 @@ impl State {
         ensure(self.schedules.iter().all(|(key, _)| self.kind_routes.contains(key)), || {
             "a schedule has no route".to_owned()
         })?;
-        ensure(self.quarantine.iter().all(|(blob, _)| self.is_held(*blob)), || "the quarantine is open".to_owned())?;
+        ensure(self.quarantine.iter().all(|(blob, _)| self.is_held(*blob)), || {
+            "a quarantined blob is not held".to_owned()
+        })?;
         ensure(self.blobs.held.iter().all(|(blob, _)| self.blobs.contains(blob)), || {
-            "missing contents are held".to_owned()
+            "a held blob does not exist".to_owned()
         })?;
         let first = self.feed.first().map_or(1, |(position, _)| *position);
-        ensure(first + self.feed.len() as u64 == self.feed_position() + 1, || "the feed has a hole".to_owned())
+        ensure(first + self.feed.len() as u64 == self.feed_position() + 1, || "the feed has a gap".to_owned())
     }
 
     fn check_transfers(&self) -> Result<(), Violation> {
@@ -375,7 +393,7 @@ impl State {
             let event = transfer.event.and_then(|event| self.events.get(&event));
             let waits = event.is_some_and(|event| !matches!(event.state, EventState::Dead { .. }));
             ensure(waits == transfer.ended_ms.is_none(), || {
-                format!("transfer {id} and its event disagree on the end")
+                format!("transfer {id} and its event disagree on whether it has ended")
             })?;
             ensure(transfer.open_runs().all(|event| self.events.contains(&event)) || self.has_backlog(), || {
                 format!("transfer {id} waits for a run that has ended")
@@ -386,8 +404,10 @@ impl State {
             ensure(self.transfer_of_blob.get(&transfer.blob) == Some(id), || format!("transfer {id} is not indexed"))?;
         }
         ensure(self.ended_transfers.iter().all(|id| self.transfers.contains(id)), || {
-            "transfers that are gone are indexed".to_owned()
+            "the index lists transfers that do not exist".to_owned()
         })?;
-        ensure(self.transfer_of_blob.len() == self.transfers.len(), || "contents of no transfer are indexed".to_owned())
+        ensure(self.transfer_of_blob.len() == self.transfers.len(), || {
+            "the index lists blobs that belong to no transfer".to_owned()
+        })
     }
 }

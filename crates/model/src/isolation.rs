@@ -1,12 +1,12 @@
-//! A copy that was restored for a look at the backup contacts nothing outside its own nodes.
+//! Isolation: a copy that was restored to inspect a backup contacts nothing but its own nodes.
 //!
-//! The copy has the addresses and secrets of a cluster that may still run. The mark is a parameter outside the catalogue, so it survives
-//! restarts and reaches nodes that join. Code that makes a client for another system calls [`State::check_contact`] first.
+//! The copy has the addresses and secrets of a cluster that may still be running. The isolation flag is a parameter outside the catalogue,
+//! so it survives restarts and reaches nodes that join. Code that creates a client for another system calls [`State::check_contact`] first.
 
 use crate::command::Command;
 use crate::state::{State, parameter_names};
 
-/// The reason for which another system is not contacted.
+/// The error returned instead of contacting another system.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("this cluster is an isolated copy and contacts no other system until 'flotilla tm start --all'")]
 pub struct Isolated;
@@ -26,7 +26,7 @@ impl State {
         if self.is_isolated() { Err(Isolated) } else { Ok(()) }
     }
 
-    /// The command that ends the isolation, if there is one.
+    /// The command that ends the isolation, if the cluster is isolated.
     pub fn end_of_isolation(&self, changed_by: &str, now_ms: u64) -> Option<Command> {
         self.is_isolated().then(|| Command::SetParameter {
             name: parameter_names::ISOLATED.to_owned(),
@@ -38,7 +38,7 @@ impl State {
         })
     }
 
-    /// A backup of an isolated copy has the mark too, so each restore sets or removes it.
+    /// A backup of an isolated copy contains the flag too, so every restore sets or clears it.
     pub(crate) fn set_isolated(&mut self, is_isolated: bool) {
         self.parameters.remove(&(parameter_names::ISOLATED.to_owned(), None));
         if is_isolated {

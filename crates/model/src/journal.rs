@@ -1,5 +1,5 @@
-//! The journal: applications' events in the order in which they were published, kept for a while after they have ended, so
-//! that consumers can follow them from a position.
+//! The journal: application events in publication order. They are kept for a while after they end, so that consumers can follow them from a
+//! position.
 
 use std::ops::Bound;
 
@@ -28,24 +28,24 @@ pub struct JournalHeader {
     pub account: AccountName,
 }
 
-/// One published event. Its kind and account are read as its own: `entry.kind`.
+/// One published event. The fields of its shared header can be accessed directly, as in `entry.kind`.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct JournalEntry {
     pub id: EventId,
     pub(crate) header: Shared<JournalHeader>,
     pub data: Payload,
     pub published_ms: u64,
-    /// How and when it ended; `None` while it is in the queue.
+    /// How and when the event ended; `None` while it is in the queue.
     pub ended: Option<(EventEnd, u64)>,
 }
 
 impl JournalEntry {
-    /// An event that is in the queue.
+    /// Creates the entry for an event that is still in the queue.
     pub fn new(id: EventId, header: JournalHeader, data: Payload, published_ms: u64) -> Self {
         Self { id, header: Shared::new(header), data, published_ms, ended: None }
     }
 
-    /// Bytes counted against the journal's bound.
+    /// Bytes counted against the journal's limit.
     fn cost(&self) -> u64 {
         (self.data.len() + self.kind.as_str().len() + 128) as u64
     }
@@ -65,7 +65,7 @@ impl OfEvent for JournalEntry {
     }
 }
 
-/// An entry as a snapshot holds it; the order of the fields is the format.
+/// An entry as stored in a snapshot. The field order defines the format.
 #[derive(Serialize, Deserialize)]
 struct EntryRow {
     id: EventId,
@@ -91,7 +91,7 @@ impl<'de> Deserialize<'de> for JournalEntry {
     }
 }
 
-/// Entries in ascending order of their ids. A clone is a consistent view and costs nothing.
+/// Entries in ascending id order. Cloning is cheap and gives a consistent view.
 #[derive(Clone, Default)]
 pub struct Journal {
     entries: EventTable<JournalEntry>,
@@ -107,7 +107,7 @@ impl Journal {
         self.entries.is_empty()
     }
 
-    /// The size of the entries, as counted against the journal's bound.
+    /// The size of the entries, as counted against the journal's limit.
     pub fn bytes(&self) -> u64 {
         self.bytes
     }
@@ -116,17 +116,17 @@ impl Journal {
         self.entries.values()
     }
 
-    /// The entry of an event, while it is kept.
+    /// An event's entry, if it is still in the journal.
     pub fn get(&self, id: EventId) -> Option<&JournalEntry> {
         self.entries.get(&id)
     }
 
-    /// The entries behind `after`, oldest first.
+    /// The entries after `after`, oldest first.
     pub fn after(&self, after: EventId) -> impl Iterator<Item = &JournalEntry> {
         self.entries.range((Bound::Excluded(after), Bound::Unbounded))
     }
 
-    /// The newest event, while it is kept.
+    /// The newest event in the journal, if any.
     pub fn newest(&self) -> Option<EventId> {
         self.entries.last().map(|entry| entry.id)
     }
@@ -140,18 +140,18 @@ impl Journal {
         self.entries.recomputed_digest()
     }
 
-    /// Adds entries in their order.
+    /// Appends entries in order.
     pub(crate) fn extend(&mut self, entries: Vec<JournalEntry>) {
         self.bytes += entries.iter().map(JournalEntry::cost).sum::<u64>();
         self.entries.extend(entries);
     }
 
-    /// The events of a run have ended; nothing is noted for those whose entries are gone already.
+    /// Records that a run's events have ended. Skips events whose entries are already gone.
     pub(crate) fn note_end(&mut self, run: Run, end: EventEnd, ended_ms: u64) {
         self.entries.update_run(run, |entry| entry.ended = Some((end, ended_ms)));
     }
 
-    /// Drops the oldest entries beyond the bounds, at most `at_once` of them; gives the last one that went.
+    /// Drops up to `at_once` of the oldest entries that exceed the limits, and returns the id of the last one dropped.
     pub(crate) fn trim(&mut self, entries_max: usize, bytes_max: u64, at_once: usize) -> Option<EventId> {
         let (mut length, mut bytes) = (self.entries.len(), self.bytes);
         let is_surplus = |entry: &&JournalEntry| {
@@ -174,9 +174,9 @@ impl Journal {
 mod tests {
     use super::*;
 
-    /// Between two events of applications there may be any number of files.
+    /// Any number of file events may occur between two application events.
     #[test]
-    fn entries_far_apart_go_without_a_walk_through_all_between() {
+    fn entries_far_apart_are_trimmed_without_visiting_every_id_in_between() {
         let header = JournalHeader { kind: KindName::parse("a").unwrap(), account: AccountName::parse("b").unwrap() };
         let entry = |id| JournalEntry::new(EventId(id), header.clone(), Payload::new(b"{}"), 0);
         let mut journal = Journal::default();

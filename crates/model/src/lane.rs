@@ -1,7 +1,7 @@
-//! Lanes: events of one lane wait for each other, urgent ones first. Lanes share the workers by weight.
+//! Lanes: each lane is a queue of events, urgent ones first. Lanes share the workers by weight.
 //!
-//! Stride scheduling (Waldspurger and Weihl, 1995): each lane has a *pass*; the lane with the lowest is served next, and
-//! each event served raises it by a stride that is inverse to the lane's weight.
+//! Stride scheduling (Waldspurger and Weihl, 1995): each lane has a *pass*. The lane with the lowest pass is served next, and each event
+//! served increases that pass by a stride inversely proportional to the lane's weight.
 
 use serde::{Deserialize, Serialize};
 
@@ -10,41 +10,41 @@ use crate::names::{AccountName, LaneName};
 use crate::outcome::Rejection;
 use crate::state::State;
 
-/// Most lanes of a cluster: one for each account, and those that routes name.
+/// The maximum number of lanes in a cluster. There is one per account, plus those named in routes.
 pub(crate) const MAX_LANES: usize = 100_000;
-/// The amount that one event adds to the pass of a lane of weight 1. Divided by the largest weight it still tells lanes apart.
+/// The amount that one event adds to the pass of a lane of weight 1. Large enough to distinguish lanes even when divided by the maximum
+/// weight.
 const STRIDE: u64 = 1 << 20;
 
-/// Events of one lane since it was made.
+/// Event counts for one lane since its creation.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct LaneTotals {
     pub published: u64,
     pub completed: u64,
-    /// Tries that failed and were put off.
+    /// Attempts that failed and were rescheduled.
     pub retried: u64,
-    /// Became dead letters.
+    /// Events that became dead letters.
     pub failed: u64,
     pub discarded: u64,
     pub expired: u64,
     pub cancelled: u64,
 }
 
-/// One lane.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Lane {
     pub name: LaneName,
-    /// Its share against the other lanes that have something to do.
+    /// The lane's share relative to the other lanes that have work.
     pub weight: u32,
-    /// Nothing of it is given to workers; what they have goes on.
+    /// Workers get no new events from a paused lane; events in progress continue.
     pub is_paused: bool,
     pub totals: LaneTotals,
 }
 
 impl Lane {
-    /// Weights are 1 to this.
+    /// Weights range from 1 to this value.
     pub const MAX_WEIGHT: u32 = 1000;
 
-    /// Weight and pause as one number: whoever has seen the same number has seen the same settings.
+    /// Encodes the weight and the paused flag as one number, so equal versions mean equal settings.
     pub fn version(&self) -> u64 {
         u64::from(self.weight) << 1 | u64::from(self.is_paused)
     }
@@ -55,7 +55,7 @@ impl Lane {
     }
 }
 
-/// How many events of a lane stand where.
+/// The number of a lane's events in each state.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LaneCounts {
     pub ready: u64,
@@ -67,14 +67,14 @@ pub struct LaneCounts {
 }
 
 impl LaneCounts {
-    /// All of them.
+    /// The total across all states.
     pub fn all(&self) -> u64 {
         self.ready + self.waiting + self.blocked + self.leased + self.dead + self.outcome_unknown
     }
 }
 
 impl State {
-    /// The lane of that name, if anything was ever in it.
+    /// The lane with this name, if it has ever been used.
     pub fn lane(&self, name: &LaneName) -> Option<(LaneId, &Lane)> {
         let id = *self.lane_ids.get(name)?;
         self.lanes.get(&id).map(|lane| (id, lane))
@@ -85,7 +85,7 @@ impl State {
         self.queue.lanes.get(&lane).map(|index| index.counts).unwrap_or_default()
     }
 
-    /// Checked before anything is changed: whether the lane exists or may be made.
+    /// Checks that the lane exists or may be created. Call this before changing anything.
     pub(crate) fn check_lane(&self, name: &LaneName) -> Result<(), Rejection> {
         if self.lane_ids.contains(name) || self.lanes.len() < MAX_LANES {
             return Ok(());
@@ -93,7 +93,7 @@ impl State {
         Err(Rejection::TooManyLanes { limit: MAX_LANES as u64 })
     }
 
-    /// The lane of that name; created if it is missing.
+    /// The lane with this name, which is created if it does not exist.
     pub(crate) fn lane_or_new(&mut self, name: &LaneName) -> LaneId {
         if let Some(id) = self.lane_ids.get(name) {
             return *id;
@@ -107,7 +107,7 @@ impl State {
         id
     }
 
-    /// With its account goes a lane that nothing is in.
+    /// Removes the lane of a removed account, if it is empty.
     pub(crate) fn drop_lane_of(&mut self, account: &AccountName) {
         let name = LaneName::of(account);
         let Some(id) = self.lane_ids.get(&name).copied() else { return };
@@ -118,7 +118,7 @@ impl State {
         }
     }
 
-    /// Counts into the lane's totals: gathered during a command, written once at its end.
+    /// Adds to the lane's totals. The changes accumulate during a command and are written once at its end.
     pub(crate) fn count_in_lane(&mut self, lane: LaneId, add: impl FnOnce(&mut LaneTotals)) {
         match self.tally.iter_mut().find(|(id, _)| *id == lane) {
             Some((_, totals)) => add(totals),
@@ -130,7 +130,7 @@ impl State {
         }
     }
 
-    /// Writes what [`State::count_in_lane`] gathered.
+    /// Writes the changes accumulated by [`State::count_in_lane`].
     pub(crate) fn write_tally(&mut self) {
         for (lane, counted) in std::mem::take(&mut self.tally) {
             self.lanes.update(&lane, |row| {
@@ -147,7 +147,7 @@ impl State {
     }
 }
 
-/// 0 to 9; higher ones go first. Between lanes it counts for nothing: a lane's share is its weight.
+/// A priority from 0 to 9; higher priorities run first. It has no effect between lanes, whose shares depend only on their weights.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
 #[serde(transparent)]
 pub struct Priority(u8);
@@ -155,7 +155,7 @@ pub struct Priority(u8);
 impl Priority {
     pub const MAX: u8 = 9;
 
-    /// `None` beyond [`Priority::MAX`].
+    /// Returns `None` above [`Priority::MAX`].
     pub fn new(value: u8) -> Option<Self> {
         (value <= Self::MAX).then_some(Self(value))
     }
@@ -164,7 +164,7 @@ impl Priority {
         self.0
     }
 
-    /// Ascending order of urgency's opposite: the key of the ready index.
+    /// The key in the ready index: the more urgent the event, the lower its rank.
     pub(crate) fn rank(self) -> u8 {
         Self::MAX - self.0
     }
@@ -179,6 +179,6 @@ impl Default for Priority {
 impl<'de> Deserialize<'de> for Priority {
     fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let value = u8::deserialize(deserializer)?;
-        Self::new(value).ok_or_else(|| serde::de::Error::custom("a priority is 0 to 9"))
+        Self::new(value).ok_or_else(|| serde::de::Error::custom("a priority must be between 0 and 9"))
     }
 }

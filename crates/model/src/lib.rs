@@ -1,22 +1,22 @@
-//! The pure core: what is true in a Flotilla cluster, and the commands that change it.
+//! The pure core: the state of a Flotilla cluster, and the commands that change it.
 //!
-//! [`State::apply`] is deterministic: time, ids and randomness come in the command. Every node applies the same commands
+//! [`State::apply`] is deterministic: time, ids and randomness are part of the command. Every node applies the same commands
 //! in the same order and ends with the same [`State::digest`]. There is no I/O, no clock and no async here.
 //!
 //! | file | subject |
 //! |---|---|
 //! | `command`, `outcome`, `apply` | commands, their answers, and what they do |
-//! | `state`, `table`, `ordered_map`, `shared`, `added`, `snapshot`, `formats`, `limits`, `invariants` | the state, its bytes and its rules |
+//! | `state`, `table`, `ordered_map`, `shared`, `added`, `snapshot`, `formats`, `limits`, `invariants` | the state, its encoding and its rules |
 //! | `member`, `trust`, `acme` | members and their certificates |
 //! | `former_cluster`, `restore_point`, `isolation` | a cluster that was restored from a backup |
 //! | `party`, `account_option`, `ssh`, `partner_session`, `integration`, `site_state` | accounts, routes, parameters, and the company's systems |
-//! | `login`, `access`, `request` | logins and requests of administrators |
-//! | `file`, `folder`, `file_tree`, `shared_folder`, `lock`, `temporary_names`, `upload`, `attempt` | the name space |
+//! | `login`, `access`, `request` | administrators' logins and requests |
+//! | `file`, `folder`, `file_tree`, `shared_folder`, `lock`, `temporary_names`, `upload`, `attempt` | the namespace |
 //! | `contents`, `recount` | contents and their copies |
 //! | `event`, `new_event`, `payload`, `lane`, `queue`, `deduplication`, `journal` | the event queue |
 //! | `work`, `route_run`, `action`, `selector`, `webhook` | steps and their runs |
 //! | `transfer`, `standing`, `file_names`, `activity`, `audit`, `audit_chain`, `feed` | logs |
-//! | `ids`, `names`, `mix`, `planted` | identifiers, checked names, mixed numbers, bugs for the simulation |
+//! | `ids`, `names`, `mix`, `planted` | identifiers, validated names, hash mixing, planted bugs for the simulation |
 
 mod access;
 mod account_option;

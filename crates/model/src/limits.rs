@@ -1,47 +1,47 @@
-//! Limits that `apply` enforces, and the amounts of work that it does in one command. `docs/reference/limits.md` lists them for operators.
+//! The limits that `apply` enforces, and how much work it does per command. `docs/reference/limits.md` lists them for operators.
 //!
 //! All nodes must use the same values, so a change needs a new [`crate::Feature`].
 
 use crate::formats::Feature;
 use crate::state::State;
 
-/// Every node has [`Limits::default`]. Tests use small values, so that short histories reach them.
+/// Every node uses [`Limits::default`]. Tests use small values, so that short histories reach them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limits {
-    /// Names in a path.
+    /// Components per path.
     pub path_names: u32,
-    /// Folders of an account.
+    /// Folders per account.
     pub folders: u64,
-    /// Properties of one file or folder.
+    /// Size of the properties of one file or folder.
     pub entry_property_bytes: u64,
-    /// Properties of an account, in addition to [`Limits::property_bytes_per_entry`].
+    /// Size of an account's properties, in addition to [`Limits::property_bytes_per_entry`].
     pub account_property_bytes: u64,
-    /// Windows sets four properties on every file that it writes.
+    /// An allowance per entry, because Windows sets four properties on every file that it writes.
     pub property_bytes_per_entry: u64,
-    /// Locks of an account.
+    /// Locks per account.
     pub locks: usize,
     pub lock_owner_bytes: usize,
-    /// Files of an account that SFTP and FTPS have begun to replace.
+    /// Files per account that SFTP and FTPS clients have started to replace.
     pub marks: usize,
-    /// Routes and schedules of an account, besides its default route for files. Each event searches them.
+    /// Routes and schedules per account, excluding its default file route. Every event searches them.
     pub routes: usize,
-    /// Files of a run.
+    /// Files per run.
     pub run_files: usize,
-    /// Names in all paths of a run: the work of a step grows with them.
+    /// Total path components per run. A step's work is proportional to this.
     pub run_path_names: usize,
-    /// Bytes of all paths of a run: they are one row.
+    /// Total path bytes per run. The paths are stored in one row.
     pub run_path_bytes: usize,
-    /// Files of all runs that one operator's command ends.
+    /// Total files in all runs that one operator command ends.
     pub ended_run_files: usize,
-    /// References that a command counts itself. Larger amounts join the backlog.
+    /// References that a command counts immediately. Larger amounts go to the backlog.
     pub counted_at_once: usize,
-    /// Items of the backlog that each command works off.
+    /// Backlog items processed by each command.
     pub backlog_per_command: usize,
-    /// The same for a tick, of which there are four a second while there is a backlog.
+    /// Backlog items processed by each tick. There are four ticks a second while there is a backlog.
     pub backlog_per_tick: usize,
     /// With more uncounted references than this, copies of large folders have to wait.
     pub uncounted_references: u64,
-    /// Names that one command tries one by one in search of free numbers.
+    /// Names that one command tries sequentially when searching for free numbers.
     pub name_probes: usize,
 }
 
@@ -76,7 +76,7 @@ impl State {
         self.limits = limits;
     }
 
-    /// Whether the rules of release 0.9 apply. Before that, commands must have the effects that they have on nodes of release 0.8.
+    /// Whether the rules of release 0.9 apply. Until then, commands must have the same effects as on release 0.8 nodes.
     pub(crate) fn has_limits(&self) -> bool {
         self.formats().has(Feature::Limits)
     }

@@ -1,4 +1,4 @@
-//! Locks of WebDAV: while there is one, only those who can name it change what is locked. They end by themselves.
+//! WebDAV locks. A locked entry can only be changed by clients that present the lock's token. Locks expire automatically.
 
 use std::borrow::Cow;
 use std::fmt;
@@ -11,14 +11,14 @@ use crate::ordered_map::OrderedSet;
 use crate::state::State;
 use crate::table::Table;
 
-/// By what the holder names the lock. It is shown as a short address: clients put it into headers beside long tags.
+/// The token that identifies a lock. It is formatted as a short URI, because clients put it in headers alongside long entity tags.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct LockToken(pub u128);
 
 const SCHEME: &str = "flotilla:";
 
 impl LockToken {
-    /// Reads a token as it is shown.
+    /// Parses a token from its displayed form.
     pub fn parse(text: &str) -> Option<Self> {
         ulid::Ulid::from_string(text.strip_prefix(SCHEME)?).ok().map(|id| Self(id.0))
     }
@@ -32,40 +32,40 @@ impl fmt::Display for LockToken {
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Lock {
-    /// The path of a file or folder; empty for the top.
+    /// The path of a file or folder; empty for the top folder.
     pub path: String,
-    /// Whether all that is below is locked as well.
+    /// Whether everything below the path is locked as well.
     pub is_deep: bool,
-    /// Several clients may have a shared lock on the same.
+    /// Several clients may hold a shared lock on the same entry.
     pub is_shared: bool,
-    /// The client's words about itself, as XML.
+    /// The client's description of itself, as XML.
     pub owner: String,
     pub expires_ms: u64,
 }
 
-/// Whether `path` is `folder`, or lies below it.
+/// Whether `path` is `folder` or is below it.
 pub(crate) fn is_within(path: &str, folder: &str) -> bool {
     let rest = path.strip_prefix(folder);
     folder.is_empty() || rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
 }
 
 impl Lock {
-    /// Whether it covers an entry.
+    /// Whether the lock covers an entry.
     pub fn covers(&self, path: &str) -> bool {
         self.path == path || (self.is_deep && is_within(path, &self.path))
     }
 
-    /// Whether the two cannot be at the same time.
+    /// Whether the two locks conflict.
     pub(crate) fn excludes(&self, other: &Self) -> bool {
         !(self.is_shared && other.is_shared) && (self.covers(&other.path) || other.covers(&self.path))
     }
 }
 
-/// All locks. They are read as a table.
+/// All locks, readable as a table.
 #[derive(Clone, Default)]
 pub struct Locks {
     rows: Table<(AccountName, LockToken), Lock>,
-    /// Every removed file ends its locks, and one step can remove thousands of files.
+    /// An index by path: removing a file drops its locks, and one step can remove thousands of files.
     by_path: OrderedSet<(AccountName, String, LockToken)>,
 }
 
@@ -82,7 +82,7 @@ impl Locks {
         Some(lock)
     }
 
-    /// The locks on a path and on all below it.
+    /// The locks on a path and on everything below it.
     pub(crate) fn within(&self, account: &AccountName, path: &str) -> Vec<LockToken> {
         if self.rows.is_empty() {
             return Vec::new();
@@ -114,13 +114,13 @@ impl Deref for Locks {
 }
 
 impl State {
-    /// Locks that concern an account and have not ended, those of folders that others share with it included.
+    /// The unexpired locks that affect an account, including those in folders shared with it.
     pub fn locks_of<'a>(&'a self, account: &'a AccountName) -> impl Iterator<Item = (LockToken, Cow<'a, Lock>)> {
         let own = self.own_locks_of(account).map(|(token, lock)| (token, Cow::Borrowed(lock)));
         own.chain(self.shared_locks(account).map(|(_, token, lock)| (token, Cow::Owned(lock))))
     }
 
-    /// Those of the account's own files.
+    /// The locks on the account's own files.
     pub(crate) fn own_locks_of(&self, account: &AccountName) -> impl Iterator<Item = (LockToken, &Lock)> {
         let (first, last) = ((account.clone(), LockToken(0)), (account.clone(), LockToken(u128::MAX)));
         let clock_ms = self.clock_ms();
@@ -134,7 +134,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn tokens_read_back() {
+    fn tokens_round_trip() {
         let token = LockToken(0x0123_4567_89ab_cdef_0011_2233_4455_6677);
         assert_eq!(LockToken::parse(&token.to_string()), Some(token));
         for text in ["", SCHEME, "flotilla:x", "DAV:no-lock", &format!("{token}x"), "flotilla:ääääääääääääää"]
@@ -144,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_lock_covers_and_excludes() {
+    fn locks_cover_the_right_paths_and_exclude_conflicting_locks() {
         let lock = |path: &str, is_deep, is_shared| Lock {
             path: path.to_owned(),
             is_deep,

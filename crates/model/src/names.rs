@@ -1,4 +1,4 @@
-//! Names that come from people: checked once, here, and trusted afterwards. A clone shares the text.
+//! User-supplied names, validated once here and trusted afterwards. Clones share the text.
 
 use std::cell::RefCell;
 use std::fmt;
@@ -6,18 +6,18 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Deserializer, Serialize, de};
 
-/// Why a name or a path was refused. The text says what is wrong and how to mend it.
+/// Why a name was rejected. The message explains what is wrong and how to fix it.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, thiserror::Error)]
 pub enum NameError {
     #[error("the name is empty")]
     Empty,
-    #[error("the name has {length} bytes, at most {limit} are allowed")]
+    #[error("the name has {length} bytes, but at most {limit} are allowed")]
     TooLong { length: u64, limit: u64 },
     #[error("the character {character:?} is not allowed here: use letters, digits, '.', '_' or '-'")]
     Character { character: char },
-    #[error("a name starts with a letter or a digit")]
+    #[error("a name must start with a letter or a digit")]
     Start,
-    #[error("kinds that begin with 'file.' are the cluster's own: choose another beginning")]
+    #[error("kinds that begin with 'file.' are reserved for the cluster: choose another prefix")]
     Reserved,
 }
 
@@ -26,9 +26,9 @@ pub enum NameError {
 pub enum PathError {
     #[error("the path is empty")]
     Empty,
-    #[error("the path has {length} bytes, at most {limit} are allowed")]
+    #[error("the path has {length} bytes, but at most {limit} are allowed")]
     TooLong { length: u64, limit: u64 },
-    #[error("a component of the path has {length} bytes, at most {limit} are allowed")]
+    #[error("a component of the path has {length} bytes, but at most {limit} are allowed")]
     ComponentTooLong { length: u64, limit: u64 },
     #[error("the path has an empty component: remove the doubled or trailing '/'")]
     EmptyComponent,
@@ -38,7 +38,7 @@ pub enum PathError {
     Character { character: char },
 }
 
-/// Letters, digits and some marks; the first is no mark.
+/// Allows letters, digits and the punctuation accepted by `is_mark`. The first character must not be punctuation.
 fn check_name(text: &str, limit: usize, is_mark: impl Fn(char) -> bool) -> Result<(), NameError> {
     if text.len() > limit {
         return Err(NameError::TooLong { length: text.len() as u64, limit: limit as u64 });
@@ -50,22 +50,22 @@ fn check_name(text: &str, limit: usize, is_mark: impl Fn(char) -> bool) -> Resul
     if first.is_ascii_alphanumeric() { Ok(()) } else { Err(NameError::Start) }
 }
 
-/// Name of an account or an administrator: 1-64 of letters, digits, `.`, `_`, `-`, `@`.
+/// The name of an account or an administrator: 1-64 letters, digits, `.`, `_`, `-` or `@`.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
 #[serde(transparent)]
 pub struct AccountName(Arc<str>);
 
 impl AccountName {
-    /// Longest name, in bytes.
+    /// The maximum length in bytes.
     pub const MAX_LENGTH: usize = 64;
 
-    /// Checks `text` and takes it as a name.
+    /// Validates `text` as a name.
     pub fn parse(text: &str) -> Result<Self, NameError> {
         check_name(text, Self::MAX_LENGTH, |c| matches!(c, '.' | '_' | '-' | '@'))?;
         Ok(Self(text.into()))
     }
 
-    /// No name comes before it: where a search begins.
+    /// Sorts before every name; used as the start of a range search.
     pub(crate) fn lowest() -> Self {
         Self("".into())
     }
@@ -82,12 +82,12 @@ impl AccountName {
 pub struct FilePath(Arc<str>);
 
 impl FilePath {
-    /// Longest path, in bytes.
+    /// The maximum length of a path in bytes.
     pub const MAX_LENGTH: usize = 4096;
-    /// Longest component, in bytes (the limit of most file systems).
+    /// The maximum length of a component in bytes (the limit of most file systems).
     pub const MAX_COMPONENT_LENGTH: usize = 255;
 
-    /// Checks `text` (already percent-decoded) and takes it as a path. One leading `/` is dropped.
+    /// Validates `text` (already percent-decoded) as a path. One leading `/` is dropped.
     pub fn parse(text: &str) -> Result<Self, PathError> {
         let text = text.strip_prefix('/').unwrap_or(text);
         if text.is_empty() {
@@ -117,7 +117,7 @@ impl FilePath {
         &self.0
     }
 
-    /// A key to search from; it need not be a path that could be stored.
+    /// A search key, which need not be a valid path.
     pub(crate) fn unchecked(text: String) -> Self {
         Self(text.into())
     }
@@ -127,8 +127,8 @@ impl FilePath {
         self.0.rsplit('/').next().unwrap_or(&self.0)
     }
 
-    /// The same name with a number before its extension: `a/b.txt` gives `a/b (2).txt`. The result is a valid path: a long name is cut, and
-    /// a path that has no room for the number loses its last folders.
+    /// The same name with a number before its extension: `a/b.txt` becomes `a/b (2).txt`. The result is always a valid path: a long name is
+    /// truncated, and a path with no room for the number loses its last folders.
     pub fn numbered(&self, number: u64) -> Self {
         let (name, addition) = (self.file_name(), format!(" ({number})"));
         let mut ends = self.0.match_indices('/').map(|(at, _)| at + 1);
@@ -156,18 +156,19 @@ impl FilePath {
     }
 }
 
-/// Name of a lane of the event queue; the same letters as an account's, after which a lane is named by default.
+/// The name of a lane in the event queue. It allows the same characters as an account name, because lanes are named after accounts by
+/// default.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
 #[serde(transparent)]
 pub struct LaneName(Arc<str>);
 
 impl LaneName {
-    /// Checks `text` and takes it as a name.
+    /// Validates `text` as a name.
     pub fn parse(text: &str) -> Result<Self, NameError> {
         AccountName::parse(text).map(|name| Self(name.0))
     }
 
-    /// The lane that an account's events are in unless a route says otherwise.
+    /// The lane for an account's events, unless a route specifies another.
     pub fn of(account: &AccountName) -> Self {
         Self(Arc::clone(&account.0))
     }
@@ -177,18 +178,18 @@ impl LaneName {
     }
 }
 
-/// Kind of an application's event, such as `order.created`: 1-128 of letters, digits, `.`, `_`, `-`, `:`, `/`.
-/// Kinds that begin with `file.` are the cluster's own.
+/// The kind of an application event, such as `order.created`: 1-128 letters, digits, `.`, `_`, `-`, `:` or `/`. Kinds that begin with
+/// `file.` are reserved for the cluster.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
 #[serde(transparent)]
 pub struct KindName(Arc<str>);
 
 impl KindName {
-    /// Longest name, in bytes.
+    /// The maximum length in bytes.
     pub const MAX_LENGTH: usize = 128;
     const RESERVED: &str = "file.";
 
-    /// Checks `text` and takes it as a kind. Events that come together are mostly of one kind, and share its text.
+    /// Validates `text` as a kind. Events that arrive together usually have the same kind, and share its text.
     pub fn parse(text: &str) -> Result<Self, NameError> {
         LAST_KIND.with_borrow_mut(|last| match last {
             Some(last) if last.as_str() == text => Ok(last.clone()),
@@ -214,13 +215,13 @@ fn is_kind_mark(c: char) -> bool {
     matches!(c, '.' | '_' | '-' | ':' | '/')
 }
 
-/// Which kinds are meant: one (`order.created`), those with a beginning (`order.*`), or all (`*`).
+/// Matches one kind (`order.created`), all kinds with a prefix (`order.*`), or all kinds (`*`).
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
 #[serde(transparent)]
 pub struct KindPattern(Arc<str>);
 
 impl KindPattern {
-    /// Checks `text` and takes it as a pattern.
+    /// Validates `text` as a pattern.
     pub fn parse(text: &str) -> Result<Self, NameError> {
         if text != "*" {
             check_name(text.strip_suffix('*').unwrap_or(text), KindName::MAX_LENGTH, is_kind_mark)?;
@@ -236,7 +237,7 @@ impl KindPattern {
         Self(crate::event::EventKind::FILE_RECEIVED.into())
     }
 
-    /// No pattern comes before it: where a search begins.
+    /// Sorts before every pattern; used as the start of a range search.
     pub(crate) fn lowest() -> Self {
         Self("".into())
     }
@@ -249,16 +250,16 @@ impl KindPattern {
     }
 }
 
-/// A key of an application's own: events of one ordering key run in order; of one idempotency key, one is taken.
+/// An application-defined key. Events with the same ordering key run in order; only one event per idempotency key is accepted.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
 #[serde(transparent)]
 pub struct EventKey(Arc<str>);
 
 impl EventKey {
-    /// Longest key, in bytes.
+    /// The maximum length in bytes.
     pub const MAX_LENGTH: usize = 128;
 
-    /// Checks `text` and takes it as a key.
+    /// Validates `text` as a key.
     pub fn parse(text: &str) -> Result<Self, NameError> {
         if text.len() > Self::MAX_LENGTH {
             return Err(NameError::TooLong { length: text.len() as u64, limit: Self::MAX_LENGTH as u64 });
@@ -269,7 +270,7 @@ impl EventKey {
         if text.is_empty() { Err(NameError::Empty) } else { Ok(Self(text.into())) }
     }
 
-    /// Comes before every key.
+    /// Sorts before every key.
     pub(crate) fn lowest() -> Self {
         Self("".into())
     }
@@ -307,7 +308,7 @@ text_newtype!(KindName);
 text_newtype!(KindPattern);
 text_newtype!(EventKey);
 
-/// Reads a text in place: names are read for each command of the log.
+/// Parses a string without copying it first, because names are decoded for every command in the log.
 struct Parsed<F>(F);
 
 impl<T, E: fmt::Display, F: Fn(&str) -> Result<T, E>> de::Visitor<'_> for Parsed<F> {
@@ -327,14 +328,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn paths_that_are_taken() {
+    fn valid_paths_are_accepted() {
         for text in ["a", "/a", "in/2026/ä b.csv", "...", ".hidden", "a..b/c"] {
             assert_eq!(FilePath::parse(text).unwrap().as_str(), text.trim_start_matches('/'));
         }
     }
 
     #[test]
-    fn paths_that_are_refused() {
+    fn invalid_paths_are_rejected() {
         let component = "x".repeat(256);
         let long = vec!["y".repeat(200); 21].join("/");
         for text in ["", "/", "//a", "a//b", "a/", "..", "a/../b", "./a", "a\0b", "a\nb", "a\\b", &component, &long] {
@@ -367,14 +368,14 @@ mod tests {
     }
 
     #[test]
-    fn folders_from_the_top() {
+    fn parent_folders_are_listed_from_the_top() {
         let path = FilePath::parse("a/b/c").unwrap();
         assert_eq!(path.folders().collect::<Vec<_>>(), ["a", "a/b"]);
         assert_eq!(path.inside("/in/").unwrap().as_str(), "in/c");
     }
 
     #[test]
-    fn kinds_and_patterns() {
+    fn kinds_are_validated_and_matched_by_patterns() {
         for text in ["order.created", "com.example/order:2", "a"] {
             assert!(KindName::parse(text).is_ok(), "{text}");
         }
@@ -395,7 +396,7 @@ mod tests {
     }
 
     #[test]
-    fn names() {
+    fn names_are_validated() {
         assert!(AccountName::parse("bank-01@example.org").is_ok());
         for text in ["", "-a", "a b", "a/b", "ä", &"n".repeat(65)] {
             assert!(AccountName::parse(text).is_err(), "{text:?} was taken");

@@ -11,22 +11,22 @@ use crate::payload::Payload;
 pub struct NewEvent {
     pub kind: KindName,
     pub data: Payload,
-    /// Events of one account and key run in the order in which they were published, one at a time.
+    /// Events with the same account and key run one at a time, in publication order.
     pub ordering_key: Option<EventKey>,
-    /// Published again under the same key within the window, it is the same event.
+    /// Publishing again with the same key within the window returns the same event.
     pub idempotency_key: Option<EventKey>,
-    /// `None`: as the route says.
+    /// `None` uses the route's priority.
     pub priority: Option<Priority>,
-    /// Not given to a worker before.
+    /// The event is not given to a worker before this time.
     pub not_before_ms: Option<u64>,
-    /// Ends unless a worker has it by then.
+    /// The event expires unless a worker has claimed it by this time.
     pub expires_ms: Option<u64>,
     /// W3C trace id.
     pub trace_id: Option<u128>,
 }
 
 impl NewEvent {
-    /// One without a wish.
+    /// Creates an event with no options set.
     pub fn new(kind: KindName, data: Payload) -> Self {
         Self {
             kind,

@@ -7,50 +7,50 @@ use crate::login::LoginSessionId;
 use crate::names::{AccountName, FilePath, PathError};
 use crate::upload::UploadId;
 
-/// A command took effect.
+/// The result of a command that took effect.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Outcome {
     Done,
-    /// A row that has a version: its new one.
+    /// The new version of a versioned row.
     Version(u64),
     MemberAdmitted {
         node: NodeId,
-        /// Whether the member was in already (a repeated join).
+        /// Whether the node was already a member (a repeated join).
         again: bool,
     },
-    /// A file has a name, or another one: by which transfer it came.
+    /// A file was stored or renamed. Identifies the transfer that delivered it.
     FileStored {
         transfer: TransferId,
         event: Option<EventId>,
-        /// Whether a file of that name was replaced.
+        /// Whether a file with that name was replaced.
         replaced: bool,
     },
-    /// The leases given: event and attempt.
+    /// The leases granted, as event and attempt.
     Claimed {
         leases: Vec<(EventId, u32)>,
-        /// More events are ready than were asked for or may be taken now.
+        /// More events are ready than were requested or may be claimed now.
         more: bool,
     },
-    /// Events whose lease was not valid any more: their results were dropped.
+    /// Lists the events whose lease was no longer valid. Their results were dropped.
     Completed {
         stale: Vec<EventId>,
     },
-    /// One answer for each event, in their order.
+    /// One answer per event, in order.
     Published(Vec<Publication>),
     /// How many events changed, and which did not.
     EventsChanged {
         changed: u64,
         refused: Vec<(EventId, Rejection)>,
     },
-    /// The event that does a transfer's work again, or the run of a schedule.
+    /// The event that reprocesses a transfer, or the run of a schedule.
     Resubmitted {
         event: EventId,
     },
-    /// A file or folder has a new place; whether another one was there.
+    /// A file or folder was moved or copied. Reports whether it replaced another.
     Placed {
         replaced: bool,
     },
-    /// The name that the file has for its receiver.
+    /// The name under which the receiver sees the file.
     PublishedAs {
         path: FilePath,
     },
@@ -65,22 +65,22 @@ pub enum Publication {
     Refused(Rejection),
 }
 
-/// A command was refused and changed nothing.
+/// Why a command was rejected. A rejected command changes nothing.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 pub enum Rejection {
-    #[error("the cluster was created already")]
+    #[error("the cluster has already been created")]
     ClusterExists,
-    #[error("the cluster was not created yet")]
+    #[error("the cluster has not been created yet")]
     NoCluster,
     #[error("the join token is not known: create a new one with 'flotilla token create'")]
     TokenUnknown,
     #[error("the join token has expired: create a new one with 'flotilla token create'")]
     TokenExpired,
-    #[error("the join token was used already: create a new one with 'flotilla token create'")]
+    #[error("the join token has already been used: create a new one with 'flotilla token create'")]
     TokenUsed,
-    #[error("a member named {name:?} exists already: give the node another name, or remove the old member first")]
+    #[error("a member named {name:?} already exists: give the node another name, or remove the old member first")]
     MemberNameTaken { name: String },
-    #[error("the cluster has {limit} members, as many as it may")]
+    #[error("the cluster has reached its limit of {limit} members")]
     TooManyMembers { limit: u64 },
     #[error("there is no member {node}")]
     NoSuchMember { node: NodeId },
@@ -90,7 +90,7 @@ pub enum Rejection {
     StaleSession { node: NodeId },
     #[error("the version is {actual}, not {expected}: read it again and repeat the change")]
     VersionConflict { expected: u64, actual: u64 },
-    #[error("there is no parameter {name:?} set")]
+    #[error("parameter {name:?} is not set")]
     NoSuchParameter { name: String },
     #[error("there is no account {name:?}")]
     NoSuchAccount { name: AccountName },
@@ -104,7 +104,7 @@ pub enum Rejection {
     NoSuchAdministrator { name: AccountName },
     #[error("the last administrator cannot be removed")]
     LastAdministrator,
-    #[error("a route has at most {limit} steps")]
+    #[error("a route can have at most {limit} steps")]
     TooManySteps { limit: u64 },
     #[error("step {step}: {source}")]
     StepPath { step: u64, source: PathError },
@@ -114,7 +114,7 @@ pub enum Rejection {
     NoSuchFile { path: FilePath },
     #[error("{path:?} is a folder")]
     PathIsFolder { path: FilePath },
-    #[error("{folder:?} is a file, so nothing can lie below it")]
+    #[error("{folder:?} is a file, not a folder")]
     ParentIsFile { folder: String },
     #[error("the file is not the expected one")]
     ConditionFailed,
@@ -122,11 +122,11 @@ pub enum Rejection {
     QuotaBytes { limit: u64 },
     #[error("the account's quota of {limit} files is exceeded")]
     QuotaFiles { limit: u64 },
-    #[error("{copies} synced copies are too few, {needed} are needed")]
+    #[error("only {copies} copies are synced, but {needed} are needed")]
     TooFewReplicas { copies: u64, needed: u64 },
-    #[error("the event queue holds {limit} events, as many as it may: try again later")]
+    #[error("the event queue has reached its limit of {limit} events: try again later")]
     QueueFull { limit: u64 },
-    #[error("the contents {blob} are recorded already")]
+    #[error("the contents {blob} are already recorded")]
     BlobTaken { blob: BlobId },
     #[error("there are no such contents")]
     NoSuchBlob,
@@ -134,49 +134,49 @@ pub enum Rejection {
     NoSuchEvent { event: EventId },
     #[error("event {event} is {state}")]
     WrongEventState { event: EventId, state: String },
-    #[error("the lease on event {event} is not valid any more")]
+    #[error("the lease on event {event} is no longer valid")]
     StaleLease { event: EventId },
     #[error(
         "{contents} contents are stored on node {node} only: wait until they are copied; 'flotilla servers remove --wait' does that"
     )]
     OnlyHolder { node: NodeId, contents: u64 },
-    #[error("the event queue holds {limit} bytes of data, as many as it may: try again later")]
+    #[error("the event queue has reached its limit of {limit} bytes of data: try again later")]
     QueueBytesFull { limit: u64 },
-    #[error("there are {limit} lanes, as many as there may be")]
+    #[error("the cluster has reached its limit of {limit} lanes")]
     TooManyLanes { limit: u64 },
-    #[error("a lane's weight is 1 to {limit}")]
+    #[error("a lane's weight must be between 1 and {limit}")]
     LaneWeight { limit: u64 },
     #[error("the event had expired before it was published")]
     EventExpired,
-    #[error("one command changes at most {limit} events")]
+    #[error("one command can change at most {limit} events")]
     TooManyEvents { limit: u64 },
-    #[error("event {event} is about no file, so there is none to publish")]
+    #[error("event {event} has no file to publish")]
     NoFile { event: EventId },
-    #[error("an account has at most {limit} routes")]
+    #[error("an account can have at most {limit} routes")]
     TooManyRoutes { limit: u64 },
-    #[error("the command within cannot be read, or may not stand within another")]
+    #[error("the nested command cannot be read, or may not be nested")]
     NestedCommand,
     #[error(
-        "without node {node} only {up} of {members} members would be up, which is no majority: bring another one back first"
+        "without node {node} only {up} of {members} members would be up, leaving no majority: bring another node back first"
     )]
     WouldLoseQuorum { node: NodeId, up: u64, members: u64 },
-    #[error("a node reports at most {limit} certificates of {bytes} bytes each")]
+    #[error("a node can report at most {limit} certificates of {bytes} bytes each")]
     TooManyCertificates { limit: u64, bytes: u64 },
-    #[error("the certificate with serial {serial} is revoked already")]
+    #[error("the certificate with serial {serial} is already revoked")]
     AlreadyRevoked { serial: String },
     #[error("at most {limit} certificates can be revoked at a time")]
     TooManyRevocations { limit: u64 },
-    #[error("no CA {fingerprint} is trusted")]
+    #[error("CA {fingerprint} is not trusted")]
     NoSuchAuthority { fingerprint: String },
-    #[error("the CA {fingerprint} is the one of node {node}: renew that first")]
+    #[error("CA {fingerprint} is the current CA of node {node}: renew that first")]
     AuthorityOfMember { fingerprint: String, node: NodeId },
     #[error(
         "the CA {fingerprint} has signed {alias:?} of node {node}, which is still valid: renew that first, or force it"
     )]
     AuthorityInUse { fingerprint: String, node: NodeId, alias: String },
-    #[error("at most {limit} CAs are trusted")]
+    #[error("at most {limit} CAs can be trusted")]
     TooManyAuthorities { limit: u64 },
-    #[error("the cluster secret is being changed already, since {started_ms}")]
+    #[error("a change of the cluster secret has been in progress since {started_ms}")]
     RotationUnderWay { started_ms: u64 },
     #[error("no change of the cluster secret to {fingerprint} is under way")]
     NoRotation { fingerprint: String },
@@ -186,29 +186,29 @@ pub enum Rejection {
     ClusterDisabled,
     #[error("the cluster has {members} members, and disabled allows only one: remove the others first")]
     NotAlone { members: u64 },
-    #[error("there is an API token {name:?} already: revoke it first, or choose another name")]
+    #[error("an API token named {name:?} already exists: revoke it first, or choose another name")]
     ApiTokenNameTaken { name: AccountName },
     #[error("there is no API token {name:?}")]
     NoSuchApiToken { name: AccountName },
-    #[error("there are {limit} API tokens, the maximum: revoke those that are not needed")]
+    #[error("the cluster has reached its limit of {limit} API tokens: revoke those that are not needed")]
     TooManyApiTokens { limit: u64 },
     #[error("a token cannot have a higher role than its owner {owner:?}")]
     ApiTokenRole { owner: AccountName },
     #[error("there is no session {id}")]
     NoSuchLoginSession { id: LoginSessionId },
-    #[error("the login of {name:?} is locked: an administrator unlocks it with 'flotilla admin unlock'")]
+    #[error("the login of {name:?} is locked: an administrator can unlock it with 'flotilla admin unlock'")]
     LoginLocked { name: AccountName },
-    #[error("{name:?} has to show a code of their second factor too")]
+    #[error("{name:?} must also enter a code from their second factor")]
     SecondFactorMissing { name: AccountName },
-    #[error("the code was used already, or a later one was")]
+    #[error("this code, or a later one, has already been used")]
     CodeUsed,
     #[error("{name:?} has a second factor: have another administrator reset it")]
     SecondFactorExists { name: AccountName },
     #[error("{name:?} has no such second factor")]
     NoSecondFactor { name: AccountName },
-    #[error("there are at most {limit} recovery codes")]
+    #[error("there can be at most {limit} recovery codes")]
     TooManyRecoveryCodes { limit: u64 },
-    #[error("the request was carried out before under its idempotency key")]
+    #[error("a request with this idempotency key has already been carried out")]
     RequestRepeated,
     #[error("the idempotency key was used for another request")]
     RequestKeyReused,
@@ -218,13 +218,13 @@ pub enum Rejection {
     ContentsGone { transfer: TransferId },
     #[error("the account {account:?} has no route for files: there is nothing to run")]
     NoRoute { account: AccountName },
-    #[error("the certificate is registered already, for {owner:?}")]
+    #[error("the certificate is already registered for {owner:?}")]
     CertificateRegistered { owner: AccountName },
     #[error("{owner:?} has no such certificate")]
     NoSuchAdministratorCertificate { owner: AccountName },
-    #[error("an administrator has {limit} certificates at most: remove those that are not needed")]
+    #[error("an administrator can have at most {limit} certificates: remove those that are not needed")]
     TooManyAdministratorCertificates { limit: u64 },
-    #[error("a delegate looks after {limit} accounts at most")]
+    #[error("a delegate can manage at most {limit} accounts")]
     TooManyDelegatedAccounts { limit: u64 },
     #[error("there is no upload {id}: it has expired or was cancelled")]
     NoSuchUpload { id: UploadId },
@@ -234,23 +234,23 @@ pub enum Rejection {
         "the upload was declared as {length} bytes: each part needs at least one byte and must end within that length"
     )]
     UploadLength { length: u64 },
-    #[error("the account has {limit} unfinished uploads, as many as it may: finish or cancel some")]
+    #[error("the account has reached its limit of {limit} unfinished uploads: finish or cancel some")]
     TooManyUploads { limit: u64 },
     #[error("the upload is complete, but its SHA-256 is {actual}, not the announced one: upload it again")]
     UploadChecksum { actual: Sha256 },
-    #[error("an upload has at most {limit} parts: send larger ones")]
+    #[error("an upload can have at most {limit} parts: send larger ones")]
     TooManyParts { limit: u64 },
     #[error(
         "account {name:?} has events with ordering keys in the queue, such as {event}: finish, cancel or discard them first"
     )]
     AccountHasEvents { name: AccountName, event: EventId },
-    #[error("no certificate {alias:?} is ordered from a CA: see 'flotilla acme list'")]
+    #[error("there is no ACME certificate {alias:?}: see 'flotilla acme list'")]
     NoSuchAcmeCertificate { alias: String },
-    #[error("there are {limit} certificates that are ordered from CAs, as many as there may be")]
+    #[error("the cluster has reached its limit of {limit} ACME certificates")]
     TooManyAcmeCertificates { limit: u64 },
-    #[error("the texts are longer than {limit} bytes together")]
+    #[error("the texts exceed {limit} bytes in total")]
     AcmeTextTooLong { limit: u64 },
-    /// Said before the command reaches the log. `older`: members that cannot read it, with their versions.
+    /// Returned before the command reaches the log. `older` lists the members that cannot read it, with their versions.
     #[error("{feature} are new in {release}, and the upgrade to it is not finished: {}", how_to_finish(older))]
     FeatureNotActive { feature: String, release: String, older: Vec<String> },
     #[error("there is no folder {folder:?}")]
@@ -259,45 +259,45 @@ pub enum Rejection {
     NameTaken { path: FilePath },
     #[error("the folder {folder:?} is not empty")]
     FolderNotEmpty { folder: FilePath },
-    #[error("a folder cannot go into itself")]
+    #[error("a folder cannot be moved or copied into itself")]
     IntoItself,
-    #[error("the account has {limit} folders, the maximum: remove those that are not needed")]
+    #[error("the account has reached its limit of {limit} folders: remove those that are not needed")]
     TooManyFolders { limit: u64 },
     #[error("{path:?} is locked by another client")]
     Locked { path: String },
-    #[error("this lock does not exist any longer")]
+    #[error("this lock no longer exists")]
     NoSuchLock,
-    #[error("the account has {limit} locks, as many as it may")]
+    #[error("the account has reached its limit of {limit} locks")]
     TooManyLocks { limit: u64 },
-    #[error("the notes on it are longer than {limit} bytes together")]
+    #[error("the properties exceed {limit} bytes in total")]
     PropertiesTooLong { limit: u64 },
     #[error("there is no key {fingerprint}")]
     NoSuchSshKey { fingerprint: String },
-    #[error("there are {limit} keys, the maximum: remove those that are not needed")]
+    #[error("the limit of {limit} keys has been reached: remove those that are not needed")]
     TooManySshKeys { limit: u64 },
-    #[error("key, label and networks are longer than {limit} bytes together")]
+    #[error("the key, label and networks exceed {limit} bytes in total")]
     SshKeyTooLong { limit: u64 },
     #[error("the last host key cannot be removed: add another one first")]
     LastSshHostKey,
-    #[error("contact, notes, networks and rights are longer than {limit} bytes together")]
+    #[error("the contact, notes, networks and rights exceed {limit} bytes in total")]
     AccountOptionsTooLong { limit: u64 },
-    #[error("there is an account {name} already: names differ in more than capital letters")]
+    #[error("an account named {name} already exists: names must differ by more than case")]
     SimilarAccount { name: AccountName },
     #[error("there is no integration {name}")]
     NoSuchIntegration { name: AccountName },
-    #[error("settings, addresses and CAs are longer than {limit} bytes together")]
+    #[error("the settings, addresses and CAs exceed {limit} bytes in total")]
     IntegrationTooLong { limit: u64 },
-    #[error("there are {limit} integrations, the maximum: remove those that are not needed")]
+    #[error("the limit of {limit} integrations has been reached: remove those that are not needed")]
     TooManyIntegrations { limit: u64 },
     #[error("there is no group {name}")]
     NoSuchGroup { name: AccountName },
-    #[error("accounts are in the group {name}, {account} among them: take them out first")]
+    #[error("the group {name} still has accounts, including {account}: remove them from it first")]
     GroupInUse { name: AccountName, account: AccountName },
     #[error("the group {group} shares the folder {folder:?}: it cannot be moved or removed")]
     FolderShared { folder: FilePath, group: AccountName },
-    #[error("a run of a route works on at most {limit} files")]
+    #[error("a route run can work on at most {limit} files")]
     TooManyFiles { limit: u64 },
-    #[error("{path:?} waits for the virus scanner")]
+    #[error("{path:?} is waiting for the virus scanner")]
     FileHeld { path: FilePath },
     #[error("{name} is in use: {by}")]
     IntegrationInUse { name: AccountName, by: String },
@@ -305,35 +305,35 @@ pub enum Rejection {
     NoSuchScanner { name: AccountName },
     #[error("a path would be longer than {limit} bytes: use shorter names, or a folder nearer to the top")]
     PathTooLong { limit: u64 },
-    #[error("a path would be more than {limit} names deep: use a folder nearer to the top")]
+    #[error("a path would be more than {limit} levels deep: use a folder nearer to the top")]
     PathTooDeep { limit: u64 },
     #[error(
         "the account would have more than {limit} files: delete some, or have Files.maxPerAccount or its quota of files raised"
     )]
     TooManyAccountFiles { limit: u64 },
-    #[error("the properties of all files and folders of the account would be longer than {limit} bytes together")]
+    #[error("the properties of the account's files and folders would exceed {limit} bytes in total")]
     TooManyProperties { limit: u64 },
-    #[error("the owner of a lock has at most {limit} bytes")]
+    #[error("the owner of a lock can be at most {limit} bytes long")]
     LockOwnerTooLong { limit: u64 },
-    #[error("the time lies after the year 9999: check its unit")]
+    #[error("the time is after the year 9999: check its unit")]
     TimeTooLate,
-    #[error("the cluster is still working off earlier changes of many files: try again later")]
+    #[error("the cluster is still processing earlier changes to many files: try again later")]
     BacklogFull,
     #[error("account {name:?} has files in the quarantine: release or delete them first")]
     AccountHasQuarantine { name: AccountName },
-    #[error("this belongs to a removed account {name:?}, not to the present account of that name")]
+    #[error("this belongs to a removed account {name:?}, not to the current account with that name")]
     FormerAccount { name: AccountName },
     #[error(
-        "the paths of a run have at most {names} names and {bytes} bytes together: use fewer files or shorter paths"
+        "the paths of a run can have at most {names} components and {bytes} bytes in total: use fewer files or shorter paths"
     )]
     RunPathsTooLong { names: u64, bytes: u64 },
     /// Returned before the command reaches the log.
-    #[error("the change contains a name or value that nodes could not read again, so it was not recorded")]
+    #[error("the change contains a name or value that the nodes could not read back, so it was not recorded")]
     Unreadable,
     #[error("a part of the import is missing, so no account was created: repeat the import")]
     ImportIncomplete,
     #[error(
-        "one import creates at most {accounts} accounts with {keys} keys and {bytes} bytes of settings: split the file"
+        "one import can create at most {accounts} accounts with {keys} keys and {bytes} bytes of settings: split the file"
     )]
     ImportTooLarge { accounts: u64, keys: u64, bytes: u64 },
     #[error("no account was created, because {name} was refused: {reason}")]
@@ -355,7 +355,7 @@ fn how_to_finish(older: &[String]) -> String {
 }
 
 impl Rejection {
-    /// Whether the same command may succeed later without anybody changing it.
+    /// Whether the same command may succeed later without being changed.
     pub fn is_temporary(&self) -> bool {
         matches!(
             self,

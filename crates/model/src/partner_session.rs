@@ -9,18 +9,18 @@ use crate::names::AccountName;
 use crate::ordered_map::OrderedSet;
 use crate::table::Table;
 
-/// An account's holder is logged in: until it expires, they log out, the password is changed or the account disabled.
+/// A partner's login session. It lasts until it expires, the partner logs out, the password changes or the account is disabled.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct PartnerSession {
     pub account: AccountName,
     pub created_ms: u64,
-    /// Its end however much it is used. The end for want of use is no matter of the state.
+    /// The absolute expiry time, regardless of use. The idle timeout is not tracked in the state.
     pub expires_ms: u64,
     pub remote: String,
     pub user_agent: String,
 }
 
-/// All who are logged in. It is read as a table.
+/// All partner sessions, readable as a table.
 #[derive(Clone, Default)]
 pub struct PartnerSessions {
     rows: Table<LoginSessionId, PartnerSession>,
@@ -43,7 +43,7 @@ impl PartnerSessions {
         Some(())
     }
 
-    /// The account's, the oldest first: ids begin with the time at which they were drawn.
+    /// The account's sessions, oldest first. Ids start with their creation time.
     pub(crate) fn of(&self, account: &AccountName) -> Vec<LoginSessionId> {
         let all = (account.clone(), LoginSessionId(0))..=(account.clone(), LoginSessionId(u128::MAX));
         self.by_account.range(all).map(|(_, id)| *id).collect()

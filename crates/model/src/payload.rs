@@ -1,4 +1,4 @@
-//! The data of an application's event: bytes that nobody here looks into. A clone shares them.
+//! The data of an application event: opaque bytes, shared between clones.
 
 use std::cell::RefCell;
 use std::fmt;
@@ -11,10 +11,9 @@ use parking_lot::RwLock;
 use rustc_hash::FxHasher;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de, ser};
 
-/// Bytes with their hash, which the state's digest takes each time that the event's row changes.
+/// Bytes with their cached hash, which the state's digest needs every time the event's row changes.
 ///
-/// They lie in memory, or in a file that can be read from: that is this node's own affair, and makes no difference to the
-/// state, its digest or its snapshot.
+/// The bytes are held in memory or in a file. That choice is local to this node and does not affect the state, its digest or its snapshot.
 #[derive(Clone)]
 pub struct Payload {
     data: Arc<Data>,
@@ -28,20 +27,20 @@ struct Data {
 }
 
 enum Place {
-    /// Most often a part of what the event came in.
+    /// Usually a slice of the buffer in which the event arrived.
     Memory(Bytes),
     File(Arc<dyn PayloadFile>, u64),
 }
 
-/// A file that the data of events is read from, among other things that it holds.
+/// A file from which event data is read. It may contain other data too.
 pub trait PayloadFile: Send + Sync {
-    /// Fills `buffer` with what begins at `offset`. May block on a disk.
+    /// Fills `buffer` with the bytes at `offset`. May block on disk I/O.
     fn read(&self, offset: u64, buffer: &mut [u8]) -> io::Result<()>;
 
-    /// Data of so many bytes is read from here from now on.
+    /// Records that this many more bytes are now served from this file.
     fn hold(&self, bytes: u32);
 
-    /// Nobody needs so many of them any more.
+    /// Records that this many bytes are no longer needed.
     fn release(&self, bytes: u32);
 }
 
@@ -51,15 +50,15 @@ thread_local! {
 }
 
 impl Payload {
-    /// Most bytes of one event.
+    /// The maximum size of an event's data.
     pub const MAX_LENGTH: usize = 64 << 10;
 
-    /// Copies bytes as they are; their length was checked by the caller.
+    /// Copies the bytes. The caller must have checked their length.
     pub fn new(bytes: &[u8]) -> Self {
         Bytes::copy_from_slice(bytes).into()
     }
 
-    /// Runs `decode` so that payloads it reads from `bytes` on this thread are not copied: each keeps all of `bytes` in memory.
+    /// Runs `decode` such that payloads decoded from `bytes` on this thread are not copied. Each of them keeps all of `bytes` in memory.
     pub fn sharing<T>(bytes: &Bytes, decode: impl FnOnce() -> T) -> T {
         SHARED.set(Some(bytes.clone()));
         let decoded = decode();
@@ -67,13 +66,13 @@ impl Payload {
         decoded
     }
 
-    /// Where the bytes of an event's data begin in a row that was encoded with them. What comes before them is short; should the
-    /// same bytes be there by chance, they do as well.
+    /// Finds the offset of an event's data in an encoded row. Little precedes the data, and if the same bytes happen to occur there, that
+    /// match works just as well.
     pub(crate) fn find(encoded: &[u8], data: &[u8]) -> Option<usize> {
         (0..encoded.len()).find(|at| encoded[*at..].starts_with(data))
     }
 
-    /// The bytes. Those that are not in memory are read, which may block on a disk, and compared with their hash.
+    /// Returns the bytes. If they are not in memory, they are read from the file, which may block, and checked against their hash.
     pub fn read(&self) -> io::Result<Bytes> {
         let (file, offset) = match &*self.data.place.read() {
             Place::Memory(bytes) => return Ok(bytes.clone()),
@@ -84,7 +83,7 @@ impl Payload {
         if hash_of(&bytes) == self.hash {
             Ok(bytes.into())
         } else {
-            Err(io::Error::new(io::ErrorKind::InvalidData, "the data of an event is not what was stored"))
+            Err(io::Error::new(io::ErrorKind::InvalidData, "the event's data differs from what was stored"))
         }
     }
 
@@ -93,17 +92,17 @@ impl Payload {
         matches!(&*self.data.place.read(), Place::Memory(_))
     }
 
-    /// The same bytes begin at `offset` of a file: this and all clones read them from there from now on.
+    /// Switches this payload and all its clones to reading the same bytes from `offset` in `file`.
     pub fn move_to(&self, file: &Arc<dyn PayloadFile>, offset: u64) {
         self.data.move_to(file, offset, |_| true);
     }
 
-    /// To be moved, if somebody still has it by then.
+    /// A weak reference, for moving the payload later if it is still in use.
     pub fn downgrade(&self) -> WeakPayload {
         WeakPayload(Arc::downgrade(&self.data))
     }
 
-    /// Lies where `other` does, if they are the same.
+    /// Shares the storage of `other` if both have the same bytes.
     pub(crate) fn share(&mut self, other: &Self) {
         if (self.hash, self.length) == (other.hash, other.length) {
             self.data = Arc::clone(&other.data);
@@ -126,11 +125,11 @@ impl From<Bytes> for Payload {
     }
 }
 
-/// A payload that somebody else has, or had.
+/// A weak reference to a payload.
 pub struct WeakPayload(Weak<Data>);
 
 impl WeakPayload {
-    /// Whether nobody has it any more.
+    /// Whether the payload has been dropped.
     pub fn is_gone(&self) -> bool {
         self.0.strong_count() == 0
     }
@@ -142,7 +141,7 @@ impl WeakPayload {
         }
     }
 
-    /// The same for what is still in memory.
+    /// Like [`WeakPayload::move_to`], but only if the payload is still in memory.
     pub fn leave_memory(&self, file: &Arc<dyn PayloadFile>, offset: u64) {
         if let Some(data) = self.0.upgrade() {
             data.move_to(file, offset, |place| matches!(place, Place::Memory(_)));
@@ -181,7 +180,7 @@ fn hash_of(bytes: &[u8]) -> u64 {
     hasher.finish()
 }
 
-/// Data that cannot be read is equal to none.
+/// Unreadable data is not equal to anything.
 impl PartialEq for Payload {
     fn eq(&self, other: &Self) -> bool {
         self.hash == other.hash
@@ -226,7 +225,7 @@ impl de::Visitor<'_> for Visitor {
     }
 
     fn visit_bytes<E: de::Error>(self, bytes: &[u8]) -> Result<Payload, E> {
-        // The log and peers bring it: a longer one is refused before it is kept.
+        // The input comes from the log and from peers, so reject oversized data before storing it.
         if bytes.len() > Payload::MAX_LENGTH {
             return Err(E::invalid_length(bytes.len(), &self));
         }
@@ -235,7 +234,7 @@ impl de::Visitor<'_> for Visitor {
     }
 }
 
-/// The same bytes as a part of `whole`, if they lie there.
+/// Returns `bytes` as a slice of `whole`, if they point into it.
 fn part_of(whole: &Bytes, bytes: &[u8]) -> Option<Bytes> {
     let (room, part) = (whole.as_ptr_range(), bytes.as_ptr_range());
     (room.start <= part.start && part.end <= room.end).then(|| whole.slice_ref(bytes))
@@ -248,7 +247,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn it_goes_through_the_log_as_it_is() {
+    fn a_payload_round_trips_unchanged() {
         for bytes in [&b""[..], b"{}", &[0xff; 1000]] {
             let payload = Payload::new(bytes);
             let encoded = postcard::to_stdvec(&payload).unwrap();
@@ -258,12 +257,12 @@ mod tests {
         assert!(postcard::from_bytes::<Payload>(&long).is_err());
     }
 
-    /// postcard writes a slice of bytes as it writes bytes.
+    /// postcard encodes a byte slice in the same way as bytes.
     fn serde_bytes_like(bytes: &[u8]) -> &[u8] {
         bytes
     }
 
-    /// A file with a byte before the data.
+    /// A file with one byte before the data.
     struct Shelf {
         bytes: Vec<u8>,
         held: AtomicU64,
@@ -292,7 +291,7 @@ mod tests {
     }
 
     #[test]
-    fn where_it_lies_makes_no_difference() {
+    fn the_storage_location_makes_no_difference() {
         let (payload, moved) = (Payload::new(b"{\"order\":7}"), Payload::new(b"{\"order\":7}"));
         let shelf = Shelf::holding(&payload.read().unwrap());
         let clone = moved.clone();
@@ -310,7 +309,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_knows_what_is_read_from_it() {
+    fn a_file_tracks_how_many_bytes_it_serves() {
         let shelves = [Shelf::holding(b"12345"), Shelf::holding(b"12345")];
         let held = || shelves.each_ref().map(|shelf| shelf.held.load(Ordering::Relaxed));
         let files = shelves.each_ref().map(|shelf| Arc::clone(shelf) as Arc<dyn PayloadFile>);
@@ -328,7 +327,7 @@ mod tests {
     }
 
     #[test]
-    fn data_that_was_damaged_or_lost_is_no_data() {
+    fn damaged_or_lost_data_cannot_be_read() {
         for stored in [&b"{\"order\":8}"[..], b"{\"order\""] {
             let payload = Payload::new(b"{\"order\":7}");
             payload.move_to(&(Shelf::holding(stored) as Arc<dyn PayloadFile>), 1);
@@ -338,7 +337,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_shared_is_not_copied() {
+    fn shared_bytes_are_not_copied() {
         let whole = Bytes::from(postcard::to_stdvec(&[Payload::new(b"first"), Payload::new(b"second")]).unwrap());
         let decode = || postcard::from_bytes::<[Payload; 2]>(&whole).unwrap();
         let lies_within = |payload: &Payload| whole.as_ptr_range().contains(&payload.read().unwrap().as_ptr());

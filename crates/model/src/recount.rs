@@ -1,8 +1,8 @@
-//! References to contents that are counted later.
+//! Deferred reference counting for blobs.
 //!
-//! A folder is copied or removed by one command, whatever it contains. Counting the references of its files would take a second for some hundred
-//! thousand. So the folder joins a queue, and each further command counts some of its files. Until all are counted, whatever lets go of a content
-//! waits behind them: the last reference could seem to be gone while a copy is not counted yet.
+//! One command copies or removes a folder, whatever it contains. Updating the reference counts would take a second for a few hundred
+//! thousand files. So the folder is queued, and each later command counts some of its files. Until they are all counted, any release of a
+//! blob queues behind them; otherwise the last reference could appear to be gone while a copy is still uncounted.
 
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
@@ -14,7 +14,7 @@ use crate::ids::BlobId;
 use crate::outcome::Rejection;
 use crate::state::State;
 
-/// Contents in the list of one row.
+/// The maximum number of blobs in one row's list.
 const LISTED_MAX: usize = 256;
 
 /// A row has either a list or a bulk.
@@ -22,7 +22,7 @@ const LISTED_MAX: usize = 256;
 pub(crate) struct Recount {
     pub(crate) change: Change,
     listed: Vec<BlobId>,
-    /// Snapshots have these in a table of their own, which release 0.8 lacks.
+    /// Snapshots store these in a separate table, which release 0.8 lacks.
     #[serde(skip)]
     pub(crate) bulk: Option<Bulk>,
 }
@@ -33,11 +33,11 @@ pub(crate) enum Change {
     Removed,
 }
 
-/// Many contents, cheap to clone. Both forms yield the same sequence: a snapshot turns a tree into a list.
+/// A large number of blobs, cheap to clone. Both forms yield the same sequence, because a snapshot turns a tree into a list.
 #[derive(Clone)]
 pub(crate) struct Bulk {
     left: u64,
-    /// Folders of the tree. Freeing them is work too.
+    /// The number of folders in the tree. Freeing them is work too.
     pub(crate) folders: u64,
     source: Source,
 }
@@ -71,7 +71,7 @@ impl Iterator for Bulk {
     }
 }
 
-/// A row without a bulk has the hash that it has in release 0.8.
+/// A row without a bulk has the same hash as in release 0.8.
 impl Hash for Recount {
     fn hash<H: Hasher>(&self, state: &mut H) {
         (self.change, &self.listed).hash(state);
@@ -99,7 +99,7 @@ impl Recount {
 }
 
 impl State {
-    /// A file, event or upload does not need the content any more.
+    /// Drops a reference that a file, event or upload had to the blob.
     pub(crate) fn release_content(&mut self, blob: BlobId) {
         if self.recounts.is_empty() {
             self.blobs.release(blob);
@@ -108,7 +108,7 @@ impl State {
         }
     }
 
-    /// The same for any number of contents.
+    /// Like [`State::release_content`], for any number of blobs.
     pub(crate) fn release_contents(&mut self, blobs: Vec<BlobId>) {
         if blobs.len() > self.limits.counted_at_once && self.has_limits() {
             self.queue_bulk(Change::Removed, Bulk::listed(blobs, 0));
@@ -132,7 +132,7 @@ impl State {
         }
     }
 
-    /// A partner can copy and delete a large folder much faster than its references are counted.
+    /// Applies backpressure: a partner can copy and delete a large folder much faster than its references are counted.
     pub(crate) fn check_backlog(&self, copied: &Folder) -> Result<(), Rejection> {
         let must_wait = self.uncounted > self.limits.uncounted_references && self.is_large(copied) && self.has_limits();
         if must_wait { Err(Rejection::BacklogFull) } else { Ok(()) }
@@ -164,7 +164,7 @@ impl State {
         self.uncounted += count;
     }
 
-    /// Counts the oldest references, `most` at most.
+    /// Counts up to `most` of the oldest references.
     pub(crate) fn recount(&mut self, mut most: usize) {
         while let Some((_, row)) = self.recounts.first().filter(|_| most > 0) {
             let folders = row.bulk.as_ref().map_or(0, |bulk| bulk.folders as usize);
@@ -179,7 +179,7 @@ impl State {
         }
     }
 
-    /// Returns how many references it has counted.
+    /// Returns the number of references counted.
     fn recount_first_row(&mut self, most: usize) -> usize {
         let Some(number) = self.recounts.first().map(|(number, _)| *number) else { return 0 };
         let taken = self.recounts.update(&number, |row| (row.change, row.take(most), row.len()));

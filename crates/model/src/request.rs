@@ -1,7 +1,7 @@
-//! Requests of people that bring an idempotency key: repeated, they are answered as before, whichever node is asked.
+//! User requests with an idempotency key. A repeated request gets the original response from any node.
 //!
-//! What was answered is kept sealed, since it may hold a secret that is shown once. Rows are kept for a day, and the oldest go first when
-//! there are as many as there may be.
+//! The response is stored sealed, since it may contain a secret that is shown only once. Rows are kept for a day; at the limit, the oldest
+//! are removed first.
 
 use serde::{Deserialize, Serialize};
 
@@ -13,7 +13,7 @@ use crate::state::State;
 /// How long a repeated request is recognised.
 const REMEMBERED_MS: u64 = 86_400_000;
 const REQUESTS_MAX: usize = 1000;
-/// Answers are short documents.
+/// Responses are short documents.
 const ANSWER_BYTES_MAX: usize = 16 * 1024;
 
 /// A request that was carried out under an idempotency key, and its response.

@@ -1,7 +1,7 @@
-//! The place in the logs at which a restored cluster took over from the former one.
+//! The positions in the logs at which a restored cluster took over from the former one.
 //!
-//! Both clusters continue to count from there. Records up to that place belong to the former cluster, which may have exported them already.
-//! The points are text in a parameter outside the catalogue, so that the state keeps its form.
+//! Both clusters continue numbering from there. Records up to that point belong to the former cluster, which may already have exported
+//! them. The points are stored as text in a parameter outside the catalogue, so that the state's format does not change.
 
 use std::fmt;
 
@@ -18,7 +18,7 @@ pub struct RestorePoint {
     pub last_transfer: TransferId,
     pub last_activity: u64,
     pub last_audit: AuditId,
-    /// The time of the restore; never before a record of the backup.
+    /// The time of the restore; never earlier than any record in the backup.
     pub restored_ms: u64,
 }
 
@@ -31,7 +31,7 @@ impl fmt::Display for RestorePoint {
 }
 
 impl RestorePoint {
-    /// Ignores further parts, which a later release may add.
+    /// Ignores extra parts, which a later release may add.
     fn parse(text: &str) -> Option<Self> {
         let mut parts = text.split('/');
         let cluster = u128::from_str_radix(parts.next()?, 16).ok()?;
@@ -48,13 +48,13 @@ impl RestorePoint {
 }
 
 impl State {
-    /// Oldest first. Restores by releases before 0.9 have left none.
+    /// All restore points, oldest first. Releases before 0.9 did not record any.
     pub fn restore_points(&self) -> Vec<RestorePoint> {
         let text = self.parameter(parameter_names::RESTORE_POINTS, None).map_or("", |row| row.value.as_str());
         text.split_whitespace().filter_map(RestorePoint::parse).collect()
     }
 
-    /// To be called before a restore writes its first record.
+    /// Call this before a restore writes its first record.
     pub(crate) fn note_restore_point(&mut self, now_ms: u64) {
         let point = RestorePoint {
             cluster: self.header.cluster.id,

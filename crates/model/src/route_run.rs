@@ -1,6 +1,6 @@
-//! The run of a route between its steps: the files that it works on, and how far a step has come with them.
+//! The state of a route run between steps: the files that it works on, and the current step's progress through them.
 //!
-//! Most events have none of these rows: their steps work on the file that came in.
+//! Most events have none of these rows, because their steps work on the received file.
 
 use std::collections::BTreeSet;
 
@@ -14,21 +14,21 @@ use crate::names::{AccountName, FilePath};
 use crate::state::State;
 use crate::work::StepReport;
 
-/// Most files of one run: a command names them all.
+/// The maximum number of files per run. A single command has to list them all.
 pub const RUN_FILES_MAX: usize = 10_000;
 
-/// A file that steps work on. Its contents stay until the event ends, also if the name is removed.
+/// A file that steps work on. Its contents are kept until the event ends, even if its name is removed.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct WorkFile {
     pub account: AccountName,
     pub file: FileSubject,
 }
 
-/// How far a step has come that handles one file after the other.
+/// The progress of a step that handles files one at a time.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct StepProgress {
     pub step: u32,
-    /// Files that are finished.
+    /// The number of finished files.
     pub done: u32,
     /// The next file may have been delivered.
     pub is_in_doubt: bool,
@@ -36,7 +36,7 @@ pub struct StepProgress {
     pub first_number: Option<u64>,
 }
 
-/// The failure for which the steps behind [`crate::Step::OnFailure`] run.
+/// The failure that triggered the steps after [`crate::Step::OnFailure`].
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct RunFailure {
     /// The progress of the failed step: a retry continues there.
@@ -49,23 +49,23 @@ pub struct RunFailure {
 pub(crate) struct RouteRun {
     pub(crate) progress: StepProgress,
     pub(crate) failure: Option<RunFailure>,
-    /// Selected files stay reserved when results have taken their place in the run.
+    /// Selected files stay reserved even after results have replaced them in the run.
     pub(crate) selected: std::sync::Arc<Vec<(FilePath, BlobId)>>,
     pub(crate) notes: Added<RunNotes>,
 }
 
-/// The fields of a run that came with [`crate::Feature::TransferNotes`].
+/// The run fields introduced with [`crate::Feature::TransferNotes`].
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) struct RunNotes {
-    /// The transfers of all selected files, also of those that results have replaced.
+    /// The transfers of all selected files, including those that results have replaced.
     pub(crate) transfers: BTreeSet<TransferId>,
-    /// The transfer of a joint result, such as an archive, and the other transfers whose files are in it.
+    /// The transfer of a combined result, such as an archive, and the other transfers whose files it contains.
     pub(crate) merged: Option<(TransferId, BTreeSet<TransferId>)>,
-    /// The row that stands for the run in the transfer log, if the run has failed without a file.
+    /// The row that represents the run in the transfer log, if the run has failed without a file.
     pub(crate) row: Option<TransferId>,
-    /// The reason why the last attempt failed or waits.
+    /// Why the last attempt failed or is waiting.
     pub(crate) reason: Option<String>,
-    /// Spare reports of the steps that the present attempt has ended.
+    /// Spare reports for the steps that the current attempt has completed.
     pub(crate) unreported: Vec<StepReport>,
 }
 
@@ -83,45 +83,47 @@ impl<'de> Deserialize<'de> for RouteRun {
     }
 }
 
-/// The fate of the files from which a step has made its results.
+/// How a step's input files are treated once it has produced its results.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Inputs {
     /// The files stay in their folders; later steps work on the results.
     Left,
     Removed,
-    /// Later steps work on them and on the results.
+    /// Later steps work on both the inputs and the results.
     Included,
 }
 
-/// A worker's change of its run. Each can be proposed again without harm.
+/// A change that a worker makes to its run. Each is idempotent.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum RunChange {
-    /// A result is synced on `holders`. Nobody sees it yet, and it goes if this attempt ends without `ReleaseResults`.
+    /// Records a result that is synced on `holders`. It is not visible yet, and is dropped if this attempt ends without `ReleaseResults`.
     HoldResult { result: WorkFile, holders: Vec<NodeId> },
-    /// All results appear together. Ends the step.
+    /// Makes all results visible together. Ends the step.
     ReleaseResults { inputs: Inputs },
-    /// Each file gets a further name, or with `moves` another one. `None` is the account that has the file. Ends the step.
+    /// Gives each file an additional name, or a new name if `moves` is set. An `account` of `None` means the file's own account. Ends the
+    /// step.
     Place { account: Option<AccountName>, paths: Vec<FilePath>, moves: bool, replaces: bool },
-    /// Ends the step.
+    /// Deletes the run's files. Ends the step.
     Delete,
-    /// Later steps work on those of these files that are unchanged and belong to no other run. With `adds` it must be all of them.
+    /// Selects, for later steps, the listed files that are unchanged and belong to no other run. With `adds`, all of them must qualify.
     /// Ends the step.
     Select { files: Vec<(FilePath, BlobId)>, adds: bool },
-    /// Only moves forward, so that a delayed copy of an earlier command cannot take a doubt away.
+    /// Only moves forward, so that a delayed duplicate of an earlier command cannot clear `is_in_doubt`.
     Progress { done: u32, is_in_doubt: bool },
-    /// The file in doubt was certainly not delivered. The attempt ends after this.
+    /// The file in doubt was definitely not delivered. The attempt ends after this.
     NotDelivered,
-    /// Reserves values of the account's counter for a pattern of names.
+    /// Reserves values from the account's counter for a name pattern.
     TakeNumbers { pattern: String, count: u32 },
-    /// These contents go to the quarantine, each for its reason. The run's other files are released.
+    /// Quarantines these blobs, each with its reason, and releases the run's other files.
     Scanned { refused: Vec<(BlobId, String)> },
-    /// A `FileStored`, unless this version of the remote file was fetched before. All three are hashes.
+    /// A `FileStored`, unless this version of the remote file was fetched before. `source`, `name` and `version` are hashes.
     Fetched { source: Sha256, name: Sha256, version: Sha256, modified_ms: Option<u64>, file: EncodedCommand },
-    /// News of fetched files. Each is named with the contents that it became, so that a newer row stays as it is.
+    /// Updates the status of fetched files. Each is listed with the blob that it became, so that a newer row is left unchanged.
     SeenAtSite { source: Sha256, files: Vec<(Sha256, BlobId)>, fate: RemoteFate },
-    /// A download begins, or has failed. A mailbox hands a file out once, so the next attempt must know which one may be lost.
+    /// A download is starting, or has failed. A mailbox hands out a file only once, so the next attempt must know which file may have been
+    /// lost.
     Downloading { path: Option<String> },
-    /// The names under which a `send` step will deliver its files from position `first` on. `Progress` then reports each delivery.
+    /// The names under which a `send` step will deliver its files from position `first` onwards. `Progress` then reports each delivery.
     NameAtSite { site: String, first: u32, paths: Vec<FilePath> },
 }
 
@@ -129,9 +131,9 @@ pub enum RunChange {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum RemoteFate {
     Present,
-    /// Not in the listing. The share may only be unmounted, so the row stays for a while.
+    /// The file is not in the listing. The share may just be unmounted, so the row is kept for a while.
     Missing,
-    /// The row stays for a while too: another run may still be downloading the file.
+    /// The file was deleted. The row is kept for a while, because another run may still be downloading the file.
     Deleted,
 }
 
@@ -167,12 +169,12 @@ impl State {
         self.runs.get(&event)?.failure.as_ref()
     }
 
-    /// Files of the account that unfinished runs work on. No other run selects them: they may have been delivered.
+    /// The account's files that unfinished runs are working on. No other run selects them, because they may have been delivered.
     pub fn reserved_files(&self, account: &AccountName) -> BTreeSet<(FilePath, BlobId)> {
         self.reservations(account).map(|(path, blob)| (path.clone(), blob)).collect()
     }
 
-    /// The same without copies; a file can come twice.
+    /// Like [`State::reserved_files`], but without cloning. A file may appear twice.
     pub(crate) fn reservations<'a>(&'a self, account: &'a AccountName) -> impl Iterator<Item = (&'a FilePath, BlobId)> {
         let files = self.run_files.values().flatten().filter(move |one| one.account == *account);
         let is_own = move |id| self.events.get(id).is_some_and(|event| event.account == *account);

@@ -1,4 +1,4 @@
-//! Which of an account's routes a file takes.
+//! Selects which of an account's routes a file takes.
 
 use std::sync::Arc;
 
@@ -12,10 +12,10 @@ use crate::party::{Route, Step};
 use crate::state::State;
 use crate::transfer::Protocol;
 
-/// Conditions on a file. All must hold; an empty one always does.
+/// Conditions on a file. All must hold; an empty condition always does.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Selector {
-    /// The file lies in this folder or below it. No slashes at the ends.
+    /// The file is in this folder or below it. No leading or trailing slashes.
     pub folder: String,
     /// The name matches one of these patterns.
     pub names: Vec<String>,
@@ -29,29 +29,29 @@ pub struct Selector {
 /// Days and hours of arrival.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct TimeWindow {
-    /// A POSIX rule such as `CET-1CEST,M3.5.0,M10.5.0/3`: nodes with different databases of time zones must decide alike.
+    /// A POSIX rule such as `CET-1CEST,M3.5.0,M10.5.0/3`, so that nodes with different time zone databases reach the same decision.
     pub zone_rule: String,
     /// Bit 0 is Monday.
     pub days: u8,
-    /// Minutes after midnight. An end before the beginning spans midnight.
+    /// Minutes after midnight. A window that ends before it starts spans midnight.
     pub from_minute: u16,
     pub until_minute: u16,
 }
 
-/// A file that comes in.
+/// An arriving file.
 #[derive(Clone, Copy, Debug)]
 pub struct Arrival<'a> {
     pub path: &'a FilePath,
     pub length: u64,
     pub protocol: Protocol,
-    /// Address of the client, or name of the site.
+    /// The client's address, or the site's name.
     pub remote: &'a str,
     pub properties: &'a Properties,
     pub at_ms: u64,
 }
 
 impl Arrival<'_> {
-    /// `protocol`, `source`, or a property that a client has set, named without its namespace.
+    /// Looks up `protocol`, `source`, or a client-set property by its name without the namespace.
     pub fn metadata(&self, key: &str) -> Option<String> {
         match key {
             "protocol" => Some(self.protocol.name().to_owned()),
@@ -67,7 +67,7 @@ impl Arrival<'_> {
     }
 }
 
-/// Whether a text matches a pattern with `*` and `?`. The case of ASCII letters does not matter.
+/// Whether a text matches a pattern with `*` and `?`, ignoring ASCII case.
 pub fn matches_pattern(pattern: &str, text: &str) -> bool {
     let (mut wanted, mut rest) = (pattern.chars(), text.chars());
     // Only the last star is ever extended, which bounds the work by the product of both lengths.
@@ -116,7 +116,7 @@ impl Selector {
 }
 
 impl State {
-    /// The account's routes for files as they are tried: the named ones by name, then the plain one.
+    /// The account's file routes in the order they are tried: the named routes sorted by name, then the default route.
     pub fn file_routes<'a>(&'a self, account: &'a AccountName) -> impl Iterator<Item = (&'a str, &'a Arc<Route>)> {
         let own = self.kind_routes.range((account.clone(), KindPattern::of_files())..);
         let own = own.take_while(move |((owner, kind), _)| owner == account && kind.route_name().is_some());
@@ -136,7 +136,7 @@ impl State {
         })
     }
 
-    /// The steps for a file. With a scanner for which the file is held, they begin with its scan.
+    /// The steps for a file. If the file is held for a scanner, they start with that scan.
     pub fn route_for(
         &self,
         account: &AccountName,

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use rustc_hash::{FxBuildHasher, FxHasher};
 
-/// A value with its hash, which the state's digest takes each time that a row changes. A clone shares it.
+/// A value with its cached hash, which the state's digest needs every time a row changes. Clones share the value.
 #[derive(PartialEq, Eq)]
 pub(crate) struct Shared<T>(Arc<(u64, T)>);
 
@@ -46,7 +46,7 @@ impl<T: fmt::Debug> fmt::Debug for Shared<T> {
     }
 }
 
-/// Values that were read, so that equal ones are kept once again.
+/// Interns values as they are read, so that equal ones are shared again.
 pub(crate) struct Known<T>(HashSet<Shared<T>, FxBuildHasher>);
 
 impl<T> Default for Known<T> {

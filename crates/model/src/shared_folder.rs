@@ -1,7 +1,8 @@
 //! Folders of one account that the members of a group see among their own files.
 //!
-//! The folder appears at the top of each member's files under the name of the share. Callers use the paths that the member sees;
-//! [`State::place`] translates them. If a member already has an entry of that name, the member sees this one, so that no file disappears.
+//! A shared folder appears in each member's top folder under the share's name. Callers use the paths that the member sees, and
+//! [`State::place`] translates them. If a member already has an entry with that name, the member's own entry wins, so that no file
+//! disappears.
 
 use std::borrow::Cow;
 
@@ -16,16 +17,16 @@ use crate::state::State;
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct SharedFolder {
-    /// Its name at the top of the members' files.
+    /// The share's name in each member's top folder.
     pub name: FilePath,
-    /// The account whose folder it is, and whose quota counts.
+    /// The account that owns the folder, and whose quota applies.
     pub owner: AccountName,
     pub folder: FilePath,
-    /// The members' rights. Rights of an account on its folders may take more away.
+    /// The members' rights. An account's own folder rights can restrict them further.
     pub rights: Vec<Right>,
 }
 
-/// Where an entry lies: among the files of which account, and under which path. The path is empty for the top.
+/// The real location of an entry: the owning account and the path in it. The path is empty for the top folder.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Place<'a> {
     pub(crate) owner: AccountName,
@@ -33,7 +34,7 @@ pub(crate) struct Place<'a> {
 }
 
 impl Place<'_> {
-    /// Whether it is the other one, or lies below it.
+    /// Whether this place is `other` or is below it.
     pub(crate) fn is_within(&self, other: &Self) -> bool {
         self.owner == other.owner && is_within(&self.path, &other.path)
     }
@@ -44,7 +45,7 @@ impl SharedFolder {
         if rest.is_empty() { self.folder.to_string() } else { format!("{}/{rest}", self.folder) }
     }
 
-    /// A lock of the owner's files, as a member sees it; `None`: it is for other files.
+    /// A lock on the owner's files as a member sees it; `None` if it does not affect the share.
     fn lock_as_seen(&self, lock: &Lock) -> Option<Lock> {
         let path = match lock.path.strip_prefix(self.folder.as_str()) {
             Some("") => self.name.to_string(),
@@ -78,12 +79,12 @@ impl State {
         }
     }
 
-    /// The account whose quota counts for an entry that `account` has under this path.
+    /// The account whose quota applies to the entry that `account` sees at this path.
     pub fn owner_of(&self, account: &AccountName, path: &str) -> AccountName {
         self.place(account, path).owner
     }
 
-    /// Whether a path leads to the same place in another state. It does not after a change of the share that it names.
+    /// Whether a path leads to the same place in another state. That is not the case after a change to the share that it goes through.
     pub fn has_same_place(&self, other: &Self, account: &AccountName, path: &str) -> bool {
         self.place(account, path) == other.place(account, path)
     }
@@ -92,7 +93,7 @@ impl State {
         self.files.top(&at.owner)?.entry(&at.path)
     }
 
-    /// Folders that others share with the account, in the order of their names.
+    /// The folders shared with the account, sorted by name.
     pub(crate) fn shared_entries<'a>(&'a self, account: &'a AccountName) -> Vec<(&'a str, &'a Entry)> {
         if self.partner_groups.is_empty() {
             return Vec::new();
@@ -101,18 +102,18 @@ impl State {
         let entry =
             |row: &'a SharedFolder| Some((row.name.as_str(), self.files.top(&row.owner)?.entry(row.folder.as_str())?));
         let mut entries: Vec<_> = folders.filter_map(entry).collect();
-        // The first group's folder counts if several have the same name.
+        // If several folders have the same name, the first group's wins.
         entries.sort_by_key(|(name, _)| *name);
         entries.dedup_by_key(|(name, _)| *name);
         entries
     }
 
-    /// Whether the partner has the right on the entry, by the account's settings and by those of a shared folder.
+    /// Whether the partner has the right on the entry, under both the account's settings and those of any shared folder.
     pub fn allows(&self, account: &AccountName, right: Right, path: &str) -> bool {
         self.options_of(account).allows(right, path) && self.is_shared_for(account, right, path)
     }
 
-    /// The same for the entry and everything that may lie below it.
+    /// Whether the partner has the right on the entry and on everything that could be below it.
     pub fn allows_within(&self, account: &AccountName, right: Right, path: &str) -> bool {
         self.options_of(account).allows_within(right, path) && self.is_shared_for(account, right, path)
     }
@@ -121,7 +122,7 @@ impl State {
         self.shared_at(account, path).is_none_or(|(folder, _)| folder.rights.contains(&right))
     }
 
-    /// Refuses to take a folder away that a group has among its files.
+    /// Prevents moving or removing a folder that a group shares.
     pub(crate) fn check_unshared(&self, at: &Place<'_>) -> Result<(), Rejection> {
         for (group, row) in self.partner_groups.iter() {
             let is_meant =
@@ -133,7 +134,7 @@ impl State {
         Ok(())
     }
 
-    /// Locks of others' files that the account sees, with the owners of the files.
+    /// The locks on other accounts' files that this account can see, with the files' owners.
     pub(crate) fn shared_locks<'a>(
         &'a self,
         account: &'a AccountName,

@@ -1,27 +1,27 @@
-//! What the cluster has learned from its logins at a site.
+//! The outcome of the cluster's logins at a site.
 //!
 //! Partners lock an account after a few wrong passwords, whichever node sends them. So nodes take turns until a login has succeeded, and a
-//! rejected login holds the site back for all of them.
+//! rejected login pauses the site for all of them.
 
 use serde::{Deserialize, Serialize};
 
 use crate::ids::NodeId;
 
-/// The pause after one rejected login, which may have had a passing cause.
+/// The pause after the first rejected login, whose cause may be transient.
 const FIRST_PAUSE_MS: u64 = 30 * 60_000;
-/// The pause after each further one.
+/// The pause after each further rejected login.
 const LATER_PAUSE_MS: u64 = 24 * 3_600_000;
 
-/// The row of a site that was used with its present settings. A change of the settings removes it.
+/// The row for a site that has been used with its current settings. Changing the settings removes it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct SiteState {
     /// The time of the last recorded success; 0 if there was none.
     pub answered_ms: u64,
-    /// Until this time one login is under way, and others wait for its result.
+    /// Until this time, one login is in progress and other logins wait for its result.
     pub turn_until_ms: u64,
-    /// The last use has failed.
+    /// Set if the last use failed.
     pub failure: Option<SiteFailure>,
-    /// Since the last success.
+    /// The number of rejected logins since the last success.
     pub rejected_logins: u32,
     pub rejected_ms: u64,
 }
@@ -36,7 +36,7 @@ pub struct SiteFailure {
 /// A node's report about a site.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum SiteNews {
-    /// Asks for the turn to log in. Refused while another login has it, and if a login was rejected that the node has not seen.
+    /// Requests the turn to log in. Rejected while another login has the turn, or if the node has not yet seen the latest rejected login.
     LoginBegins {
         rejected_logins: u32,
     },
@@ -50,10 +50,10 @@ pub enum SiteNews {
 }
 
 impl SiteState {
-    /// Others stop waiting for a login after this time: its node may have died.
+    /// Other logins stop waiting after this time, because the node whose turn it is may have died.
     pub const TURN_MS: u64 = 15_000;
 
-    /// The end of the pause in which no step logs in.
+    /// The end of the pause during which no step logs in.
     pub fn held_until_ms(&self) -> Option<u64> {
         match self.rejected_logins {
             0 => None,

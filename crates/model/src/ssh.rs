@@ -1,4 +1,4 @@
-//! SSH: the keys of partners, their second factor, and the keys by which clients recognise the cluster.
+//! SSH: partners' keys and second factors, and the host keys by which clients recognise the cluster.
 
 use serde::{Deserialize, Serialize};
 
@@ -6,12 +6,12 @@ use crate::names::AccountName;
 use crate::party::Sealed;
 use crate::state::State;
 
-/// Most public keys of one account.
+/// The maximum number of public keys per account.
 pub(crate) const SSH_KEYS_MAX: usize = 100;
-/// Longest public key, with label and networks. An RSA key of 16,384 bits has 2,800 characters.
+/// The maximum size of a public key with its label and networks. A 16,384-bit RSA key has 2,800 characters.
 pub(crate) const SSH_KEY_MAX_BYTES: usize = 8 << 10;
 
-/// A public key with which a partner logs in.
+/// A public key that a partner logs in with.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct SshKey {
     /// As OpenSSH shows it: `SHA256:` and Base64.
@@ -20,7 +20,7 @@ pub struct SshKey {
     pub public: String,
     pub label: String,
     pub expires_ms: Option<u64>,
-    /// Addresses and networks from which the key is accepted; empty: all.
+    /// Addresses and networks from which the key is accepted; empty allows all.
     pub networks: Vec<String>,
     pub added_by: String,
     pub added_ms: u64,
@@ -34,13 +34,13 @@ impl SshKey {
     }
 }
 
-/// The secret from which a partner's one-time codes are made (RFC 6238).
+/// The secret for generating a partner's one-time codes (RFC 6238).
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct PartnerFactor {
-    /// Under a key of the cluster secret.
+    /// Encrypted under a key derived from the cluster secret.
     pub secret: Sealed,
     pub created_ms: u64,
-    /// The time step of the last accepted code. 0: no code was shown yet, and none is asked for.
+    /// The time step of the last accepted code. 0 if no code has been entered yet, in which case none is required.
     pub last_step: u64,
 }
 
@@ -50,15 +50,15 @@ impl PartnerFactor {
     }
 }
 
-/// A key pair by which SSH clients recognise the cluster. All nodes have the same.
+/// A key pair by which SSH clients recognise the cluster. All nodes share it.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct SshHostKey {
-    /// Such as `ssh-ed25519`. The cluster has one key of each algorithm.
+    /// Such as `ssh-ed25519`. The cluster has one key per algorithm.
     pub algorithm: String,
     pub fingerprint: String,
     /// Algorithm and Base64, as in `known_hosts`.
     pub public: String,
-    /// The private key in OpenSSH's form, under a key of the cluster secret.
+    /// The private key in OpenSSH format, encrypted under a key derived from the cluster secret.
     pub private: Sealed,
     pub added_by: String,
     pub added_ms: u64,
@@ -67,22 +67,22 @@ pub struct SshHostKey {
 /// The effect of [`crate::Command::ChangeSshAccess`]. Persisted: variants are only added, at the end.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum SshAccessChange {
-    /// Adds a key, or replaces the one with its fingerprint.
+    /// Adds a key, or replaces the one with the same fingerprint.
     PutKey(SshKey),
     RemoveKey {
         fingerprint: String,
     },
-    /// Replaces a second factor that nobody has confirmed.
+    /// Enrols a second factor, replacing any unconfirmed one.
     EnrolFactor {
         secret: Sealed,
     },
-    /// A right code was shown. The first one confirms the factor.
+    /// Records that a correct code was entered. The first one confirms the factor.
     SpendCode {
         secret: Sealed,
         step: u64,
     },
     RemoveFactor,
-    /// During a change of the cluster secret: the same value under the new key.
+    /// During a rotation of the cluster secret: the same value, sealed under the new key.
     SealFactor {
         former: Sealed,
         secret: Sealed,
@@ -92,14 +92,14 @@ pub enum SshAccessChange {
 /// The effect of [`crate::Command::ChangeSshHostKeys`]. Persisted: variants are only added, at the end.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum SshHostKeyChange {
-    /// The first keys of a cluster. Ignored if there are keys.
+    /// Sets a cluster's initial keys. Ignored if it already has keys.
     Begin(Vec<SshHostKey>),
-    /// Replaces the key of this algorithm.
+    /// Replaces the key for this algorithm.
     Put(SshHostKey),
     Remove {
         algorithm: String,
     },
-    /// During a change of the cluster secret: the same value under the new key.
+    /// During a rotation of the cluster secret: the same value, sealed under the new key.
     Seal {
         former: Sealed,
         secret: Sealed,
@@ -107,13 +107,13 @@ pub enum SshHostKeyChange {
 }
 
 impl State {
-    /// An account's keys in the order of their fingerprints.
+    /// An account's keys, sorted by fingerprint.
     pub fn ssh_keys_of<'a>(&'a self, account: &'a AccountName) -> impl Iterator<Item = &'a SshKey> + 'a {
         let first = (account.clone(), String::new());
         self.ssh_keys.range(first..).take_while(move |((owner, _), _)| owner == account).map(|(_, key)| key)
     }
 
-    /// The second factor that a partner has to show.
+    /// The second factor that a partner must present.
     pub fn partner_factor(&self, account: &AccountName) -> Option<&PartnerFactor> {
         self.partner_factors.get(account).filter(|factor| factor.is_confirmed())
     }

@@ -1,7 +1,7 @@
-//! The one state of a file, derived from its own route, from other runs that have selected it, and from the quarantine.
+//! A file's overall state, derived from its own route, from other runs that have selected it, and from the quarantine.
 //!
-//! Lists, statistics, metrics, the feed and the database all read [`Transfer::standing`]. It needs only the row, because entries of the
-//! feed outlive the events.
+//! Lists, statistics, metrics, the feed and the database all read [`Transfer::standing`]. It depends only on the row, because feed entries
+//! outlive their events.
 
 use serde::{Deserialize, Serialize};
 
@@ -10,21 +10,21 @@ use crate::ids::EventId;
 use crate::names::AccountName;
 use crate::transfer::{Transfer, TransferState};
 
-/// Most other runs that one row records. Beyond it, the oldest ended run leaves, or else the oldest run.
+/// The maximum number of other runs that one row records. Beyond it, the oldest ended run is dropped, or else the oldest run.
 const OTHER_RUNS_MAX: usize = 32;
 
-/// The fields of a transfer that came with [`crate::Feature::TransferNotes`].
+/// The transfer fields introduced with [`crate::Feature::TransferNotes`].
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct TransferNotes {
     pub(crate) runs: Vec<OtherRun>,
     pub(crate) names: Vec<KnownName>,
-    /// Files of the transfer that are in the quarantine.
+    /// The number of the transfer's files that are in quarantine.
     pub(crate) quarantined: u32,
-    /// The row stands for a failed run of a schedule that had no file.
+    /// The row represents a failed scheduled run that had no file.
     pub(crate) is_run: bool,
 }
 
-/// A run, other than the transfer's own, that has had trouble. Runs that succeed at the first attempt leave no such record.
+/// A run, other than the transfer's own, that has had a problem. Runs that succeed on the first attempt leave no such record.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) struct OtherRun {
     pub(crate) event: EventId,
@@ -37,18 +37,18 @@ pub(crate) struct OtherRun {
     pub(crate) is_over: bool,
 }
 
-/// The state of a transfer as people see it.
+/// The state of a transfer as shown to users.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Standing<'a> {
     pub state: TransferState,
     pub failure: Option<&'a str>,
-    /// The event that causes the state.
+    /// The event responsible for the state.
     pub event: Option<EventId>,
     pub ended_ms: Option<u64>,
 }
 
 impl TransferState {
-    /// Whether the state counts as a failure. An unknown outcome does, because it needs a person.
+    /// Whether the state counts as a failure. An unknown outcome does, because it needs an operator.
     pub fn is_failure(self) -> bool {
         matches!(self, Self::Failed | Self::FailedSubtransmission | Self::Paused)
     }
@@ -88,7 +88,7 @@ impl Transfer {
         worst
     }
 
-    /// Whether the row stands for a failed run of a schedule that had no file. Its path names the schedule, and it has no contents.
+    /// Whether the row represents a failed scheduled run that had no file. Its path names the schedule, and it has no contents.
     pub fn is_run(&self) -> bool {
         self.notes.get().is_some_and(|notes| notes.is_run)
     }
@@ -98,12 +98,12 @@ impl Transfer {
         if self.is_run() { "schedule" } else { self.protocol.name() }
     }
 
-    /// Other runs that have had trouble with the file and have not ended.
+    /// Other runs that have had a problem with the file and have not ended.
     pub(crate) fn open_runs(&self) -> impl Iterator<Item = EventId> {
         self.notes.get().into_iter().flat_map(|notes| &notes.runs).filter(|run| !run.is_over).map(|run| run.event)
     }
 
-    /// Whether the row may leave a full log.
+    /// Whether the row may be evicted from a full log.
     pub(crate) fn is_finished(&self) -> bool {
         self.ended_ms.is_some() && self.open_runs().next().is_none()
     }

@@ -1,4 +1,4 @@
-//! The whole replicated state. A clone is a consistent view and costs nothing.
+//! The whole replicated state. Cloning is cheap and gives a consistent view.
 
 use serde::{Deserialize, Serialize};
 
@@ -35,8 +35,8 @@ use crate::transfer::Transfer;
 use crate::trust::{CertificateRecord, Revocation, SecretRotation, StoppedTm};
 use crate::upload::{PartialUpload, UploadId};
 
-/// Names of the parameters that `apply` itself obeys. The catalogue with types and ranges is in `flotilla-config`;
-/// `CreateCluster` brings its defaults into the state.
+/// The names of the parameters that `apply` itself reads. The catalogue with types and ranges is in `flotilla-config`; `CreateCluster`
+/// copies its defaults into the state.
 pub mod parameter_names {
     pub const MAX_RETRY_COUNT: &str = "EventQueue.maxRetryCount";
     /// Seconds.
@@ -48,11 +48,11 @@ pub mod parameter_names {
     pub const MAX_RETRY_DELAY: &str = "EventQueue.maxRetryDelayInterval";
     pub const POISON_LIMIT: &str = "EventQueue.poisonLimit";
     pub const MAX_EVENTS: &str = "EventQueue.maxEvents";
-    /// Bytes of data of applications' events.
+    /// Bytes of application event data.
     pub const MAX_BYTES: &str = "EventQueue.maxBytes";
-    /// Bytes of data of applications' events that each node keeps in memory.
+    /// Bytes of application event data that each node keeps in memory.
     pub const MEMORY_BYTES: &str = "EventQueue.memoryBytes";
-    /// Events of the journal.
+    /// The number of events kept in the journal.
     pub const MAX_HISTORY: &str = "EventQueue.maxHistory";
     /// Seconds.
     pub const DEDUPLICATION_WINDOW: &str = "EventQueue.deduplicationWindow";
@@ -60,25 +60,25 @@ pub mod parameter_names {
     /// Seconds.
     pub const LEASE_TIMEOUT: &str = "EventQueue.leaseTimeout";
     pub const MAX_OPEN_UPLOADS: &str = "Files.maxOpenUploads";
-    /// Files of an account that has no quota of files.
+    /// The file limit for an account without a file quota.
     pub const MAX_FILES: &str = "Files.maxPerAccount";
     pub const REPLICAS: &str = "Files.replicas";
-    /// Names under which files are sent before they get their own.
+    /// The names under which clients upload files before renaming them.
     pub const TEMPORARY_NAMES: &str = "Files.temporaryNames";
     pub const MAX_TRANSFERS: &str = "TransferLog.maxRecords";
-    /// Number of the first event whose webhooks send their idempotency key in quotes. The cluster sets it for itself, and it is in no
-    /// catalogue: earlier versions sent the bare key, and all tries of one event must send the same.
+    /// The id of the first event whose webhooks send their idempotency key in quotes. Earlier versions sent the bare key, and all attempts
+    /// for one event must send the same form. Set by the cluster itself; not in the catalogue.
     pub const QUOTED_KEYS_FROM: &str = "Webhooks.quotedKeysFrom";
-    /// The clusters that this one was restored from. Like the former it is in no catalogue.
+    /// The clusters that this one was restored from. Not in the catalogue.
     pub const FORMER_CLUSTERS: &str = "Cluster.formerClusters";
-    /// See [`crate::RestorePoint`]. In no catalogue.
+    /// See [`crate::RestorePoint`]. Not in the catalogue.
     pub const RESTORE_POINTS: &str = "Cluster.restorePoints";
-    /// Exists while the cluster is [isolated](crate::Isolated). In no catalogue.
+    /// Exists while the cluster is [isolated](crate::Isolated). Not in the catalogue.
     pub const ISOLATED: &str = "Cluster.isolated";
-    /// The release whose formats the cluster uses, such as `0.2`: see [`crate::Release`]. Set when an upgrade is finished, and in no
+    /// The release whose formats the cluster uses, such as `0.2`; see [`crate::Release`]. Set when an upgrade is finished. Not in the
     /// catalogue.
     pub const FORMATS: &str = "Cluster.formats";
-    /// `disabled`: the one member stays alone.
+    /// `disabled` limits the cluster to a single member.
     pub const CLUSTER_MODE: &str = "Cluster.mode";
     pub const MAX_ACTIVITY: &str = "Activity.maxRecords";
     /// Seconds.
@@ -88,7 +88,7 @@ pub mod parameter_names {
     /// Seconds.
     pub const QUARANTINE_RETENTION: &str = "Quarantine.retention";
     pub const MAX_AUDIT_RECORDS: &str = "Audit.maxRecords";
-    /// 0: names are never locked.
+    /// 0 disables lockouts.
     pub const MAX_LOGIN_FAILURES: &str = "Access.maxLoginFailures";
     /// Seconds.
     pub const LOCKOUT_WINDOW: &str = "Access.lockoutWindow";
@@ -96,22 +96,22 @@ pub mod parameter_names {
     pub const LOCKOUT_DURATION: &str = "Access.lockoutDuration";
 }
 
-/// Scalars of the state.
+/// The state's scalar fields.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) struct Header {
     pub(crate) cluster: Cluster,
-    /// The log's time: the latest time that any command brought.
+    /// The log's time: the latest timestamp of any command.
     pub(crate) clock_ms: u64,
     pub(crate) last_node: u64,
     pub(crate) last_event: u64,
     pub(crate) last_transfer: u64,
-    /// Versions of rows: one counter for all, so that a row made anew never repeats a version.
+    /// The last row version. All rows share one counter, so that a recreated row never repeats a version.
     pub(crate) last_version: u64,
-    /// The `servers` list: primary first, then in order of promotion.
+    /// The `servers` list: the primary first, then in promotion order.
     pub(crate) servers: Vec<NodeId>,
     pub(crate) totals: Totals,
     pub(crate) last_lane: u32,
-    /// The newest event that has left the journal.
+    /// The newest event that has been dropped from the journal.
     pub(crate) journal_lost: EventId,
 }
 
@@ -140,14 +140,14 @@ pub struct Totals {
     pub events_failed: u64,
     pub events_discarded: u64,
     pub leases_granted: u64,
-    /// Leases that ended before their worker reported: its process died, they were not renewed, the event was cancelled.
+    /// Leases that ended before their worker reported, because its process died, they were not renewed, or the event was cancelled.
     pub leases_lost: u64,
     pub results_stale: u64,
-    /// Tries that failed and were put off.
+    /// Attempts that failed and were rescheduled.
     pub events_retried: u64,
     pub events_expired: u64,
     pub events_cancelled: u64,
-    /// Published again under their idempotency key.
+    /// Events published again with the same idempotency key.
     pub events_repeated: u64,
 }
 
@@ -158,7 +158,7 @@ pub struct State {
     pub members: Table<NodeId, Member>,
     pub authorities: Table<String, Authority>,
     pub join_tokens: Table<Sha256, JoinToken>,
-    /// By name and, for the value of one node, its id.
+    /// Keyed by name and, for a node-specific value, the node's id.
     pub parameters: Table<(String, Option<NodeId>), Parameter>,
     pub accounts: Table<AccountName, Account>,
     pub administrators: Table<AccountName, Administrator>,
@@ -168,81 +168,81 @@ pub struct State {
     pub events: EventTable<EventRecord>,
     pub transfers: Table<TransferId, Transfer>,
     pub lanes: Table<LaneId, Lane>,
-    /// Routes for applications' events, by account and kind pattern.
+    /// Routes for application events, by account and kind pattern.
     pub kind_routes: Table<(AccountName, KindPattern), std::sync::Arc<Route>>,
     pub idempotency_keys: Table<(AccountName, EventKey), RememberedKey>,
     pub journal: Journal,
     pub audit: Table<AuditId, AuditRecord>,
-    /// Every value that a parameter was set to, by version; the oldest go first.
+    /// Every value that a parameter was set to, by version. The oldest are dropped first.
     pub parameter_history: Table<u64, ParameterVersion>,
     /// Local certificates of the nodes, by node and alias.
     pub certificates: Table<(NodeId, String), CertificateRecord>,
     /// By serial number.
     pub revocations: Table<String, Revocation>,
     pub stopped_tms: Table<NodeId, StoppedTm>,
-    /// The last change of the cluster secret, by the fingerprint of the new one; at most one row.
+    /// The last rotation of the cluster secret, keyed by the new secret's fingerprint. At most one row.
     pub secret_rotations: Table<String, SecretRotation>,
     /// Members that are about to be removed.
     pub leaving: Table<NodeId, Leaving>,
-    /// By the hash of their secret.
+    /// Keyed by the hash of the token's secret.
     pub api_tokens: Table<Sha256, ApiToken>,
     pub login_sessions: Table<LoginSessionId, LoginSession>,
     pub login_failures: Table<AccountName, LoginFailures>,
     pub second_factors: Table<AccountName, SecondFactor>,
     /// Administrators' requests that were carried out under an idempotency key.
     pub requests: Table<Sha256, RememberedRequest>,
-    /// By their SHA-256.
+    /// Keyed by the certificate's SHA-256.
     pub administrator_certificates: Table<Sha256, AdministratorCertificate>,
     /// The delegation of each administrator who has the delegate role.
     pub delegations: Table<AccountName, Delegation>,
-    /// Files that come in parts.
+    /// Multipart uploads.
     pub uploads: Table<(AccountName, UploadId), PartialUpload>,
-    /// Holders of accounts who are logged in with a browser.
+    /// Partners who are logged in with a browser.
     pub partner_sessions: PartnerSessions,
-    /// Certificates from CAs that speak ACME, by alias.
+    /// Certificates from ACME CAs, by alias.
     pub acme_certificates: Table<String, AcmeCertificate>,
     pub activity: Table<u64, Activity>,
     pub locks: Locks,
-    /// Keys of partners, by account and fingerprint.
+    /// Partners' keys, by account and fingerprint.
     pub ssh_keys: Table<(AccountName, String), SshKey>,
     pub partner_factors: Table<AccountName, PartnerFactor>,
     /// By algorithm.
     pub ssh_host_keys: Table<String, SshHostKey>,
-    /// Without accounts that have none.
+    /// Accounts without options have no row.
     pub(crate) account_options: Table<AccountName, Vec<AccountOption>>,
     pub partner_groups: Table<AccountName, PartnerGroup>,
     pub integrations: Table<AccountName, Integration>,
     pub(crate) directory_refusals: Table<AccountName, DirectoryRefusals>,
     pub(crate) runs: Table<EventId, RouteRun>,
-    /// The files of runs that work on others than the one that came in.
+    /// The files of runs that work on something other than the received file.
     pub run_files: Table<EventId, Vec<WorkFile>>,
-    /// Results of steps that have not ended, in their order.
+    /// The results of unfinished steps, in order.
     pub(crate) run_results: Table<(EventId, u32), WorkFile>,
-    /// The last value of `{counter}`, by account and pattern of names.
+    /// The last value of `{counter}`, by account and name pattern.
     pub counters: Table<(AccountName, String), u64>,
     pub fetched: Table<(Sha256, Sha256), FetchedFile>,
-    /// By the key of their route.
+    /// Keyed like the schedule's route.
     pub schedules: Table<(AccountName, KindPattern), Schedule>,
     pub quarantine: Table<BlobId, QuarantinedFile>,
     pub feed: Table<u64, FeedEntry>,
-    /// The position up to which each integration has the feed.
+    /// The position up to which each integration has read the feed.
     pub feed_readers: Table<AccountName, u64>,
     pub objects: Table<BlobId, StoredObject>,
-    /// References to contents that are still to be counted.
+    /// Blob references that have not been counted yet.
     pub(crate) recounts: Table<u64, Recount>,
     /// Other work that later commands finish.
     pub(crate) jobs: Table<u64, Job>,
     pub site_states: Table<AccountName, crate::SiteState>,
-    /// The path at its site of the file that a `fetch` step is reading.
+    /// The remote path of the file that a `fetch` step is reading.
     pub downloads: Table<EventId, String>,
-    /// Counted during a command, empty between two.
+    /// Lane counts accumulated during a command; empty between commands.
     pub(crate) tally: Vec<(LaneId, LaneTotals)>,
-    // Derived: rebuilt from the tables, never persisted, not in the digest (but for the lanes' turns in the queue).
+    // Derived data: rebuilt from the tables, never persisted and not in the digest (except for the lanes' turns in the queue).
     pub(crate) queue: Queue,
     /// Bytes held in upload parts, by account; accounts without parts have no entry.
     pub(crate) partial_bytes: OrderedMap<AccountName, u64>,
     pub(crate) upload_expiries: OrderedSet<(u64, AccountName, UploadId)>,
-    /// Rows of attempts, by the contents that they are to replace.
+    /// Attempt rows, by the blob that they are going to replace.
     pub(crate) attempts_by_replaced: OrderedSet<(BlobId, AccountName, UploadId)>,
     pub(crate) transfer_of_blob: OrderedMap<BlobId, TransferId>,
     pub(crate) ended_transfers: OrderedSet<TransferId>,
@@ -250,9 +250,9 @@ pub struct State {
     pub(crate) keys_by_age: OrderedMap<EventId, (AccountName, EventKey)>,
     pub(crate) audit_index: AuditIndex,
     pub(crate) activity_index: ActivityIndex,
-    /// No lease ends earlier: they are looked through when this time comes.
+    /// No lease expires before this time, so leases are only scanned once it is reached.
     pub(crate) lease_check_ms: u64,
-    /// References in all rows of `recounts`.
+    /// The total number of references in `recounts`.
     pub(crate) uncounted: u64,
     pub(crate) limits: Limits,
     /// See [`State::was_read_with_repairs`].
@@ -269,12 +269,12 @@ impl State {
         self.header.clock_ms
     }
 
-    /// The `servers` list: primary first, then in order of promotion.
+    /// The `servers` list: the primary first, then in promotion order.
     pub fn servers(&self) -> &[NodeId] {
         &self.header.servers
     }
 
-    /// The order of promotion as a number, never 0: whoever has seen the same number has seen the same order.
+    /// A non-zero number that identifies the promotion order: equal numbers mean the same order.
     pub fn servers_version(&self) -> u64 {
         use std::hash::{Hash, Hasher};
         let mut hasher = rustc_hash::FxHasher::default();
@@ -286,53 +286,55 @@ impl State {
         self.header.totals
     }
 
-    /// The newest event that has left the journal: who follows from an earlier position has missed some.
+    /// The newest event that has been dropped from the journal. A consumer at an earlier position has missed events.
     pub fn journal_lost(&self) -> EventId {
         self.header.journal_lost
     }
 
-    /// The value in force on `node`: its own, or the cluster's, or none (the catalogue's default).
+    /// The effective value on `node`: its own, else the cluster's, else `None` (use the catalogue's default).
     pub fn parameter(&self, name: &str, node: Option<NodeId>) -> Option<&Parameter> {
         let of = |node| self.parameters.find(|key| key.0.as_str().cmp(name).then(key.1.cmp(&node)));
         node.and_then(|node| of(Some(node))).or_else(|| of(None))
     }
 
-    /// A number that `apply` obeys. A value that is no number counts as not set: admission of values is the
-    /// administration's work, and `apply` must go on with whatever is in the log.
+    /// A numeric parameter that `apply` reads. A non-numeric value counts as unset: validation is the admin API's job, and `apply` must
+    /// cope with whatever is in the log.
     pub(crate) fn number(&self, name: &str, fallback: u64) -> u64 {
         self.parameter(name, None).and_then(|row| row.value.parse().ok()).unwrap_or(fallback)
     }
 
-    /// The order in which nodes are promoted: that of the `servers` list, but with witnesses last, since they hold no files.
+    /// The order in which nodes are promoted: the `servers` list, but with witnesses last, since they hold no files.
     pub fn promotion_order(&self) -> Vec<NodeId> {
         let is_full = |node: &&NodeId| self.members.get(node).is_some_and(Member::is_full);
         let (full, witnesses): (Vec<&NodeId>, Vec<&NodeId>) = self.header.servers.iter().partition(is_full);
         full.into_iter().chain(witnesses).copied().collect()
     }
 
-    /// Whether the one member is to stay alone.
+    /// Whether the cluster is limited to a single member.
     pub(crate) fn is_disabled(&self) -> bool {
         self.parameter(parameter_names::CLUSTER_MODE, None).is_some_and(|row| row.value == "disabled")
     }
 
-    /// Ids of nodes that were members once. They are never given out again.
+    /// The ids of former members. They are never reused.
     pub fn former_members(&self) -> impl Iterator<Item = NodeId> {
         (1..=self.header.last_node).map(NodeId).filter(|node| !self.members.contains(node))
     }
 
-    /// Whether `node` is a member.
     pub fn is_member(&self, node: NodeId) -> bool {
         self.members.contains(&node)
     }
 
-    /// Whether contents on the node count as copies that stay.
+    /// Whether copies on the node count as permanent.
     pub fn keeps_contents(&self, node: NodeId) -> bool {
         self.members.contains(&node) && !self.leaving.contains(&node)
     }
 
-    /// How many synced copies a new file needs now. A member that has joined and never run does not count yet: nothing could be
-    /// taken until its first start. Of a cluster with a witness, which is made to go on with one full node of two, one
-    /// that is down does not count either: its copies are made when it is back. Nor does one that is about to be removed.
+    /// How many synced copies a new file currently needs. These members do not count:
+    ///
+    /// - A member that has joined but never run. Otherwise no upload could be accepted until its first start.
+    /// - A member that is down, if the cluster has a witness and is therefore meant to run on one of two full nodes. Its copies are made
+    ///   when it returns.
+    /// - A member that is about to be removed.
     pub fn needed_replicas(&self) -> usize {
         let has_witness = self.members.values().any(|member| !member.is_full());
         let counts = |member: &&Member| {
@@ -351,7 +353,7 @@ impl State {
         for table in self.table_digests() {
             hasher.write_u64(table);
         }
-        // Empty they do not count: a node of a version without these tables has the same digest until they are used.
+        // Empty tables are skipped, so that a version without these tables has the same digest until they are used.
         if !self.acme_certificates.is_empty() {
             hasher.write_u64(self.acme_certificates.digest());
         }
@@ -388,7 +390,7 @@ impl State {
         hasher.finish()
     }
 
-    /// Changes with the members, their keys and their settings, but not with files, events or time.
+    /// A digest that changes with the members, their keys and their settings, but not with files, events or time.
     pub fn settings_digest(&self) -> u64 {
         let digests = [
             row_digest(&self.header.cluster, &self.header.servers),

@@ -1,7 +1,7 @@
-//! A table of the state: persistent (a clone is a consistent view and costs nothing) and with a running digest.
+//! A table in the state: a persistent map (cloning is cheap and gives a consistent view) with a running digest.
 //!
-//! The digest of a table is the wrapping sum of its rows' hashes, so it does not depend on the order of changes
-//! and each change costs the hash of one row. It is meant to catch two nodes that drift apart, not an attacker.
+//! A table's digest is the wrapping sum of its rows' hashes, so it does not depend on the order of changes, and each change costs one row
+//! hash. It is meant to detect diverging nodes, not attackers.
 
 use std::cmp::Ordering;
 use std::hash::{Hash, Hasher};
@@ -12,7 +12,7 @@ use rustc_hash::FxHasher;
 use crate::mix::mixed;
 use crate::ordered_map::OrderedMap;
 
-/// Rows by key, ordered. A change to a row goes through [`Table::insert`], [`Table::remove`] or [`Table::update`].
+/// Rows ordered by key. All changes go through [`Table::insert`], [`Table::remove`] or [`Table::update`].
 #[derive(Clone)]
 pub struct Table<K, V> {
     rows: OrderedMap<K, Arc<V>>,
@@ -25,17 +25,17 @@ impl<K: Ord + Clone, V> Default for Table<K, V> {
     }
 }
 
-/// The hash of a row as it goes into a digest.
+/// A row's contribution to a digest.
 pub(crate) fn row_digest<K: Hash, V: Hash>(key: &K, row: &V) -> u64 {
     let mut hasher = FxHasher::default();
     key.hash(&mut hasher);
     row.hash(&mut hasher);
-    // FxHasher is weak in its low bits and rows are added up.
+    // Mix the result, because `FxHasher` is weak in its low bits and the row hashes are summed.
     mixed(hasher.finish())
 }
 
 impl<K: Ord + Clone + Hash, V: Clone + Hash> Table<K, V> {
-    /// Puts a row, replacing the one of the same key.
+    /// Inserts a row, replacing any row with the same key.
     pub(crate) fn insert(&mut self, key: K, row: V) {
         self.digest = self.digest.wrapping_add(row_digest(&key, &row));
         if let Some(old) = self.rows.insert(key.clone(), Arc::new(row)) {
@@ -48,14 +48,13 @@ impl<K: Ord + Clone + Hash, V: Clone + Hash> Table<K, V> {
         self.digest = self.digest.wrapping_add(row_digest(key, row));
     }
 
-    /// Takes a row out.
     pub(crate) fn remove(&mut self, key: &K) -> Option<Arc<V>> {
         let old = self.rows.remove(key)?;
         self.digest = self.digest.wrapping_sub(row_digest(key, &*old));
         Some(old)
     }
 
-    /// Changes a row in place; `None` if there is none.
+    /// Updates a row in place. Returns `None` if it does not exist.
     pub(crate) fn update<R>(&mut self, key: &K, change: impl FnOnce(&mut V) -> R) -> Option<R> {
         let row = self.rows.get_mut(key)?;
         self.digest = self.digest.wrapping_sub(row_digest(key, &**row));
@@ -64,7 +63,7 @@ impl<K: Ord + Clone + Hash, V: Clone + Hash> Table<K, V> {
         Some(answer)
     }
 
-    /// Sum of the rows' hashes computed anew: what [`Table::digest`] must be.
+    /// Computes from scratch the value that [`Table::digest`] must have.
     pub(crate) fn recomputed_digest(&self) -> u64 {
         self.rows.iter().fold(0, |sum, (key, row)| sum.wrapping_add(row_digest(key, &**row)))
     }
@@ -75,12 +74,12 @@ impl<K: Ord + Clone, V> Table<K, V> {
         self.rows.get(key).map(|row| &**row)
     }
 
-    /// The row whose key `order` finds equal: for keys that are costly to build.
+    /// The row whose key `order` reports as equal. Useful for keys that are expensive to build.
     pub(crate) fn find(&self, order: impl Fn(&K) -> Ordering) -> Option<&V> {
         self.rows.find(order).map(|row| &**row)
     }
 
-    /// The row itself, shared.
+    /// A shared reference to the row.
     pub fn shared(&self, key: &K) -> Option<&Arc<V>> {
         self.rows.get(key)
     }
@@ -101,7 +100,7 @@ impl<K: Ord + Clone, V> Table<K, V> {
         self.digest
     }
 
-    /// All rows in the order of their keys.
+    /// All rows in key order.
     pub fn iter(&self) -> impl DoubleEndedIterator<Item = (&K, &V)> {
         self.rows.iter().map(|(key, row)| (key, &**row))
     }
@@ -110,7 +109,7 @@ impl<K: Ord + Clone, V> Table<K, V> {
         self.rows.values().map(|row| &**row)
     }
 
-    /// The rows of a range of keys.
+    /// The rows in a range of keys.
     pub fn range<R: std::ops::RangeBounds<K>>(&self, range: R) -> impl DoubleEndedIterator<Item = (&K, &V)> {
         self.rows.range(range).map(|(key, row)| (key, &**row))
     }

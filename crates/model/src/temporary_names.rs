@@ -1,16 +1,16 @@
-//! Names under which clients send files before they rename them.
+//! Names under which clients upload files before renaming them.
 
 use crate::state::{State, parameter_names};
 
-/// Patterns, separated by spaces, each with at most one `*`. Case does not matter.
+/// Space-separated, case-insensitive patterns, each with at most one `*`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TemporaryNames<'a>(&'a str);
 
 impl<'a> TemporaryNames<'a> {
-    /// As WinSCP, lftp, rclone, Spring Integration, Hadoop, browsers and scripts use them. Those of Office and macOS are no documents
-    /// at all.
+    /// The patterns used by WinSCP, lftp, rclone, Spring Integration, Hadoop, browsers and scripts, plus Office and macOS helper files,
+    /// which are not documents at all.
     pub const DEFAULT: &'static str = "*.filepart *.part *.partial *.tmp *.temp *.crdownload *.uploading *.writing *.inprogress *._COPYING_ .in.* ~$* ._* .DS_Store";
-    /// Nodes of release 0.8 apply the log with these.
+    /// The patterns that release 0.8 nodes use when applying the log.
     const DEFAULT_BEFORE_ATTEMPTS: &'static str =
         "*.filepart *.part *.partial *.tmp *.temp *.crdownload *.uploading ~$* ._* .DS_Store";
 
@@ -18,7 +18,7 @@ impl<'a> TemporaryNames<'a> {
         Self(patterns)
     }
 
-    /// Whether a file name, without its folders, is one of them.
+    /// Whether a file name, without its folders, matches one of the patterns.
     pub fn contain(self, name: &str) -> bool {
         self.0.split_whitespace().any(|pattern| match pattern.split_once('*') {
             Some((beginning, end)) => {
@@ -44,7 +44,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_that_are_temporary() {
+    fn temporary_names_are_recognized() {
         let names = TemporaryNames::new(TemporaryNames::DEFAULT);
         for name in
             ["pay.csv.filepart", "A.TMP", ".part", "~$report.docx", "._a", ".DS_Store", "a.xml.writing", ".in.a"]

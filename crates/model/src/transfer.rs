@@ -1,4 +1,4 @@
-//! The transfer log: one row for each file that came in, with all that was done with it.
+//! The transfer log: one row per received file, recording everything that was done with it.
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
@@ -8,7 +8,7 @@ use crate::names::{AccountName, FilePath};
 use crate::standing::TransferNotes;
 use crate::work::{StepReport, StepResult};
 
-/// How a file came in.
+/// How a file arrived.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Protocol {
@@ -16,14 +16,14 @@ pub enum Protocol {
     Webdav,
     Sftp,
     Ftps,
-    /// Without TLS. Accounts must allow it by name.
+    /// Without TLS. Accounts must allow it explicitly.
     Ftp,
-    /// The cluster has fetched the file from a site.
+    /// The cluster fetched the file from a site.
     Fetch,
 }
 
 impl Protocol {
-    /// The name that people use.
+    /// The user-facing name.
     pub fn name(self) -> &'static str {
         match self {
             Self::Https => "https",
@@ -36,15 +36,15 @@ impl Protocol {
     }
 }
 
-/// Where a transfer stands, in the words of the field.
+/// A transfer's state, in standard file-transfer terminology.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum TransferState {
     #[serde(rename = "In progress")]
     InProgress,
     Processed,
-    /// A run of a schedule failed without a file.
+    /// A scheduled run failed without a file.
     Failed,
-    /// The file arrived, what follows failed.
+    /// The file arrived, but its processing failed.
     #[serde(rename = "Failed subtransmission")]
     FailedSubtransmission,
     Paused,
@@ -54,7 +54,7 @@ impl TransferState {
     pub const ALL: [Self; 5] =
         [Self::InProgress, Self::Processed, Self::Failed, Self::FailedSubtransmission, Self::Paused];
 
-    /// The name that people use.
+    /// The user-facing name.
     pub fn name(self) -> &'static str {
         match self {
             Self::InProgress => "In progress",
@@ -66,19 +66,19 @@ impl TransferState {
     }
 }
 
-/// A row of the transfer log. `ended_ms`, `state`, `event` and `failure` are those of the file's own route; people see [`Transfer::standing`].
+/// A row of the transfer log. `ended_ms`, `state`, `event` and `failure` describe the file's own route; users see [`Transfer::standing`].
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Transfer {
     pub id: TransferId,
     pub account: AccountName,
     pub path: FilePath,
     pub protocol: Protocol,
-    /// Address of the client.
+    /// The client's address.
     pub remote: String,
     pub length: u64,
     pub sha256: Sha256,
     pub blob: BlobId,
-    /// The node that took the file.
+    /// The node that received the file.
     pub node: NodeId,
     /// Nodes that had a synced copy when the upload was acknowledged.
     pub replicas: Vec<NodeId>,
@@ -86,18 +86,18 @@ pub struct Transfer {
     pub stored_ms: u64,
     pub ended_ms: Option<u64>,
     pub state: TransferState,
-    /// The event that follows up on it; `None` without a route.
+    /// The follow-up event; `None` if there is no route.
     pub event: Option<EventId>,
-    /// Node and worker that ended it.
+    /// The node and worker that finished the transfer.
     pub worker: Option<(NodeId, WorkerId)>,
-    /// Runs of steps, in the order of the log; of many retries the last ones.
+    /// Step reports in log order. After many retries, only the most recent are kept.
     pub steps: Vec<StepReport>,
-    /// Why it failed, as far as it did.
+    /// Why the transfer failed, if it did.
     pub failure: Option<String>,
     pub notes: Added<TransferNotes>,
 }
 
-/// The order of the fields is the format. The tuples add no bytes.
+/// The field order defines the format. The tuples add no bytes.
 impl Serialize for Transfer {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let Self { id, account, path, protocol, remote, length, sha256, blob, node, replicas, .. } = self;
@@ -141,12 +141,12 @@ impl<'de> Deserialize<'de> for Transfer {
 }
 
 impl Transfer {
-    /// Whether a scanner has looked at the file, and has not refused it.
+    /// Whether a scanner has checked the file and not rejected it.
     pub fn is_scanned(&self) -> bool {
         self.steps.iter().any(|report| report.kind == "scan" && matches!(report.result, StepResult::Succeeded { .. }))
     }
 
-    /// The transfer's file as routes select it.
+    /// The transfer's file, in the form used to select a route.
     pub fn arrival(&self) -> crate::Arrival<'_> {
         let Self { path, length, protocol, remote, stored_ms, .. } = self;
         crate::Arrival { path, length: *length, protocol: *protocol, remote, properties: &None, at_ms: *stored_ms }

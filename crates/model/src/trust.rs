@@ -11,13 +11,13 @@ pub struct CertificateRecord {
     pub alias: String,
     /// The chain, the node's own certificate first.
     pub chain_pem: String,
-    /// SHA-256 of the DER form of the first one, in lower-case hexadecimal.
+    /// SHA-256 of the first certificate's DER encoding, in lower-case hexadecimal.
     pub fingerprint: String,
     /// In lower-case hexadecimal, without leading zeros.
     pub serial: String,
     pub subject: String,
     pub issuer: String,
-    /// Fingerprint of the CA that has signed it, if the node knows it.
+    /// Fingerprint of the issuing CA, if the node has it.
     pub authority: Option<String>,
     pub not_before_ms: u64,
     pub not_after_ms: u64,
@@ -32,11 +32,11 @@ pub struct Revocation {
     pub subject: String,
     pub reason: String,
     pub revoked_ms: u64,
-    /// End of the certificate's life, after which the row is of no use.
+    /// The certificate's expiry time, after which the row is no longer needed.
     pub not_after_ms: u64,
 }
 
-/// The change of the cluster secret: old and new are accepted until every member has the new one.
+/// A rotation of the cluster secret. Both secrets are accepted until every member has the new one.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct SecretRotation {
     /// The fingerprint of the new secret.
@@ -48,7 +48,7 @@ pub struct SecretRotation {
     pub started_ms: u64,
     /// Members that have the new secret on disk and accept it; sorted.
     pub adopted: Vec<NodeId>,
-    /// Since then the old one is refused.
+    /// The old secret has been rejected since this time.
     pub finished_ms: Option<u64>,
 }
 

@@ -1,4 +1,4 @@
-//! Webhooks in a route, whichever of the two forms their step has.
+//! Uniform access to the two forms of a route's webhook step.
 
 use serde::{Deserialize, Serialize};
 
@@ -7,7 +7,7 @@ use crate::party::{Sealed, Step};
 /// A rarely needed webhook setting. New options are added at the end.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum WebhookOption {
-    /// Certificates in PEM that the receiver's certificate may be signed by, besides those that every webhook trusts.
+    /// PEM certificates that may sign the receiver's certificate, in addition to those that every webhook trusts.
     Authorities { pem: String },
 }
 
@@ -15,10 +15,10 @@ pub enum WebhookOption {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Webhook<'a> {
     pub url: &'a str,
-    /// Key of the HMAC signature.
+    /// The key for the HMAC signature.
     pub key: Option<&'a Sealed>,
     pub timeout_ms: u64,
-    /// The receiver honours the idempotency key, so that a delivery of unknown outcome may be repeated.
+    /// The receiver honours the idempotency key, so a delivery with an unknown outcome may be repeated.
     pub idempotent: bool,
     /// As in [`WebhookOption::Authorities`].
     pub authorities_pem: Option<&'a str>,
@@ -66,7 +66,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_webhook_with_options_has_the_new_form() {
+    fn only_a_webhook_with_options_uses_the_new_format() {
         let key = Sealed(vec![1]);
         let plain =
             Webhook { url: "https://x/", key: Some(&key), timeout_ms: 5, idempotent: true, authorities_pem: None };

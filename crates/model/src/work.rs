@@ -39,19 +39,19 @@ pub enum StepResult {
 pub enum WorkEnd {
     /// All steps succeeded.
     Done,
-    /// A step failed. With `retryable` it is tried again later, as often as `EventQueue.maxRetryCount` says.
+    /// A step failed. If `retryable` is set, it is retried up to `EventQueue.maxRetryCount` times.
     Failed { reason: String, retryable: bool },
-    /// A step that must not be repeated may or may not have happened.
+    /// A step that is unsafe to repeat may or may not have happened.
     OutcomeUnknown { step: u32, reason: String },
-    /// The worker gave the event back untouched (shutdown, retired worker): no failure is counted.
+    /// The worker returned the event untouched, because of a shutdown or because the worker was retired. No failure is counted.
     Returned,
-    /// A step could not be carried out for a reason on this side: its own disk, a missing copy, no quorum. It is tried
-    /// again after `EventQueue.internalRetryDelayInterval`.
+    /// A step could not run because of a local problem, such as a disk failure, a missing copy or no quorum. It is retried after
+    /// `EventQueue.internalRetryDelayInterval`.
     FailedInternally { reason: String },
-    /// A step was refused for now, and its receiver named a time to wait. It is tried again after that time, or after the usual
-    /// delay if that is longer. Nodes of earlier versions cannot read this: it is used only when there are none.
+    /// The receiver temporarily rejected a step and requested a delay. The step is retried after that delay, or after the usual one if that
+    /// is longer. Earlier versions cannot read this variant, so it is only used once no node runs them.
     Postponed { reason: String, delay_ms: u64 },
-    /// A step waits for a scanner or for other files. It runs again after the delay, and no failure is counted.
+    /// A step is waiting for a scanner or for other files. It runs again after the delay, and no failure is counted.
     Waiting { reason: String, delay_ms: u64 },
 }
 

@@ -1,4 +1,4 @@
-//! A state of three members that times its commands.
+//! A three-member state that times its commands.
 
 use std::time::{Duration, Instant};
 
@@ -93,7 +93,7 @@ impl Cluster {
         Ok((path, blob))
     }
 
-    /// Applies a command as a node does: readers hold the former state meanwhile, and it is freed afterwards.
+    /// Applies a command as a node does: readers hold the previous state in the meantime, and it is freed afterwards.
     pub(crate) fn apply(&mut self, command: &Command) -> Result<Outcome, Failure> {
         let (begin, view) = (Instant::now(), self.state.clone());
         let outcome = self.state.apply(command);
@@ -102,7 +102,7 @@ impl Cluster {
         Ok(outcome?)
     }
 
-    /// Prints how long the command, or the longest of the ticks that finish its work, keeps all other commands waiting.
+    /// Prints how long the command, or the slowest of the ticks that finish its work, blocks all other commands.
     pub(crate) fn measure(&mut self, operation: &str, command: &Command) -> Result<(), Failure> {
         self.longest = Duration::ZERO;
         self.apply(command)?;

@@ -1,6 +1,6 @@
-//! The memory of a million files in a thousand folders, and how long each large operation keeps all other commands waiting.
+//! Measures the memory used by a million files in a thousand folders, and how long each large operation blocks all other commands.
 //!
-//! `cargo run --release -p flotilla-model --example large_tree -- 200000`: so many transfers are kept in the log.
+//! `cargo run --release -p flotilla-model --example large_tree -- 200000`: the argument is the number of transfers kept in the log.
 
 #![expect(clippy::print_stdout, reason = "a measurement for a terminal")]
 
@@ -9,7 +9,7 @@ mod runs;
 
 use std::time::Instant;
 
-// The program's allocator.
+// Use the same allocator as the server.
 use flotilla_allocator as _;
 use flotilla_model::{
     AccountName, Command, CopyEntry, EventKey, KindName, MoveEntry, NewEvent, NodeId, Payload, Replaces, State,

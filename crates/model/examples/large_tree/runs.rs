@@ -1,4 +1,4 @@
-//! Steps that work on as many files as a run may have.
+//! Benchmarks steps on the maximum number of files per run.
 
 use flotilla_model::{
     AccountName, ActionKind, BlobId, ChangeRun, Command, EventId, FileSubject, Firing, Inputs, KindPattern, NodeId,

@@ -1,4 +1,4 @@
-//! API tokens, client certificates of administrators, and delegates come and go.
+//! Adds and removes API tokens, administrators' client certificates, and delegates.
 
 use std::collections::BTreeSet;
 
@@ -47,7 +47,8 @@ impl State {
         Ok(Outcome::Done)
     }
 
-    /// Tokens never may more than their owner may: who has become less or nothing (`None`) leaves none behind.
+    /// Revokes the tokens that exceed their owner's new role, or all of them if the owner is gone (`None`). A token never has more rights
+    /// than its owner.
     pub(super) fn end_api_tokens(&mut self, owner: &AccountName, role: Option<AdministratorRole>) {
         let ends = |token: &ApiToken| token.owner == *owner && !role.is_some_and(|role| role.includes(token.role));
         self.remove_api_tokens(ends);
@@ -69,7 +70,7 @@ impl State {
         self.api_tokens.iter().find(|(_, token)| token.name == *name).map(|(hash, _)| *hash)
     }
 
-    /// The token of a name.
+    /// Looks up a token by name.
     pub fn api_token(&self, name: &AccountName) -> Option<&ApiToken> {
         self.api_tokens.values().find(|token| token.name == *name)
     }
@@ -137,7 +138,7 @@ impl State {
 }
 
 impl State {
-    /// Makes or changes a delegate. The delegate loses all accounts that are not named.
+    /// Creates or updates a delegate. The delegate loses all accounts that are not listed.
     pub(super) fn put_delegate(
         &mut self,
         name: &AccountName,
@@ -163,7 +164,7 @@ impl State {
         Ok(outcome)
     }
 
-    /// An administrator with another role stops being a delegate.
+    /// Ends the delegation if the administrator now has a different role.
     pub(super) fn keep_delegation_of(&mut self, name: &AccountName, role: Option<AdministratorRole>) {
         if role != Some(AdministratorRole::Delegate) {
             self.delegations.remove(name);

@@ -1,7 +1,7 @@
-//! Imports that create all of their accounts or none.
+//! Atomic account imports: either all accounts are created or none.
 //!
-//! Thousands of accounts with keys do not fit into one entry of the log. They are staged in parts, which nothing but the import reads, and one
-//! small command creates the accounts of all parts. If that command never comes, the parts expire.
+//! Thousands of accounts with keys do not fit in one log entry. They are staged in parts that only the import reads, and one small command
+//! then creates the accounts from all parts. If that command never arrives, the parts expire.
 
 use std::collections::BTreeMap;
 
@@ -19,13 +19,14 @@ use super::audit::{Author, deed};
 use super::backlog::Job;
 use super::ssh::deed_of_access;
 
-/// Accounts and keys bound the work of the last command, and the rows that it adds to the audit log.
+/// The limits on accounts and keys bound the work of the final command and the rows that it adds to the audit log.
 const ACCOUNTS_MAX: usize = 10_000;
 const KEYS_MAX: usize = 20_000;
 const BYTES_MAX: usize = 16 << 20;
 /// Leaves room for the other fields of the command.
 const PART_BYTES_MAX: usize = Command::BYTES_MAX - 1024;
-/// Parts of all unfinished imports: twice those of the largest one. Beyond it the oldest part goes, and its import is refused.
+/// The limit on parts across all unfinished imports: twice as many as the largest import needs. Beyond it, the oldest part is dropped and
+/// its import is rejected.
 const PARTS_MAX: usize = 4 * BYTES_MAX.div_ceil(PART_BYTES_MAX);
 const PART_LIFETIME_MS: u64 = 10 * 60_000;
 
@@ -47,7 +48,7 @@ fn check_counts(accounts: &[NewAccount]) -> Result<(), Rejection> {
 }
 
 impl NewAccount {
-    /// The commands that stage the accounts, and the one that creates them afterwards. `import` is a random number.
+    /// Returns the commands that stage the accounts, and the final one that creates them. `import` is a random number.
     pub fn commands(accounts: &[Self], import: u128, now_ms: u64) -> Result<(Vec<Command>, Command), Rejection> {
         check_counts(accounts)?;
         let (mut parts, mut room, mut total): (Vec<Vec<Self>>, usize, usize) = (Vec::new(), 0, 0);
@@ -121,7 +122,7 @@ impl State {
         Ok(Outcome::Done)
     }
 
-    /// A copy of the state with these accounts, and the refused ones by their index. The import and its dry run both decide by it.
+    /// Returns a copy of the state with these accounts added, and the rejected accounts by index. Both the import and its dry run use this.
     pub fn with_accounts(&self, accounts: &[NewAccount], now_ms: u64) -> (Self, Vec<(usize, Rejection)>) {
         let mut state = self.clone();
         state.advance_clock(now_ms);
@@ -159,7 +160,7 @@ impl State {
         Ok(())
     }
 
-    /// Writes the rows that single commands for the account and its keys would write.
+    /// Writes the audit rows that separate commands for the account and its keys would have written.
     fn audit_new_account(&mut self, by: Author<'_>, account: &NewAccount) {
         let name = &account.name;
         let operation = if account.password_hash.is_some() { "account.put-with-password" } else { "account.put" };
@@ -177,7 +178,7 @@ impl State {
         self.drop_import_parts(|part| part.staged_ms.saturating_add(PART_LIFETIME_MS) <= clock_ms);
     }
 
-    /// Oldest first, with their numbers among the jobs.
+    /// The staged parts with their job numbers, oldest first.
     fn import_parts(&self) -> impl Iterator<Item = (u64, &ImportPart)> {
         self.jobs.iter().filter_map(|(number, job)| Some((*number, job.import_part()?)))
     }

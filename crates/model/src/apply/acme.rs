@@ -1,12 +1,12 @@
-//! Certificates from CAs that speak ACME.
+//! Certificates from ACME CAs.
 
 use crate::acme::{AcmeCertificate, AcmeChange, AcmeFailure, AcmeSettings};
 use crate::outcome::{Outcome, Rejection};
 use crate::state::State;
 
-/// Each is an order every few weeks, and one order is made at a time.
+/// Each certificate needs an order every few weeks, and orders are placed one at a time.
 const CERTIFICATES_MAX: usize = 32;
-/// Texts of one change: a chain of certificates is the longest.
+/// The size limit for the texts in one change. The longest is a certificate chain.
 const TEXTS_MAX_BYTES: usize = 64 << 10;
 
 impl State {
@@ -27,7 +27,7 @@ impl State {
         if let Some(expected) = version_of(change).filter(|expected| *expected != row.version) {
             return Err(Rejection::VersionConflict { expected, actual: row.version });
         }
-        // Changed meanwhile: there is nothing left that the former secret seals.
+        // The row has changed in the meantime and no longer contains the value to reseal.
         if let AcmeChange::Seal { former, .. } = change
             && !row.sealed().any(|sealed| sealed == former)
         {

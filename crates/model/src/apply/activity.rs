@@ -1,4 +1,5 @@
-//! Partners' activity is kept for a while. When the log is full, the account with the most rows loses its oldest. Refusals displace only refusals.
+//! Retention of partner activity. When the log is full, the account with the most rows loses its oldest row. Refusals only displace other
+//! refusals.
 
 use std::sync::Arc;
 
@@ -26,7 +27,7 @@ impl State {
             if let (ActivityKind::Login, Some(key), None) = (row.kind, &row.target, &row.failure) {
                 self.ssh_keys.update(&(row.account.clone(), key.clone()), |key| key.used_ms = Some(row.at_ms));
             }
-            // Numbers follow the time, so that none comes again when all rows have left.
+            // Row numbers track the clock, so that none is reused even after all rows have been removed.
             let last = self.activity.last().map_or(0, |(number, _)| *number);
             let number = (last + 1).max(self.header.clock_ms * 1000);
             let row = if has_limits { row.shortened() } else { row };
@@ -36,13 +37,13 @@ impl State {
                 self.add_to_feed(crate::FeedFact::Activity { number, row });
             }
         }
-        // Twice as many as came catch up with a lowered bound without one long pause.
+        // Removing twice as many as were added reaches a lowered limit without one long pause.
         let came = if has_limits { rows.iter().map(Activity::records).sum() } else { rows.len() };
         self.forget_activity(2 * came + 1);
         Ok(Outcome::Done)
     }
 
-    /// Removes at most so many of the rows that are too old, or too many.
+    /// Removes up to `most` rows that are too old or over the limit.
     pub(super) fn forget_activity(&mut self, most: usize) {
         if self.activity.is_empty() {
             return;

@@ -1,4 +1,4 @@
-//! The beginning and the ends of attempts to upload: see [`crate::attempt`].
+//! Starts and ends upload attempts; see [`crate::attempt`].
 
 use crate::command::PutCondition;
 use crate::names::{AccountName, FilePath};
@@ -6,12 +6,12 @@ use crate::outcome::{Outcome, Rejection};
 use crate::state::State;
 use crate::upload::{PartialUpload, UploadId};
 
-/// How often a lapsed attempt is checked for whether the old file still exists.
+/// How often to check whether a lapsed attempt's old file still exists.
 const LAPSED_CHECK_MS: u64 = 3_600_000;
 
 impl State {
-    /// Finds room for one more mark. Marks have a limit of their own, since every overwrite in progress has one. Returns a mark that has
-    /// to go for it: one of the same name, one whose file is gone, or the oldest lapsed one.
+    /// Finds room for one more mark. Marks have their own limit, since every overwrite in progress has one. Returns a mark to evict, if
+    /// needed: one with the same name, one whose file is gone, or the oldest lapsed one.
     pub(super) fn check_marks(&self, account: &AccountName, path: &FilePath) -> Result<Option<UploadId>, Rejection> {
         let marks = || self.uploads_of(account).filter(|(_, row)| row.is_mark());
         if marks().count() < self.limits.marks {
@@ -24,7 +24,8 @@ impl State {
         useless.or_else(lapsed).map(|(id, _)| Some(id)).ok_or(full)
     }
 
-    /// A file has taken the name. Attempts stay only if it is the one that they were to replace, and has come back.
+    /// Ends the attempts on a path that now has a file. An attempt survives only if that is the file it was going to replace, which has
+    /// been put back.
     pub(super) fn end_attempts(&mut self, account: &AccountName, path: &FilePath) {
         if self.uploads.is_empty() || !self.has_attempts() {
             return;
@@ -55,7 +56,7 @@ impl State {
         Ok(outcome)
     }
 
-    /// The row that stays when an upload expires: a mark without bytes, if the contents that it was to replace still exist.
+    /// The row that remains when an upload expires: a mark without bytes, if the contents that it was going to replace still exist.
     pub(super) fn lapsed(&self, account: &AccountName, id: UploadId) -> Option<PartialUpload> {
         let row = self.upload(account, id)?;
         let replaced =

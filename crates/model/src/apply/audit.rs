@@ -1,4 +1,4 @@
-//! Commands of people: carried out, and written to the audit log together with what was before and after.
+//! Applies users' commands and records them in the audit log, with the values before and after.
 
 use crate::acme::{AcmeChange, AcmeSettings};
 use crate::audit::{AuditId, AuditRecord, EncodedCommand, Origin, shortened};
@@ -18,13 +18,13 @@ use crate::state::State;
 use super::parties::check_version;
 use super::ssh;
 
-/// The operation and the subject of a command, in words.
+/// A command's operation and subject, as text.
 pub(super) struct Deed {
     operation: String,
     subject: String,
 }
 
-/// The person, and how they have logged in.
+/// The user, and how they logged in.
 pub(super) type Author<'a> = (&'a Origin, &'a str);
 
 pub(super) fn deed(operation: &str, subject: impl ToString) -> Option<Deed> {
@@ -53,7 +53,7 @@ fn action_name(action: &EventAction) -> &'static str {
 }
 
 impl State {
-    /// Carries out a person's command.
+    /// Applies a user's command.
     pub(super) fn attributed(
         &mut self,
         by: Author<'_>,
@@ -134,7 +134,7 @@ impl State {
         self.ssh_keys.get(&(account.clone(), key.fingerprint.clone())).is_some_and(is_same)
     }
 
-    /// How the subject of a command stands now. Without secrets.
+    /// Describes the current state of a command's subject, without secrets.
     fn shown(&self, command: &Command) -> Option<String> {
         use Command as C;
         match command {
@@ -275,7 +275,7 @@ impl State {
         }
     }
 
-    /// 0: there is no such row.
+    /// Returns 0 if the row does not exist.
     fn version_of(&self, row: &VersionedRow) -> u64 {
         match row {
             VersionedRow::Account(name) => self.accounts.get(name).map_or(0, |row| row.version),
@@ -291,7 +291,7 @@ impl State {
     }
 }
 
-/// Such as `3, 7-12`.
+/// Formats ids as ranges, such as `3, 7-12`.
 fn in_ranges(events: &[EventId]) -> String {
     let mut runs: Vec<Run> = Vec::new();
     for event in events {
@@ -307,7 +307,7 @@ fn in_ranges(events: &[EventId]) -> String {
     runs.iter().map(text).collect::<Vec<_>>().join(", ")
 }
 
-/// Describes a person's command. `None` for commands that only nodes propose.
+/// Describes a user's command. `None` for commands that only nodes propose.
 fn described(command: &Command) -> Option<Deed> {
     use Command as C;
     match command {

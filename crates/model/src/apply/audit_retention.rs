@@ -1,21 +1,21 @@
-//! Rows enter and leave the audit log. The log is bounded, and no row of a partner takes the place of an administrator's row.
+//! Adds and removes audit log rows. The log is bounded, and a partner's row never displaces an administrator's row.
 //!
-//! Partners' rows leave in runs. Each run ends with a [`Link`], which keeps the chain of hashes whole without the run.
+//! Partners' rows are removed in runs. Each run ends with a [`Link`], which keeps the hash chain intact once the run is gone.
 
 use crate::audit::{AuditId, AuditRecord};
 use crate::audit_chain::Link;
 use crate::formats::Feature;
 use crate::state::{State, parameter_names};
 
-/// Most rows that one command removes, for each of the two reasons: a lowered bound is reached over several commands.
+/// The maximum number of rows that one command removes, for each of the two reasons. A lowered limit is reached over several commands.
 const REMOVED_MAX: usize = 1000;
-/// Most rows of partners between two links.
+/// The maximum number of partner rows between two links.
 const RUN_ROWS_MAX: u64 = 100;
 
 impl State {
-    /// Gives the row its number, its time and its predecessor.
+    /// Appends a row, setting its number, time and predecessor.
     pub(super) fn add_audit_row(&mut self, row: AuditRecord) {
-        // The newest stays in any case: numbers go on from it.
+        // The newest row is always kept, because numbering continues from it.
         let limit = self.number(parameter_names::MAX_AUDIT_RECORDS, 100_000).max(1);
         let protects = self.formats().has(Feature::Limits);
         let run_rows = (limit / 4).clamp(1, RUN_ROWS_MAX);
@@ -50,13 +50,13 @@ impl State {
         self.audit_index.remove(id);
     }
 
-    /// The newest row that is a link or an administrator's.
+    /// The newest row that is a link or belongs to an administrator.
     fn row_before_open_run(&self) -> Option<&AuditRecord> {
         let index = &self.audit_index;
         self.audit.get(index.links.iter().next_back().max(index.of_administrators.iter().next_back())?)
     }
 
-    /// The number of partners' rows at the end of the log.
+    /// The number of partner rows at the end of the log.
     fn open_run_rows(&self) -> u64 {
         match (self.row_before_open_run(), self.audit.last()) {
             (Some(before), Some((newest, _))) => newest.0 - before.id.0,
@@ -67,10 +67,11 @@ impl State {
     /// Removes old runs, and writes the link that records their removal.
     fn end_run(&mut self, limit: u64, run_rows: u64) {
         let Some((_, newest)) = self.audit.last() else { return };
-        // An earlier release may have left a run that is too long to remove in one command. It leaves from the front of the log.
+        // An earlier release may have left a run that is too long to remove in one command. Such a run is trimmed from the front of the
+        // log instead.
         let before = self.row_before_open_run().filter(|_| self.open_run_rows() <= RUN_ROWS_MAX).unwrap_or(newest);
         let anchor = before.link().map_or_else(|| (before.id, before.hash()), |link| link.anchor);
-        // The newer half of the log stays complete, and the next run finds room.
+        // Keep the newer half of the log complete, and make room for the next run.
         let removed_until =
             self.remove_old_runs(newest.id.0.saturating_sub(limit / 2), limit.saturating_sub(run_rows + 1));
         self.append_audit_row(Link { anchor, removed_until }.row());

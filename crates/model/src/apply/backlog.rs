@@ -1,6 +1,7 @@
-//! Work that grows with a folder, a run or a table. The command that causes it only queues it, and each later command does a small part.
+//! Work that is proportional to the size of a folder, a run or a table. The command that causes it only queues it, and each later command
+//! does a small part.
 //!
-//! References to contents have a queue of their own, in `recount`.
+//! Updates of blob references have their own queue, in `recount`.
 
 use std::ops::Bound;
 use std::sync::Arc;
@@ -17,26 +18,26 @@ use crate::work::StepReport;
 use super::account_import::ImportPart;
 use super::transfer_notes::AddressedNote;
 
-/// Rows of listed references that a tick counts in the formats of release 0.8.
+/// How many rows of queued references a tick counts while the cluster uses the formats of release 0.8.
 const ROWS_PER_TICK: usize = 16;
-/// Beyond so many jobs, a command that adds one finishes the oldest: a pause is better than a queue without a bound.
+/// Beyond this many jobs, a command that adds a job also finishes the oldest one. A pause is better than an unbounded queue.
 const JOBS_MAX: usize = 1024;
-/// Entries that a search visits in the time of one changed row.
+/// How many entries a search can visit in the time it takes to change one row.
 const VISITS_PER_ITEM: usize = 8;
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) enum Job {
-    /// Takes former members out of the holders of the contents behind `after`.
+    /// Removes former members from the holders of the blobs after `after`.
     DropHolders { after: Option<BlobId> },
-    /// Removes all names of contents that a scanner has refused. `blobs` is sorted.
+    /// Removes all names of the blobs that a scanner has rejected. `blobs` is sorted.
     DropNames { blobs: Arc<Vec<BlobId>>, after: Option<(AccountName, String)> },
-    /// Adds the reports of a run's steps to the transfers of its files, the last one first.
+    /// Adds the reports of a run's steps to the transfers of its files, starting with the last.
     Report { transfers: Vec<TransferId>, worker: (NodeId, WorkerId), reports: Vec<StepReport> },
-    /// Forgets the idempotency keys of a removed account. Until then they count for nothing.
+    /// Deletes the idempotency keys of a removed account. They are ignored in the meantime.
     DropKeys { account: AccountName, up_to: EventId, after: Option<EventKey> },
-    /// Waits for the command that finishes its import. Other commands pass it by.
+    /// Waits for the command that finishes its import. Other commands skip it.
     ImportPart(ImportPart),
-    /// Gives the transfers of a run's files their notes, the last one first.
+    /// Adds notes to the transfers of a run's files, starting with the last.
     Notes(Vec<AddressedNote>),
 }
 
@@ -47,7 +48,7 @@ impl Job {
 }
 
 impl State {
-    /// Whether later commands have work to finish. Ticks come four times a second until it is done.
+    /// Whether there is work left for later commands. Ticks are sent four times a second until it is done.
     pub fn has_backlog(&self) -> bool {
         !self.recounts.is_empty() || self.next_job().is_some()
     }
@@ -77,7 +78,7 @@ impl State {
         }
     }
 
-    /// Queues one search for all contents that are refused before the search begins.
+    /// Queues a search for the names of rejected blobs. All blobs rejected before the search starts share it.
     pub(super) fn queue_names_of(&mut self, mut refused: Vec<BlobId>) {
         if refused.is_empty() {
             return;
@@ -131,7 +132,7 @@ impl State {
         (*items == 0).then(|| Job::DropHolders { after: blobs.last().copied() })
     }
 
-    /// Takes nodes that are no members any more out of the holders of one content.
+    /// Removes former members from the holders of one blob.
     pub(super) fn drop_former_holders(&mut self, blob: BlobId) {
         let members = &self.members;
         if self.blobs.get(&blob).is_some_and(|row| !row.holders.iter().all(|node| members.contains(node))) {
@@ -139,7 +140,8 @@ impl State {
         }
     }
 
-    /// A name that a partner moves behind the search is missed. Its contents stay held, so nobody can read or list the file.
+    /// The search misses a file that a partner moves into the part already searched. Its contents stay held, so it still cannot be read or
+    /// listed.
     fn drop_names(
         &mut self,
         blobs: Arc<Vec<BlobId>>,

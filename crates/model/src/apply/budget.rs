@@ -1,4 +1,5 @@
-//! Limits on the state of an account and on the length of its paths. Only growth is refused, so that data above a limit stays usable.
+//! Limits on an account's share of the state and on the length of its paths. Only growth is rejected, so data that is already over a limit
+//! stays usable.
 
 use crate::file::TIME_MAX_MS;
 use crate::folder::{Entry, Extent, Folder};
@@ -10,7 +11,7 @@ use crate::state::{State, parameter_names};
 /// The default of [`parameter_names::MAX_FILES`].
 const FILES_MAX: u64 = 1_000_000;
 
-/// The part of the state that files and folders take, whatever the size of their contents.
+/// How much of the state files and folders use, regardless of the size of their contents.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Footprint {
     pub(super) files: u64,
@@ -46,7 +47,7 @@ impl State {
         if !self.has_limits() {
             return Ok(());
         }
-        // A quota of files takes the place of the parameter, also a higher one.
+        // A file quota overrides the parameter, even if it is higher.
         let limit = self.number(parameter_names::MAX_FILES, FILES_MAX);
         if new.files > old.files.max(limit) && self.quota_files(account).is_none() {
             return Err(Rejection::TooManyAccountFiles { limit });
@@ -62,7 +63,7 @@ impl State {
         Ok(())
     }
 
-    /// Whether the owner of a place has room for `added` there, for the folders that the path lacks, and without what is there now.
+    /// Whether the owner of a place has room for `added` and for any missing parent folders, not counting what is there now.
     pub(super) fn check_budget(&self, at: &Place<'_>, added: Footprint) -> Result<(), Rejection> {
         let old = self.footprint(&at.owner);
         let made = Footprint { folders: self.missing_folders(at).unwrap_or(0), ..Footprint::default() };
@@ -70,7 +71,7 @@ impl State {
         self.check_growth(&at.owner, old, old.plus(added).plus(made).minus(replaced))
     }
 
-    /// How many of the folders above a place do not exist. If a file is in their way, the error is the number of names behind that file.
+    /// Counts the missing parent folders of a place. If a file is in the way, the error is the number of path components after that file.
     pub(super) fn missing_folders(&self, at: &Place<'_>) -> Result<u64, usize> {
         let Some((folders, _)) = at.path.rsplit_once('/') else { return Ok(0) };
         let (mut folder, mut names) = (self.files.top(&at.owner), folders.split('/'));
@@ -84,8 +85,8 @@ impl State {
         Ok(0)
     }
 
-    /// Whether a new entry and all paths `below` it stay within the limits, for the account and for the owner of a shared folder.
-    /// An entry that comes `from` another place may stay as long and as deep as it was there.
+    /// Whether a new entry and all paths `below` it stay within the limits, both for the account and for the owner of a shared folder. An
+    /// entry moved `from` another place may keep the length and depth that it had there.
     pub(super) fn check_extent(
         &self,
         account: &AccountName,

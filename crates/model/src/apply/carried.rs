@@ -1,4 +1,4 @@
-//! Small contents that come with the command that names them, and their way to the disks of their holders.
+//! Small contents that are carried in the command that stores them, until their holders have written them to disk.
 
 use crate::audit::EncodedCommand;
 use crate::ids::{BlobId, NodeId};
@@ -32,7 +32,7 @@ impl State {
         Ok(Outcome::Done)
     }
 
-    /// Drops a carried content when enough copies are on disks. Holders without a copy are removed then.
+    /// Drops carried contents once enough copies are on disk, and then removes the holders that have no copy.
     pub(super) fn carry_while_needed(&mut self, blob: BlobId) {
         if self.written_copies(blob) < self.needed_replicas() {
             return;

@@ -1,4 +1,4 @@
-//! Time passes: what becomes due by it.
+//! Advances the log's time and handles whatever becomes due.
 
 use crate::event::EventState;
 use crate::ids::EventId;
@@ -8,19 +8,20 @@ use crate::ordered_map::OrderedSet;
 use crate::outcome::{Outcome, Rejection};
 use crate::state::State;
 
-/// Most events of a sort that one command wakes or ends: a long queue is gone through over several ticks.
+/// The maximum number of events of one kind that a command wakes or ends. A long queue is processed over several ticks.
 const DUE_MAX: usize = 4096;
 
-/// Ticks come at least each ten seconds: for longer, the log's time stands still only while no command can be applied. Commands other than `Tick` move
-/// it no further.
+/// The furthest that a command other than `Tick` can advance the log's time. Ticks arrive at least every ten seconds, so a longer gap only
+/// occurs while no command can be applied.
 pub const REST_MS: u64 = 15_000;
 
-/// Rows of activity that one tick removes: a day with a million of them is gone within an hour.
+/// Activity rows removed per tick. At this rate, a day with a million rows is gone within an hour.
 const FORGOTTEN_MAX: usize = 300;
 
 impl State {
-    /// A command brings its time. The log's time never goes back, and only the primary's `Tick` moves it far, who has compared the clocks of the
-    /// nodes: one wrong clock would stop the log's time until all others have come to where it is, and make each of its commands look like the end of a rest.
+    /// Advances the log's time to a command's timestamp. The time never goes back, and only a `Tick` from the primary, which has compared
+    /// the nodes' clocks, can move it far. Otherwise one wrong clock would freeze the log's time until the others caught up, and each
+    /// command from that node would look like the end of an outage.
     pub(super) fn advance_clock(&mut self, now_ms: u64) {
         if now_ms <= self.header.clock_ms.saturating_add(REST_MS) {
             self.pass_time(now_ms);
@@ -51,7 +52,7 @@ impl State {
         }
         self.end_old_leases();
         self.forget_keys();
-        // A day is long enough for a repeated join; then the row is of no use.
+        // A day is long enough for a repeated join; after that the row is no longer needed.
         let old = |token: &JoinToken| token.expires_ms.saturating_add(86_400_000) <= clock_ms;
         let gone: Vec<_> = self.join_tokens.iter().filter(|(_, token)| old(token)).map(|(hash, _)| *hash).collect();
         for hash in gone {
@@ -71,7 +72,8 @@ impl State {
         Ok(Outcome::Done)
     }
 
-    /// The log's time has stood still, or followed a slow clock: workers could not know that their leases end.
+    /// Extends leases after the log's time was stopped or followed a slow clock, because workers could not know that their leases were
+    /// expiring.
     fn prolong_leases(&mut self, by_ms: u64) {
         let leased: Vec<EventId> = self.queue.leased.ids().collect();
         for id in leased {
@@ -84,7 +86,7 @@ impl State {
         self.lease_check_ms = self.lease_check_ms.saturating_add(by_ms);
     }
 
-    /// Leases that nobody renewed. They are looked through only when one can have ended: far fewer times than they change.
+    /// Ends the leases that were not renewed. The scan only runs when a lease may have expired, which is far less often than leases change.
     fn end_old_leases(&mut self) {
         if self.queue.leased.is_empty() || self.lease_check_ms > self.header.clock_ms {
             return;

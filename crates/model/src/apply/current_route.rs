@@ -1,4 +1,4 @@
-//! A failed event is retried with its route as it is now, without repeating a delivery.
+//! Retries a failed event with the current version of its route, without repeating a delivery.
 
 use std::sync::Arc;
 
@@ -9,7 +9,7 @@ use crate::route_run::StepProgress;
 use crate::selector::Arrival;
 use crate::state::State;
 
-/// Whether a step that has run need not run again for the other one.
+/// Whether `current` can be skipped because `former` has already run.
 fn is_same_work(former: &Step, current: &Step) -> bool {
     match (former.webhook(), current.webhook()) {
         // The sealed form of a key changes whenever the key is entered.
@@ -18,7 +18,7 @@ fn is_same_work(former: &Step, current: &Step) -> bool {
     }
 }
 
-/// Whether somebody would get a file or a call twice if the step ran again.
+/// Whether running the step again would deliver a file or make a call twice.
 fn delivers(step: &Step) -> bool {
     !step.is_idempotent() || matches!(step.kind(), "send" | "publish" | "copy" | "webhook")
 }
@@ -34,7 +34,7 @@ impl State {
         let is_kept =
             |(index, former): (usize, &Step)| route.steps.get(index).is_some_and(|step| is_same_work(former, step));
         let (former, current) = (steps.get(at), route.steps.get(at));
-        // A new step of the same kind may have pushed the failed one back.
+        // A new step of the same kind may have been inserted before the failed one.
         let is_moved = former != current && route.steps.iter().skip(at + 1).any(|later| Some(later) == former);
         let is_same_step = former.map(Step::kind) == current.map(Step::kind) && !is_moved;
         let has_begun_to_deliver = progress.done > 0 && former.is_some_and(delivers);
@@ -47,7 +47,7 @@ impl State {
         }
         self.end_failure_branch(event.id);
         if former != current && self.runs.contains(&event.id) {
-            // Another pattern of names has another counter.
+            // A different name pattern uses a different counter.
             let done = if is_same_step { progress.done } else { 0 };
             self.set_progress(event.id, StepProgress { step: progress.step, done, ..StepProgress::default() });
         }
@@ -65,7 +65,7 @@ impl State {
                 let transfer = file.transfer;
                 let row = self.transfers.get(&transfer).ok_or(Rejection::NoSuchTransfer { transfer })?;
                 let properties = self.file(account, &row.path).map_or(&None, |file| &file.properties);
-                // The account's hold has put a scan in front of the route, also if that scan has released the file since.
+                // The account's hold put a scan in front of the route. That remains true even if the scan has since released the file.
                 let was_scanned_first = event.route.steps.first().and_then(Step::scanner).is_some();
                 let scanner =
                     self.blobs.held.get(&file.blob).or(self.scanner_of(account).filter(|_| was_scanned_first));

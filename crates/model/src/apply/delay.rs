@@ -1,28 +1,28 @@
-//! How long a failed event waits for its next try. Computed in the log, so that every node gets the same.
+//! How long a failed event waits before its next attempt. Computed by the state machine, so that every node gets the same result.
 
 use crate::ids::EventId;
 use crate::mix::mixed;
 use crate::state::{State, parameter_names};
 
-/// Tries are spread by this much to both sides, so that what failed together does not come back together.
+/// Retries are spread by this much in both directions, so that events that failed together are not retried together.
 const JITTER_PER_MILLE: u64 = 100;
-/// Longest time that a receiver can have an event wait: a slip in its configuration must not keep events for years.
+/// The longest delay that a receiver can request, so that a misconfigured receiver cannot hold events for years.
 const POSTPONED_MAX_MS: u64 = 24 * 3600 * 1000;
 
 /// The cause of a retry, which determines its delay.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Cause {
-    /// The step's receiver, or what the step found.
+    /// The step's receiver failed, or the step found a problem.
     Step,
-    /// This cluster: a disk, a missing copy, no quorum.
+    /// A problem in this cluster, such as a disk failure, a missing copy or no quorum.
     Internal,
-    /// The step's receiver, which named a time to wait.
+    /// The step's receiver requested a delay.
     Postponed { delay_ms: u64 },
 }
 
 impl State {
-    /// The delay before try number `failures + 1`: the first one as the parameter says, each further one longer by the
-    /// factor, up to the longest.
+    /// The delay before attempt number `failures + 1`. The first delay comes from the parameter, and each later one is multiplied by the
+    /// factor, up to the maximum.
     pub(super) fn retry_delay_ms(&self, id: EventId, failures: u32, cause: Cause) -> u64 {
         let name = match cause {
             Cause::Step | Cause::Postponed { .. } => parameter_names::RETRY_DELAY,
@@ -40,13 +40,13 @@ impl State {
     }
 }
 
-/// Spreads a delay by a hash of event and try.
+/// Adds jitter derived from a hash of the event and the attempt.
 fn spread(delay_ms: u64, id: EventId, failures: u32) -> u64 {
     let per_mille = 1000 - JITTER_PER_MILLE + hash(id, failures) % (2 * JITTER_PER_MILLE + 1);
     delay_ms.saturating_mul(per_mille) / 1000
 }
 
-/// The same, but never sooner: before the time that a receiver named, a try is in vain.
+/// Like [`spread`], but never shortens the delay: retrying before the time that the receiver requested is pointless.
 fn spread_later(delay_ms: u64, id: EventId, failures: u32) -> u64 {
     delay_ms.saturating_mul(1000 + hash(id, failures) % (JITTER_PER_MILLE + 1)) / 1000
 }
@@ -60,7 +60,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn delays_are_spread_and_stay_near() {
+    fn jitter_spreads_delays_within_a_narrow_range() {
         let delays: Vec<_> = (0..1000).map(|id| spread(10_000, EventId(id), 1)).collect();
         assert!(delays.iter().all(|delay| (9_000..=11_000).contains(delay)));
         assert!(delays.iter().any(|delay| *delay < 9_300) && delays.iter().any(|delay| *delay > 10_700));
@@ -69,7 +69,7 @@ mod tests {
     }
 
     #[test]
-    fn delays_grow_to_their_bound() {
+    fn delays_grow_up_to_the_maximum() {
         let state = State::default();
         let near = |failures, expected_ms: u64| {
             let delay_ms = state.retry_delay_ms(EventId(7), failures, Cause::Step);

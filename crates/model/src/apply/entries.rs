@@ -1,4 +1,5 @@
-//! Files and folders get other names and places, copies and notes; folders are made and removed. One command each, whatever a folder contains.
+//! Renames, moves, copies and annotates files and folders, and creates and removes folders. Each takes one command, whatever a folder
+//! contains.
 
 use std::sync::Arc;
 
@@ -21,7 +22,7 @@ use crate::transfer::TransferState;
 use super::budget::Footprint;
 
 impl State {
-    /// How folders are kept when something changes now.
+    /// How folders are stored for a change made now.
     pub(super) fn keeping(&self) -> Keeping {
         if self.has_folders() { Keeping::Since(self.header.clock_ms) } else { Keeping::ByFiles }
     }
@@ -34,7 +35,7 @@ impl State {
         }
     }
 
-    /// Whether there may be something new of that name: no file is in its way, and the account has room for its folders.
+    /// Whether a new entry can be created at this path: no file is in the way, and the account has room for the parent folders.
     pub(super) fn check_place(&self, account: &AccountName, path: &FilePath) -> Result<(), Rejection> {
         let at = self.place(account, path.as_str());
         let missing = self.missing_folders(&at).map_err(|names_behind| {
@@ -50,7 +51,7 @@ impl State {
         if is_over { Err(Rejection::TooManyFolders { limit }) } else { Ok(()) }
     }
 
-    /// Whether the account may have a new, empty folder of that name, which is free.
+    /// Whether the account may create an empty folder at this unused path.
     pub(super) fn check_new_folder(&self, account: &AccountName, path: &FilePath) -> Result<(), Rejection> {
         self.check_place(account, path)?;
         self.check_extent(account, path, None, None)?;
@@ -98,15 +99,15 @@ impl State {
         Ok(Outcome::Done)
     }
 
-    /// Puts an entry, or takes it away with all that is below it; gives what was there.
+    /// Inserts an entry, or removes it with everything below it. Returns the previous entry.
     pub(super) fn replace(&mut self, at: &Place<'_>, entry: Option<Entry>) -> Option<Entry> {
         let keeping = self.keeping();
         let entry = entry.map(|entry| self.dated_after_former(at, entry));
         self.files.replace(&at.owner, &at.path, entry, keeping)
     }
 
-    /// A file that replaces one of the same second gets a later second. Otherwise a client that asks for changes since that second would
-    /// never get it. The time is at most a second ahead of the clock.
+    /// A file that replaces one from the same second is dated to the next second. Otherwise a client that asks for changes since that
+    /// second would never see it. The time is at most one second ahead of the clock.
     fn dated_after_former(&self, at: &Place<'_>, entry: Entry) -> Entry {
         let (Some(new), Some(old)) = (entry.file(), self.entry_at(at).and_then(Entry::file)) else { return entry };
         let (new_s, old_s) = (new.modified_ms() / 1000, old.modified_ms() / 1000);
@@ -118,7 +119,7 @@ impl State {
         Entry::File(Arc::new(FileRecord { arrived_ms, ..new.clone() }))
     }
 
-    /// The contents of what has no name any more.
+    /// Releases the contents of a removed entry.
     fn let_go_of(&mut self, entry: &Entry) {
         match entry {
             Entry::File(file) => self.release_content(file.blob),
@@ -192,7 +193,7 @@ impl State {
         Ok(Outcome::Placed { replaced })
     }
 
-    /// Whether an entry may get the name `to`, and so go from `old` to `new`; gives whether there is something to replace.
+    /// Checks that an entry may be moved from `old` to `new` under the name `to`. Returns whether it replaces something.
     fn check_new_place(
         &self,
         account: &AccountName,
@@ -208,13 +209,13 @@ impl State {
             (None, _) => self.check_place(account, to).map(|()| false),
             (Some(_), Replaces::Nothing) => Err(Rejection::ConditionFailed),
             (Some(Entry::Folder(_)), Replaces::File) => Err(Rejection::PathIsFolder { path: to.clone() }),
-            // The folder that has the entry would go before it could be taken from there.
+            // Replacing the target would delete the folder that contains the entry.
             (Some(_), _) if old.is_within(new) => Err(Rejection::IntoItself),
             (Some(_), Replaces::File | Replaces::FileOrFolder) => self.check_unshared(new).map(|()| true),
         }
     }
 
-    /// Whether the account whose files get more has room for it.
+    /// Whether the account that receives the entry has room for it.
     pub(super) fn check_room_of(&self, at: &Place<'_>, entry: &Entry) -> Result<(), Rejection> {
         let (account, new) = (&at.owner, entry.usage());
         let former = self.entry_at(at).map(Entry::usage).unwrap_or_default();
@@ -235,7 +236,7 @@ impl State {
         self.check_budget(at, Footprint::of(entry))
     }
 
-    /// A file that loses its temporary name comes in with that: its route needs room in the queue.
+    /// A file counts as arriving when it loses its temporary name, so its route needs room in the queue.
     pub(super) fn check_final_name(
         &self,
         account: &AccountName,
@@ -244,7 +245,7 @@ impl State {
         entry: &Entry,
         now_ms: u64,
     ) -> Result<(), Rejection> {
-        // Without its transfer, no scan could start. The file would be hidden for ever under its new name.
+        // No scan can start without the file's transfer, so the file would stay hidden forever under its new name.
         if entry.file().is_some_and(|file| self.is_held(file.blob) && !self.transfers.contains(&file.transfer)) {
             return Err(Rejection::FileHeld { path: from.clone() });
         }
@@ -280,7 +281,7 @@ impl State {
             && self.transfers.get(&transfer).is_some_and(|row| row.event.is_none())
     }
 
-    /// After [`State::check_final_name`]: what follows on an upload begins now, and sees the final name.
+    /// Starts the processing of an upload under its final name. Call [`State::check_final_name`] first.
     pub(super) fn name_finally(
         &mut self,
         account: &AccountName,

@@ -1,4 +1,4 @@
-//! How events go on when work on them ends, fails or is lost, and how they end.
+//! Handles finished, failed and lost work on an event, and ends events.
 
 use crate::event::{EventKind, EventRecord, EventState, Run, Subject};
 use crate::feed::TransferChange;
@@ -13,7 +13,7 @@ use super::run_states::both_reasons;
 /// How a lease ended without a report.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum LeaseLoss {
-    /// Its worker's process is gone.
+    /// The worker's process is gone.
     ProcessDied,
     /// The worker showed no progress.
     NotRenewed,
@@ -29,7 +29,7 @@ impl LeaseLoss {
 }
 
 impl State {
-    /// Gives back all leases of a node, as its process is gone.
+    /// Releases all leases of a node whose process is gone.
     pub(super) fn return_leases(&mut self, node: NodeId) {
         let leased: Vec<EventId> = self.leased_to(node).map(|event| event.id).collect();
         for id in leased {
@@ -61,7 +61,7 @@ impl State {
         }
     }
 
-    /// The event ends: its row goes, its contents are let go of, its transfer or journal entry says how it ended.
+    /// Ends an event: removes its row, releases its contents, and records the result in its transfer or journal entry.
     pub(super) fn finish_event(&mut self, id: EventId, end: EventEnd, failure: Option<&str>) {
         let Some(event) = self.take_event(id) else { return };
         let transfer = event.file().and_then(|file| self.transfers.get(&file.transfer));
@@ -93,7 +93,7 @@ impl State {
                 self.release_content(file.blob);
                 let state = match end {
                     EventEnd::Completed => TransferState::Processed,
-                    // The contents of an empty file have followed it.
+                    // The file was empty at first, and its contents have arrived since.
                     EventEnd::Cancelled if failure.is_none() => TransferState::Processed,
                     _ => TransferState::FailedSubtransmission,
                 };
@@ -107,7 +107,7 @@ impl State {
         self.unblock_next(&event);
     }
 
-    /// The same for a run of [plain](EventRecord::is_plain) events that workers of `node` have completed.
+    /// Ends a run of [plain](EventRecord::is_plain) events that workers on `node` have completed.
     pub(super) fn finish_plain_events(&mut self, run: Option<Run>, node: NodeId) {
         let Some(run) = run else { return };
         let mut lanes: Vec<(LaneId, u64)> = Vec::new();
@@ -126,12 +126,12 @@ impl State {
         self.journal.note_end(run, EventEnd::Completed, self.header.clock_ms);
     }
 
-    /// The next event of the ordering key may go.
+    /// Unblocks the next event with the same ordering key.
     fn unblock_next(&mut self, ended: &EventRecord) {
         let Some(key) = ended.ordering_key() else { return };
         let Some(next) = self.queue.of_key(&ended.account, key).next() else { return };
         let clock_ms = self.header.clock_ms;
-        // The ended one may not have been the first.
+        // The event that ended may not have been the first.
         let Some(EventState::Blocked { not_before_ms, .. }) = self.events.get(&next).map(|event| event.state.clone())
         else {
             return;
@@ -152,10 +152,10 @@ impl State {
             row.state = state;
             row.ended_ms = Some(now_ms);
             row.failure = failure.map(str::to_owned);
-            // The file is not processed while another run has trouble with it.
+            // The file does not count as processed while another run has a problem with it.
             if state == TransferState::Processed { row.standing().state } else { state }
         });
-        // A dead letter's may have left the log of transfers already.
+        // A dead letter's transfer may already have been removed from the transfer log.
         let Some(shown) = ended else { return };
         self.index_transfer(file.transfer);
         if shown != TransferState::InProgress {
@@ -163,7 +163,7 @@ impl State {
         }
     }
 
-    /// A step failed: tried again after a delay, or given up.
+    /// Handles a failed step: retries it after a delay, or gives up.
     pub(super) fn fail_event(&mut self, id: EventId, reason: &str, retryable: bool, cause: Cause) {
         let limit = self.number(parameter_names::MAX_RETRY_COUNT, 5);
         let Some(event) = self.events.get(&id).cloned() else { return };
@@ -191,7 +191,7 @@ impl State {
     }
 
     fn report_retry(&mut self, event: &EventRecord, reason: &str) {
-        // The run has failed for good. That must not stay hidden while its steps for failures, such as a mail, are retried.
+        // The run has failed permanently. That must stay visible while its failure steps, such as sending a mail, are retried.
         let first = self.run_failure(event.id).filter(|_| self.has_transfer_notes());
         let has_failed = first.is_some();
         let reason = first.map_or_else(|| reason.to_owned(), |first| both_reasons(&first.reason, reason));
@@ -207,7 +207,7 @@ impl State {
         self.spread_state(event.id, (state, change), Some(&reason));
     }
 
-    /// A step runs again later, without having failed.
+    /// Schedules a step to run again later, without counting a failure.
     pub(super) fn let_event_wait(&mut self, id: EventId, reason: &str, delay_ms: u64) {
         let not_before_ms = self.header.clock_ms.saturating_add(delay_ms);
         self.set_event_state(id, |event| event.state = EventState::Waiting { not_before_ms });
@@ -219,7 +219,7 @@ impl State {
         }
     }
 
-    /// A step has failed for good: the route's steps for failures run once, then the event goes to the dead letters.
+    /// Handles a permanent failure: the route's failure steps run once, and then the event becomes a dead letter.
     fn give_up(&mut self, id: EventId, reason: &str) {
         if let Some(event) = self.events.get(&id).filter(|event| self.is_delivery_in_doubt(event)) {
             return self.hold_event(
@@ -235,7 +235,7 @@ impl State {
         }
     }
 
-    /// The event goes to the dead letters.
+    /// Moves the event to the dead letters.
     pub(super) fn bury_event(&mut self, id: EventId, reason: &str) {
         let since_ms = self.header.clock_ms;
         self.header.totals.events_failed += 1;
@@ -247,12 +247,12 @@ impl State {
         self.spread_state(id, (TransferState::FailedSubtransmission, TransferChange::Failed), Some(reason));
     }
 
-    /// The event waits for a person's word.
+    /// Holds the event until an operator decides.
     pub(super) fn hold_event(&mut self, id: EventId, step: u32, reason: &str) {
         let since_ms = self.header.clock_ms;
         let reason = reason.to_owned();
         let Some(event) = self.events.get(&id) else { return };
-        // People count from 1. Nodes before release 0.8 count from 0, and all nodes must store the same text.
+        // Users count steps from 1. Nodes before release 0.8 count from 0, and all nodes must store the same text.
         let number = step.saturating_add(u32::from(self.formats().has(crate::Feature::Automation)));
         let failure = format!("outcome of step {number} unknown: {reason}");
         if let Some(transfer) = event.file().map(|file| file.transfer) {
@@ -268,12 +268,12 @@ impl State {
 }
 
 impl EventRecord {
-    /// Whether nothing but its row, its journal entry and its lane's count tell of it: no file, no transfer, no ordering key.
+    /// Whether the event has no file, transfer or ordering key, so that only its row, its journal entry and its lane's count refer to it.
     pub(super) fn is_plain(&self) -> bool {
         matches!(self.kind, EventKind::Own(_)) && self.ordering_key().is_none()
     }
 
-    /// The step that a worker has begun and that must not be repeated blindly.
+    /// The step that a worker has started and that is not safe to repeat, if any.
     pub(super) fn doubtful_step(&self) -> Option<u32> {
         let EventState::Leased(lease) = &self.state else { return None };
         lease.begun_step.filter(|step| self.route.steps.get(*step as usize).is_some_and(|step| !step.is_idempotent()))

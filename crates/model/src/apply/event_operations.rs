@@ -18,7 +18,7 @@ use crate::transfer::TransferState;
 
 use super::transfer_notes::TransferNote;
 
-/// Most events that one command changes.
+/// The maximum number of events that one command changes.
 pub(crate) const MAX_CHANGED: usize = 1024;
 
 impl State {
@@ -35,7 +35,7 @@ impl State {
             self.check_steps(steps)?;
         }
         self.advance_clock(now_ms);
-        // One route for all of them, so that a thousand events share it.
+        // Build the route once, so that a thousand events can share it.
         let route = match action {
             EventAction::Retry { steps: Some(steps) } => Some(only_for_these(steps)),
             _ => None,
@@ -64,7 +64,7 @@ impl State {
     fn change_event(&mut self, id: EventId, action: &EventAction, route: Option<&Arc<Route>>) -> Result<(), Rejection> {
         use EventState as S;
         let event = self.events.get(&id).cloned().ok_or(Rejection::NoSuchEvent { event: id })?;
-        // Only a further attempt, or a person who was told of the doubt, may end it.
+        // Only another attempt, or an operator who has been shown the unknown outcome, may end the event.
         let is_told = matches!(event.state, S::OutcomeUnknown { .. });
         if self.is_delivery_in_doubt(&event) && !is_told && *action != (EventAction::Retry { steps: None }) {
             return Err(Rejection::WrongEventState { event: id, state: "in the middle of a delivery".to_owned() });
@@ -85,7 +85,7 @@ impl State {
             (EventAction::Cancel, S::Ready { .. } | S::Waiting { .. } | S::Blocked { .. } | S::Dead { .. }) => {
                 self.finish_event(id, EventEnd::Cancelled, Some("cancelled"));
             }
-            // Its worker is stopped, what it reports is refused; not in a step that may have had an effect.
+            // The worker is stopped and its report is rejected. Not allowed during a step that may have had an effect.
             (EventAction::Cancel, S::Leased(_)) if event.doubtful_step().is_none() => {
                 self.header.totals.leases_lost += 1;
                 self.record_spare_reports(&event);
@@ -98,7 +98,7 @@ impl State {
                     let end = if progress.is_in_doubt { progress.done + 1 } else { u32::MAX };
                     self.note_sent(&event, *step, progress.done..end);
                 }
-                // The answer is about the one file in doubt: the step continues with its other files.
+                // The answer only concerns the one file with an unknown outcome; the step continues with its other files.
                 if progress.is_in_doubt {
                     self.set_progress(
                         id,
@@ -170,8 +170,8 @@ impl State {
 }
 
 impl State {
-    /// There is a new event, if the contents are still there: receivers of webhooks must not take it for a further try of the former one. A dead
-    /// letter is discarded for it.
+    /// Creates a new event if the contents still exist, so that webhook receivers do not mistake it for a retry of the old one. An existing
+    /// dead letter is discarded.
     pub(super) fn resubmit_transfer(
         &mut self,
         id: TransferId,

@@ -1,4 +1,4 @@
-//! Files from sites: each version is stored once.
+//! Files fetched from sites. Each version is stored only once.
 
 use crate::audit::EncodedCommand;
 use crate::command::{Command, FileStored};
@@ -11,7 +11,7 @@ use crate::state::State;
 
 use super::numbering::Numbering;
 
-/// Rows that each fetched file examines, so that old rows go faster than new ones come.
+/// Rows examined per fetched file, so that old rows are removed faster than new ones are added.
 const EXAMINED_ROWS: usize = 8;
 
 impl State {
@@ -25,7 +25,7 @@ impl State {
     ) -> Result<(), Rejection> {
         let Some(Command::FileStored(mut command)) = file.decode() else { return Err(Rejection::NestedCommand) };
         let FileStored { account, path, blob, .. } = &mut command;
-        // Only an attempt that began after the deletion has certainly seen a new file.
+        // Only an attempt that started after the deletion is certain to have seen a new file.
         let is_sent_again = |row: &FetchedFile| {
             row.fate == RemoteFate::Deleted
                 && matches!(event.state, EventState::Leased(lease) if lease.granted_ms > row.since_ms)
@@ -50,7 +50,8 @@ impl State {
         Ok(())
     }
 
-    /// A folder that is named by its date is never listed again, so no listing removes its rows. Keys are hashes: any hash is a random place.
+    /// A folder named after a date is never listed again, so no listing removes its rows. Keys are hashes, so any hash is a random starting
+    /// point.
     fn forget_deleted_files(&mut self, place: Sha256) {
         let rows = self.fetched.range((place, place)..).chain(self.fetched.range(..(place, place))).take(EXAMINED_ROWS);
         let old = rows.filter(|(_, row)| row.fate == RemoteFate::Deleted && row.is_long_gone(self.header.clock_ms));

@@ -1,4 +1,4 @@
-//! Files: recorded together with their follow-up event, renamed, removed; copies added and lost.
+//! Records files together with their follow-up event, renames and removes them, and tracks added and lost copies.
 
 use std::sync::Arc;
 
@@ -21,25 +21,25 @@ use crate::transfer::{Transfer, TransferState};
 
 use super::budget::Footprint;
 
-/// Some clients make an empty file before they send its contents. What follows on an upload waits this long for them.
+/// Some clients create an empty file before sending its contents. Processing of an empty upload waits this long for them.
 const EMPTY_FILE_DELAY_MS: u64 = 60_000;
 
-/// Where a file may appear, and what is done with it then.
+/// The validated destination of a file, and how the file will be processed.
 pub(super) struct FileTarget {
-    /// Members that hold its contents.
+    /// The members that hold the contents.
     copies: Vec<NodeId>,
     replaces: bool,
     route: Option<(Arc<crate::party::Route>, LaneName)>,
-    /// When the client has last changed it.
+    /// The modification time reported by the client.
     client_modified_ms: Option<u64>,
     /// The file is final even if it is empty, so its event is not delayed.
     is_complete: bool,
-    /// The scanner for which it is held.
+    /// The scanner that the file is held for.
     scanner: Option<AccountName>,
 }
 
 impl FileTarget {
-    /// The client has said that all has come.
+    /// Records that the client has declared the upload complete.
     pub(super) fn completed(self) -> Self {
         Self { is_complete: true, ..self }
     }
@@ -79,8 +79,8 @@ impl State {
         self.file_stored(&command, client_modified_ms)
     }
 
-    /// Whether the file of a `FileStored` may appear. `freed_bytes` go with it; `is_part`: its contents are those of the one part
-    /// of an upload, and so are recorded already.
+    /// Checks that the file in a `FileStored` can be recorded. Doing so frees `freed_bytes`. `is_part` means that the contents are an
+    /// upload's only part, and so are already recorded.
     pub(super) fn check_file(
         &self,
         command: &FileStored,
@@ -90,7 +90,7 @@ impl State {
         self.check_file_named(command, &command.path, freed_bytes, is_part)
     }
 
-    /// The same, of a file whose route is chosen by `name`.
+    /// Like [`State::check_file`], but `name` selects the route.
     pub(super) fn check_file_named(
         &self,
         command: &FileStored,
@@ -100,7 +100,7 @@ impl State {
     ) -> Result<FileTarget, Rejection> {
         let FileStored { account, path, blob, length, holders, condition, protocol, remote, now_ms, .. } = command;
         if self.blobs.contains(blob) && !is_part {
-            // Its transfer's row has left the log already: an id is never used for two contents.
+            // The transfer's row has already left the log, and an id must never be used for two different contents.
             return Err(Rejection::BlobTaken { blob: *blob });
         }
         let copies = self.check_holders(holders)?;
@@ -137,14 +137,14 @@ impl State {
         Ok(FileTarget { copies, replaces: old.is_some(), route, client_modified_ms: None, is_complete: false, scanner })
     }
 
-    /// Lets the file of a `FileStored` appear, after [`State::check_file`].
+    /// Records the file in a `FileStored`. Call [`State::check_file`] first.
     pub(super) fn record_file(&mut self, command: &FileStored, target: FileTarget) -> Outcome {
         let FileStored { account, path, blob, length, sha256, node, now_ms, .. } = command;
         let FileTarget { copies, replaces, route, client_modified_ms, is_complete, scanner } = target;
         self.advance_clock(*now_ms);
         self.header.last_transfer += 1;
         let transfer = TransferId(self.header.last_transfer);
-        // The one part of an upload keeps its reference while its release waits in the backlog.
+        // An upload's only part keeps its reference while its release is waiting in the backlog.
         let references = self.blobs.get(blob).map_or(0, |row| row.references);
         let row = BlobRecord { length: *length, sha256: *sha256, holders: copies.clone(), references };
         self.blobs.insert(*blob, row);
@@ -178,7 +178,7 @@ impl State {
         Outcome::FileStored { transfer, event, replaced: replaces }
     }
 
-    /// The contents of a file have come that was empty at first: both are one arrival, and the event of the latter tells of it.
+    /// Withdraws an empty file's event when the contents arrive. Both uploads count as one arrival, which the second event reports.
     fn withdraw_empty_file(&mut self, transfer: TransferId) {
         let event = self.transfers.get(&transfer).and_then(|row| row.event).filter(|event| self.is_put_off(*event));
         if let Some(event) = event {
@@ -186,7 +186,7 @@ impl State {
         }
     }
 
-    /// Whether an event waits since its beginning, and no worker has had it.
+    /// Whether an event has been delayed since its creation and was never claimed by a worker.
     pub(super) fn is_put_off(&self, event: EventId) -> bool {
         self.has_folders()
             && self.events.get(&event).is_some_and(|event| {
@@ -205,7 +205,7 @@ impl State {
         Ok(copies)
     }
 
-    /// Whether a file of `length` bytes may take that name now; gives the file that has it.
+    /// Checks that a file of `length` bytes can be stored under this name, and returns the file that currently has it.
     pub fn check_target(
         &self,
         account: &AccountName,
@@ -232,7 +232,7 @@ impl State {
         }
     }
 
-    /// The checks of [`State::check_target`] without the budget, for a file with which `freed_bytes` of parts go.
+    /// The checks of [`State::check_target`] except the budget, for a file that frees `freed_bytes` of upload parts.
     pub(super) fn check_target_besides(
         &self,
         account: &AccountName,
@@ -254,7 +254,7 @@ impl State {
             }
         };
         let owner = self.owner_of(account, path.as_str());
-        // Parts belong to the account that sends them. Those in a shared folder must fit into its owner's quota as well.
+        // Parts belong to the account that sends them. Parts in a shared folder must also fit in the folder owner's quota.
         let is_foreign = owner != *account && !self.has_attempts();
         let own_parts_bytes = if is_foreign { 0 } else { self.shared_partial_bytes(account, &owner) };
         let freed_bytes = if is_foreign { 0 } else { freed_bytes };
@@ -284,7 +284,7 @@ impl State {
         self.announce(account, (EventKind::FileReceived, Subject::File(Box::new(file))), start, route, lane)
     }
 
-    /// Queues an event of the cluster's own.
+    /// Queues an event that the cluster itself generates.
     pub(super) fn announce(
         &mut self,
         account: &AccountName,
@@ -353,10 +353,10 @@ impl State {
         self.prune_transfers();
     }
 
-    /// Keeps the log of transfers within its bound: the oldest ended ones go.
+    /// Keeps the transfer log within its limit by removing the oldest finished transfers.
     pub(super) fn prune_transfers(&mut self) {
         let limit = self.number(parameter_names::MAX_TRANSFERS, 200_000) as usize;
-        // Two a command catch up with a lowered bound without one long pause.
+        // Removing two per command reaches a lowered limit without one long pause.
         for _ in 0..2 {
             if self.transfers.len() <= limit.max(1) {
                 return;
@@ -368,7 +368,7 @@ impl State {
         }
     }
 
-    /// Puts a file under a name; the file that had it goes.
+    /// Stores a file under a name, replacing any existing file.
     pub(super) fn put_file(&mut self, account: &AccountName, path: &FilePath, record: FileRecord) {
         self.blobs.refer_to(record.blob);
         let at = self.place(account, path.as_str());
@@ -379,7 +379,7 @@ impl State {
         self.end_attempts(account, path);
     }
 
-    /// Takes a name out, and the contents when nothing else names them.
+    /// Removes a name, and the contents too if nothing else references them.
     pub(super) fn drop_file(&mut self, account: &AccountName, path: &FilePath) {
         self.drop_file_at(&self.place(account, path.as_str()));
     }
@@ -437,7 +437,7 @@ impl State {
         }
         self.check_final_name(account, from, to, &entry, now_ms)?;
         self.advance_clock(now_ms);
-        // Name it anew before the old name goes: the contents must not lose their last reference in between.
+        // Add the new name before removing the old one, so that the contents never lose their last reference.
         self.put_file(account, to, record.clone());
         self.drop_file(account, from);
         self.name_finally(account, from, to, &record, now_ms);
@@ -460,7 +460,7 @@ impl State {
 
     pub(super) fn replica_lost(&mut self, blob: BlobId, node: NodeId) -> Result<Outcome, Rejection> {
         self.drop_former_holders(blob);
-        // The last one stays named, damaged as its copy may be: a person may still save something of it.
+        // The last holder stays listed even though its copy may be damaged, because an operator may still salvage part of it.
         let remove = |holders: &mut Vec<NodeId>| {
             if *holders != [node] {
                 holders.retain(|holder| *holder != node);

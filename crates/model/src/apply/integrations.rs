@@ -1,4 +1,4 @@
-//! Integrations, the state of sites, and wrong passwords of people in directories.
+//! Integrations, site status, and wrong passwords entered by directory users.
 
 use crate::audit::shortened_to;
 use crate::ids::NodeId;

@@ -1,4 +1,4 @@
-//! Locks of files and folders.
+//! File and folder locks.
 
 use crate::event::EventState;
 use crate::limits::Limits;
@@ -8,7 +8,7 @@ use crate::outcome::{Outcome, Rejection};
 use crate::shared_folder::Place;
 use crate::state::State;
 
-/// Most ended locks that one tick removes.
+/// The maximum number of expired locks that one tick removes.
 const FORGOTTEN_MAX: usize = 4096;
 
 impl State {
@@ -37,7 +37,7 @@ impl State {
         Ok(Outcome::Done)
     }
 
-    /// The limits never refuse the renewal of a lock.
+    /// The limits do not apply to the renewal of a lock.
     fn check_lock_limits(&self, account: &AccountName, token: LockToken, lock: &Lock) -> Result<(), Rejection> {
         let former = self.own_locks_of(account).find(|(other, _)| *other == token).map(|(_, former)| former);
         let Limits { locks, lock_owner_bytes, .. } = self.limits;
@@ -67,7 +67,7 @@ impl State {
         Ok(Outcome::Done)
     }
 
-    /// The route of a file without bytes waits until then.
+    /// Delays the route of an empty file until `until_ms`.
     fn put_off_empty_file(&mut self, account: &AccountName, path: &str, until_ms: u64) {
         let file = self.entry(account, path).and_then(|entry| entry.file()).filter(|file| file.length == 0);
         let event = file.and_then(|file| self.transfers.get(&file.transfer)?.event);
@@ -76,7 +76,7 @@ impl State {
         }
     }
 
-    /// Paths that are gone or new are not locked.
+    /// Drops the locks at and below a path that was removed or replaced.
     pub(super) fn drop_locks_within(&mut self, at: &Place<'_>) {
         for token in self.locks.within(&at.owner, &at.path) {
             self.locks.remove(&(at.owner.clone(), token));

@@ -1,4 +1,4 @@
-//! Logins of administrators: sessions, locks after failures, and the second factor.
+//! Administrator logins: sessions, lockouts after failures, and the second factor.
 
 use super::audit::deed;
 use super::parties::check_version;
@@ -31,7 +31,7 @@ impl State {
         } = command;
         let no_such = || Rejection::NoSuchAdministrator { name: administrator.clone() };
         let row = self.administrators.get(administrator).ok_or_else(no_such)?;
-        // The password was compared with a row that is no more.
+        // Reject the login if the row has changed since the password was checked.
         check_version(Some(*administrator_version), row.version)?;
         if self.locked_until(administrator, (*now_ms).max(self.header.clock_ms)).is_some() {
             return Err(Rejection::LoginLocked { name: administrator.clone() });
@@ -42,7 +42,7 @@ impl State {
         self.login_failures.remove(administrator);
         let own = self.login_sessions.iter().filter(|(_, session)| session.administrator == *administrator);
         let own: Vec<LoginSessionId> = own.map(|(id, _)| *id).collect();
-        // Ids begin with the time at which they were drawn.
+        // Ids start with their creation time.
         for oldest in own.iter().take((own.len() + 1).saturating_sub(SESSIONS_MAX)) {
             self.login_sessions.remove(oldest);
         }
@@ -73,7 +73,7 @@ impl State {
         }
     }
 
-    /// Whether the proof, if one is needed, is of the second factor and was not used before.
+    /// Checks that the proof, if one is required, belongs to the second factor and has not been used before.
     fn check_proof(&self, administrator: &AccountName, proof: Option<FactorProof>) -> Result<bool, Rejection> {
         let Some(factor) = self.second_factor(administrator) else { return Ok(false) };
         match proof {
@@ -94,7 +94,7 @@ impl State {
         });
     }
 
-    /// Failures of one node. Names that nobody has are not counted: there would be no end to them.
+    /// Records the failed logins on one node. Unknown names are not counted, because their number is unbounded.
     pub(super) fn record_failed_logins(&mut self, failed: &[FailedLogins], now_ms: u64) -> Result<Outcome, Rejection> {
         self.advance_clock(now_ms);
         for failures in failed {
@@ -126,7 +126,7 @@ impl State {
         }
     }
 
-    /// Whether neither the lock nor the window of a row goes on.
+    /// Whether both the row's lockout and its counting window have ended.
     fn is_over(&self, row: &LoginFailures) -> bool {
         let window_ms = self.number(parameter_names::LOCKOUT_WINDOW, 600).saturating_mul(1000);
         let end_ms = row.locked_until_ms.unwrap_or_else(|| row.first_ms.saturating_add(window_ms));
@@ -151,14 +151,14 @@ impl State {
         }
     }
 
-    /// Until when nobody logs in under this name, if it is locked at `now_ms`.
+    /// When the lockout for this name ends, if it is locked at `now_ms`.
     pub fn locked_until(&self, name: &AccountName, now_ms: u64) -> Option<u64> {
         self.login_failures.get(name).and_then(|row| row.locked_until_ms).filter(|end_ms| *end_ms > now_ms)
     }
 }
 
 impl State {
-    /// Until it is confirmed it is not asked for, and can be enrolled anew.
+    /// Enrols a second factor. Until it is confirmed, it is not required at login and can be enrolled again.
     pub(super) fn enrol_second_factor(
         &mut self,
         name: &AccountName,
@@ -187,7 +187,7 @@ impl State {
         Ok(Outcome::Done)
     }
 
-    /// `secret`: the one of which the code was made; another may have been enrolled meanwhile.
+    /// `secret` is the secret that the code was checked against; another may have been enrolled in the meantime.
     pub(super) fn confirm_second_factor(
         &mut self,
         name: &AccountName,
@@ -213,7 +213,7 @@ impl State {
         removed.map(|_| Outcome::Done).ok_or_else(|| Rejection::NoSecondFactor { name: name.clone() })
     }
 
-    /// The same secret under another key, unless it was changed meanwhile.
+    /// Reseals the secret under a new key, unless it has changed in the meantime.
     pub(super) fn seal_second_factor(
         &mut self,
         name: &AccountName,
@@ -226,7 +226,7 @@ impl State {
         Ok(Outcome::Done)
     }
 
-    /// The second factor that an administrator has to show.
+    /// The second factor that an administrator must present.
     pub fn second_factor(&self, name: &AccountName) -> Option<&SecondFactor> {
         self.second_factors.get(name).filter(|factor| factor.confirmed_ms.is_some())
     }

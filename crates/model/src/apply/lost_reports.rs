@@ -1,7 +1,8 @@
-//! Reports of steps that took effect but were never reported.
+//! Fallback reports for steps that took effect but were never reported.
 //!
-//! A step that changes files ends with a command of its own, while its report comes with the end of the attempt. If the attempt is lost or
-//! recalled in between, the next one starts behind the step. So the command leaves a report that is used if the worker's never comes.
+//! A step that changes files ends with its own command, but its report is only sent at the end of the attempt. If the attempt is lost or
+//! recalled in between, the next one starts after that step. So the command leaves a spare report, which is used if the worker's never
+//! arrives.
 
 use std::borrow::Cow;
 
@@ -13,7 +14,7 @@ use crate::state::State;
 use crate::work::{StepReport, StepResult};
 
 impl State {
-    /// The command has ended its step.
+    /// Stores a spare report for the step that the command has completed.
     pub(super) fn keep_spare_report(&mut self, event: &EventRecord, command: &ChangeRun) {
         let Some(step) = event.route.steps.get(command.step as usize).filter(|_| self.has_transfer_notes()) else {
             return;
@@ -42,7 +43,7 @@ impl State {
         self.change_run_notes(event.id, |notes| notes.unreported.push(report));
     }
 
-    /// The worker's reports, and the spare ones of steps whose success is not among them.
+    /// The worker's reports, plus the spare reports for steps whose success it did not report.
     pub(super) fn with_spare_reports<'a>(
         &mut self,
         event: EventId,
@@ -61,7 +62,7 @@ impl State {
         all.into()
     }
 
-    /// The event's lease ends without a result.
+    /// Records the spare reports when the event's lease ends without a result.
     pub(super) fn record_spare_reports(&mut self, event: &EventRecord) {
         let EventState::Leased(lease) = event.state else { return };
         let reports = self.with_spare_reports(event.id, &[]);

@@ -1,7 +1,7 @@
-//! The cluster, its members, their CAs and the tokens to join.
+//! The cluster, its members, their CAs and the join tokens.
 //!
-//! A member that is about to be removed claims no events and counts for no copies, so its contents are copied and its work runs out while it still
-//! votes, serves partners and gives its contents away.
+//! A member that is about to be removed claims no events, and its copies no longer count. Its contents are therefore copied elsewhere and
+//! its work drains, while it still votes, serves partners and serves its contents.
 
 use crate::command::{AdmitMember, NodeStarted};
 use crate::ids::{NodeId, SessionId, Sha256};
@@ -12,7 +12,7 @@ use crate::state::State;
 
 use super::backlog::Job;
 
-/// Most members of a cluster. Voters are far fewer; the bound keeps lists short.
+/// The maximum number of members. There are far fewer voters; this limit just keeps lists short.
 const MAX_MEMBERS: usize = 100;
 
 impl State {
@@ -55,7 +55,7 @@ impl State {
 
     pub(super) fn admit_member(&mut self, command: &AdmitMember) -> Result<Outcome, Rejection> {
         let AdmitMember { token, name, role, mesh_address, admin_url, transfer_url, authority, now_ms } = command;
-        // Only the first member comes without a token: `init` proposes it as the cluster's second command.
+        // Only the first member joins without a token: `init` proposes it as the cluster's second command.
         if token.is_none() && !self.members.is_empty() {
             return Err(Rejection::TokenUnknown);
         }
@@ -142,13 +142,13 @@ impl State {
         }
     }
 
-    /// Witnesses alone would be no cluster.
+    /// A cluster cannot consist of witnesses alone.
     pub(super) fn check_others_serve(&self, node: NodeId) -> Result<(), Rejection> {
         let serves = |other: &Member| other.id != node && other.is_full() && self.keeps_contents(other.id);
         if self.members.values().any(serves) { Ok(()) } else { Err(Rejection::LastMember) }
     }
 
-    /// A member that is gone already takes nothing away with it.
+    /// Removing a member that is already down cannot cost the quorum.
     pub(super) fn check_quorum_without(&self, member: &Member) -> Result<(), Rejection> {
         let members = self.members.len() - 1;
         let up = self.members.values().filter(|other| other.id != member.id && other.is_up()).count();
@@ -200,7 +200,7 @@ impl State {
         Ok(Outcome::Done)
     }
 
-    /// Whether the session is the one that runs.
+    /// Checks that this is the node's current session.
     pub(super) fn check_session(&self, node: NodeId, session: SessionId) -> Result<(), Rejection> {
         let member = self.members.get(&node).ok_or(Rejection::NoSuchMember { node })?;
         #[cfg(feature = "planted-bugs")]

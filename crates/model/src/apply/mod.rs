@@ -1,4 +1,4 @@
-//! The effect of each command. A refused command changes nothing: every check comes before the first change.
+//! The effect of each command. A rejected command changes nothing, because all checks precede the first change.
 //!
 //! | file | subject |
 //! |---|---|
@@ -7,12 +7,12 @@
 //! | `login`, `access` | administrators |
 //! | `files`, `entries`, `locks`, `uploads`, `attempts`, `carried`, `object_store`, `quarantine`, `numbering` | files and their contents |
 //! | `routes`, `schedules`, `publish` | what starts events |
-//! | `work`, `route_runs`, `fetched`, `event_ends`, `delay` | work on events, and its ends |
+//! | `work`, `route_runs`, `fetched`, `event_ends`, `delay` | work on events, and how it ends |
 //! | `run_states`, `run_names`, `lost_reports`, `transfer_notes` | what a run records in the transfers of its files |
-//! | `event_operations`, `current_route` | what people do with events |
+//! | `event_operations`, `current_route` | operator actions on events |
 //! | `audit`, `audit_retention`, `activity`, `tracking` | logs |
-//! | `budget`, `backlog` | limits of an account; work that is spread over several commands |
-//! | `clock` | what becomes due with time |
+//! | `budget`, `backlog` | account limits; work that is spread over several commands |
+//! | `clock` | expiries and timers |
 
 mod access;
 mod account_import;
@@ -71,11 +71,11 @@ pub use quarantine::QuarantinedFile;
 pub use restored::NewHome;
 pub use schedules::{Firing, Schedule, ScheduleRun};
 
-/// Clocks of nodes may differ by this much.
+/// Node clocks may differ by this much.
 pub const CLOCK_TOLERANCE_MS: u64 = 60_000;
 
 impl State {
-    /// Applies one command. Deterministic: the answer and the new state depend on nothing but the old state and the command.
+    /// Applies one command. Deterministic: the answer and the new state depend only on the old state and the command.
     pub fn apply(&mut self, command: &Command) -> Result<Outcome, Rejection> {
         let answer = self.dispatch(command);
         if answer.is_ok() {
@@ -85,14 +85,14 @@ impl State {
         answer
     }
 
-    /// One match, however long: so the compiler finds a command that has no effect.
+    /// One match, however long, so that the compiler catches any unhandled command.
     fn dispatch(&mut self, command: &Command) -> Result<Outcome, Rejection> {
         use Command as C;
         let created = self.header.cluster.id != 0;
         if !created && !matches!(command, C::CreateCluster { .. } | C::Tick { .. }) {
             return Err(Rejection::NoCluster);
         }
-        // Snapshots of older formats have no place for the rows of these.
+        // Snapshots in older formats cannot store the rows that these commands create.
         let makes_new_rows = matches!(
             command,
             C::ChangeSshAccess { .. }
@@ -177,7 +177,7 @@ impl State {
             C::Attributed { origin, credential, command, now_ms } => {
                 self.attributed((origin, credential), command, *now_ms)
             }
-            // Only within `Attributed`, which writes to the audit log.
+            // These are only valid inside `Attributed`, which writes to the audit log.
             C::RecordOperation { .. } | C::IfVersion { .. } | C::Once { .. } | C::ImportAccounts { .. } => {
                 Err(Rejection::NestedCommand)
             }

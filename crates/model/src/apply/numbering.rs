@@ -1,4 +1,4 @@
-//! Free names for files that must not replace each other: `report.csv`, `report (2).csv`, and so on.
+//! Finds unused names for files that must not overwrite each other: `report.csv`, `report (2).csv`, and so on.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +11,7 @@ use crate::state::State;
 /// Numbers below this one are tried one by one, so that gaps are filled.
 pub(super) const NUMBERED_MAX: u64 = 1000;
 
-/// The searches of one command. They share a budget, and each continues where the former one for the same name ended.
+/// The name searches of one command. They share a budget, and each continues where the previous search for the same name ended.
 #[derive(Default)]
 pub(super) struct Numbering {
     last: BTreeMap<(AccountName, FilePath), u64>,
@@ -19,7 +19,7 @@ pub(super) struct Numbering {
 }
 
 impl State {
-    /// The wanted name if it is free or has these contents already; otherwise the same name with a number.
+    /// Returns the requested name if it is free or already has these contents; otherwise the same name with a number.
     pub(super) fn unused_name(
         &self,
         numbering: &mut Numbering,
@@ -61,7 +61,8 @@ impl Numbering {
     }
 }
 
-/// A free number right behind a taken one, with 128 probes at most: the step doubles until a free number is found, then the range is halved.
+/// Finds a free number directly after a taken one, in at most 128 probes: the step doubles until a free number is found, then the range is
+/// bisected.
 pub(super) fn free_number(mut taken: u64, is_free: impl Fn(u64) -> bool) -> Option<u64> {
     let mut step = 1_u64;
     let mut free = loop {
@@ -86,7 +87,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_first_number_behind_a_sequence_is_found_with_few_probes() {
+    fn the_first_number_after_a_sequence_is_found_with_few_probes() {
         for last_taken in [1, 2, 3, 1000, 1024, 1_000_000, 1 << 40] {
             let probes = Cell::new(0);
             let is_free = |number| {
@@ -99,7 +100,7 @@ mod tests {
     }
 
     #[test]
-    fn many_files_of_one_name_cost_about_one_probe_each() {
+    fn many_files_with_the_same_name_cost_about_one_probe_each() {
         let (account, wanted) = (AccountName::parse("a").unwrap(), FilePath::parse("report.csv").unwrap());
         let (mut taken, probes) = (BTreeSet::new(), Cell::new(0));
         for _ in 0..3 {

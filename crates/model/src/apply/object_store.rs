@@ -1,4 +1,4 @@
-//! Contents move to an object store in two steps: the store gets a copy, and later the nodes give up theirs.
+//! Contents move to an object store in two steps: the store gets a copy, and later the nodes delete theirs.
 
 use serde::{Deserialize, Serialize};
 

@@ -1,4 +1,4 @@
-//! Parameters, and what they were.
+//! Parameters and their history.
 
 use crate::command::ParameterChange;
 use crate::ids::NodeId;
@@ -8,11 +8,11 @@ use crate::state::{State, parameter_names};
 
 use super::parties::check_version;
 
-/// Most former values that are kept, of all parameters together.
+/// The maximum number of previous values kept, across all parameters.
 const MAX_HISTORY: usize = 10_000;
 
 impl State {
-    /// All or none. Answers with the version of the last one.
+    /// Sets all parameters or none, and returns the version of the last one.
     pub(super) fn set_parameters(
         &mut self,
         changes: &[ParameterChange],

@@ -27,7 +27,7 @@ impl State {
         if old.is_none() && password_hash.is_none() {
             return Err(Rejection::PasswordMissing);
         }
-        // Earlier releases allowed both.
+        // Earlier releases allowed two accounts with similar names.
         if old.is_none()
             && self.formats().has(Feature::AccountOptions)
             && let Some(similar) = self.account_named(name)
@@ -60,7 +60,7 @@ impl State {
         Ok(Outcome::Version(version))
     }
 
-    /// Both or neither: an account must not be there for a moment without its limits.
+    /// Stores an account and its options atomically, so that the account never exists without its limits.
     pub(super) fn put_account_with(
         &mut self,
         account: &EncodedCommand,
@@ -85,7 +85,7 @@ impl State {
         Ok(outcome)
     }
 
-    /// For the audit log.
+    /// Describes the account for the audit log.
     pub(super) fn account_in_words(&self, name: &AccountName) -> Option<String> {
         let row = self.accounts.get(name)?;
         let quota = |limit: Option<u64>| limit.map_or_else(|| "-".to_owned(), |limit| limit.to_string());
@@ -123,12 +123,12 @@ impl State {
         self.remove_kind_routes(name);
         self.drop_lane_of(name);
         self.forget_keys_of(name);
-        // Another account of this name is younger than all that this one has published.
+        // Ensure that a new account with this name is newer than everything this one has published.
         self.header.clock_ms += 1;
         Ok(Outcome::Done)
     }
 
-    /// Refuses to hand something that dates from `since_ms` to an account that was created later under the same name.
+    /// Prevents something dating from `since_ms` from being handed to an account that was created later with the same name.
     pub(super) fn check_same_account(&self, name: &AccountName, since_ms: u64) -> Result<(), Rejection> {
         let is_younger = self.accounts.get(name).is_some_and(|row| row.created_ms > since_ms) && self.has_limits();
         if is_younger { Err(Rejection::FormerAccount { name: name.clone() }) } else { Ok(()) }
@@ -160,7 +160,7 @@ impl State {
             version,
         };
         if old.as_ref().is_some_and(|old| !old.is_enabled()) {
-            // A new password does not let in who was shut out.
+            // A new password does not re-enable a disabled administrator.
             row.set_enabled(false);
         }
         self.end_api_tokens(name, Some(row.role));
@@ -196,7 +196,7 @@ impl State {
         Ok(Outcome::Version(version))
     }
 
-    /// Whether nobody else could administer. Those of a directory do not count: it may be down.
+    /// Whether this is the only remaining administrator. Directory users do not count, because the directory may be down.
     pub(super) fn is_last_administrator(&self, row: &Administrator) -> bool {
         let is_local = |row: &Administrator| DirectoryPerson::read(&row.password_hash).is_none();
         let may =

@@ -1,4 +1,4 @@
-//! Options of accounts and of groups of accounts.
+//! Options for accounts and account groups.
 
 use std::sync::Arc;
 
@@ -13,7 +13,7 @@ use crate::state::State;
 use super::parties::check_version;
 
 impl State {
-    /// The options after a change, if they can be kept.
+    /// Applies a change to the options and validates the result.
     pub(super) fn changed_options(
         &self,
         options: &[AccountOption],
@@ -44,7 +44,7 @@ impl State {
         let PutPartnerGroup { name, options, quota_bytes, quota_files, expected_version, now_ms } = command;
         let mut group = self.partner_groups.get(name).cloned().unwrap_or_default();
         check_version(*expected_version, group.version)?;
-        // A group in a group would be one more place to look for.
+        // Groups cannot be nested, which would add another level to every lookup.
         if options.iter().any(|option| matches!(option, AccountOption::Groups(_))) {
             return Err(Rejection::NestedCommand);
         }
@@ -70,7 +70,7 @@ impl State {
             return Err(Rejection::NoSuchAccount { name: owner.clone() });
         }
         match self.entry(owner, folder.as_str()) {
-            // A folder that the owner has only from others.
+            // The folder is itself shared with the owner by another account.
             _ if self.owner_of(owner, folder.as_str()) != *owner => {
                 Err(Rejection::NoSuchFolder { folder: folder.to_string() })
             }
@@ -80,7 +80,7 @@ impl State {
         }
     }
 
-    /// After [`State::check_shared_folder`].
+    /// Call [`State::check_shared_folder`] first.
     fn make_shared_folder(&mut self, shared: &SharedFolder) {
         let at = Place { owner: shared.owner.clone(), path: shared.folder.as_str().into() };
         if self.entry_at(&at).is_none() {
@@ -103,7 +103,7 @@ impl State {
         Ok(Outcome::Done)
     }
 
-    /// For the audit log.
+    /// Describes the group for the audit log.
     pub(super) fn group_in_words(&self, name: &AccountName) -> Option<String> {
         let group = self.partner_groups.get(name)?;
         let quota = |limit: Option<u64>| limit.map_or_else(|| "-".to_owned(), |limit| limit.to_string());

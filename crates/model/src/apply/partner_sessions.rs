@@ -1,4 +1,4 @@
-//! Partners log in with a browser, and out.
+//! Partner logins and logouts in a browser.
 
 use crate::audit::{shortened, shortened_to};
 use crate::command::OpenPartnerSession;
@@ -17,7 +17,7 @@ impl State {
         if !row.enabled {
             return Err(Rejection::AccountDisabled { name: account.clone() });
         }
-        // The password was compared with a row that is no more.
+        // Reject the login if the row has changed since the password was checked.
         check_version(Some(*account_version), row.version)?;
         self.advance_clock(*now_ms);
         let own = self.partner_sessions.of(account);

@@ -1,4 +1,4 @@
-//! Events of applications come in.
+//! Accepts events published by applications.
 
 use std::sync::Arc;
 
@@ -13,13 +13,13 @@ use crate::queue::{Arrivals, QueueBounds};
 use crate::shared::Shared;
 use crate::state::{State, parameter_names};
 
-/// Bytes that the journal keeps at most, whatever their number.
+/// The journal's size limit, regardless of the number of events.
 const JOURNAL_BYTES_MAX: u64 = 64 << 20;
 
 /// The headers shared by all events of one kind in a command, looked up once.
 struct Destination {
     journal: Shared<JournalHeader>,
-    /// Without a route there is nothing to do: the event is journalled and has ended.
+    /// `None` without a route: the event is then only journalled, and ends immediately.
     header: Option<Shared<EventHeader>>,
 }
 
@@ -42,7 +42,7 @@ impl State {
         if !row.enabled {
             return Err(Rejection::AccountDisabled { name: account.clone() });
         }
-        // The account's own name, so that all its events share one text.
+        // Clone the account's own name, so that all its events share one string.
         let account = row.name.clone();
         self.advance_clock(now_ms);
         let bounds = self.queue_bounds();
@@ -69,7 +69,7 @@ impl State {
         self.events.extend(arriving.events);
         self.journal.extend(arriving.entries);
         let history = self.number(parameter_names::MAX_HISTORY, 10_000) as usize;
-        // Twice as many as came, so that a lowered bound is reached without one long pause.
+        // Trim twice as many as were added, so that a lowered limit is reached without one long pause.
         if let Some(lost) = self.journal.trim(history, JOURNAL_BYTES_MAX, 2 * events.len()) {
             self.header.journal_lost = lost;
         }

@@ -1,6 +1,7 @@
-//! Contents that are held for a scanner, and the quarantine for those that it refuses.
+//! Contents that are held for a scanner, and the quarantine for contents that it rejects.
 //!
-//! The hold is on the contents, not on a name. So a client can still look at, rename and date the file that it has just sent.
+//! The hold applies to the contents rather than the name, so a client can still stat, rename and set the time of a file that it has just
+//! sent.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -20,13 +21,13 @@ use crate::transfer::TransferState;
 
 use super::route_runs::Naming;
 
-/// Most files that one tick deletes from the quarantine.
+/// The maximum number of files that one tick deletes from the quarantine.
 const EXPIRED_MAX: usize = 100;
 
-/// Released files that got a numbered name, by the event whose run knows them under the former one.
+/// Released files that were given a numbered name, grouped by the event whose run still uses the old name.
 type Renamed = BTreeMap<EventId, HashMap<WorkFile, WorkFile>>;
 
-/// A file that only administrators see.
+/// A quarantined file, visible only to administrators.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct QuarantinedFile {
     pub original: WorkFile,
@@ -36,7 +37,7 @@ pub struct QuarantinedFile {
 }
 
 impl State {
-    /// Whether contents wait for a scanner or were refused by it. Partners and later steps do not get them.
+    /// Whether contents are waiting for a scanner or were rejected by it. Partners and later steps cannot access them.
     pub fn is_held(&self, blob: BlobId) -> bool {
         self.blobs.held.contains(&blob)
     }
@@ -48,7 +49,7 @@ impl State {
         naming: &mut Naming,
     ) -> Result<(), Rejection> {
         let scanner = event.route.steps.iter().find_map(Step::scanner).ok_or(Rejection::ConditionFailed)?;
-        // The first reason for a content counts.
+        // If a blob has several reasons, the first one wins.
         let refused: BTreeMap<_, _> = refused.iter().rev().map(|(blob, reason)| (blob, reason)).collect();
         let (mut searched, mut renamed) = (Vec::new(), Renamed::new());
         for one in self.work_files(event) {
@@ -61,7 +62,7 @@ impl State {
         self.rename_in_runs(&mut renamed)
     }
 
-    /// The event ends. Files that it has not scanned would stay hidden for ever.
+    /// Quarantines the files that an ending event has not scanned, which would otherwise stay hidden forever.
     pub(super) fn quarantine_unscanned(&mut self, event: &EventRecord) {
         if self.blobs.held.is_empty() {
             return;
@@ -76,7 +77,7 @@ impl State {
         self.queue_names_of(searched);
     }
 
-    /// Returns the content if it may have further names, which the backlog has to remove.
+    /// Returns the blob if it may have other names, which the backlog must remove.
     fn put_in_quarantine(
         &mut self,
         event: &EventRecord,
@@ -88,7 +89,7 @@ impl State {
         if self.quarantine.contains(&blob) {
             return None;
         }
-        // A file of a removed account has no place to be released to.
+        // A removed account's file has nowhere to be released to.
         let is_orphan = !self.accounts.contains(&one.account)
             || (one.account == event.account && self.check_same_account(&one.account, event.created_ms).is_err());
         if has_limits && !self.blobs.contains(&blob) {
@@ -100,7 +101,7 @@ impl State {
         }
         self.blobs.refer_to(blob);
         self.remove_name(&one);
-        // Beyond the references of the quarantine and the run, the file was renamed or copied.
+        // Any reference other than those of the quarantine and the run means that the file was renamed or copied.
         let has_names = self.blobs.get(&blob).is_some_and(|row| row.references > 2) || !self.recounts.is_empty();
         if has_names && !has_limits {
             let names = self.files.iter().filter(|(.., row)| row.blob == blob);
@@ -126,11 +127,11 @@ impl State {
             let placed = self.give_name(row.original.clone(), None, false, naming)?;
             self.note_name(placed.file.transfer, &placed.account, &placed.file.path, NameBound::OF_STEPS);
             self.leave_quarantine(&row, None);
-            // A newer file has taken its name meanwhile.
+            // A newer file has taken the name in the meantime.
             if placed != row.original {
                 renamed.entry(row.event).or_default().insert(row.original, placed);
             }
-            // Release 0.8 changes the run for each file, in this order.
+            // Release 0.8 updates the run once per file, in this order.
             if !self.has_limits() {
                 self.rename_in_runs(renamed)?;
             }
@@ -141,7 +142,8 @@ impl State {
         Ok(())
     }
 
-    /// The transfer stops counting a file as quarantined. A file that is deleted has a `failure`, which its event records if it still has one.
+    /// Stops counting a file as quarantined in its transfer. A deleted file has a `failure`, which is recorded on its event if that still
+    /// exists.
     fn leave_quarantine(&mut self, file: &QuarantinedFile, failure: Option<&str>) {
         if !self.has_transfer_notes() {
             return;

@@ -1,8 +1,8 @@
-//! A state that goes on in another cluster: that of a backup, restored on a new host.
+//! Moves the state from a backup into a new cluster on a new host.
 //!
-//! This is done once, before the new cluster has a log, and never by a command. The former cluster may have gone on after the backup was
-//! taken, and may still run. So nothing that it has given out since is given out again for something else, none of its nodes is a member,
-//! and steps that it may have carried out since are known as such: see [`FormerCluster`].
+//! This happens once, before the new cluster has a log, and never through a command. The former cluster may have kept running after the
+//! backup was taken, and may still be running. So no id that it has assigned since is reused, none of its nodes remains a member, and steps
+//! that it may have run since are marked as such; see [`FormerCluster`].
 
 use crate::audit::{EncodedCommand, Origin};
 use crate::command::{AdmitMember, Command};
@@ -18,31 +18,31 @@ use crate::table::Table;
 use crate::trust::StoppedTm;
 use crate::work::{StepReport, StepResult, WorkEnd, WorkResult};
 
-/// More ids of one kind than any cluster gives out in a millisecond.
+/// More ids of one kind than any cluster assigns in a millisecond.
 const IDS_PER_MS: u64 = 100;
-/// The first id after a restore follows a multiple of this, so that people see which ones are from before it.
+/// Ids after a restore continue from a multiple of this, so that users can recognize the ones from before it.
 const ROUND_IDS: u64 = 10_000_000_000;
 
-/// Where a restored state goes on.
+/// Describes the new cluster for a restored state.
 #[derive(Clone, Debug)]
 pub struct NewHome {
-    /// Random, of the new cluster.
+    /// The new cluster's random id.
     pub cluster_id: u128,
-    /// Name and addresses of its first node.
+    /// The name of the first node. Its addresses follow.
     pub name: String,
     pub mesh_address: String,
     pub admin_url: String,
     pub transfer_url: String,
     pub authority: Authority,
-    /// Steps that must not be repeated and were still to be done run without a question: the former cluster has done nothing since the backup.
+    /// Run pending steps that are unsafe to repeat without asking, because the former cluster has done nothing since the backup.
     pub runs_pending_steps: bool,
-    /// The cluster works on no events and is [isolated](crate::Isolated) until a person starts a Transaction Manager.
+    /// The cluster processes no events and is [isolated](crate::Isolated) until an operator starts a Transaction Manager.
     pub is_stopped: bool,
     pub now_ms: u64,
 }
 
 impl State {
-    /// Makes this the state of a new cluster with one member, and gives the member's number.
+    /// Turns this into the state of a new single-member cluster, and returns the member's id.
     pub fn settle(&mut self, home: &NewHome) -> Result<NodeId, Rejection> {
         let former = FormerCluster {
             id: self.header.cluster.id,
@@ -68,7 +68,7 @@ impl State {
         // Records written from here on carry the current time, not the time of the backup.
         self.apply(&Command::Tick { now_ms: home.now_ms })?;
         let node = self.move_in(home)?;
-        // The archive contains the carried contents like all others.
+        // The archive stores carried contents like any other contents.
         self.blobs.drop_all_carried();
         // Objects belong to the former cluster, which may still delete them.
         self.objects = Table::default();
@@ -76,7 +76,7 @@ impl State {
             for key in self.schedules.iter().map(|(key, _)| key.clone()).collect::<Vec<_>>() {
                 self.schedules.update(&key, |row| row.is_suspended = true);
             }
-            // The question is about all remaining files of a step now, not about one.
+            // The unknown outcome now covers all remaining files of a step, not just one.
             for event in self.runs.iter().map(|(event, _)| *event).collect::<Vec<_>>() {
                 self.runs.update(&event, |run| run.progress.is_in_doubt = false);
             }
@@ -98,8 +98,8 @@ impl State {
         self.counters.insert((account.clone(), pattern.to_owned()), last);
     }
 
-    /// Lists the events whose next step needs a decision. A worker would do the same, but only at the event's next attempt. The report
-    /// records that a person was asked, so the worker does not ask again.
+    /// Holds the events whose next step needs a decision. A worker would do the same, but only at the event's next attempt. The report
+    /// records that an operator was asked, so the worker does not ask again.
     fn hold_next_steps(&mut self, node: NodeId, left_ms: u64) {
         let started_ms = self.header.clock_ms.max(left_ms + 1);
         let held = |event: &EventRecord| {
@@ -176,7 +176,7 @@ impl State {
 }
 
 impl Header {
-    /// Leaves out all ids that the former cluster can have given out since its last command.
+    /// Skips all ids that the former cluster could have assigned since its last command.
     fn skip_ids(&mut self, now_ms: u64) {
         let given_out = now_ms.saturating_sub(self.clock_ms).saturating_mul(IDS_PER_MS);
         for last in [&mut self.last_event, &mut self.last_transfer, &mut self.last_version] {

@@ -1,4 +1,4 @@
-//! Steps change files: all of a step's changes happen in the command that ends it, or none does.
+//! File changes made by steps. All of a step's changes are applied atomically, by the command that ends the step.
 
 use std::collections::{BTreeSet, HashSet};
 
@@ -18,14 +18,14 @@ use crate::state::State;
 
 use super::numbering::Numbering;
 
-/// More than any path at a site has.
+/// Longer than any path at a site.
 const DOWNLOAD_PATH_BYTES_MAX: usize = 2048;
 
-/// The files that one command names.
+/// Tracks the files that one command gives names to.
 #[derive(Default)]
 pub(super) struct Naming {
     numbering: Numbering,
-    /// The accounts that get them. Their budgets are checked at the end, because a step that moves files adds none.
+    /// The receiving accounts. Their budgets are checked at the end, because a step that moves files adds none.
     owners: BTreeSet<AccountName>,
 }
 
@@ -36,7 +36,7 @@ impl State {
         if event.next_step > *step {
             return Ok(Outcome::Done);
         }
-        // Whether a file fits depends on the files before it, so the checks cannot all come first.
+        // Whether a file fits depends on the files before it, so not all checks can be done up front.
         let before = self.clone();
         self.advance_clock(*now_ms);
         let mut naming = Naming::default();
@@ -106,7 +106,7 @@ impl State {
                 self.store_fetched(event, (*source, *name), *version, *modified_ms, file)?;
                 progress.done = 1;
                 self.downloads.remove(&event.id);
-                // An earlier step has found nothing; this one has.
+                // An earlier step found no files, but this one did.
                 if self.run_files.get(&event.id).is_some_and(Vec::is_empty) {
                     self.drop_work_files(event.id);
                 }
@@ -207,7 +207,7 @@ impl State {
         for ((mut one, path), original) in files.into_iter().zip(paths).zip(originals) {
             one.account = account.cloned().unwrap_or(one.account);
             one.file.path = path.clone();
-            // Files of one step never replace each other, and a run that was overtaken does not replace a newer file.
+            // Files from the same step never replace each other, and a run that was overtaken does not replace a newer file.
             let is_overtaken =
                 || self.file(&one.account, path).is_some_and(|there| self.came_after(event, &one.file, there));
             let may_replace = replaces && !is_overtaken() && !taken.contains(path);
@@ -298,14 +298,14 @@ impl State {
         self.file(&one.account, &one.file.path).filter(|row| row.blob == one.file.blob)
     }
 
-    /// A newer file that has taken the name stays.
+    /// Removes a file's name, unless a newer file now has it.
     pub(super) fn remove_name(&mut self, one: &WorkFile) {
         if self.record_of(one).is_some() {
             self.drop_file(&one.account, &one.file.path);
         }
     }
 
-    /// Lets a file appear. If its name is taken and may not be replaced, the file gets a number.
+    /// Makes a file visible under a name. If the name is taken and may not be replaced, a number is added.
     pub(super) fn give_name(
         &mut self,
         mut one: WorkFile,
@@ -347,7 +347,7 @@ impl State {
         }
     }
 
-    /// Results belong to the attempt that has made them.
+    /// Drops the results, which belong to the attempt that produced them.
     pub(super) fn drop_results(&mut self, event: EventId) {
         let results = self.run_results.range((event, 0)..=(event, u32::MAX));
         let (keys, blobs): (Vec<_>, Vec<_>) = results.map(|(key, one)| (*key, one.file.blob)).unzip();
@@ -363,7 +363,7 @@ impl State {
         }
     }
 
-    /// Continues with the route's steps for failures; `false` if it has none.
+    /// Continues with the route's failure steps. Returns `false` if it has none.
     pub(super) fn begin_failure_branch(&mut self, id: EventId, reason: &str) -> bool {
         let Some(event) = self.events.get(&id) else { return false };
         let Some(marker) = event.route.steps.iter().position(|step| *step == Step::OnFailure) else { return false };
@@ -381,7 +381,7 @@ impl State {
         true
     }
 
-    /// Returns to the failed step and gives its reason; `None` if the steps for failures were not running.
+    /// Goes back to the failed step and returns its reason; `None` if the failure steps were not running.
     pub(super) fn end_failure_branch(&mut self, id: EventId) -> Option<String> {
         let RunFailure { progress, reason, .. } = self.run_failure(id)?.clone();
         self.update_run(id, |run| (run.progress, run.failure) = (progress, None));
@@ -390,7 +390,7 @@ impl State {
     }
 }
 
-/// Whether the event has a scan ahead that it will reach without waiting for other files.
+/// Whether the event has an upcoming scan that it will reach without waiting for other files.
 fn awaits_its_scan(event: &EventRecord) -> bool {
     let before_waiting = event.route.steps.iter().take_while(|step| step.kind() != "wait-for");
     before_waiting.skip(event.next_step as usize).any(|step| step.scanner().is_some())

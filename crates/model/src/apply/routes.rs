@@ -1,4 +1,4 @@
-//! Routes: what is done with the files that an account sends, and with its applications' events.
+//! Routes, which define how an account's files and application events are processed.
 
 use std::sync::Arc;
 
@@ -11,13 +11,13 @@ use crate::state::State;
 
 use super::parties::check_version;
 
-/// Most steps of a route.
+/// The maximum number of steps in a route.
 const MAX_STEPS: usize = 32;
-/// Most routes of one account in the formats of release 0.8.
+/// The maximum number of routes per account in the formats of release 0.8.
 const FORMER_MAX_KINDS: usize = 64;
 
 impl State {
-    /// No steps: no route.
+    /// Stores a route. An empty list of steps removes it.
     pub(super) fn put_kind_route(
         &mut self,
         (account, kind): (&AccountName, &KindPattern),
@@ -44,7 +44,7 @@ impl State {
         } else if kind.schedule_name().is_some()
             && (is_suspended || old.is_none_or(|old| old.steps.first() != steps.first()))
         {
-            // New times count from now: their past firings were not missed.
+            // New times apply from now on, so their past firings do not count as missed.
             let mut row = self.schedules.get(&key).cloned().unwrap_or_default();
             row.settled_ms = row.settled_ms.max(self.header.clock_ms);
             row.is_suspended = false;

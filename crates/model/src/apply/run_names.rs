@@ -1,4 +1,4 @@
-//! Steps and partners give a file further names, and its transfer records them.
+//! Records in a file's transfer the additional names that steps and partners give it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -16,14 +16,14 @@ use crate::state::State;
 use super::transfer_notes::{AddressedNote, TransferNote};
 
 impl State {
-    /// Records one name of one file, outside a run's order of notes.
+    /// Records one name of one file immediately, outside a run's sequence of notes.
     pub(super) fn note_name(&mut self, id: TransferId, account: &AccountName, path: &FilePath, bound: NameBound) {
         if self.has_transfer_notes() {
             self.transfers.update(&id, |row| row.add_names(&[KnownName::in_account(account, path)], bound));
         }
     }
 
-    /// The run works on the selected files from now on.
+    /// Records that the run now works on the selected files.
     pub(super) fn note_selection(&mut self, event: EventId, files: &[WorkFile], adds: bool) {
         if self.has_transfer_notes() {
             self.change_run_notes(event, |notes| {
@@ -35,8 +35,8 @@ impl State {
         }
     }
 
-    /// A step has made `results` from the run's present files. If they all belong to one transfer, as an archive does, they stand for the
-    /// other inputs too.
+    /// Records that a step has produced `results` from the run's current files. If they all belong to one transfer, as an archive does,
+    /// they also represent the other inputs.
     pub(super) fn note_results(&mut self, event: &EventRecord, results: &[WorkFile], replaces_inputs: bool) {
         if !self.has_transfer_notes() {
             return;
@@ -55,7 +55,7 @@ impl State {
         self.note_placed(event.id, results);
     }
 
-    /// The files have got their present names.
+    /// Records the files' new names.
     pub(super) fn note_placed(&mut self, event: EventId, files: &[WorkFile]) {
         if self.has_transfer_notes() {
             let name = |one: &WorkFile| (one.file.transfer, KnownName::in_account(&one.account, &one.file.path));
@@ -63,7 +63,7 @@ impl State {
         }
     }
 
-    /// The files from position `first` on are about to be sent under these names.
+    /// Records the names under which the files from position `first` onwards are about to be sent.
     pub(super) fn name_at_site(
         &mut self,
         event: &EventRecord,
@@ -82,7 +82,7 @@ impl State {
         Ok(())
     }
 
-    /// The step has finished the files at these positions. If it is a `send`, they have arrived.
+    /// Records that the step has finished the files at these positions. For a `send` step, this means that they have arrived.
     pub(super) fn note_sent(&mut self, event: &EventRecord, step: u32, positions: Range<u32>) {
         let is_send = matches!(event.route.steps.get(step as usize), Some(Step::Action { kind: ActionKind::Send, .. }));
         if !is_send || !self.has_transfer_notes() {
@@ -117,7 +117,7 @@ impl State {
         }
     }
 
-    /// A transfer of the run, and those whose files have become part of its file.
+    /// One of the run's transfers, plus the transfers whose files were merged into its file.
     fn carried_by(&self, event: EventId, transfer: TransferId) -> Vec<TransferId> {
         let merged = self.run_notes(event).and_then(|notes| notes.merged.as_ref());
         let others = merged.filter(|(carrier, _)| *carrier == transfer).into_iter().flat_map(|(_, others)| others);

@@ -1,4 +1,4 @@
-//! The state of a run reaches the transfers of all files that it has selected. A schedule's run that fails without a file gets a row of its own.
+//! Propagates a run's state to the transfers of all files that it has selected. A scheduled run that fails without a file gets its own row.
 
 use std::borrow::Cow;
 
@@ -21,13 +21,13 @@ impl EventRecord {
     }
 }
 
-/// The reason of a run whose steps for failures have failed too. The first failure is the one that an operator has to fix.
+/// The reason for a run whose failure steps have failed too. The first failure is the one that an operator has to fix.
 pub(super) fn both_reasons(first: &str, second: &str) -> String {
     format!("{first}; the steps for failures failed too: {second}")
 }
 
 impl State {
-    /// The reason why an event needs a person, why its last attempt failed, or what it waits for.
+    /// Why an event needs an operator, why its last attempt failed, or what it is waiting for.
     pub fn reason_of<'a>(&'a self, event: &'a EventRecord) -> Option<Cow<'a, str>> {
         let latest = match (&event.state, event.file()) {
             (EventState::Dead { reason, .. } | EventState::OutcomeUnknown { reason, .. }, _) => {
@@ -60,7 +60,7 @@ impl State {
         self.update_run(event, |run| run.notes.change(change));
     }
 
-    /// The transfers of all files that the run has worked on, without the event's own. Sorted.
+    /// The transfers of all files that the run has worked on, except the event's own, in sorted order.
     pub(super) fn other_transfers(&self, event: &EventRecord) -> Vec<TransferId> {
         let own = event.file().map(|file| file.transfer);
         let noted = self.run_notes(event.id).into_iter().flat_map(|notes| notes.transfers.iter().chain(&notes.row));
@@ -71,7 +71,7 @@ impl State {
         transfers
     }
 
-    /// Gives the other transfers of a run its new state.
+    /// Propagates a run's new state to its other transfers.
     pub(super) fn spread_state(
         &mut self,
         id: EventId,
@@ -92,7 +92,7 @@ impl State {
         self.change_run_notes(id, |notes| {
             notes.reason = failure.map(str::to_owned);
             notes.row = row.or(notes.row);
-            // A run from before the upgrade has not noted its files.
+            // A run that started before the upgrade has not recorded its files.
             notes.transfers.extend(&transfers);
         });
         let run = self.other_run(&event, state, failure);
@@ -104,7 +104,7 @@ impl State {
         OtherRun { event: event.id, route, state, failure, since_ms: self.header.clock_ms, is_over: false }
     }
 
-    /// The run has succeeded.
+    /// Propagates a run's success to its other transfers.
     pub(super) fn spread_success(&mut self, event: &EventRecord) {
         if !self.runs.contains(&event.id) || !self.has_transfer_notes() {
             return;
@@ -118,7 +118,7 @@ impl State {
         self.send_notes(vec![(transfers, TransferNote::Completed { event: event.id, route: event.route_key() })]);
     }
 
-    /// The run gives its files up unfinished, so they stay failed. Only the transfer `spared` remains with the run.
+    /// Releases the run's files unfinished, so they stay failed. Only the transfer `spared` remains with the run.
     pub(super) fn abandon_transfers(&mut self, event: &EventRecord, failure: &str, spared: Option<TransferId>) {
         if !self.runs.contains(&event.id) || !self.has_transfer_notes() {
             return;
@@ -132,7 +132,7 @@ impl State {
         )]);
     }
 
-    /// The run starts from its beginning, and has to select its files again.
+    /// Restarts the run from the beginning. It has to select its files again.
     pub(super) fn restart_run(&mut self, event: &EventRecord) {
         let (row, reason) = self.run_notes(event.id).map_or((None, None), |notes| (notes.row, notes.reason.clone()));
         self.abandon_transfers(event, reason.as_deref().unwrap_or("the run was started again"), row);
@@ -148,7 +148,7 @@ impl State {
         self.prune_transfers();
         self.header.last_transfer += 1;
         let (id, now_ms) = (TransferId(self.header.last_transfer), self.header.clock_ms);
-        // Each row needs an id of contents. Real ones begin with their time, so none is this high.
+        // Every row needs a blob id. Real ids start with their timestamp, so none is this high.
         let blob = BlobId(u128::MAX - u128::from(id.0));
         let mut row = Transfer {
             id,

@@ -1,4 +1,4 @@
-//! Schedules fire. A firing is one command that names the firing before it, so two primaries cannot both start a run.
+//! Fires schedules. Each firing is one command that names the previous firing, so two primaries cannot both start a run.
 
 use serde::{Deserialize, Serialize};
 
@@ -10,13 +10,13 @@ use crate::outcome::{Outcome, Rejection};
 use crate::state::State;
 use crate::work::StepReport;
 
-/// The runs of a route that a schedule starts.
+/// The state of a scheduled route and its runs.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Schedule {
     /// Every firing up to this time has started a run or was skipped.
     pub settled_ms: u64,
     pub runs_total: u64,
-    /// After a restore, until the schedule is set again: the former cluster may have delivered the files that it would select.
+    /// Set after a restore until the schedule is saved again, because the former cluster may have delivered the files that it would select.
     pub is_suspended: bool,
     pub last_run: Option<ScheduleRun>,
 }
@@ -32,16 +32,16 @@ pub struct ScheduleRun {
 /// The reason for a [`crate::Command::FireSchedule`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Firing {
-    /// Refused unless the schedule is settled up to `after_ms` exactly.
+    /// Rejected unless the schedule is settled up to exactly `after_ms`.
     Due { after_ms: u64, due_ms: u64 },
-    /// The same, without a run.
+    /// Like `Due`, but starts no run.
     Skipped { after_ms: u64, due_ms: u64 },
-    /// An operator starts a further run.
+    /// An operator starts an extra run.
     Now,
 }
 
 impl State {
-    /// The last run of a schedule if workers have it or will get it. Runs of one schedule do not overlap.
+    /// A schedule's last run, if it is in progress or queued. Runs of the same schedule do not overlap.
     pub fn active_run(&self, schedule: &Schedule) -> Option<&EventRecord> {
         let event = self.events.get(&schedule.last_run.as_ref()?.event)?;
         (!matches!(event.state, EventState::Dead { .. } | EventState::OutcomeUnknown { .. })).then_some(event)
@@ -89,7 +89,7 @@ impl State {
         Ok(Outcome::Resubmitted { event })
     }
 
-    /// Changes the row of the event's schedule, if the event is its last run.
+    /// Updates the row of the event's schedule, if the event is its last run.
     pub(super) fn note_scheduled_run(&mut self, event: &EventRecord, change: impl FnOnce(&mut ScheduleRun)) {
         let EventKind::Scheduled { kind, .. } = &event.kind else { return };
         self.schedules.update(&(event.account.clone(), kind.clone()), |row| {

@@ -1,4 +1,4 @@
-//! The change of the cluster secret.
+//! Rotation of the cluster secret.
 
 use crate::ids::NodeId;
 use crate::outcome::{Outcome, Rejection};
@@ -32,7 +32,8 @@ impl State {
             finished_ms: None,
         };
         self.secret_rotations.insert(fingerprint.to_owned(), row);
-        // A secret is changed when somebody may have it who should not: what that one could work out or keep must not bring the new one.
+        // A secret is rotated when it may be compromised. Tokens that an attacker could derive or has kept must not give access to the new
+        // one.
         self.join_tokens = Table::default();
         Ok(Outcome::Done)
     }

@@ -1,4 +1,4 @@
-//! Changes of partners' SSH keys, their second factors, and the cluster's host keys.
+//! Changes to partners' SSH keys, their second factors, and the cluster's host keys.
 
 use crate::names::AccountName;
 use crate::outcome::{Outcome, Rejection};
@@ -7,7 +7,7 @@ use crate::state::State;
 
 use super::audit::{Deed, deed};
 
-/// One for each algorithm that clients know, and room for new ones.
+/// One key for each algorithm that clients support, plus room for new ones.
 const HOST_KEYS_MAX: usize = 16;
 
 impl State {
@@ -70,7 +70,7 @@ impl State {
         Ok(Outcome::Done)
     }
 
-    /// How the subject of a change stands now, for the audit log.
+    /// Describes the current state of a change's subject, for the audit log.
     pub(super) fn ssh_access_in_words(&self, account: &AccountName, change: &SshAccessChange) -> Option<String> {
         let fingerprint = match change {
             SshAccessChange::PutKey(key) => &key.fingerprint,
@@ -137,7 +137,7 @@ impl State {
     }
 }
 
-/// The words of the audit log for a change that people make.
+/// Describes a user's change for the audit log.
 pub(super) fn deed_of_access(account: &AccountName, change: &SshAccessChange) -> Option<Deed> {
     match change {
         SshAccessChange::PutKey(key) => deed("ssh-key.put", format!("{} of {account}", key.fingerprint)),

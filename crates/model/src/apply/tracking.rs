@@ -1,4 +1,4 @@
-//! The tracking feed grows with each change, and loses its oldest entries once all readers have them.
+//! Appends each change to the tracking feed, and trims the oldest entries once all readers have them.
 
 use std::sync::Arc;
 
@@ -9,11 +9,11 @@ use crate::names::AccountName;
 use crate::outcome::{Outcome, Rejection};
 use crate::state::{State, parameter_names};
 
-/// The feed is trimmed after so many entries, which keeps parameters and readers out of the cost of an upload.
+/// The feed is only trimmed once per this many entries, so that most uploads do not pay for looking up parameters and readers.
 const TRIM_EVERY: u64 = 64;
-/// Most entries that go at once.
+/// The maximum number of entries trimmed at a time.
 const TRIMMED_MAX: u64 = 4096;
-/// Readers of the feed do not get a row's further names. With more than these, a copy without them is cheaper than sharing the row.
+/// Feed readers do not get a row's additional names. With more names than this, copying the row without them is cheaper than sharing it.
 const SHARED_NAMES_MAX: usize = 8;
 
 impl State {
@@ -32,7 +32,7 @@ impl State {
     }
 
     pub(super) fn add_to_feed(&mut self, fact: FeedFact) {
-        // Nodes of the former release have no feed.
+        // Nodes running the previous release have no feed.
         if self.feed.is_empty() && !self.formats().has(Feature::Automation) {
             return;
         }
@@ -56,7 +56,7 @@ impl State {
         let last = self.feed_position();
         let unread = self.feed_readers.values().map(|read| last - read).max().unwrap_or(0);
         let wanted = unread.max(self.number(parameter_names::FEED_KEPT, 10_000));
-        // The newest entry always stays: positions continue from it.
+        // The newest entry is always kept, because positions continue from it.
         let kept = wanted.min(self.number(parameter_names::FEED_MAX, 1_000_000)).max(1);
         for position in first..=last.saturating_sub(kept).min(first + TRIMMED_MAX) {
             self.feed.remove(&position);

@@ -1,4 +1,4 @@
-//! Changes that a run makes in the transfers of its files. A large run's changes join the backlog, and keep their order there.
+//! Changes that a run makes to the transfers of its files. A large run's changes go to the backlog, which preserves their order.
 
 use serde::{Deserialize, Serialize};
 
@@ -13,7 +13,7 @@ use crate::transfer::TransferState;
 
 use super::backlog::Job;
 
-/// Notes of one job. Each command that works on a job hashes all of it.
+/// The number of notes per job. Each command that works on a job hashes the whole job.
 const NOTES_PER_JOB: usize = 256;
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -35,16 +35,16 @@ pub(crate) enum TransferNote {
     },
 }
 
-/// A note, and the transfers that get it.
+/// A note, and the transfers that it applies to.
 pub(crate) type AddressedNote = (Vec<TransferId>, TransferNote);
 
 impl State {
-    /// Whether transfers record other runs, the quarantine and further names. Nodes of release 0.8 do not.
+    /// Whether transfers record other runs, the quarantine and additional names. Release 0.8 nodes do not.
     pub fn has_transfer_notes(&self) -> bool {
         self.formats().has(Feature::TransferNotes)
     }
 
-    /// Whether reports or notes wait in the backlog. Later ones must not overtake them.
+    /// Whether reports or notes are waiting in the backlog. Later ones must not overtake them.
     pub(super) fn has_waiting_notes(&self) -> bool {
         self.jobs.values().any(|job| matches!(job, Job::Report { .. } | Job::Notes(_)))
     }
@@ -53,7 +53,7 @@ impl State {
         notes.retain(|(transfers, _)| !transfers.is_empty());
         let rows: usize = notes.iter().map(|(transfers, _)| transfers.len()).sum();
         if rows > self.limits.counted_at_once || self.has_waiting_notes() {
-            // A job is worked off from its end.
+            // A job is processed from its end.
             notes.iter_mut().for_each(|(transfers, _)| transfers.reverse());
             for part in notes.chunks(NOTES_PER_JOB) {
                 self.queue_job(Job::Notes(part.iter().rev().cloned().collect()));
@@ -65,7 +65,7 @@ impl State {
         }
     }
 
-    /// Works on a job for so many items, and returns its rest.
+    /// Processes up to `items` items of a job, and returns the remainder.
     pub(super) fn work_on_notes(&mut self, mut notes: Vec<AddressedNote>, items: &mut usize) -> Option<Job> {
         while *items > 0 {
             let (transfers, note) = notes.last_mut()?;
@@ -118,7 +118,7 @@ impl State {
         }
     }
 
-    /// Keeps a row among those that may leave a full log, or out of them.
+    /// Updates whether a row may be evicted from a full log.
     pub(super) fn index_transfer(&mut self, id: TransferId) {
         if self.transfers.get(&id).is_some_and(|row| row.is_finished()) {
             self.ended_transfers.insert(id);

@@ -1,4 +1,4 @@
-//! CAs, the nodes' certificates, revocations; and whose Transaction Manager stands still.
+//! CAs, node certificates and revocations, and which nodes' Transaction Managers are stopped.
 
 use crate::ids::{NodeId, SessionId};
 use crate::member::{Authority, Member};
@@ -6,12 +6,12 @@ use crate::outcome::{Outcome, Rejection};
 use crate::state::State;
 use crate::trust::{CertificateRecord, Revocation, StoppedTm};
 
-/// Most certificates in one node's report, and bytes of the texts of one.
+/// Limits on the number of certificates in a node's report, and on the size of each one's texts.
 const MAX_CERTIFICATES: usize = 64;
 const MAX_CERTIFICATE_BYTES: usize = 32 << 10;
-/// Most revocations at a time. Each goes when its certificate would have ended.
+/// The maximum number of revocations. Each is removed once its certificate would have expired.
 const MAX_REVOCATIONS: usize = 10_000;
-/// Most CAs: each member's, a few former ones of each.
+/// The maximum number of CAs: enough for each member's current CA and a few earlier ones.
 const MAX_AUTHORITIES: usize = 400;
 
 impl State {
@@ -61,7 +61,7 @@ impl State {
         Ok(Outcome::Done)
     }
 
-    /// The CAs that are trusted no longer when the member is gone: its own, but for one that another member has, too.
+    /// The CAs that stop being trusted when the member is removed: its own, except any that another member shares.
     pub fn authorities_gone_with(&self, member: &Member) -> Vec<String> {
         let is_its = |(fingerprint, row): &(&String, &Authority)| {
             row.node == Some(member.id) || **fingerprint == member.authority
@@ -139,7 +139,7 @@ impl State {
         Ok(Outcome::Done)
     }
 
-    /// A certificate that has ended is refused for that. A day later, since clocks differ.
+    /// Drops the revocations of expired certificates, which are rejected anyway. Waits an extra day to allow for clock skew.
     pub(super) fn forget_revocations(&mut self) {
         let clock_ms = self.header.clock_ms;
         let is_over = |row: &Revocation| row.not_after_ms.saturating_add(86_400_000) <= clock_ms;

@@ -1,4 +1,4 @@
-//! Uploads in parts: begun, continued, joined, finished, given up, expired.
+//! Multipart uploads: opening, appending, joining, finishing, cancelling and expiry.
 
 use crate::audit::EncodedCommand;
 use crate::command::{AppendToUpload, Command, FileStored, JoinUploads, OpenUpload, PutCondition};
@@ -8,14 +8,14 @@ use crate::outcome::{Outcome, Rejection};
 use crate::state::{State, parameter_names};
 use crate::upload::{FINISHED_UPLOADS_MAX, LENGTH_UNKNOWN, PartialUpload, UPLOAD_PARTS_MAX, UploadId, UploadPart};
 
-/// Most that one command lets expire: many are gone through over several ticks.
+/// The maximum number of uploads that one command expires. Larger numbers are processed over several ticks.
 const EXPIRED_MAX: usize = 256;
 
 impl State {
     pub(super) fn open_upload(&mut self, command: &OpenUpload) -> Result<Outcome, Rejection> {
         let OpenUpload { account, id, path, length, sha256, condition, expires_ms, now_ms } = command;
         if let Some(row) = self.upload(account, *id) {
-            // An attempt that takes long renews its row.
+            // A long-running attempt renews its row.
             if matches!(row.condition, PutCondition::Attempt(_)) && *expires_ms > row.expires_ms {
                 self.put_upload(account, *id, PartialUpload { expires_ms: *expires_ms, ..row.clone() });
             }
@@ -42,7 +42,7 @@ impl State {
         Ok(Outcome::Done)
     }
 
-    /// A row that is replaced must have the same parts.
+    /// A replacement row must have the same parts as the old one.
     pub(super) fn put_upload(&mut self, account: &AccountName, id: UploadId, row: PartialUpload) {
         if let Some(former_ms) = self.upload(account, id).map(|former| former.expires_ms) {
             self.upload_expiries.remove(&(former_ms, account.clone(), id));
@@ -59,13 +59,13 @@ impl State {
         if open >= limit { Err(Rejection::TooManyUploads { limit }) } else { Ok(()) }
     }
 
-    /// The number of unfinished uploads of an account, and its limit.
+    /// The number of an account's unfinished uploads, and its limit.
     fn open_uploads(&self, account: &AccountName) -> (u64, u64) {
         let open = self.uploads_of(account).filter(|(_, row)| row.transfer.is_none() && !row.is_mark()).count();
         (open as u64, self.number(parameter_names::MAX_OPEN_UPLOADS, 100))
     }
 
-    /// Whether an upload may get a row as a precaution. Half of the rows stay for uploads that need one.
+    /// Whether an upload may get a row as a precaution. Half of the rows are reserved for uploads that need one.
     pub fn has_spare_uploads(&self, account: &AccountName) -> bool {
         let (open, limit) = self.open_uploads(account);
         open < limit / 2
@@ -76,7 +76,7 @@ impl State {
         let row = self.upload(account, *id).ok_or(Rejection::NoSuchUpload { id: *id })?;
         let here = row.offset();
         if here != *offset || row.transfer.is_some() {
-            // Proposed again, and the client may have gone on elsewhere meanwhile.
+            // A repeated proposal. The client may have continued on another node in the meantime.
             if row.parts.iter().any(|part| part.blob == *blob) {
                 return Ok(Outcome::Done);
             }
@@ -113,7 +113,7 @@ impl State {
         Ok(Outcome::Done)
     }
 
-    /// All has come: the file appears and the parts go, in one.
+    /// Completes an upload: atomically records the file and removes the parts.
     pub(super) fn finish_upload(
         &mut self,
         account: &AccountName,
@@ -135,7 +135,7 @@ impl State {
         }
         let (wanted, condition) = (row.sha256, row.condition);
         let (parts, freed_bytes) = (row.parts.clone(), row.parts_bytes());
-        // A file that came in one part is that part: its bytes need not be written again.
+        // A file uploaded in a single part reuses that part, so its bytes need not be written again.
         let is_part = matches!(parts.as_slice(), [part] if part.blob == *blob);
         let blob = *blob;
         // The state's values override the proposer's.
@@ -198,7 +198,7 @@ impl State {
     }
 
     fn forget_finished_uploads(&mut self, account: &AccountName) {
-        // In the order in which they have finished: what was opened first may have finished just now, and its client ask for it.
+        // Sort by completion: the upload opened first may have only just finished, and its client may still ask for it.
         let mut finished: Vec<_> = self.uploads_of(account).filter_map(|(id, row)| Some((row.transfer?, id))).collect();
         finished.sort_unstable();
         for (_, oldest) in finished.iter().take(finished.len().saturating_sub(FINISHED_UPLOADS_MAX)) {
@@ -247,7 +247,7 @@ impl State {
         Ok(Outcome::Done)
     }
 
-    /// The parts change hands: no byte is copied, and the quota counts them as before.
+    /// Moves the parts to the joined upload. No bytes are copied, and the quota counts them as before.
     pub(super) fn join_uploads(&mut self, command: &JoinUploads) -> Result<Outcome, Rejection> {
         let JoinUploads { account, id, path, pieces, sha256, condition, expires_ms, now_ms } = command;
         if self.upload(account, *id).is_some() {

@@ -1,4 +1,4 @@
-//! Work on events: leases given, renewed, ended. Everything is fenced by node, session and attempt.
+//! Grants, renews and ends leases on events. Everything is fenced by node, session and attempt.
 
 use crate::command::PublishFile;
 use crate::event::{EventRecord, EventState, FileSubject, Lease, Run};
@@ -19,11 +19,11 @@ use super::backlog::Job;
 use super::delay::Cause;
 use super::numbering::{NUMBERED_MAX, free_number};
 
-/// Most leases that one claim gives: bounds the work of one command and the size of its answer.
+/// The maximum number of leases per claim. This bounds the work of one command and the size of its answer.
 const MAX_CLAIM: u32 = 1024;
-/// Most runs of steps that a transfer's row keeps; the oldest go first.
+/// The maximum number of step reports in a transfer's row. The oldest are dropped first.
 const MAX_REPORTS: usize = 64;
-/// The same for the row of an event that has no transfer: it is kept in memory while the event waits.
+/// The same limit for an event without a transfer, whose row stays in memory while the event waits.
 const MAX_OWN_REPORTS: usize = 8;
 
 impl State {
@@ -37,7 +37,7 @@ impl State {
     ) -> Result<Outcome, Rejection> {
         self.check_session(node, session)?;
         self.advance_clock(now_ms);
-        // Its own pool knows it a moment later.
+        // The node's own pool only learns a moment later that it must stop claiming.
         if self.stopped_tms.contains(&node) || self.leaving.contains(&node) {
             return Ok(Outcome::Claimed { leases: Vec::new(), more: false });
         }
@@ -71,7 +71,7 @@ impl State {
         Ok(Outcome::Claimed { leases, more: self.ready_count() > 0 })
     }
 
-    /// The lease, if it is the one that is valid now.
+    /// Returns the lease if it is the currently valid one.
     pub(super) fn check_lease(
         &self,
         event: EventId,
@@ -118,7 +118,7 @@ impl State {
         self.advance_clock(now_ms);
         let timeout_ms = self.number(parameter_names::LEASE_TIMEOUT, 300).saturating_mul(1000);
         let end = self.header.clock_ms.saturating_add(timeout_ms);
-        // Sooner than the leases' former end, if leases have become shorter.
+        // This can be earlier than the previous expiry if the lease timeout was shortened.
         self.lease_check_ms = self.lease_check_ms.min(end);
         let mut stale = Vec::new();
         for (event, attempt) in leases {
@@ -150,11 +150,11 @@ impl State {
         let step = (first + 1..).zip(steps).find(|(_, step)| is_this(step));
         let next_step = step.map(|(next, _)| next);
         let keeps_both = self.has_folders() && !matches!(step, Some((_, Step::PublishWith { replaces: true, .. })));
-        // Events of files overtake each other: what came in after this one, and is there already, stays.
+        // File events can overtake each other. An existing file that arrived later than this one is kept.
         let mut placed = None;
         let is_to_stay = |there: &FileRecord| there.blob == blob || self.came_after(row, file, there);
         let place = if keeps_both {
-            // Without the step ahead, an earlier try has published the file, and its receiver may have taken it away.
+            // If the step is no longer ahead, an earlier attempt has published the file, and its receiver may have removed it.
             step.map(|_| self.free_name(target_account, target_path, transfer)).transpose()?.flatten()
         } else {
             let is_there = self.file(target_account, target_path).is_some_and(is_to_stay);
@@ -191,11 +191,11 @@ impl State {
                 lease.begun_step = None;
             }
         });
-        // Nodes of earlier releases know no other answer.
+        // Nodes running earlier releases only understand `Done`.
         Ok(placed.filter(|_| keeps_both).map_or(Outcome::Done, |path| Outcome::PublishedAs { path }))
     }
 
-    /// The name under which a published file takes no other away that its receiver has not fetched; `None`: the file is there already.
+    /// Finds a name for a published file that does not replace a file its receiver has yet to fetch. `None` if the file is already there.
     fn free_name(
         &self,
         account: &AccountName,
@@ -211,7 +211,7 @@ impl State {
                 _ => return Ok(Some(path)),
             }
         }
-        // The receiver has not fetched anything for a long time: the quota is what ends it.
+        // The receiver has not fetched anything for a long time. Only the quota limits this.
         if !self.has_limits() {
             return Ok(Some(wanted.numbered(self.header.last_transfer)));
         }
@@ -220,17 +220,17 @@ impl State {
         number.map(|number| Some(wanted.numbered(number))).ok_or_else(|| Rejection::NameTaken { path: wanted.clone() })
     }
 
-    /// Whether `other` came in after this file and after its event: who submits a file again wants it to take the place of later ones.
+    /// Whether `other` arrived after both this file and its event. A resubmitted file is meant to replace files that arrived in between.
     pub(super) fn came_after(&self, event: &EventRecord, file: &FileSubject, other: &FileRecord) -> bool {
         let is_after_event = match self.transfers.get(&other.transfer) {
             Some(later) => later.event.is_none_or(|later| later > event.id),
-            // Rows go when there are too many: then the clocks have to do.
+            // The row was removed from the full transfer log, so fall back to comparing times.
             None => other.arrived_ms >= event.created_ms,
         };
         other.transfer > file.transfer && is_after_event
     }
 
-    /// Whether a later version of the file was published before this one. Its receiver may have taken it away since.
+    /// Whether a later version of the file was published before this one. Its receiver may have removed it since.
     fn was_published_after(&self, event: &EventRecord, file: &FileSubject, is_this: impl Fn(&Step) -> bool) -> bool {
         let newest = self.file(&event.account, &file.path).filter(|newest| self.came_after(event, file, newest));
         let Some(later) = newest.and_then(|newest| self.transfers.get(&newest.transfer)) else { return false };
@@ -252,7 +252,7 @@ impl State {
     ) -> Result<Outcome, Rejection> {
         self.advance_clock(now_ms);
         let mut stale = Vec::new();
-        // Most have left nothing behind but their rows, and end one after the other: a run grows until a result does not go on with it.
+        // Most events leave only their rows behind and end in id order, so collect them in a run until a result does not continue it.
         let mut done: Option<Run> = None;
         for result in results {
             let run = done.take_if(|run| run.end() != result.event);
@@ -275,7 +275,7 @@ impl State {
         Ok(Outcome::Completed { stale })
     }
 
-    /// The transfers of all files that the steps have worked on get the reports.
+    /// Adds the reports to the transfers of all files that the steps have worked on.
     pub(super) fn record_reports(&mut self, event: &EventRecord, worker: (NodeId, WorkerId), reports: &[StepReport]) {
         let own = event.file().map(|file| file.transfer);
         let mut transfers = self.other_transfers(event);
@@ -342,7 +342,7 @@ impl State {
     }
 }
 
-/// Adds reports; of many the last ones stay.
+/// Adds reports, keeping only the last `limit`.
 fn keep_reports(kept: &mut Vec<StepReport>, new: &[StepReport], limit: usize) {
     kept.extend(new.iter().cloned());
     let surplus = kept.len().saturating_sub(limit);

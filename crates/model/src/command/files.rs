@@ -1,4 +1,4 @@
-//! The fields of the larger commands about files and uploads.
+//! The fields of the larger file and upload commands.
 
 use serde::{Deserialize, Serialize};
 
@@ -8,8 +8,8 @@ use crate::names::{AccountName, FilePath};
 use crate::transfer::Protocol;
 use crate::upload::UploadId;
 
-/// A file's bytes are synced on `holders`: records the file and its follow-up event together.
-/// Proposed again with the same blob it answers as before and changes nothing.
+/// Records a file whose bytes are synced on `holders`, together with its follow-up event. Repeating it with the same blob returns the same
+/// answer and changes nothing.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FileStored {
     pub account: AccountName,
@@ -26,7 +26,7 @@ pub struct FileStored {
     pub now_ms: u64,
 }
 
-/// A file is to come in parts. Proposed again with the same id it changes nothing.
+/// Starts a multipart upload. Repeating it with the same id changes nothing.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OpenUpload {
     pub account: AccountName,
@@ -40,8 +40,8 @@ pub struct OpenUpload {
     pub now_ms: u64,
 }
 
-/// The bytes of a part, which begins at `offset` of the file, are synced on `holders`. Proposed again with the same blob
-/// it changes nothing; of two for one offset, the second is refused.
+/// Records a part that starts at `offset` and whose bytes are synced on `holders`. Repeating it with the same blob changes nothing; a
+/// different part for the same offset is rejected.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AppendToUpload {
     pub account: AccountName,
@@ -55,7 +55,7 @@ pub struct AppendToUpload {
     pub now_ms: u64,
 }
 
-/// Complete uploads become one, in this order, and go. Proposed again with the same id it changes nothing.
+/// Concatenates complete uploads, in this order, into a new one and removes them. Repeating it with the same id changes nothing.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct JoinUploads {
     pub account: AccountName,
@@ -68,7 +68,7 @@ pub struct JoinUploads {
     pub now_ms: u64,
 }
 
-/// A file or folder gets another name, with all that is below it.
+/// Moves or renames a file or folder, including everything below it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MoveEntry {
     pub account: AccountName,
@@ -96,7 +96,7 @@ pub struct ChangeProperties {
     /// Empty for the top folder.
     pub path: String,
     pub client_modified_ms: Option<u64>,
-    /// By name; `None` takes one away.
+    /// Values by name; `None` removes a property.
     pub properties: Vec<(String, Option<String>)>,
     pub now_ms: u64,
 }

@@ -1,11 +1,11 @@
-//! The fields of the larger commands about members.
+//! The fields of the larger membership commands.
 
 use serde::{Deserialize, Serialize};
 
 use crate::ids::{NodeId, SessionId, Sha256};
 use crate::member::{Authority, MemberRole};
 
-/// Takes a member in, and its CA. `token` is the hash of the token's secret; the first member comes without.
+/// Admits a member and trusts its CA. `token` is the hash of the token's secret; the first member needs none.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AdmitMember {
     pub token: Option<Sha256>,
@@ -18,7 +18,7 @@ pub struct AdmitMember {
     pub now_ms: u64,
 }
 
-/// A node's process has started: work of its earlier processes is given back.
+/// Records that a node's process has started, and releases the work of its earlier processes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NodeStarted {
     pub node: NodeId,

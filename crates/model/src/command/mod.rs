@@ -1,7 +1,7 @@
-//! The commands: the only way to change the state.
+//! Commands: the only way to change the state.
 //!
-//! Commands are persisted and sent between versions: fields and variants are only added, at the end; a golden sample of
-//! each is kept in `tests/golden/`. Times are milliseconds since the Unix epoch, taken by the proposer.
+//! Commands are persisted and exchanged between versions, so fields and variants are only ever added, at the end. `tests/golden/` has a
+//! golden sample of each. Times are milliseconds since the Unix epoch, supplied by the proposer.
 
 mod files;
 mod members;
@@ -47,17 +47,17 @@ pub enum PutCondition {
     MustMatch(Sha256),
     /// The upload never takes the name: it is a piece of a larger upload.
     Never,
-    /// The upload row belongs to an attempt of SFTP or FTPS, which began when the name had these contents, or no file.
+    /// The upload row belongs to an SFTP or FTPS attempt that started when the name had these contents, or no file.
     Attempt(Option<BlobId>),
-    /// The upload row stands for an expired attempt to replace these contents.
+    /// The upload row represents an expired attempt to replace these contents.
     Lapsed(BlobId),
-    /// The new file is these contents, or nothing, with bytes added. They must still have the name, and no attempt may be replacing them.
+    /// The new file appends to these contents, or to nothing. They must still have the name, and no attempt may be replacing them.
     Extends(Option<Sha256>),
     /// The new file completes the attempt that began at this time, which must still be the current one.
     Continues(u64),
 }
 
-/// A person's word on a step whose outcome is unknown.
+/// An operator's verdict on a step whose outcome is unknown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum ResolveAnswer {
     Happened,
@@ -67,38 +67,37 @@ pub enum ResolveAnswer {
 /// An operator's action on waiting events.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum EventAction {
-    /// A dead event, or one that waits for its next try, goes on from its failed step; with a route, that one is run
-    /// from its beginning instead.
+    /// Resumes a dead or waiting event from its failed step. If `steps` is given, those steps are run from the beginning instead.
     Retry { steps: Option<Vec<Step>> },
-    /// A dead or doubtful event is given up.
+    /// Discards a dead event, or one whose outcome is unknown.
     Discard,
-    /// An event that has not ended is not wanted any more.
+    /// Cancels an event that has not ended.
     Cancel,
-    /// The step whose outcome is unknown has happened, or is to be done again.
+    /// Declares that the step with the unknown outcome has happened, or must be run again.
     Resolve(ResolveAnswer),
-    /// A retry with the route as it is now: from the failed step if the steps before it are unchanged, otherwise from the beginning.
+    /// Retries with the current route: from the failed step if the steps before it are unchanged, otherwise from the beginning.
     RetryWithCurrentRoute,
 }
 
-/// One parameter of a change of many.
+/// One parameter in a multi-parameter change.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ParameterChange {
     pub name: String,
-    /// The value of one node instead of the cluster's.
+    /// If set, the value applies to this node instead of the whole cluster.
     pub node: Option<NodeId>,
-    /// `None` goes back to the default.
+    /// `None` restores the default.
     pub value: Option<String>,
     pub expected_version: Option<u64>,
 }
 
-/// In place of a command that no release has proposed: the variants behind it keep their numbers. It cannot be decoded.
+/// A placeholder for a command that no release has proposed, so that later variants keep their numbers. It cannot be decoded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Withdrawn {}
 
-/// One change of the state.
+/// One change to the state.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
-    /// Time passes: delays end, leases and tokens expire.
+    /// Advances the time: delays end, and leases and tokens expire.
     Tick {
         now_ms: u64,
     },
@@ -109,7 +108,7 @@ pub enum Command {
         parameters: Vec<(String, String)>,
         now_ms: u64,
     },
-    /// Keeps the hash of a join token's secret.
+    /// Stores the hash of a join token's secret.
     CreateJoinToken {
         secret_hash: Sha256,
         expires_ms: u64,
@@ -117,25 +116,25 @@ pub enum Command {
         now_ms: u64,
     },
     AdmitMember(AdmitMember),
-    /// Takes a member out for good.
+    /// Removes a member permanently.
     RemoveMember {
         node: NodeId,
         now_ms: u64,
     },
-    /// Puts a member at a place of the `servers` list (0: first).
+    /// Moves a member to a position in the `servers` list (0 is first).
     MoveMember {
         node: NodeId,
         position: u32,
     },
     NodeStarted(NodeStarted),
-    /// A node's process is gone. `session` names the process that is meant; another one is not touched.
+    /// Records that a node's process is gone. Only the process identified by `session` is affected.
     NodeLost {
         node: NodeId,
         session: SessionId,
         reason: String,
         now_ms: u64,
     },
-    /// Sets a parameter, for the cluster or (`node`) for one node. `value: None` goes back to the default.
+    /// Sets a parameter for the cluster, or for one `node`. `value: None` restores the default.
     SetParameter {
         name: String,
         node: Option<NodeId>,
@@ -145,7 +144,7 @@ pub enum Command {
         now_ms: u64,
     },
     PutAccount(PutAccount),
-    /// Takes an account out; refused while it has files.
+    /// Removes an account. Rejected while it has files.
     RemoveAccount {
         name: AccountName,
     },
@@ -159,14 +158,14 @@ pub enum Command {
     RemoveAdministrator {
         name: AccountName,
     },
-    /// `PutKindRoute` for the account's files, without a lane and a priority.
+    /// `PutKindRoute` for the account's files, without a lane or a priority.
     PutRoute {
         account: AccountName,
         steps: Vec<Step>,
         expected_version: Option<u64>,
     },
     FileStored(FileStored),
-    /// Takes a file out; with `expected` only if its contents are those.
+    /// Removes a file. If `expected` is set, the contents must match it.
     RemoveFile {
         account: AccountName,
         path: FilePath,
@@ -190,7 +189,7 @@ pub enum Command {
         blob: BlobId,
         node: NodeId,
     },
-    /// Asks for up to `count` events: those that came in through `node` at once, others when they have been ready for
+    /// Claims up to `count` events. Events that arrived through `node` are available immediately, and others once they have been ready for
     /// `steal_after_ms`.
     Claim {
         node: NodeId,
@@ -209,14 +208,14 @@ pub enum Command {
         now_ms: u64,
     },
     PublishFile(PublishFile),
-    /// Work goes on: the leases last longer.
+    /// Extends leases whose work is still in progress.
     RenewLeases {
         node: NodeId,
         session: SessionId,
         leases: Vec<(EventId, u32)>,
         now_ms: u64,
     },
-    /// Results of leases of one node.
+    /// Reports the results of one node's leases.
     Complete {
         node: NodeId,
         session: SessionId,
@@ -226,32 +225,32 @@ pub enum Command {
     RetryEvent(Withdrawn),
     DiscardEvent(Withdrawn),
     ResolveEvent(Withdrawn),
-    /// Trusts a further CA.
+    /// Trusts an additional CA.
     TrustAuthority {
         authority: Authority,
     },
-    /// An application's events: each is taken or refused for itself.
+    /// Publishes an application's events. Each is accepted or rejected individually.
     PublishEvents {
         account: AccountName,
-        /// The node that took them.
+        /// The node that received the events.
         node: NodeId,
         events: Vec<NewEvent>,
         now_ms: u64,
     },
-    /// A person acts on many events at once: each changes or is refused for itself.
+    /// Applies an operator's action to several events. Each is changed or rejected individually.
     ChangeEvents {
         events: Vec<EventId>,
         action: EventAction,
         now_ms: u64,
     },
-    /// Sets the share of a lane, pauses or resumes it. `None` keeps what was.
+    /// Sets a lane's weight, or pauses or resumes it. `None` keeps the current value.
     SetLane {
         lane: LaneName,
         weight: Option<u32>,
         is_paused: Option<bool>,
         now_ms: u64,
     },
-    /// Sets what is done with an account's events of a kind, `file.received` included; no steps: no route.
+    /// Sets the route for an account's events of one kind, including `file.received`. An empty list of steps removes the route.
     PutKindRoute {
         account: AccountName,
         kind: KindPattern,
@@ -261,27 +260,27 @@ pub enum Command {
         expected_version: Option<u64>,
     },
     Audited(Withdrawn),
-    /// Within `Attributed`: something was done to one node's own store, which the log does not hold.
+    /// Inside `Attributed`: records an operation on one node's own store, which is not part of the log.
     RecordOperation {
         operation: String,
         subject: String,
         before: Option<String>,
         after: Option<String>,
     },
-    /// Sets many parameters: all of them or none.
+    /// Sets several parameters atomically.
     SetParameters {
         changes: Vec<ParameterChange>,
         changed_by: String,
         now_ms: u64,
     },
-    /// The local certificates of a node: all that it has, in place of those reported before.
+    /// Reports all of a node's local certificates, replacing the previous report.
     ReportCertificates {
         node: NodeId,
         session: SessionId,
         certificates: Vec<CertificateRecord>,
         now_ms: u64,
     },
-    /// Refuses a certificate from now on.
+    /// Revokes a certificate.
     RevokeCertificate {
         serial: String,
         subject: String,
@@ -289,24 +288,24 @@ pub enum Command {
         not_after_ms: u64,
         now_ms: u64,
     },
-    /// A member has a new CA. The old one stays trusted until it is removed.
+    /// Gives a member a new CA. The old one stays trusted until it is removed.
     ReplaceAuthority {
         node: NodeId,
         authority: Authority,
         now_ms: u64,
     },
-    /// Trusts a CA no longer; with `force` also if there are certificates of it.
+    /// Stops trusting a CA. With `force`, this works even if certificates that it signed are still valid.
     DistrustAuthority {
         fingerprint: String,
         force: bool,
     },
-    /// Stops or starts the Transaction Manager of one node, or (`None`) of all.
+    /// Stops or starts the Transaction Manager on one node, or on all nodes (`None`).
     SetTransactionManager {
         node: Option<NodeId>,
         is_stopped: bool,
         now_ms: u64,
     },
-    /// Begins to change the cluster secret: `sealed` is the new one under a key of the old one.
+    /// Starts rotating the cluster secret. `sealed` is the new secret, encrypted under a key derived from the old one.
     RotateSecret {
         fingerprint: String,
         previous: String,
@@ -318,22 +317,22 @@ pub enum Command {
         node: NodeId,
         fingerprint: String,
     },
-    /// The old secret is refused from now on; without `force` only if all members have the new one.
+    /// Stops accepting the old secret. Without `force`, all members must have the new one.
     FinishRotation {
         fingerprint: String,
         force: bool,
         now_ms: u64,
     },
-    /// A member is to leave: it gets no new work and no contents, and what only it holds is copied; or (`false`) it stays.
+    /// Marks a member as leaving: it gets no new work or contents, and contents that only it holds are copied. `false` cancels this.
     SetMemberLeaving {
         node: NodeId,
         is_leaving: bool,
         now_ms: u64,
     },
-    /// A person's command: carries out the inner command and, if that is accepted, writes it to the audit log.
+    /// A user's command: applies the inner command and, if that is accepted, records it in the audit log.
     Attributed {
         origin: Origin,
-        /// How the person has logged in: `password`, `token backup`.
+        /// How the user logged in, such as `password` or `token backup`.
         credential: String,
         command: EncodedCommand,
         now_ms: u64,
@@ -346,7 +345,7 @@ pub enum Command {
     EndLoginSession {
         id: LoginSessionId,
     },
-    /// Log-ins that one node has refused since it said so last.
+    /// Records the logins that one node has refused since its last report.
     RecordFailedLogins {
         failed: Vec<FailedLogins>,
         now_ms: u64,
@@ -360,7 +359,7 @@ pub enum Command {
         recovery_codes: Vec<Sha256>,
         now_ms: u64,
     },
-    /// A code of the secret was shown: from now on one is needed.
+    /// Records that a valid code was entered. From now on, logins require one.
     ConfirmSecondFactor {
         name: AccountName,
         secret: Sealed,
@@ -370,19 +369,19 @@ pub enum Command {
     RemoveSecondFactor {
         name: AccountName,
     },
-    /// Within a change of the cluster secret: the same secret under the new key.
+    /// During a rotation of the cluster secret: the same secret, sealed under the new key.
     SealSecondFactor {
         name: AccountName,
         former: Sealed,
         secret: Sealed,
     },
-    /// Within `Attributed`: carried out only if the row has this version; 0: only if there is none.
+    /// Inside `Attributed`: applied only if the row has this version. 0 means that the row must not exist.
     IfVersion {
         row: VersionedRow,
         expected_version: u64,
         command: EncodedCommand,
     },
-    /// Within `Attributed`: carried out only if nothing was carried out under this key before.
+    /// Inside `Attributed`: applied only if this key has not been used before.
     Once {
         /// Hash of the caller, the operation and the caller's idempotency key.
         key: Sha256,
@@ -392,13 +391,13 @@ pub enum Command {
         answer: Sealed,
         command: EncodedCommand,
     },
-    /// Lets an administrator log in, or not any more: their sessions and API tokens end then.
+    /// Enables or disables an administrator. Disabling ends their sessions and revokes their API tokens.
     SetAdministratorEnabled {
         name: AccountName,
         is_enabled: bool,
         now_ms: u64,
     },
-    /// Runs the account's route again on a file that came in, from its beginning. `node` has the first go.
+    /// Runs the account's route on a received file again, from the beginning. `node` may claim the event first.
     ResubmitTransfer {
         transfer: TransferId,
         node: NodeId,
@@ -409,7 +408,7 @@ pub enum Command {
         administrator: AccountName,
         fingerprint: Sha256,
     },
-    /// Makes or changes an administrator who is a delegate, of these accounts and no others.
+    /// Creates or updates a delegate for exactly these accounts.
     PutDelegate {
         name: AccountName,
         password_hash: Option<String>,
@@ -419,8 +418,8 @@ pub enum Command {
     },
     OpenUpload(OpenUpload),
     AppendToUpload(AppendToUpload),
-    /// All parts are here: the file appears as `FileStored` within says, and the parts go. The condition is that of the upload.
-    /// Its blob holds all bytes anew, or is the only part. Of two, the second answers as the first and changes nothing.
+    /// Completes an upload: records the file described by the nested `FileStored`, under the upload's condition, and removes the parts. The
+    /// file's blob is either a new copy of all bytes or the only part. Repeating the command returns the same answer and changes nothing.
     FinishUpload {
         account: AccountName,
         id: UploadId,
@@ -435,7 +434,7 @@ pub enum Command {
     EndPartnerSession {
         id: LoginSessionId,
     },
-    /// `FileStored` within, for the account that was made at this time: another one of its name gets nothing.
+    /// A nested `FileStored` for the account created at this time. Another account with the same name does not get the file.
     FileStoredFor {
         account_created_ms: u64,
         file: EncodedCommand,
@@ -446,11 +445,11 @@ pub enum Command {
         change: AcmeChange,
         now_ms: u64,
     },
-    /// `FileStored` within, with what it has no place for.
+    /// A nested `FileStored`, plus the fields that it lacks.
     StoreFile {
         /// The creation time of the intended account: another account with the same name does not get the file.
         account_created_ms: Option<u64>,
-        /// When the client has last changed the file.
+        /// The modification time reported by the client.
         client_modified_ms: Option<u64>,
         file: EncodedCommand,
     },
@@ -462,14 +461,14 @@ pub enum Command {
     RemoveFolder {
         account: AccountName,
         path: FilePath,
-        /// Otherwise only an empty one is removed.
+        /// If not set, only an empty folder can be removed.
         with_contents: bool,
         now_ms: u64,
     },
     MoveEntry(MoveEntry),
     CopyEntry(CopyEntry),
     ChangeProperties(ChangeProperties),
-    /// Locks a file or folder. Proposed again with the same token, it lasts until the new time.
+    /// Locks a file or folder. Repeating it with the same token extends the lock to the new time.
     LockEntry {
         account: AccountName,
         token: LockToken,
@@ -485,46 +484,46 @@ pub enum Command {
         rows: Vec<Activity>,
         now_ms: u64,
     },
-    /// The sender of an upload has said how long it is.
+    /// Records the length that an upload's sender has declared.
     SetUploadLength {
         account: AccountName,
         id: UploadId,
         length: u64,
     },
     JoinUploads(JoinUploads),
-    /// A partner's keys and second factor.
+    /// Changes a partner's keys or second factor.
     ChangeSshAccess {
         account: AccountName,
         change: SshAccessChange,
         now_ms: u64,
     },
-    /// The keys by which SSH clients recognise the cluster.
+    /// Changes the keys by which SSH clients recognise the cluster.
     ChangeSshHostKeys {
         change: SshHostKeyChange,
         now_ms: u64,
     },
-    /// Carries out `command`, which names new contents, and keeps their bytes: see [`crate::CarriedContent`].
+    /// Applies `command`, which introduces new contents, and keeps their bytes; see [`crate::CarriedContent`].
     WithContents {
         contents: Payload,
         command: EncodedCommand,
     },
-    /// Carried contents are synced on the disk of a node.
+    /// Records that a node has synced carried contents to its disk.
     ContentsWritten {
         node: NodeId,
         contents: Vec<BlobId>,
     },
-    /// Carries out `account`, a [`Command::PutAccount`], and changes these options of it.
+    /// Applies `account`, a [`Command::PutAccount`], and changes these options of the account.
     PutAccountWith {
         account: EncodedCommand,
         options: Vec<AccountOption>,
     },
     PutPartnerGroup(PutPartnerGroup),
-    /// Refused while accounts are in it.
+    /// Rejected while the group has accounts.
     RemovePartnerGroup {
         name: AccountName,
         expected_version: Option<u64>,
     },
-    /// Makes or changes an integration. Its version is given here.
+    /// Creates or updates an integration. The state machine assigns its version.
     PutIntegration {
         name: AccountName,
         integration: Integration,
@@ -535,20 +534,20 @@ pub enum Command {
         name: AccountName,
         expected_version: Option<u64>,
     },
-    /// During a change of the cluster secret: the same value under the new key.
+    /// During a rotation of the cluster secret: the same value, sealed under the new key.
     SealIntegration {
         name: AccountName,
         former: Sealed,
         secret: Sealed,
     },
-    /// A directory has refused or accepted the password of a person that it has.
+    /// Records that a directory has accepted or rejected the password of one of its users.
     DirectoryAnswered {
         name: AccountName,
         was_right: bool,
         now_ms: u64,
     },
     ChangeRun(ChangeRun),
-    /// Starts a run of a schedule's route. `node` has the first go.
+    /// Starts a run of a schedule's route. `node` may claim the event first.
     FireSchedule {
         account: AccountName,
         kind: KindPattern,
@@ -556,12 +555,12 @@ pub enum Command {
         node: NodeId,
         now_ms: u64,
     },
-    /// A file leaves the quarantine: it returns to its folder and its route continues, or it is deleted.
+    /// Takes a file out of quarantine: either it returns to its folder and its route continues, or it is deleted.
     EndQuarantine {
         blob: BlobId,
         releases: bool,
     },
-    /// A reader has the tracking feed up to this position.
+    /// Records that a reader has consumed the tracking feed up to this position.
     FeedRead {
         reader: AccountName,
         position: u64,
@@ -571,15 +570,15 @@ pub enum Command {
         change: ObjectChange,
         now_ms: u64,
     },
-    /// Keeps one part of an import until [`Command::ImportAccounts`]. No account is created yet.
+    /// Stages one part of an import until [`Command::ImportAccounts`]. No account is created yet.
     StageAccounts {
         import: u128,
-        /// From 0.
+        /// Counted from 0.
         part: u32,
         accounts: Vec<NewAccount>,
         now_ms: u64,
     },
-    /// Within `Attributed`: creates the accounts of all staged parts, or none of them.
+    /// Inside `Attributed`: creates the accounts from all staged parts, or none of them.
     ImportAccounts {
         import: u128,
         parts: u32,
@@ -602,19 +601,19 @@ pub enum Replaces {
     FileOrFolder,
 }
 
-/// A row on whose version a change may depend, of those whose own commands have no place for it.
+/// A row whose version a change can be conditional on. Only lists rows whose own commands have no version field.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum VersionedRow {
     Account(AccountName),
     Administrator(AccountName),
-    /// By what people set of it: see [`crate::Lane::version`].
+    /// Versioned by the lane's configurable settings; see [`crate::Lane::version`].
     Lane(LaneName),
-    /// The order of promotion: see [`crate::State::servers_version`].
+    /// The promotion order; see [`crate::State::servers_version`].
     Servers,
 }
 
 impl Command {
-    /// About how long the encoded form is when it is long: what to make room for.
+    /// The approximate encoded size of a large command, for preallocating a buffer.
     pub fn bulk_bytes(&self) -> usize {
         const AROUND_THE_DATA: usize = 64;
         match self {
@@ -624,7 +623,7 @@ impl Command {
         }
     }
 
-    /// The data of events and the contents that it brings.
+    /// The event data and file contents that the command carries.
     pub fn payloads(&self) -> impl Iterator<Item = &Payload> {
         let (events, contents) = match self {
             Self::PublishEvents { events, .. } => (events.as_slice(), None),
@@ -634,7 +633,7 @@ impl Command {
         events.iter().map(|event| &event.data).chain(contents)
     }
 
-    /// Id and length of the new contents that the command names, if [`Command::WithContents`] may wrap it.
+    /// The id and length of the new contents that the command introduces, if [`Command::WithContents`] may wrap it.
     pub(crate) fn named_contents(&self) -> Option<(BlobId, u64)> {
         match self {
             Self::FileStored(FileStored { blob, length, .. })

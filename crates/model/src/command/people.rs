@@ -1,4 +1,4 @@
-//! The fields of the larger commands about partners and administrators.
+//! The fields of the larger partner and administrator commands.
 
 use serde::{Deserialize, Serialize};
 
@@ -9,7 +9,7 @@ use crate::names::AccountName;
 use crate::party::AdministratorRole;
 use crate::ssh::SshKey;
 
-/// Makes or changes an account. `None` keeps what was.
+/// Creates or updates an account. `None` keeps the current value.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PutAccount {
     pub name: AccountName,
@@ -21,7 +21,7 @@ pub struct PutAccount {
     pub now_ms: u64,
 }
 
-/// An account of an import, with its limits and keys.
+/// An imported account, with its limits and keys.
 #[derive(Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct NewAccount {
     pub name: AccountName,
@@ -40,7 +40,7 @@ impl std::fmt::Debug for NewAccount {
     }
 }
 
-/// Makes or changes a group of partners. `None` keeps what was; options are changed as those of an account.
+/// Creates or updates a partner group. `None` keeps the current value; options are changed in the same way as an account's.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PutPartnerGroup {
     pub name: AccountName,
@@ -51,7 +51,7 @@ pub struct PutPartnerGroup {
     pub now_ms: u64,
 }
 
-/// An account's password was right: its holder is logged in with a browser.
+/// Opens a browser session for an account whose password was correct.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OpenPartnerSession {
     pub id: LoginSessionId,
@@ -64,7 +64,7 @@ pub struct OpenPartnerSession {
     pub now_ms: u64,
 }
 
-/// Password and code were right: the administrator is logged in.
+/// Opens a session for an administrator whose password and code were correct.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OpenLoginSession {
     pub id: LoginSessionId,
@@ -78,7 +78,7 @@ pub struct OpenLoginSession {
     pub now_ms: u64,
 }
 
-/// Keeps the hash of an API token's secret.
+/// Stores the hash of an API token's secret.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CreateApiToken {
     pub secret_hash: Sha256,

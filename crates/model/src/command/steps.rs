@@ -1,4 +1,4 @@
-//! The fields of the larger commands that steps of a route propose.
+//! The fields of the larger commands that route steps propose.
 
 use serde::{Deserialize, Serialize};
 
@@ -18,7 +18,7 @@ pub struct PublishFile {
     pub now_ms: u64,
 }
 
-/// A step of a leased event changes files, or records how far it has come.
+/// A step of a leased event changes files or records its progress.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ChangeRun {
     pub event: EventId,

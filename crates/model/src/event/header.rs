@@ -1,4 +1,4 @@
-//! The header shared by events that are published alike.
+//! The header shared by events that are published with the same attributes.
 
 use std::sync::Arc;
 
@@ -15,7 +15,7 @@ pub struct EventHeader {
     pub account: AccountName,
     pub lane: LaneId,
     pub priority: Priority,
-    /// The node that took it: it has the first go.
+    /// The node that received the event, and that may claim it first.
     pub origin: NodeId,
     /// The steps to run, as they were when the event was published.
     pub route: Arc<Route>,

@@ -1,4 +1,4 @@
-//! Events: what has to be done, and who does it now.
+//! Events: the work to be done, and which worker is doing it.
 
 mod header;
 mod row;
@@ -25,9 +25,9 @@ pub use table::{EventTable, OfEvent};
 /// The kind of occurrence that an event reports.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum EventKind {
-    /// A partner's file came in.
+    /// A partner's file has arrived.
     FileReceived,
-    /// An application's own kind.
+    /// An application-defined kind.
     Own(KindName),
     /// A schedule has fired.
     Scheduled { kind: KindPattern, due_ms: u64 },
@@ -54,7 +54,7 @@ pub enum Subject {
     Data(Payload),
 }
 
-/// A file that came in.
+/// A received file.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct FileSubject {
     pub path: FilePath,
@@ -64,28 +64,28 @@ pub struct FileSubject {
     pub transfer: TransferId,
 }
 
-/// Where an event stands.
+/// An event's processing state.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum EventState {
-    /// Waits for a worker.
+    /// Waiting for a worker.
     Ready { since_ms: u64 },
-    /// Waits for its time: its first, or its next try.
+    /// Waiting until its first or next attempt is due.
     Waiting { not_before_ms: u64 },
-    /// A worker has it.
+    /// Being processed by a worker.
     Leased(Lease),
-    /// Given up: waits for a person.
+    /// Failed permanently; waiting for an operator.
     Dead { since_ms: u64, reason: String },
-    /// A step that must not be repeated blindly may or may not have happened: waits for a person.
+    /// A step that is unsafe to repeat may or may not have happened; waiting for an operator.
     OutcomeUnknown { since_ms: u64, step: u32, reason: String },
-    /// Waits until the events of its ordering key that came before it have ended.
+    /// Waiting until the earlier events with the same ordering key have ended.
     Blocked { since_ms: u64, not_before_ms: u64 },
 }
 
 impl EventState {
-    /// All names, in the order in which people read them.
+    /// All state names, in display order.
     pub const NAMES: [&str; 6] = ["ready", "waiting", "blocked", "leased", "dead", "outcome-unknown"];
 
-    /// The name that people use.
+    /// The user-facing name.
     pub fn name(&self) -> &'static str {
         match self {
             Self::Ready { .. } => "ready",
@@ -98,47 +98,47 @@ impl EventState {
     }
 }
 
-/// The right to work on an event. It is void when its node's session ends, and a later lease has a higher attempt.
+/// The right to work on an event. It becomes void when its node's session ends. A later lease has a higher attempt number.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Lease {
     pub node: NodeId,
     pub session: SessionId,
     pub attempt: u32,
     pub granted_ms: u64,
-    /// By the log's time; renewed while a step makes progress.
+    /// In the log's time. Renewed while a step makes progress.
     pub expires_ms: u64,
-    /// A step that must not be repeated and that the worker is about to run.
+    /// A step that is unsafe to repeat and that the worker is about to run.
     pub begun_step: Option<u32>,
 }
 
 /// Rarely used fields of an event, stored separately so that most events stay small.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct EventOptions {
-    /// Events of one account and key run in the order of their ids, one at a time.
+    /// Events with the same account and key run one at a time, in id order.
     pub ordering_key: Option<EventKey>,
     /// The expiry time: the event ends unless a worker has claimed it by then.
     pub expires_ms: Option<u64>,
-    /// W3C trace id that the publisher gave.
+    /// The W3C trace id supplied by the publisher.
     pub trace_id: Option<u128>,
-    /// Runs of steps of an event without a transfer, the last ones.
+    /// The most recent step reports of an event without a transfer.
     pub steps: Vec<StepReport>,
 }
 
-/// An event that has not ended. What it has in common with others is read as its own: `event.account`.
+/// An event that has not ended. The fields of its shared header can be accessed directly, as in `event.account`.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct EventRecord {
     pub id: EventId,
     pub(crate) header: Shared<EventHeader>,
     pub subject: Subject,
-    /// `None` is the default of all of them.
+    /// `None` if all options have their defaults.
     pub options: Option<Box<EventOptions>>,
     pub created_ms: u64,
     /// Index of the first step that has not succeeded yet.
     pub next_step: u32,
     pub state: EventState,
-    /// Number of leases given so far: the fence.
+    /// The number of leases granted so far. Serves as the fencing token.
     pub attempt: u32,
-    /// Tries that failed, counted against `EventQueue.maxRetryCount`.
+    /// Failed attempts, counted against `EventQueue.maxRetryCount`.
     pub failures: u32,
     /// Leases whose process died, counted against `EventQueue.poisonLimit`.
     pub lost_leases: u32,
@@ -171,12 +171,12 @@ impl EventRecord {
         Self { id, header, subject, options: None, created_ms, next_step, state, attempt, failures, lost_leases }
     }
 
-    /// Gives it other steps.
+    /// Replaces the event's route.
     pub(crate) fn set_route(&mut self, route: &Arc<Route>) {
         self.header = Shared::new(EventHeader { route: Arc::clone(route), ..EventHeader::clone(&self.header) });
     }
 
-    /// The file that it is about, if it is about one.
+    /// The file that the event is about, if any.
     pub fn file(&self) -> Option<&FileSubject> {
         match &self.subject {
             Subject::File(file) => Some(file),
@@ -184,7 +184,7 @@ impl EventRecord {
         }
     }
 
-    /// The data that an application sent with it.
+    /// The data that an application sent with the event.
     pub fn data(&self) -> Option<&Payload> {
         match &self.subject {
             Subject::File(_) => None,
@@ -200,7 +200,7 @@ impl EventRecord {
         self.options.as_ref()?.expires_ms
     }
 
-    /// The runs of its steps, when it has no transfer that keeps them.
+    /// The event's step reports, if it has no transfer to store them.
     pub fn steps(&self) -> &[StepReport] {
         self.options.as_ref().map_or(&[], |options| &options.steps)
     }

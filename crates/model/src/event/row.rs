@@ -1,4 +1,4 @@
-//! An event as a snapshot holds it: all that is known of it, one after the other.
+//! An event as stored in a snapshot, with all its fields flattened.
 
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -12,7 +12,7 @@ use crate::names::AccountName;
 use crate::party::Route;
 use crate::shared::Shared;
 
-/// The order of the fields is the format. `R` is the route up to snapshot 16, and since then its number in a list of routes.
+/// The field order defines the format. `R` is the route itself up to snapshot version 16, and its index in a list of routes after that.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct EventRow<'a, R> {
     id: EventId,

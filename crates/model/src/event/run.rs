@@ -1,8 +1,8 @@
-//! Events with ids one after the other.
+//! A range of events with consecutive ids.
 
 use crate::ids::EventId;
 
-/// `count` events from `first` on, without a gap.
+/// `count` consecutive events, starting at `first`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Run {
     pub(crate) first: EventId,
@@ -14,7 +14,7 @@ impl Run {
         Self { first: id, count: 1 }
     }
 
-    /// The id behind the last one.
+    /// The id after the last one.
     pub(crate) fn end(self) -> EventId {
         EventId(self.first.0 + self.count)
     }

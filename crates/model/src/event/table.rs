@@ -1,7 +1,7 @@
 //! A table of per-event rows, keyed by event id.
 //!
-//! Ids are given out one after the other and most events end soon, so the rows lie in blocks of neighbours: those that come,
-//! are claimed or end together cost one search and one copy of what readers of an older view share, not one each.
+//! Ids are assigned sequentially and most events end soon, so rows are stored in blocks of neighbouring ids. Events that arrive, are
+//! claimed or end together then share one lookup, and one copy of any block that an older view still references.
 
 use std::collections::VecDeque;
 use std::hash::Hash;
@@ -13,21 +13,23 @@ use crate::ids::EventId;
 use crate::ordered_map::OrderedMap;
 use crate::table::row_digest;
 
-/// Ids of a block. A change copies a block if a view shares it, so it must be small beside what one command changes.
+/// The number of ids per block. Changing a block copies it if a view shares it, so a block must be small relative to what one command
+/// changes.
 const BLOCK_IDS: u64 = 32;
 
-/// A block with room for so many times its events gives it back: a few that wait for long must not hold that of all others.
+/// A block shrinks when its capacity is this many times its length, so that a few long-waiting events do not pin the memory of all the
+/// others.
 const SPARSE_FACTOR: usize = 4;
 
-/// A row about one event, of which there is one such row at most.
+/// A row that belongs to one event. Each event has at most one such row.
 pub trait OfEvent: Clone + Hash {
     fn event(&self) -> EventId;
 }
 
-/// Rows in the order of their ids; never empty.
+/// Rows in id order; never empty.
 type Block<V> = VecDeque<V>;
 
-/// Like [`crate::Table`]: a clone is a consistent view and costs nothing.
+/// As with [`crate::Table`], cloning is cheap and gives a consistent view.
 #[derive(Clone)]
 pub struct EventTable<V> {
     blocks: OrderedMap<u64, Arc<Block<V>>>,
@@ -41,10 +43,10 @@ impl<V> Default for EventTable<V> {
     }
 }
 
-/// Where the event's row is in its block, or would be.
+/// The position of the event's row in its block, or where it would be inserted.
 fn position<V: OfEvent>(block: &Block<V>, id: EventId) -> Result<usize, usize> {
     let first = block.front().map_or(id, V::event).0;
-    // Where none is missing it is as far from the first as its id.
+    // Without gaps, the position is the difference from the first id.
     let near = id.0.saturating_sub(first) as usize;
     match block.get(near) {
         Some(row) if row.event() == id => Ok(near),
@@ -52,7 +54,7 @@ fn position<V: OfEvent>(block: &Block<V>, id: EventId) -> Result<usize, usize> {
     }
 }
 
-/// The numbers of the blocks that a run reaches into, each with its part of the run.
+/// The numbers of the blocks that a run overlaps, each with its part of the run.
 fn parts(run: Run) -> impl Iterator<Item = (u64, Run)> {
     let mut rest = run;
     std::iter::from_fn(move || {
@@ -63,7 +65,7 @@ fn parts(run: Run) -> impl Iterator<Item = (u64, Run)> {
     })
 }
 
-/// Where the rows of a run are in a block.
+/// The positions of a run's rows in a block.
 fn rows_of<V: OfEvent>(block: &Block<V>, part: Run) -> Range<usize> {
     let place = |id| position(block, id).unwrap_or_else(|at| at);
     place(part.first)..place(part.end())
@@ -91,22 +93,20 @@ impl<V: OfEvent> EventTable<V> {
         self.digest
     }
 
-    /// All rows in the order of their ids.
+    /// All rows in id order.
     pub fn values(&self) -> impl DoubleEndedIterator<Item = &V> {
         self.blocks.values().flat_map(|block| block.iter())
     }
 
-    /// The first row.
     pub fn first(&self) -> Option<&V> {
         self.blocks.first().and_then(|(_, block)| block.front())
     }
 
-    /// The last row.
     pub fn last(&self) -> Option<&V> {
         self.blocks.last().and_then(|(_, block)| block.back())
     }
 
-    /// The rows of a range of ids.
+    /// The rows in a range of ids.
     pub fn range(&self, range: impl RangeBounds<EventId>) -> impl Iterator<Item = &V> {
         let block_of = |bound: Bound<&EventId>| match bound {
             Bound::Included(id) | Bound::Excluded(id) => Bound::Included(id.0 / BLOCK_IDS),
@@ -121,12 +121,12 @@ impl<V: OfEvent> EventTable<V> {
         self.digest = self.digest.wrapping_add(row_digest(&row.event(), row));
     }
 
-    /// Puts a new row.
+    /// Inserts a new row.
     pub(crate) fn insert(&mut self, row: V) {
         self.extend([row]);
     }
 
-    /// Puts new rows; those in order cost least.
+    /// Inserts new rows. This is fastest if they are in id order.
     pub(crate) fn extend(&mut self, rows: impl IntoIterator<Item = V>) {
         let mut rows = rows.into_iter().peekable();
         while let Some(number) = rows.peek().map(|row| row.event().0 / BLOCK_IDS) {
@@ -148,14 +148,13 @@ impl<V: OfEvent> EventTable<V> {
         }
     }
 
-    /// Takes a row out.
     pub(crate) fn remove(&mut self, id: &EventId) -> Option<V> {
         let mut removed = None;
         self.remove_run(Run::one(*id), |row| removed = Some(row.clone()));
         removed
     }
 
-    /// Takes out those rows of a run that there are, and shows them. They are not copied, whoever else sees them.
+    /// Removes the run's existing rows and passes each to `removed`. The rows are not copied, even if a view shares them.
     pub(crate) fn remove_run(&mut self, run: Run, mut removed: impl FnMut(&V)) {
         for (number, part) in parts(run) {
             let Some(block) = self.blocks.get_mut(&number) else { continue };
@@ -181,7 +180,7 @@ impl<V: OfEvent> EventTable<V> {
         }
     }
 
-    /// Takes out the first `count` rows, however far apart their ids are.
+    /// Removes the first `count` rows, however far apart their ids are.
     pub(crate) fn remove_first(&mut self, count: usize, mut removed: impl FnMut(&V)) {
         let mut left = count;
         while let Some((_, block)) = self.blocks.first().filter(|_| left > 0) {
@@ -192,14 +191,14 @@ impl<V: OfEvent> EventTable<V> {
         }
     }
 
-    /// Changes a row in place; `None` if there is none.
+    /// Updates a row in place. Returns `None` if it does not exist.
     pub(crate) fn update<R>(&mut self, id: &EventId, change: impl FnOnce(&mut V) -> R) -> Option<R> {
         let (mut change, mut answer) = (Some(change), None);
         self.update_run(Run::one(*id), |row| answer = change.take().map(|change| change(row)));
         answer
     }
 
-    /// Changes those rows of a run that there are.
+    /// Updates the run's existing rows.
     pub(crate) fn update_run(&mut self, run: Run, mut change: impl FnMut(&mut V)) {
         for (number, part) in parts(run) {
             let Some(block) = self.blocks.get_mut(&number) else { continue };
@@ -216,7 +215,7 @@ impl<V: OfEvent> EventTable<V> {
         }
     }
 
-    /// Sum of the rows' hashes computed anew: what [`EventTable::digest`] must be.
+    /// Computes from scratch the value that [`EventTable::digest`] must have.
     pub(crate) fn recomputed_digest(&self) -> u64 {
         self.values().fold(0, |sum, row| sum.wrapping_add(row_digest(&row.event(), row)))
     }
@@ -257,9 +256,9 @@ mod tests {
     }
 
     proptest! {
-        /// Against a plain map; views that were taken before stay as they were.
+        /// Compares the table with a plain map, and checks that earlier views stay unchanged.
         #[test]
-        fn it_is_a_map(changes in changes(), from in 0..200_u64, length in 0..200_u64) {
+        fn the_table_behaves_like_a_map(changes in changes(), from in 0..200_u64, length in 0..200_u64) {
             let (mut table, mut map) = (EventTable::default(), BTreeMap::new());
             for (change, value) in changes {
                 let (view, before) = (table.clone(), map.clone());
@@ -297,7 +296,7 @@ mod tests {
     }
 
     #[test]
-    fn few_that_stay_do_not_hold_the_room_of_all() {
+    fn a_few_remaining_rows_do_not_keep_the_full_capacity() {
         let mut table = EventTable::default();
         table.extend((0..BLOCK_IDS).map(|id| Row(EventId(id), 0)));
         table.remove_run(Run { first: EventId(1), count: BLOCK_IDS - 2 }, |_| {});

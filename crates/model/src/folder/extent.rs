@@ -1,8 +1,8 @@
-//! How long and how deep the paths of a tree are, so that a move or copy can be checked without visiting every file.
+//! The length and depth of a tree's paths, so that a move or copy can be checked without visiting every file.
 
 use super::{Entry, Folder};
 
-/// The length of a path, in bytes and in names. For several paths, the greatest of each.
+/// The length of a path, in bytes and in components. For several paths, the maximum of each.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Extent {
     pub(crate) bytes: u32,
@@ -22,7 +22,7 @@ impl Extent {
         Self { bytes: self.bytes.max(other.bytes), names: self.names.max(other.names) }
     }
 
-    /// The room that is left for paths below a folder of this extent, which fits `room`.
+    /// The room left for paths below a folder of this extent, which must itself fit in `room`.
     pub(crate) fn room_below(self, room: Self) -> Self {
         Self { bytes: (room.bytes - self.bytes).saturating_sub(1), names: room.names - self.names }
     }

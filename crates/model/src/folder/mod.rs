@@ -1,10 +1,9 @@
-//! A folder with all that is below it. Its parts are shared with its copies until one of them changes, so that a copy costs nothing, whatever
-//! it contains.
+//! A folder and everything below it. Copies share its nodes until one of them changes, so copying is cheap regardless of size.
 //!
-//! A folder knows the sums of what is below it: the bytes, the files, the digest. So a whole tree is moved, copied or taken away by one change of
-//! the folder above it.
+//! A folder stores the totals for everything below it: bytes, files and digest. A whole tree can therefore be moved, copied or removed with
+//! one change to its parent.
 //!
-//! Nothing here recurses on the depth of a tree: releases up to 0.8 let partners nest 200,000 folders.
+//! Nothing here recurses on the depth of a tree, because releases up to 0.8 let partners nest 200,000 folders.
 
 mod extent;
 mod walk;
@@ -24,18 +23,18 @@ pub(crate) use walk::{Dismantling, Walk};
 /// Trees up to this depth are dropped by plain recursion.
 const RECURSION_MAX: u32 = 16;
 
-/// Holds the place of a folder that is being changed.
+/// A placeholder for a folder that is being modified.
 static VACANT: LazyLock<Arc<Folder>> = LazyLock::new(Arc::default);
 
-/// Facts about the folder itself.
+/// The folder's own metadata.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct FolderRecord {
-    /// When the folder was made, or an entry last came, went or got another name; 0 if that is not known.
+    /// When the folder was created, or an entry was last added, removed or renamed; 0 if unknown.
     pub modified_ms: u64,
     pub properties: Properties,
 }
 
-/// A file or folder under a name.
+/// A named file or folder.
 #[derive(Clone)]
 pub enum Entry {
     File(Arc<FileRecord>),
@@ -47,7 +46,8 @@ pub struct Folder {
     pub(crate) record: FolderRecord,
     entries: OrderedMap<Arc<str>, Entry>,
     sums: Sums,
-    /// No path below is longer or deeper. The bound does not shrink when entries go, so it differs between nodes and is only a shortcut.
+    /// No path below is longer or deeper than this. The bound does not shrink when entries are removed, so it differs between nodes and is
+    /// only an optimization.
     bound: Extent,
 }
 
@@ -59,8 +59,8 @@ pub(crate) struct Sums {
     digest: u64,
 }
 
-/// Whether folders are kept for themselves, and with which time. In a cluster whose formats have no folders, a folder is there as long as it has
-/// files, and nothing else is known of it: all nodes must agree, and those of the former release know no more.
+/// Whether folders exist in their own right, and which time they get. If the cluster's formats have no folders, a folder exists only while
+/// it has files and has no metadata: all nodes must agree, and those running the previous release store nothing more.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Keeping {
     ByFiles,
@@ -82,7 +82,7 @@ impl Entry {
         }
     }
 
-    /// The usage, itself included.
+    /// The usage, including the entry itself.
     pub fn usage(&self) -> Usage {
         match self {
             Self::File(file) => Usage { bytes: file.length, files: 1, folders: 0 },
@@ -90,7 +90,7 @@ impl Entry {
         }
     }
 
-    /// The size of its properties and of all below it.
+    /// The size of the entry's properties and those of everything below it.
     pub(crate) fn property_bytes(&self) -> u64 {
         match self {
             Self::File(file) => property_bytes(&file.properties),
@@ -98,7 +98,7 @@ impl Entry {
         }
     }
 
-    /// The entry's share in the sums of its folder.
+    /// The entry's contribution to its folder's totals.
     fn sums(&self, name: &str) -> Sums {
         let digest = match self {
             Self::File(file) => row_digest(&name, &**file),
@@ -122,7 +122,7 @@ impl Folder {
         Self { record, entries: OrderedMap::default(), sums: Sums::default(), bound: Extent::default() }
     }
 
-    /// The folder itself, as a copy of it alone has it.
+    /// A shallow copy of the folder, without its entries.
     pub(crate) fn without_entries(&self) -> Self {
         Self::of(self.record.clone())
     }
@@ -136,12 +136,12 @@ impl Folder {
         &self.record
     }
 
-    /// The usage below it.
+    /// The usage of everything below the folder.
     pub fn usage(&self) -> Usage {
         self.sums.usage
     }
 
-    /// The size of its properties and of all below it.
+    /// The size of the folder's properties and those of everything below it.
     pub(crate) fn property_bytes(&self) -> u64 {
         self.sums.property_bytes + property_bytes(&self.record.properties)
     }
@@ -150,7 +150,7 @@ impl Folder {
         self.entries.is_empty()
     }
 
-    /// The digest of the folder under a name.
+    /// The digest that the folder has under this name.
     pub(crate) fn digest_as(&self, name: &str) -> u64 {
         row_digest(&name, &(self.sums.digest, &self.record))
     }
@@ -162,7 +162,7 @@ impl Folder {
         names.try_fold(first, |entry, name| entry.folder()?.entries.get(name))
     }
 
-    /// The entries in the order of their names, those behind `after`.
+    /// The entries after `after`, sorted by name.
     pub fn entries(&self, after: Option<&str>) -> impl Iterator<Item = (&str, &Entry)> {
         self.iter_from(after.map_or(Bound::Unbounded, |name| Bound::Excluded(name.into())))
             .map(|(name, entry)| (&**name, entry))
@@ -172,7 +172,7 @@ impl Folder {
         self.entries.range((from, Bound::Unbounded))
     }
 
-    /// Puts an entry at the end of a path, or takes it away; gives what was there. Folders that the path lacks are made.
+    /// Inserts or removes the entry at a path, and returns the previous one. Creates missing parent folders.
     pub(crate) fn replace(&mut self, path: &str, entry: Option<Entry>, keeping: Keeping) -> Option<Entry> {
         let makes = entry.is_some();
         let replace = |folder: &mut Self, name: &str| {
@@ -182,7 +182,7 @@ impl Folder {
         self.reach(path, (makes, keeping), replace).flatten()
     }
 
-    /// Changes an entry in its place; `None` if there is none.
+    /// Modifies an entry in place. Returns `None` if it does not exist.
     pub(crate) fn change<R>(&mut self, path: &str, change: impl FnOnce(&mut Entry) -> R) -> Option<R> {
         let change = |folder: &mut Self, name: &str| {
             let mut entry = folder.entries.get(name)?.clone();
@@ -193,8 +193,8 @@ impl Folder {
         self.reach(path, (false, Keeping::Since(0)), change).flatten()
     }
 
-    /// Runs `act` on the folder that has the last name of the path. The folders on the way are taken out of their parents and put back
-    /// afterwards, which keeps the sums right.
+    /// Runs `act` on the folder that contains the path's last component. The folders along the way are detached from their parents and put
+    /// back afterwards, which keeps the totals correct.
     fn reach<R>(
         &mut self,
         path: &str,
@@ -244,13 +244,13 @@ impl Folder {
         }
     }
 
-    /// Adds an entry to the sums without keeping it.
+    /// Adds an entry to the totals without keeping it.
     pub(crate) fn count_in(&mut self, name: &str, entry: &Entry) {
         self.sums = self.sums.plus(entry.sums(name));
         self.bound = self.bound.max(entry.bound(name));
     }
 
-    /// Puts or removes one of the folder's own entries; gives what was there. No time changes.
+    /// Inserts or removes a direct child, and returns the previous one. No timestamps change.
     pub(crate) fn set(&mut self, name: &str, entry: Option<Entry>) -> Option<Entry> {
         let former = match entry {
             Some(entry) => {
@@ -265,7 +265,7 @@ impl Folder {
         former
     }
 
-    /// Whether the running sums of the folder and of all below it are those of their entries.
+    /// Whether the running totals of this folder and all its subfolders match their entries.
     pub(crate) fn is_summed_up(&self) -> bool {
         let mut folders = std::iter::once(self).chain(Walk::of(self).filter_map(Entry::folder));
         folders.all(|folder| {

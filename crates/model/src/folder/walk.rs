@@ -1,4 +1,4 @@
-//! Walks through a tree, folder by folder: a folder's entries come right behind it.
+//! Walks a tree depth first: a folder is immediately followed by its entries.
 
 use std::ops::Bound;
 use std::sync::Arc;
@@ -8,7 +8,7 @@ use crate::file::FileRecord;
 use crate::ids::BlobId;
 use crate::ordered_map::{Iter, OrderedMap};
 
-/// All entries below a folder. One buffer holds the path of the latest entry.
+/// Iterates over all entries below a folder. A single buffer holds the path of the current entry.
 pub(crate) struct Walk<'a> {
     /// The open folders, each with the length of the path before its entries' names.
     levels: Vec<(usize, Iter<'a, Arc<str>, Entry>)>,
@@ -21,7 +21,7 @@ impl<'a> Walk<'a> {
         Self::after(folder, None)
     }
 
-    /// The entries behind a path, which need not exist.
+    /// Starts after a path, which need not exist.
     pub(crate) fn after(top: &'a Folder, after: Option<&str>) -> Self {
         let mut walk = Self { levels: Vec::new(), path: after.unwrap_or_default().to_owned(), depth: 0 };
         let (mut folder, mut start) = (top, 0);
@@ -34,17 +34,17 @@ impl<'a> Walk<'a> {
         walk
     }
 
-    /// The path of the latest entry.
+    /// The path of the current entry.
     pub(crate) fn path(&self) -> &str {
         &self.path
     }
 
-    /// The number of names in that path.
+    /// The number of components in the current path.
     pub(crate) fn depth(&self) -> usize {
         self.depth
     }
 
-    /// The files alone, with their paths.
+    /// Only the files, with their paths.
     pub(crate) fn files(mut self) -> impl Iterator<Item = (String, &'a FileRecord)> {
         std::iter::from_fn(move || self.find_map(Entry::file).map(|file| (self.path.clone(), file)))
     }
@@ -74,7 +74,8 @@ impl<'a> Iterator for Walk<'a> {
     }
 }
 
-/// The contents of a tree's files. Unlike a [`Walk`] it owns the tree, so it can pause between commands, and it frees what it has passed.
+/// Iterates over the blobs of a tree's files. Unlike a [`Walk`], it owns the tree, so it can pause between commands and free what it has
+/// visited.
 #[derive(Clone)]
 pub(crate) struct Dismantling(Vec<OrderedMap<Arc<str>, Entry>>);
 

@@ -1,4 +1,4 @@
-//! Entries of an ordered map in their order, from both ends.
+//! Double-ended iteration over an ordered map.
 
 use std::collections::VecDeque;
 use std::ops::Bound;
@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use super::{Node, child_of, position};
 
-/// A row of neighbours that was not visited yet.
+/// A slice of adjacent entries or children that has not been visited yet.
 enum Part<'a, K, V> {
     Entries(&'a [(K, V)]),
     Children(&'a [(K, Arc<Node<K, V>>)]),
@@ -21,7 +21,7 @@ impl<'a, K, V> From<&'a Node<K, V>> for Part<'a, K, V> {
     }
 }
 
-/// The parts are in the order of their keys. At most two of each level of the tree are there.
+/// The parts are in key order, with at most two per level of the tree.
 pub(crate) struct Iter<'a, K, V> {
     parts: VecDeque<Part<'a, K, V>>,
 }
@@ -36,7 +36,7 @@ impl<'a, K: Ord, V> Iter<'a, K, V> {
     pub(super) fn of(root: &'a Node<K, V>, start: Bound<&K>, end: Bound<&K>) -> Self {
         let mut parts = VecDeque::new();
         let mut node = root;
-        // Down to the node where the ways to both ends part.
+        // Descend to the node where the paths to the two ends diverge.
         while let Node::Branch(children) = node {
             let (from, to) = (first_child(children, start), last_child(children, end));
             if from < to {
@@ -88,7 +88,7 @@ fn end_of_entries<K: Ord, T>(entries: &[(K, T)], end: Bound<&K>) -> usize {
     }
 }
 
-/// Puts what a node has from `start` on before the other parts.
+/// Prepends the node's entries from `start` onwards to the parts.
 fn begin_in<'a, K: Ord, V>(mut node: &'a Node<K, V>, start: Bound<&K>, parts: &mut VecDeque<Part<'a, K, V>>) {
     loop {
         match node {
@@ -102,7 +102,7 @@ fn begin_in<'a, K: Ord, V>(mut node: &'a Node<K, V>, start: Bound<&K>, parts: &m
     }
 }
 
-/// Puts what a node has up to `end` behind the other parts.
+/// Appends the node's entries up to `end` to the parts.
 fn end_in<'a, K: Ord, V>(mut node: &'a Node<K, V>, end: Bound<&K>, parts: &mut VecDeque<Part<'a, K, V>>) {
     loop {
         match node {

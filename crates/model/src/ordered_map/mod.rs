@@ -1,12 +1,12 @@
-//! An ordered map whose clone costs nothing: a B+ tree whose nodes are shared until one side changes them.
+//! An ordered map with cheap clones: a B+ tree whose nodes are shared until one side changes them.
 //!
-//! The state has some fifty maps, so the code of this one is small: it is compiled for each pair of types, in every build.
+//! The code is kept small because it is compiled for each pair of types in every build, and the state has about fifty maps.
 //!
-//! | file | what is in it |
+//! | file | subject |
 //! |---|---|
-//! | `iteration.rs` | entries in order, from both ends |
+//! | `iteration.rs` | double-ended iteration |
 //! | `set.rs` | a map without values |
-//! | `tests.rs` | all of it against the standard library's maps |
+//! | `tests.rs` | comparison with the standard library's maps |
 
 mod iteration;
 mod set;
@@ -22,15 +22,16 @@ use std::sync::Arc;
 pub(crate) use iteration::Iter;
 pub(crate) use set::OrderedSet;
 
-/// Entries of a node. A change copies one node of each level, because a view shares them. Tests have small nodes, so that their maps are deep.
+/// The maximum number of entries per node. A change copies one node per level, because a view shares them. Tests use small nodes to get
+/// deep trees.
 const NODE_MAX: usize = if cfg!(test) { 4 } else { 16 };
-/// When a removal leaves fewer entries in a node, it is joined with a neighbour.
+/// A node is merged with a neighbour when a removal leaves it with fewer entries than this.
 const NODE_MIN: usize = NODE_MAX / 2;
 
 #[derive(Clone)]
 enum Node<K, V> {
     Leaf(Vec<(K, V)>),
-    /// At least two children, each with a key that none of its own is below. That of the first child may be any.
+    /// At least two children, each with a lower bound for its keys. The first child's bound is arbitrary.
     Branch(Vec<(K, Arc<Node<K, V>>)>),
 }
 
@@ -46,7 +47,7 @@ impl<K, V> Default for OrderedMap<K, V> {
     }
 }
 
-/// The child that has the key, if any has it. The first child's own key is not looked at.
+/// The child that would contain the key. The first child's bound is ignored.
 fn child_of<K: Borrow<Q>, Q: Ord + ?Sized, T>(children: &[(K, T)], key: &Q) -> usize {
     position(&children[1..], key).map_or_else(|behind| behind, |at| at + 1)
 }
@@ -55,8 +56,8 @@ fn position<K: Borrow<Q>, Q: Ord + ?Sized, T>(entries: &[(K, T)], key: &Q) -> Re
     entries.binary_search_by(|(other, _)| other.borrow().cmp(key))
 }
 
-/// Puts an entry where it belongs. A full node is split, and its upper half comes back. Behind the last entry it is left nearly as it
-/// is, since keys often come in their order: only `taken_along` of its entries go to the new node.
+/// Inserts an entry. A full node is split, and its upper half is returned. Keys often arrive in order, so an insert after the last entry
+/// leaves the node almost full: only `taken_along` of its entries move to the new node.
 fn insert_at<K, T>(entries: &mut Vec<(K, T)>, at: usize, entry: (K, T), taken_along: usize) -> Option<Vec<(K, T)>> {
     if entries.len() < NODE_MAX {
         if entries.len() == entries.capacity() {
@@ -75,7 +76,7 @@ fn insert_at<K, T>(entries: &mut Vec<(K, T)>, at: usize, entry: (K, T), taken_al
     Some(upper)
 }
 
-/// The upper half, if these are too many for one node.
+/// Splits off the upper half if there are too many entries for one node.
 fn surplus<K: Clone, T>(entries: &mut Vec<(K, T)>) -> Option<Vec<(K, T)>> {
     let upper = (entries.len() > NODE_MAX).then(|| entries.split_off(entries.len() / 2));
     entries.shrink_to(NODE_MAX);
@@ -98,7 +99,7 @@ impl<K: Ord + Clone, V: Clone> Node<K, V> {
         (children[0].0.clone(), Arc::new(Self::Branch(children)))
     }
 
-    /// The former value, and a node that has to stand behind this one.
+    /// Returns the previous value and, after a split, the new node to insert after this one.
     fn insert(&mut self, key: K, value: V) -> (Option<V>, Option<(K, Arc<Self>)>) {
         match self {
             Self::Leaf(entries) => match position(entries, &key) {
@@ -135,7 +136,7 @@ impl<K: Ord + Clone, V: Clone> Node<K, V> {
         }
     }
 
-    /// Takes what the next node has, whose keys begin at `low`. What does not fit comes back.
+    /// Appends the entries of the next node, whose keys start at `low`. Returns any that do not fit as a new node.
     fn append(&mut self, low: K, other: Self) -> Option<(K, Arc<Self>)> {
         match (self, other) {
             (Self::Leaf(entries), Self::Leaf(mut others)) => {
@@ -143,17 +144,17 @@ impl<K: Ord + Clone, V: Clone> Node<K, V> {
                 surplus(entries).map(Self::upper_leaf)
             }
             (Self::Branch(children), Self::Branch(mut others)) => {
-                // From now on this key is compared.
+                // This child is no longer first, so its key must be a valid bound.
                 others[0].0 = low;
                 children.append(&mut others);
                 surplus(children).map(Self::upper_branch)
             }
-            _ => unreachable!("neighbours are equally high"),
+            _ => unreachable!("neighbours have the same height"),
         }
     }
 }
 
-/// Joins a child that has become small with a neighbour, or shares the entries of both equally between them.
+/// Merges an underfull child with a neighbour, or distributes their entries evenly between them.
 fn join<K: Ord + Clone, V: Clone>(children: &mut Vec<(K, Arc<Node<K, V>>)>, at: usize) {
     let lower = if at + 1 < children.len() { at } else { at - 1 };
     let (low, upper) = children.remove(lower + 1);
@@ -163,7 +164,7 @@ fn join<K: Ord + Clone, V: Clone>(children: &mut Vec<(K, Arc<Node<K, V>>)>, at: 
 }
 
 impl<K: Ord + Clone, V: Clone> OrderedMap<K, V> {
-    /// Puts a value; the former one of the same key comes back.
+    /// Inserts a value, and returns the previous value for the key.
     pub(crate) fn insert(&mut self, key: K, value: V) -> Option<V> {
         let (former, behind) = Arc::make_mut(&mut self.root).insert(key, value);
         if let Some((low, upper)) = behind {
@@ -178,12 +179,12 @@ impl<K: Ord + Clone, V: Clone> OrderedMap<K, V> {
     where
         K: Borrow<Q>,
     {
-        // Nothing is copied for a key that is not there.
+        // Avoid copying nodes if the key is absent.
         self.get(key)?;
         self.take(key).map(|(_, value)| value)
     }
 
-    /// Takes the entry with the lowest key.
+    /// Removes and returns the entry with the lowest key.
     pub(crate) fn remove_first(&mut self) -> Option<(K, V)> {
         let key = self.first()?.0.clone();
         self.take::<K>(&key)
@@ -223,12 +224,12 @@ impl<K: Ord + Clone, V: Clone> OrderedMap<K, V> {
 }
 
 impl<K: Ord + Clone, V: Clone + Default> OrderedMap<K, V> {
-    /// The value of a key; the default one is put if there is none.
+    /// The value for a key. Inserts the default if there is none.
     pub(crate) fn get_or_default(&mut self, key: &K) -> &mut V {
         if !self.contains(key) {
             self.insert(key.clone(), V::default());
         }
-        self.get_mut(key).expect("it was put just now")
+        self.get_mut(key).expect("the key was just inserted")
     }
 }
 
@@ -240,7 +241,7 @@ impl<K: Ord, V> OrderedMap<K, V> {
         self.find(|other| other.borrow().cmp(key))
     }
 
-    /// The value whose key `order` finds equal. `order` compares a key of the map with the wanted one.
+    /// The value whose key `order` reports as equal. `order` compares a key in the map with the key being sought.
     pub(crate) fn find(&self, order: impl Fn(&K) -> Ordering) -> Option<&V> {
         let mut node = &*self.root;
         loop {
@@ -259,7 +260,7 @@ impl<K: Ord, V> OrderedMap<K, V> {
         self.get(key).is_some()
     }
 
-    /// The entries whose keys are in a range. A range that ends before it begins has none.
+    /// The entries whose keys are in a range. A range that ends before it starts is empty.
     pub(crate) fn range(&self, range: impl RangeBounds<K>) -> Iter<'_, K, V> {
         Iter::of(&self.root, range.start_bound(), range.end_bound())
     }
@@ -278,7 +279,7 @@ impl<K, V> Node<K, V> {
 }
 
 impl<K, V> OrderedMap<K, V> {
-    /// Drops the map, and hands over the values that no clone shares.
+    /// Drops the map, passing the values that no clone shares to `take`.
     pub(crate) fn drain_unshared(self, take: &mut dyn FnMut(V)) {
         Node::drain_unshared(self.root, take);
     }
@@ -291,7 +292,7 @@ impl<K, V> OrderedMap<K, V> {
         self.length == 0
     }
 
-    /// All entries in the order of their keys.
+    /// All entries in key order.
     pub(crate) fn iter(&self) -> Iter<'_, K, V> {
         Iter::all(&self.root)
     }

@@ -16,17 +16,17 @@ impl<T> Default for OrderedSet<T> {
 }
 
 impl<T: Ord + Clone> OrderedSet<T> {
-    /// Whether it is new.
+    /// Returns whether the item was newly inserted.
     pub(crate) fn insert(&mut self, item: T) -> bool {
         self.items.insert(item, ()).is_none()
     }
 
-    /// Whether it was there.
+    /// Returns whether the item was present.
     pub(crate) fn remove(&mut self, item: &T) -> bool {
         self.items.remove(item).is_some()
     }
 
-    /// Takes the lowest one.
+    /// Removes and returns the lowest item.
     pub(crate) fn remove_first(&mut self) -> Option<T> {
         self.items.remove_first().map(|(item, ())| item)
     }

@@ -14,7 +14,7 @@ enum Change {
     Default(u16),
 }
 
-/// Few keys, so that most changes meet what is there.
+/// Few keys, so that most changes hit an existing entry.
 const KEYS: u16 = 120;
 
 fn changes() -> impl Strategy<Value = Vec<(Change, u32)>> {
@@ -36,7 +36,7 @@ fn bound() -> impl Strategy<Value = Bound<u16>> {
     })
 }
 
-/// No node but an empty map's root is empty, none has too many entries, and all leaves are equally deep.
+/// Asserts that only an empty map's root is empty, that no node is overfull, and that all leaves have the same depth.
 fn depth(node: &Node<u16, u32>, is_root: bool) -> usize {
     assert!(node.length() <= NODE_MAX, "{} entries", node.length());
     match node {
@@ -53,7 +53,7 @@ fn depth(node: &Node<u16, u32>, is_root: bool) -> usize {
     }
 }
 
-/// Alternately from both ends, as `taken` says.
+/// Consumes items from the front or the back, as directed by `taken`.
 fn from_both_ends<T>(mut items: impl DoubleEndedIterator<Item = T>, taken: &[bool]) -> Vec<T> {
     let ends = taken.iter().chain(std::iter::repeat(&true));
     ends.map_while(|is_front| if *is_front { items.next() } else { items.next_back() }).collect()
@@ -61,7 +61,7 @@ fn from_both_ends<T>(mut items: impl DoubleEndedIterator<Item = T>, taken: &[boo
 
 proptest! {
     #[test]
-    fn it_is_a_map_and_clones_stay_as_they_were(
+    fn it_behaves_like_a_map_and_clones_stay_unchanged(
         changes in changes(),
         start in bound(),
         end in bound(),
@@ -94,7 +94,7 @@ proptest! {
             for key in 0..KEYS {
                 prop_assert_eq!(map.get(&key), model.get(&key));
             }
-            // The standard library's map panics at ranges that end before they begin.
+            // The standard library's map panics on ranges that end before they start.
             let in_range: Vec<_> = model.iter().filter(|(key, _)| (start, end).contains(*key)).collect();
             let found = map.range((start, end));
             prop_assert_eq!(from_both_ends(found, &taken), from_both_ends(in_range.into_iter(), &taken));
@@ -105,7 +105,7 @@ proptest! {
 }
 
 #[test]
-fn keys_that_come_in_order_fill_the_nodes() {
+fn keys_inserted_in_order_fill_the_nodes() {
     let map: OrderedMap<u16, u32> = (0..256).map(|key| (key, 0)).collect();
     let mut node = &map.root;
     while let Node::Branch(children) = &**node {

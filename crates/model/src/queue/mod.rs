@@ -1,10 +1,10 @@
-//! Indexes of the event queue: which events are ready, which wait, which are leased. Derived from the events' rows.
+//! Indexes of the event queue: which events are ready, waiting or leased. Derived from the events' rows.
 //!
 //! | file | subject |
 //! |---|---|
 //! | `lines`, `turns` | which lane and which events come next |
 //! | `runs` | sets of events |
-//! | `statistics` | numbers and lists |
+//! | `statistics` | counts and listings |
 
 mod lines;
 mod runs;
@@ -23,7 +23,7 @@ use runs::Runs;
 pub(crate) use lines::Lines;
 pub use statistics::{QueueBounds, QueueStatistics, Room};
 
-/// A lane as the indexes need it.
+/// The per-lane data that the indexes need.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct LaneIndex {
     pub(crate) counts: LaneCounts,
@@ -31,43 +31,42 @@ pub(crate) struct LaneIndex {
     is_paused: bool,
 }
 
-/// Where a ready event stands: by lane, the node that it came in through, and the more urgent first.
+/// A ready event's sort key: its lane, the node that it arrived through, and its rank (most urgent first).
 pub(crate) type ReadyKey = (LaneId, NodeId, u8);
 
-/// Ready events that come in one after the other: they go into the indexes together.
+/// Consecutive ready events, collected so that they can be indexed together.
 #[derive(Debug, Default)]
 pub(crate) struct Arrivals(Option<(ReadyKey, Run)>);
 
-/// Indexes; each event's row is in exactly one of `ready`, `waiting`, `leased`, `blocked`, `dead`, `outcome_unknown`.
+/// The queue's indexes. Each event is in exactly one of `ready`, `waiting`, `leased`, `blocked`, `dead` and `outcome_unknown`.
 #[derive(Clone, Default, PartialEq)]
 pub(crate) struct Queue {
-    /// Ready events.
     ready: Runs<ReadyKey>,
-    /// How many of them a lane has at a node; no entry for none.
+    /// The number of ready events per lane and node. Zero counts have no entry.
     ready_counts: OrderedMap<(LaneId, NodeId), u64>,
-    /// How many of them came in through a node, those of paused lanes not counted; no entry for none.
+    /// The number of ready events per origin node, excluding paused lanes. Zero counts have no entry.
     ready_at: OrderedMap<NodeId, u64>,
     pub(crate) lines: Lines,
-    /// Events that wait for a time.
+    /// Events that are waiting until a certain time.
     pub(crate) waiting: OrderedSet<(u64, EventId)>,
     /// Leased events by node.
     pub(crate) leased: Runs<NodeId>,
-    /// Events that end by themselves if no worker takes them, by time.
+    /// Events that expire unless a worker claims them, by expiry time.
     pub(crate) expiries: OrderedSet<(u64, EventId)>,
     blocked: u64,
     pub(crate) dead: OrderedSet<EventId>,
-    /// The same, by the time at which they became dead letters.
+    /// Dead events, by the time they became dead letters.
     pub(crate) dead_since: OrderedSet<(u64, EventId)>,
     pub(crate) outcome_unknown: OrderedSet<EventId>,
-    /// Events with an ordering key, in their order.
+    /// Events with an ordering key, in order.
     pub(crate) ordered: OrderedSet<(AccountName, EventKey, EventId)>,
     pub(crate) lanes: OrderedMap<LaneId, LaneIndex>,
-    /// Data of all events.
+    /// The total size of all event data.
     pub(crate) bytes: u64,
 }
 
 impl Queue {
-    /// A lane is made, or read from a snapshot; before its events.
+    /// Registers a lane that was created or read from a snapshot. Call this before adding its events.
     pub(crate) fn open_lane(&mut self, id: LaneId, lane: &Lane) {
         let index = LaneIndex { counts: LaneCounts::default(), stride: lane.stride(), is_paused: lane.is_paused };
         self.lanes.insert(id, index);
@@ -79,7 +78,7 @@ impl Queue {
         self.settle(&mut arrivals);
     }
 
-    /// The same for one of many events: what was gathered counts once it is [settled](Queue::settle).
+    /// Adds one event of a batch. The collected events are only indexed once they are [settled](Queue::settle).
     pub(crate) fn add_arriving(&mut self, event: &EventRecord, arrivals: &mut Arrivals) {
         self.bytes += event.counted_bytes();
         if let Some(key) = event.ordering_key() {
@@ -98,7 +97,7 @@ impl Queue {
         }
     }
 
-    /// Puts what was gathered into the indexes.
+    /// Adds the collected events to the indexes.
     pub(crate) fn settle(&mut self, arrivals: &mut Arrivals) {
         if let Some((key, run)) = arrivals.0.take() {
             self.add_ready(key, run);
@@ -113,7 +112,7 @@ impl Queue {
         self.displace(event);
     }
 
-    /// Puts an event into the index of its state.
+    /// Adds an event to the index for its state.
     fn place(&mut self, event: &EventRecord) {
         if let Some(expires_ms) = expiry(event) {
             self.expiries.insert((expires_ms, event.id));
@@ -145,7 +144,7 @@ impl Queue {
         }
     }
 
-    /// Takes an event out of the index of its state.
+    /// Removes an event from the index for its state.
     fn displace(&mut self, event: &EventRecord) {
         if let Some(expires_ms) = expiry(event) {
             self.expiries.remove(&(expires_ms, event.id));
@@ -207,14 +206,14 @@ impl Queue {
         self.ready.remove(key, run);
     }
 
-    /// Ready events go to workers of `node`. Each is also [kept from expiring](Queue::keep_from_expiring).
+    /// Leases ready events to workers on `node`. Each must also be [kept from expiring](Queue::keep_from_expiring).
     pub(crate) fn lease(&mut self, key: ReadyKey, run: Run, node: NodeId) {
         self.take_ready(key, run);
         self.lanes.get_or_default(&key.0).counts.leased += run.count;
         self.leased.insert(node, run);
     }
 
-    /// Events that workers of `node` had are gone; so many of each lane.
+    /// Removes events that were leased to `node`. `lanes` has the count for each lane.
     pub(crate) fn end_leases(&mut self, node: NodeId, run: Run, lanes: &[(LaneId, u64)]) {
         self.leased.remove(node, run);
         for (lane, count) in lanes {
@@ -222,14 +221,14 @@ impl Queue {
         }
     }
 
-    /// A worker has taken the event: it does not end by itself any more.
+    /// Cancels the expiry of an event that a worker has claimed.
     pub(crate) fn keep_from_expiring(&mut self, event: &EventRecord) {
         if let Some(expires_ms) = event.expires_ms() {
             self.expiries.remove(&(expires_ms, event.id));
         }
     }
 
-    /// The lane has another weight, or is paused or resumed.
+    /// Updates the indexes after a lane was paused, resumed or given a new weight.
     pub(crate) fn set_lane(&mut self, id: LaneId, lane: &Lane) {
         let Some(index) = self.lanes.get_mut(&id) else { return };
         index.stride = lane.stride();
@@ -248,13 +247,13 @@ impl Queue {
         }
     }
 
-    /// The events of an ordering key, in their order.
+    /// The events with an ordering key, in order.
     pub(crate) fn of_key(&self, account: &AccountName, key: &EventKey) -> impl Iterator<Item = EventId> {
         let bound = |id| (account.clone(), key.clone(), EventId(id));
         self.ordered.range(bound(0)..=bound(u64::MAX)).map(|(_, _, id)| *id)
     }
 
-    /// One of the account's events that have an ordering key.
+    /// Any one of the account's events that has an ordering key.
     pub(crate) fn ordered_event_of(&self, account: &AccountName) -> Option<EventId> {
         let first = self.ordered.range((account.clone(), EventKey::lowest(), EventId(0))..).next();
         first.filter(|(owner, _, _)| owner == account).map(|(_, _, id)| *id)
@@ -265,7 +264,7 @@ fn ready_key(event: &EventRecord) -> ReadyKey {
     (event.lane, event.origin, event.priority.rank())
 }
 
-/// When the event ends by itself: only while no worker has it and no person is asked for.
+/// When the event expires. It cannot expire while it is leased or waiting for an operator.
 fn expiry(event: &EventRecord) -> Option<u64> {
     match event.state {
         EventState::Ready { .. } | EventState::Waiting { .. } | EventState::Blocked { .. } => event.expires_ms(),
@@ -273,7 +272,7 @@ fn expiry(event: &EventRecord) -> Option<u64> {
     }
 }
 
-/// Takes `less` off; whether nothing is left.
+/// Subtracts `less`, and returns whether the count has reached zero.
 fn count_down<K: Ord + Clone>(counts: &mut OrderedMap<K, u64>, key: &K, less: u64) -> bool {
     match counts.get_mut(key) {
         Some(count) if *count > less => {
@@ -304,7 +303,7 @@ impl State {
         [waiting, expiry, lease, upload, backlog].into_iter().flatten().min()
     }
 
-    /// Puts an event into another state, indexes included.
+    /// Changes an event's state and updates the indexes.
     pub(crate) fn set_event_state(&mut self, id: EventId, change: impl FnOnce(&mut EventRecord)) {
         let queue = &mut self.queue;
         self.events.update(&id, |event| {
@@ -314,7 +313,7 @@ impl State {
         });
     }
 
-    /// Takes an event out, indexes included.
+    /// Removes an event and updates the indexes.
     pub(crate) fn take_event(&mut self, id: EventId) -> Option<EventRecord> {
         let event = self.events.remove(&id)?;
         self.queue.remove(&event);

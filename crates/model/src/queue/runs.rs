@@ -1,7 +1,7 @@
-//! Sets of events by some key, kept as runs of consecutive ids.
+//! Sets of events by key, stored as runs of consecutive ids.
 //!
-//! Events that are published together have ids one after the other, and are claimed and ended nearly so: a run of hundreds is
-//! one entry, and joins or leaves a set at the price of one event.
+//! Events that are published together have consecutive ids, and are claimed and ended in nearly the same order. A run of hundreds of events
+//! is a single entry, and costs no more to add or remove than one event.
 
 use std::ops::RangeInclusive;
 
@@ -9,10 +9,10 @@ use crate::event::Run;
 use crate::ids::EventId;
 use crate::ordered_map::OrderedMap;
 
-/// Events by key; equal sets are equal runs, since neighbours are always joined.
+/// Events by key. Adjacent runs are always merged, so equal sets have equal representations.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Runs<K: Ord> {
-    /// Number of ids by key and first id.
+    /// The length of each run, by key and first id.
     counts: OrderedMap<(K, EventId), u64>,
     length: u64,
 }
@@ -24,7 +24,7 @@ impl<K: Ord + Clone> Default for Runs<K> {
 }
 
 impl<K: Ord + Copy> Runs<K> {
-    /// How many events there are under all keys.
+    /// The number of events across all keys.
     pub(crate) fn len(&self) -> u64 {
         self.length
     }
@@ -33,7 +33,7 @@ impl<K: Ord + Copy> Runs<K> {
         self.length == 0
     }
 
-    /// The runs of the keys of a range, in order.
+    /// The runs for a range of keys, in order.
     pub(crate) fn range(&self, keys: RangeInclusive<K>) -> impl Iterator<Item = (K, Run)> {
         let bounds = (*keys.start(), EventId(0))..=(*keys.end(), EventId(u64::MAX));
         self.counts.range(bounds).map(|((key, first), count)| (*key, Run { first: *first, count: *count }))
@@ -44,13 +44,13 @@ impl<K: Ord + Copy> Runs<K> {
         self.counts.iter().flat_map(|((_, first), count)| Run { first: *first, count: *count }.ids())
     }
 
-    /// The last run that begins at `id` or before.
+    /// The last run that starts at or before `id`.
     fn at(&self, key: K, id: EventId) -> Option<Run> {
         let ((_, first), count) = self.counts.range((key, EventId(0))..=(key, id)).next_back()?;
         Some(Run { first: *first, count: *count })
     }
 
-    /// Adds a run; none of it is there yet.
+    /// Adds a run. None of its ids may be present yet.
     pub(crate) fn insert(&mut self, key: K, run: Run) {
         self.length += run.count;
         let mut joined = run;
@@ -66,7 +66,7 @@ impl<K: Ord + Copy> Runs<K> {
         self.counts.insert((key, joined.first), joined.count);
     }
 
-    /// Takes out a run, all of which is there.
+    /// Removes a run. All of its ids must be present.
     pub(crate) fn remove(&mut self, key: K, run: Run) {
         let Some(whole) = self.at(key, run.first).filter(|whole| whole.end() >= run.end()) else {
             debug_assert!(false, "{run:?} is not in the index");
@@ -94,9 +94,9 @@ mod tests {
     use super::*;
 
     proptest! {
-        /// Against a plain set of the same ids.
+        /// Compares the runs with a plain set of the same ids.
         #[test]
-        fn it_is_a_set(changes in prop::collection::vec((0..3_u8, 0..40_u64, 1..9_u64, any::<bool>()), 0..60)) {
+        fn runs_behave_like_a_set(changes in prop::collection::vec((0..3_u8, 0..40_u64, 1..9_u64, any::<bool>()), 0..60)) {
             let (mut runs, mut set) = (Runs::default(), BTreeSet::new());
             for (key, first, count, adds) in changes {
                 let run = Run { first: EventId(first), count };

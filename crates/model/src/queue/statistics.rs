@@ -1,4 +1,4 @@
-//! The queue from outside: its numbers, the room that is left, and lists of events and lanes.
+//! Read-only queries on the queue: counts, remaining capacity, and lists of events and lanes.
 
 use serde::{Deserialize, Serialize};
 
@@ -9,10 +9,10 @@ use crate::names::{AccountName, LaneName};
 use crate::outcome::Rejection;
 use crate::state::{State, parameter_names};
 
-/// Lanes at nodes that are looked at for the age of the oldest event of all.
+/// The maximum number of lane and node pairs examined to find the oldest event overall.
 const LOOKED_AT_MAX: usize = 1024;
 
-/// Events of the whole queue, by state.
+/// Event counts for the whole queue, by state.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct QueueStatistics {
     pub ready: u64,
@@ -21,7 +21,7 @@ pub struct QueueStatistics {
     pub leased: u64,
     pub dead: u64,
     pub outcome_unknown: u64,
-    /// Data of applications' events.
+    /// The total size of application event data.
     pub data_bytes: u64,
     /// Age of the oldest ready event by the log's time, in milliseconds; paused lanes do not count.
     pub oldest_ready_age_ms: u64,
@@ -42,38 +42,38 @@ impl State {
         }
     }
 
-    /// How many events came in through `node` and may be claimed.
+    /// The number of claimable events that arrived through `node`.
     pub fn ready_at(&self, node: NodeId) -> usize {
         self.queue.ready_at.get(&node).map_or(0, |count| *count as usize)
     }
 
-    /// How many events `node` may have at once: its own, and those whose node takes none.
+    /// The number of events that `node` may claim immediately: its own, and those of nodes that do not process events.
     pub fn ready_for(&self, node: NodeId) -> usize {
         self.open_to(node).map(|(_, count)| count as usize).sum()
     }
 
-    /// How many events may be claimed: ready ones, but for those in paused lanes.
+    /// The number of claimable events: all ready events except those in paused lanes.
     pub fn ready_count(&self) -> usize {
         self.queue.ready_at.values().sum::<u64>() as usize
     }
 
-    /// How long the oldest event that may be claimed has waited, by the log's time; with very many lanes, of those whose
-    /// turn is next. Paused lanes do not count.
+    /// How long the oldest claimable event has waited, in the log's time. With very many lanes, only those next in turn are examined.
+    /// Paused lanes do not count.
     pub fn oldest_ready_age_ms(&self) -> u64 {
         let lanes = self.queue.lines.iter().take(LOOKED_AT_MAX);
         let since = lanes.filter_map(|(node, lane)| self.oldest_ready_since_ms(lane, node)).min();
         since.map_or(0, |since| self.clock_ms().saturating_sub(since))
     }
 
-    /// The same for one lane, paused or not.
+    /// The age of the oldest ready event in one lane, even if it is paused.
     pub fn lane_oldest_ready_age_ms(&self, lane: LaneId) -> u64 {
         let nodes = self.queue.ready_counts.range((lane, NodeId(0))..=(lane, NodeId(u64::MAX)));
         let since = nodes.filter_map(|((lane, node), _)| self.oldest_ready_since_ms(*lane, *node)).min();
         since.map_or(0, |since| self.clock_ms().saturating_sub(since))
     }
 
-    /// Events of one lane, node and priority are in the order of their ids, so the first of each priority is the oldest
-    /// but for retried ones.
+    /// Events with the same lane, node and priority are in id order, so the first of each priority is the oldest, apart from retried
+    /// events.
     fn oldest_ready_since_ms(&self, lane: LaneId, node: NodeId) -> Option<u64> {
         let (mut oldest, mut rank) = (None, 0);
         while let Some(((.., found), run)) = self.queue.ready.range((lane, node, rank)..=(lane, node, u8::MAX)).next() {
@@ -86,21 +86,21 @@ impl State {
     }
 }
 
-/// From here on publishers are slowed.
+/// Publishers are throttled above this fill level.
 const TIGHT_PER_MILLE: u64 = 900;
 
 /// How full the queue is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Room {
     Ample,
-    /// Nearly full: 0 at nine tenths, 1000 when it is full.
+    /// Nearly full, on a scale from 0 (90% full) to 1000 (completely full).
     Tight {
         urgency_per_mille: u64,
     },
     Full,
 }
 
-/// How much the queue may hold.
+/// The queue's capacity limits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct QueueBounds {
     pub events: u64,
@@ -109,7 +109,7 @@ pub struct QueueBounds {
 }
 
 impl State {
-    /// The bounds in force; a command reads them once.
+    /// The current limits. A command reads them only once.
     pub fn queue_bounds(&self) -> QueueBounds {
         QueueBounds {
             events: self.number(parameter_names::MAX_EVENTS, 1_000_000),
@@ -117,12 +117,12 @@ impl State {
         }
     }
 
-    /// How many bytes of what came last a node keeps in memory for the events whose data it holds.
+    /// How many bytes of the most recent event data a node keeps in memory.
     pub fn queue_memory_bytes(&self) -> u64 {
         self.number(parameter_names::MEMORY_BYTES, 256 << 20)
     }
 
-    /// Whether one more event with so much data may come in, after `arriving` others of the same command.
+    /// Checks that there is room for one more event with `data_bytes` of data, after `arriving` others in the same command.
     pub(crate) fn check_room(&self, bounds: QueueBounds, arriving: usize, data_bytes: u64) -> Result<(), Rejection> {
         if (self.events.len() + arriving) as u64 >= bounds.events {
             return Err(Rejection::QueueFull { limit: bounds.events });
@@ -133,7 +133,7 @@ impl State {
         Ok(())
     }
 
-    /// Room for further events, by number or by bytes, whichever is shorter.
+    /// The room for more events, by count or by bytes, whichever is tighter.
     pub fn queue_room(&self) -> Room {
         let bounds = self.queue_bounds();
         let filled = |used: u64, limit: u64| used.saturating_mul(1000) / limit.max(1);
@@ -147,43 +147,43 @@ impl State {
 }
 
 impl State {
-    /// Dead events from `from` on, in the order of their ids.
+    /// Dead events starting at `from`, in id order.
     pub fn dead_events(&self, from: EventId) -> impl Iterator<Item = &EventRecord> {
         self.queue.dead.range(from..).filter_map(|id| self.events.get(id))
     }
 
-    /// Events that became dead letters at `since_ms` of the log's time or later, oldest first.
+    /// Events that became dead letters at or after `since_ms` in the log's time, oldest first.
     pub fn dead_since(&self, since_ms: u64) -> impl Iterator<Item = &EventRecord> {
         self.queue.dead_since.range((since_ms, EventId(0))..).filter_map(|(_, id)| self.events.get(id))
     }
 
-    /// Events of unknown outcome from `from` on, in the order of their ids.
+    /// Events with an unknown outcome, starting at `from`, in id order.
     pub fn doubtful_events(&self, from: EventId) -> impl Iterator<Item = &EventRecord> {
         self.queue.outcome_unknown.range(from..).filter_map(|id| self.events.get(id))
     }
 
-    /// Events that workers have, by node.
+    /// Leased events, by node.
     pub fn leased_events(&self) -> impl Iterator<Item = EventId> {
         self.queue.leased.ids()
     }
 
-    /// Events that wait for a time, soonest first.
+    /// Events that are waiting until a certain time, soonest first.
     pub fn waiting_events(&self) -> impl Iterator<Item = EventId> {
         self.queue.waiting.iter().map(|(_, id)| *id)
     }
 
-    /// Ready events of a lane, by node and priority.
+    /// A lane's ready events, by node and priority.
     pub fn ready_events_of(&self, lane: LaneId) -> impl Iterator<Item = EventId> {
         let keys = (lane, NodeId(0), 0)..=(lane, NodeId(u64::MAX), u8::MAX);
         self.queue.ready.range(keys).flat_map(|(_, run)| run.ids())
     }
 
-    /// Lanes from `from` on, in the order in which they were made, with what is in them.
+    /// Lanes starting at `from`, in creation order, with their event counts.
     pub fn lanes_from(&self, from: LaneId) -> impl Iterator<Item = (LaneId, &Lane, LaneCounts)> {
         self.lanes.range(from..).map(|(id, lane)| (*id, lane, self.lane_counts(*id)))
     }
 
-    /// Whether a route sends events to a lane of that name, or an account's events go there.
+    /// Whether a route or an account uses a lane with this name.
     pub fn lane_is_named(&self, name: &LaneName) -> bool {
         let of_account = AccountName::parse(name.as_str()).is_ok_and(|account| self.accounts.contains(&account));
         let mut routes = self.routes.values().chain(self.kind_routes.values());

@@ -1,7 +1,7 @@
 //! Fair scheduling: which events a claim gets, and how the claim is divided among the nodes whose events it may take.
 //!
-//! A node takes what came in through it and what came in through nodes that take nothing themselves; then what others have left for a
-//! while. Of each node's events, lanes take turns by weight, and within a lane urgent and old events go first.
+//! A node first claims events that arrived through it or through nodes that process none themselves, and then events that other nodes have
+//! left unclaimed for a while. Among each node's events, lanes take turns by weight; within a lane, urgent and old events go first.
 
 use std::collections::BTreeMap;
 
@@ -14,14 +14,14 @@ use crate::state::{State, parameter_names};
 /// The events chosen for a claim, and the resulting changes to the lanes' turns.
 #[derive(Debug, Default)]
 pub(crate) struct Choice {
-    /// In the order in which they go to workers.
+    /// In the order they are handed to workers.
     pub(crate) events: Vec<(ReadyKey, Run)>,
     count: u64,
-    /// New passes of the lanes that were served, at the node that their events came in through.
+    /// The new passes of the lanes that were served, at the node that their events arrived through.
     passes: BTreeMap<(NodeId, LaneId), u64>,
 }
 
-/// `None`: every event is wanted, and none need be looked at.
+/// A filter on events. `None` accepts all of them without looking at their rows.
 type Wanted<'a> = Option<&'a dyn Fn(&EventRecord) -> bool>;
 
 /// A lane whose turn has come, with its events at one node.
@@ -33,7 +33,7 @@ struct Open<'a> {
 }
 
 impl State {
-    /// Up to `count` ready events for a claim of `node`.
+    /// Chooses up to `count` ready events for a claim by `node`.
     pub(crate) fn choose(&self, node: NodeId, count: u64, steal_after_ms: u64) -> Choice {
         let mut choice = Choice::default();
         let open: Vec<_> = self.open_to(node).collect();
@@ -46,20 +46,21 @@ impl State {
         choice
     }
 
-    /// Whether a claim of `node` would now get an event that another node has left for a while.
+    /// Whether a claim by `node` would now get an event that another node has left unclaimed for a while.
     pub fn may_steal(&self, node: NodeId, steal_after_ms: u64, now_ms: u64) -> bool {
         let mut choice = Choice::default();
         self.choose_of_others(node, 1, steal_after_ms, now_ms, &mut choice);
         choice.count > 0
     }
 
-    /// Nodes whose events `node` may have at once, and how many are ready there.
+    /// The nodes whose events `node` may claim immediately, each with its number of ready events.
     pub(super) fn open_to(&self, node: NodeId) -> impl Iterator<Item = (NodeId, u64)> {
         let counts = self.queue.ready_at.iter().map(|(origin, count)| (*origin, *count));
         counts.filter(move |(origin, _)| *origin == node || !self.takes_events(*origin))
     }
 
-    /// Whether the node works off what comes in through it. In a passive cluster the primary alone works: it may have everything at once.
+    /// Whether the node processes the events that arrive through it. In a passive cluster only the primary works, and it may claim
+    /// everything immediately.
     fn takes_events(&self, node: NodeId) -> bool {
         if self.parameter(parameter_names::CLUSTER_MODE, None).is_some_and(|row| row.value == "passive") {
             return false;
@@ -79,12 +80,12 @@ impl State {
         }
     }
 
-    /// Adds events that came in through `origin`, lane by lane in their turns, until there are `count`.
+    /// Adds events that arrived through `origin`, serving the lanes in turn, until there are `count`.
     fn take_turns(&self, origin: NodeId, count: u64, is_wanted: Wanted<'_>, choice: &mut Choice) {
         let mut turns = self.queue.lines.at(origin).peekable();
         let mut open: BTreeMap<(u64, LaneId), Open<'_>> = BTreeMap::new();
         while choice.count < count {
-            // A lane is opened when it is the next to be served, so never more of them than events are wanted.
+            // A lane is only opened when it is next to be served, so no more lanes are opened than events are wanted.
             let mut next_turn = None;
             while let Some((pass, lane)) = turns.peek().copied() {
                 if open.first_key_value().is_some_and(|(first, _)| *first < (pass, lane)) {
@@ -125,7 +126,7 @@ impl State {
         Box::new(self.queue.ready.range((lane, origin, rank)..=(lane, origin, u8::MAX)))
     }
 
-    /// Goes to the lane's next event that is wanted, if there is one.
+    /// Advances to the lane's next wanted event, if there is one.
     fn go_on<'a>(&'a self, open: &mut Open<'a>, is_wanted: Wanted<'_>) -> bool {
         loop {
             if open.next.1.count == 0 {
@@ -145,7 +146,7 @@ impl State {
         }
     }
 
-    /// Lanes that were served go to their new places.
+    /// Moves the lanes that were served to their new positions.
     pub(crate) fn note_turns(&mut self, choice: &Choice) {
         for ((origin, lane), pass) in &choice.passes {
             self.queue.lines.move_to(*origin, *lane, *pass);
@@ -154,7 +155,7 @@ impl State {
 }
 
 impl Open<'_> {
-    /// Gives out at most `wanted` events of the current run; at least one. Says how many.
+    /// Hands out between one and `wanted` events from the current run, and returns how many.
     fn give(&mut self, wanted: u64, choice: &mut Choice) -> u64 {
         let (key, run) = &mut self.next;
         let given = Run { count: run.count.min(wanted), ..*run };
@@ -168,8 +169,8 @@ impl Open<'_> {
     }
 }
 
-/// Equal parts of `count`; what a node has no events for goes to the others. Who comes first, and so gets all of a claim of one event,
-/// is left to chance, or a node's flood could keep the events of one that died waiting.
+/// Divides `count` equally among the nodes, and redistributes any share that a node has too few events for. The first node, which gets all
+/// of a single-event claim, is chosen at random. Otherwise a flood at one node could starve the events of a dead node.
 pub(super) fn shares(ready: &[(NodeId, u64)], count: u64, chance: u64) -> Vec<(NodeId, u64)> {
     let mut shares: Vec<(NodeId, u64)> = ready.iter().map(|(node, _)| (*node, 0)).collect();
     let first = if ready.len() > 1 { mixed(chance) as usize % ready.len() } else { 0 };
@@ -196,7 +197,7 @@ mod tests {
     }
 
     #[test]
-    fn parts_are_equal_as_far_as_there_are_events() {
+    fn shares_are_equal_as_long_as_there_are_enough_events() {
         assert_eq!(of(&[], 10, 0), []);
         assert_eq!(of(&[100], 10, 0), [10]);
         assert_eq!(of(&[100, 100], 10, 0), [5, 5]);
@@ -206,7 +207,7 @@ mod tests {
     }
 
     #[test]
-    fn claims_of_one_event_reach_every_node() {
+    fn single_event_claims_reach_every_node() {
         let mut served = [0; 3];
         for chance in 0..3000 {
             for (served, share) in served.iter_mut().zip(of(&[9, 9, 9], 1, chance)) {

@@ -1,4 +1,4 @@
-//! The trees of all accounts as rows: each folder, then its files, then its subfolders in the same way.
+//! Encodes the trees of all accounts as rows: each folder, then its files, then its subfolders in the same way.
 
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
@@ -12,11 +12,12 @@ use crate::file_tree::{FileTree, FlatRecord};
 use crate::folder::{Entry, Folder, FolderRecord, Keeping, Walk};
 use crate::names::{AccountName, FilePath};
 
-/// Distinct sets of properties that reading remembers. Copies of a folder share theirs, and must not take more memory after a restart.
+/// How many distinct property sets the reader interns. Copies of a folder share their properties, and must not use more memory after a
+/// restart.
 const KNOWN_PROPERTIES_MAX: usize = 100_000;
 
-/// A folder, and how many files come behind it. `P` is its path up to version 16, and since then its depth and its name. Both are empty for
-/// the top of an account.
+/// A folder and the number of files that follow it. `P` is its path up to version 16, and its depth and name after that. Both are empty for
+/// an account's top folder.
 #[derive(Serialize, Deserialize)]
 struct FolderRow<P> {
     account: AccountName,
@@ -87,7 +88,7 @@ impl Reader<'_, '_> {
         Ok(builder.tree)
     }
 
-    /// The table of paths that there was up to release 0.2.
+    /// Reads the flat table of paths used up to release 0.2.
     fn flat_files(&mut self) -> Result<FileTree, SnapshotError> {
         let mut tree = FileTree::default();
         for _ in 0..self.count()? {
@@ -100,14 +101,14 @@ impl Reader<'_, '_> {
 
 /// Builds the trees from their rows.
 ///
-/// Up to version 16, names from below depth 500 contain slashes, and a move may have brought them to any depth. They become folders. Such a
-/// name can collide with an ordinary one: folders are merged then, and a file gets a number.
+/// Up to version 16, names deeper than 500 levels contain slashes, and a move may have brought them to any depth. They are split into
+/// folders. If such a name collides with an ordinary one, folders are merged and a file gets a number.
 #[derive(Default)]
 struct Builder {
     tree: FileTree,
     account: Option<AccountName>,
     top: Folder,
-    /// The folders from the top to the latest one. Each joins its parent when it is closed.
+    /// The open folders, from the top to the current one. Each is added to its parent when it is closed.
     open: Vec<(String, Folder)>,
     keeps_entries: bool,
     known: HashSet<Arc<BTreeMap<String, String>>>,

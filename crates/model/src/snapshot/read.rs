@@ -1,4 +1,4 @@
-//! The order in which the tables are read, and the indexes that are derived from them.
+//! Reads the tables in order, and rebuilds the indexes derived from them.
 
 use std::sync::Arc;
 
@@ -20,7 +20,7 @@ use crate::state::State;
 use crate::transfer::Transfer;
 
 impl Reader<'_, '_> {
-    /// Reads everything but the digest at the end. The indexes of the state are still empty.
+    /// Reads everything except the final digest. The state's indexes are left empty.
     pub(super) fn state(&mut self) -> Result<State, SnapshotError> {
         let mut state = self.tables_of_version_9()?;
         self.later_tables(&mut state)?;
@@ -150,7 +150,7 @@ impl Reader<'_, '_> {
             let mut entry: JournalEntry = self.row()?;
             headers.share(&mut entry.header);
             match state.events.get(&entry.id).and_then(|event| event.data()) {
-                // One copy for both, as when it was published.
+                // The event and its journal entry share one copy, as they did when it was published.
                 Some(data) => entry.data.share(data),
                 None => self.place(&entry.data)?,
             }
@@ -180,7 +180,7 @@ impl Reader<'_, '_> {
 }
 
 impl State {
-    /// Makes the derived parts anew from the tables. Lanes keep their places in the lines.
+    /// Rebuilds the derived data from the tables. Lanes keep their positions in the lines.
     pub(super) fn rebuild_indexes(&mut self) {
         let lines = std::mem::take(&mut self.queue).lines;
         self.uncounted = self.recounts.values().map(Recount::len).sum();

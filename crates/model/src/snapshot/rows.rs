@@ -1,4 +1,4 @@
-//! Rows and tables as bytes. A row is its length and its encoding; a table is the number of its rows and the rows.
+//! The encoding of rows and tables. A row is its length followed by its bytes; a table is its row count followed by the rows.
 
 use std::hash::Hash;
 use std::io::{self, Read, Write};
@@ -36,14 +36,14 @@ impl<'a, 'p> Writer<'a, 'p> {
 
     pub(super) fn row(&mut self, row: &impl Serialize) -> Result<(), SnapshotError> {
         self.buffer.clear();
-        // `to_extend` would copy the data of events byte by byte.
+        // `to_extend` would copy event data byte by byte.
         postcard::to_io(row, &mut self.buffer).map_err(SnapshotError::Row)?;
         let length = u32::try_from(self.buffer.len()).map_err(|_| SnapshotError::RowTooLong(self.buffer.len()))?;
         self.sink.write_all(&length.to_le_bytes())?;
         Ok(self.sink.write_all(&self.buffer)?)
     }
 
-    /// Writes a row with the data of an event, and reports where the data lies then.
+    /// Writes a row that contains event data, and reports the data's location.
     pub(super) fn row_with<T: Serialize>(
         &mut self,
         data: &Payload,
@@ -71,7 +71,7 @@ pub(super) struct Reader<'a, 'p> {
     place: &'a mut PlacePayload<'p>,
     buffer: Vec<u8>,
     pub(super) version: u32,
-    /// If not, the rows of large tables only count towards the digest.
+    /// If `false`, the rows of large tables are only added to the digest and not kept.
     pub(super) keeps_all: bool,
 }
 
@@ -106,14 +106,14 @@ impl<'a, 'p> Reader<'a, 'p> {
     pub(super) fn row<T: DeserializeOwned>(&mut self) -> Result<T, SnapshotError> {
         let length = u32::from_le_bytes(self.bytes()?);
         self.buffer.clear();
-        // The buffer grows with what is really there, so that a damaged length cannot ask for memory.
+        // The buffer grows with the data actually read, so that a corrupt length cannot cause a huge allocation.
         if (&mut *self.source).take(u64::from(length)).read_to_end(&mut self.buffer)? < length as usize {
             return Err(SnapshotError::Io(io::ErrorKind::UnexpectedEof.into()));
         }
         postcard::from_bytes(&self.buffer).map_err(SnapshotError::Row)
     }
 
-    /// Reports where the data of the latest row lies.
+    /// Reports the location of the data in the most recent row.
     pub(super) fn place(&mut self, data: &Payload) -> Result<(), SnapshotError> {
         if let Some(at) = Payload::find(&self.buffer, &data.read()?) {
             (self.place)(data, self.buffer.len() - at);
@@ -129,7 +129,7 @@ impl<'a, 'p> Reader<'a, 'p> {
         self.rows(self.keeps_all)
     }
 
-    /// A table whose rows are needed even for the digest of the state.
+    /// Reads a table whose rows are needed even just to compute the state's digest.
     pub(super) fn whole_table<K, V>(&mut self) -> Result<Table<K, V>, SnapshotError>
     where
         K: Ord + Clone + Hash + DeserializeOwned,

@@ -1,4 +1,4 @@
-//! The order in which the tables are written; `read` has the same.
+//! Writes the tables in the same order in which `read` reads them.
 
 use std::borrow::Cow;
 use std::collections::HashMap;
@@ -107,7 +107,8 @@ impl Writer<'_, '_> {
             self.count(state.events.len() as u64)?;
             return state.events.values().try_for_each(|event| self.event(event, &event.route));
         }
-        // Equal routes get one number, so that equal states have equal snapshots. Addresses save comparing a route for each event.
+        // Equal routes get the same number, so that equal states have equal snapshots. The lookup by address avoids comparing routes for
+        // every event.
         let (mut routes, mut by_value, mut by_address) = (Vec::new(), HashMap::<&Route, u64>::new(), HashMap::new());
         for event in state.events.values() {
             by_address.entry(Arc::as_ptr(&event.route)).or_insert_with(|| {
@@ -137,7 +138,7 @@ impl Writer<'_, '_> {
     fn journal(&mut self, state: &State) -> Result<(), SnapshotError> {
         self.count(state.journal.len() as u64)?;
         for entry in state.journal.iter() {
-            // The data of an event that is in the queue was placed with it.
+            // If the event is still in the queue, its data was already placed with the event.
             if state.events.contains(&entry.id) {
                 self.row(entry)?;
             } else {
@@ -154,7 +155,7 @@ impl Writer<'_, '_> {
         })
     }
 
-    /// The contents that the rows of `recounts` do not list themselves.
+    /// Writes the blobs that the rows of `recounts` do not list themselves.
     fn bulks(&mut self, state: &State) -> Result<(), SnapshotError> {
         let bulks = || state.recounts.iter().filter_map(|(number, row)| Some((number, row.bulk.as_ref()?)));
         self.count(bulks().count() as u64)?;

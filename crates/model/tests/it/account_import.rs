@@ -32,7 +32,7 @@ pub(crate) fn samples() -> Vec<Command> {
     commands
 }
 
-/// The staging commands, and the last one as an administrator proposes it.
+/// The staging commands, and the final command as an administrator proposes it.
 fn import(count: usize, id: u128) -> (Vec<Command>, Command) {
     let (parts, finish) = NewAccount::commands(&(0..count).map(partner).collect::<Vec<_>>(), id, CREATED_MS).unwrap();
     let origin = Origin { who: "root".to_owned(), remote: String::new() };
@@ -59,7 +59,7 @@ fn no_account_exists_before_the_last_command_and_all_exist_after_it() {
         stage(&mut state, &[part.clone(), part.clone()]);
         assert_eq!((state.accounts.len(), state.has_backlog()), (2, false));
     }
-    // A node that restarts in the middle has the parts from its snapshot.
+    // A node that restarts midway gets the parts from its snapshot.
     let mut snapshot = Vec::new();
     state.encode_snapshot(&mut snapshot).unwrap();
     let mut restarted = State::decode_snapshot(&mut snapshot.as_slice()).unwrap();
@@ -74,7 +74,7 @@ fn no_account_exists_before_the_last_command_and_all_exist_after_it() {
 }
 
 #[test]
-fn one_refused_account_leaves_the_state_as_it_was() {
+fn one_rejected_account_leaves_the_state_unchanged() {
     let (mut state, (parts, finish)) = (upgraded(), import(1000, 1));
     stage(&mut state, &parts);
     state.apply(&account("P999")).unwrap();

@@ -1,4 +1,4 @@
-//! Settings of partners and of their groups.
+//! Settings of partners and their groups.
 
 use flotilla_model::*;
 
@@ -24,7 +24,7 @@ pub(crate) fn group(of: &str, options: Vec<AccountOption>) -> Command {
 }
 
 #[test]
-fn an_account_comes_with_its_options_or_not_at_all() {
+fn an_account_and_its_options_are_created_atomically() {
     let mut state = three_nodes();
     let ann = with("ann", vec![contact("Ann"), AccountOption::ExpiresMs(Some(7))]);
     assert!(matches!(state.apply(&ann), Err(Rejection::FeatureNotActive { .. })));
@@ -42,7 +42,7 @@ fn an_account_comes_with_its_options_or_not_at_all() {
     assert_eq!((options.contact(), options.expires_ms()), (Some("Bob"), Some(7)));
     state.check_invariants().unwrap();
 
-    // Another account of the name has none of them.
+    // A new account with the same name has none of the options.
     state.apply(&Command::RemoveAccount { name: name("ann") }).unwrap();
     state.apply(&account("ann")).unwrap();
     assert_eq!(state.options_of(&name("ann")).contact(), None);
@@ -50,7 +50,7 @@ fn an_account_comes_with_its_options_or_not_at_all() {
 }
 
 #[test]
-fn the_audit_log_says_what_was_changed() {
+fn the_audit_log_records_what_was_changed() {
     let mut state = three_nodes();
     state.apply(&crate::folders::begin()).unwrap();
     let rights = vec![FolderRights { folder: "out".to_owned(), rights: vec![Right::List, Right::Read] }];
@@ -65,7 +65,7 @@ fn the_audit_log_says_what_was_changed() {
 }
 
 #[test]
-fn an_account_has_from_its_groups_what_it_does_not_say_itself() {
+fn an_account_inherits_unset_options_from_its_groups() {
     let mut state = three_nodes();
     state.apply(&crate::folders::begin()).unwrap();
     let within = |groups: &[&str]| AccountOption::Groups(groups.iter().map(|group| name(group)).collect());
@@ -96,7 +96,7 @@ fn an_account_has_from_its_groups_what_it_does_not_say_itself() {
 }
 
 #[test]
-fn an_account_that_is_limited_to_keys_needs_no_password() {
+fn a_keys_only_account_needs_no_password() {
     let mut state = three_nodes();
     let without_password = |of: &str, options| {
         let Command::PutAccount(put) = account(of) else { unreachable!() };

@@ -1,4 +1,4 @@
-//! Certificates from CAs that speak ACME.
+//! Certificates from ACME CAs.
 
 use flotilla_model::*;
 
@@ -43,7 +43,7 @@ fn row(state: &State) -> AcmeCertificate {
 }
 
 #[test]
-fn an_order_goes_from_the_wish_to_the_certificate() {
+fn an_order_progresses_from_request_to_certificate() {
     let mut state = three_nodes();
     let before = state.digest();
     assert!(matches!(change(&mut state, AcmeChange::Renew), Err(Rejection::NoSuchAcmeCertificate { .. })));
@@ -66,7 +66,7 @@ fn an_order_goes_from_the_wish_to_the_certificate() {
 }
 
 #[test]
-fn what_comes_of_an_older_wish_is_refused() {
+fn results_of_an_outdated_order_are_rejected() {
     let mut state = three_nodes();
     let Ok(Outcome::Version(old)) = change(&mut state, AcmeChange::Configure(settings(false))) else { panic!() };
     change(&mut state, AcmeChange::Account { version: old, account: Sealed(vec![2]) }).unwrap();
@@ -85,7 +85,7 @@ fn what_comes_of_an_older_wish_is_refused() {
 }
 
 #[test]
-fn keys_are_sealed_again_unless_they_have_changed() {
+fn keys_are_resealed_unless_they_have_changed() {
     let mut state = three_nodes();
     change(&mut state, AcmeChange::Configure(settings(true))).unwrap();
     let seal = |former, secret| AcmeChange::Seal { former: Sealed(vec![former]), secret: Sealed(vec![secret]) };
@@ -110,9 +110,9 @@ fn rows_and_texts_are_bounded() {
     put(&mut state, "7".to_owned(), settings(true)).unwrap();
 }
 
-/// Their numbers are in logs and snapshots.
+/// The variant numbers are stored in logs and snapshots.
 #[test]
-fn kinds_of_changes_keep_their_places() {
+fn change_variants_keep_their_numbers() {
     let changes = [
         AcmeChange::Configure(settings(false)),
         AcmeChange::Renew,

@@ -1,4 +1,4 @@
-//! Partners' activity and its effects: a file that its receiver has not fetched is not replaced.
+//! Partner activity and its effects: a file that its receiver has not fetched is not replaced.
 
 use crate::audit::reloaded;
 use crate::common::*;
@@ -45,7 +45,7 @@ fn published_as(file: &str) -> Outcome {
 }
 
 #[test]
-fn rows_are_kept_for_a_while_and_up_to_a_number() {
+fn rows_are_limited_by_age_and_by_count() {
     let mut state = three_nodes();
     let rows = || vec![downloaded("b", "x", 1, CREATED_MS)];
     let early = state.apply(&Command::RecordActivity { rows: rows(), now_ms: CREATED_MS });
@@ -69,7 +69,7 @@ fn rows_are_kept_for_a_while_and_up_to_a_number() {
 }
 
 #[test]
-fn files_of_one_name_are_numbered_until_they_are_fetched() {
+fn files_with_the_same_name_are_numbered_until_they_are_fetched() {
     let mut state = three_nodes();
     state.apply(&begin()).unwrap();
     for blob in 1..=4 {
@@ -87,7 +87,7 @@ fn files_of_one_name_are_numbered_until_they_are_fetched() {
 }
 
 #[test]
-fn a_step_that_says_so_replaces_what_was_not_fetched() {
+fn a_step_can_be_set_to_replace_unfetched_files() {
     let mut state = three_nodes();
     state.apply(&begin()).unwrap();
     let steps = vec![Step::PublishWith { account: name("b"), folder: "in".to_owned(), replaces: true }];
@@ -129,7 +129,7 @@ fn a_flood_displaces_only_its_own_rows() {
 }
 
 #[test]
-fn long_rows_are_cut_and_count_by_their_size() {
+fn long_rows_are_truncated_and_counted_by_size() {
     let mut state = with_room_for(100);
     record(&mut state, vec![downloaded("a", "short", 1, CREATED_MS); 100], CREATED_MS);
     let long = Activity { failure: Some("ä".repeat(9000)), ..downloaded("a", &"x".repeat(9000), 1, CREATED_MS) };
@@ -162,7 +162,7 @@ fn refusals_displace_only_refusals_of_the_largest_share() {
 }
 
 #[test]
-fn refusals_without_an_account_wait_for_the_upgrade() {
+fn refusals_without_an_account_require_a_finished_upgrade() {
     let command = |kind| Command::RecordActivity { rows: vec![refused(kind, "a", "")], now_ms: CREATED_MS };
     assert_eq!(command(ActivityKind::Login).feature(), Some(Feature::Folders));
     for kind in [ActivityKind::OtherLogin, ActivityKind::RefusedChange] {
@@ -171,7 +171,7 @@ fn refusals_without_an_account_wait_for_the_upgrade() {
 }
 
 #[test]
-fn a_reason_cannot_forge_the_count_of_attempts() {
+fn a_reason_cannot_forge_the_attempt_count() {
     for (attempts, reason) in
         [(1, "wrong password"), (37, "wrong password"), (1, "9 attempts: x"), (2, "9 attempts: x")]
     {

@@ -1,4 +1,4 @@
-//! API tokens: they end with what they were given for.
+//! API tokens, and when they are revoked or expire.
 
 use crate::common::*;
 use flotilla_model::AdministratorRole::{Administrator, Auditor, Operator};
@@ -17,7 +17,7 @@ fn names(state: &State) -> Vec<String> {
 }
 
 #[test]
-fn a_token_has_no_more_than_its_owner() {
+fn a_token_has_no_more_rights_than_its_owner() {
     let mut state = with_administrators();
     let refused = state.apply(&api_token(1, "bob", Administrator, None));
     assert_eq!(refused, Err(Rejection::ApiTokenRole { owner: name("bob") }));
@@ -28,7 +28,7 @@ fn a_token_has_no_more_than_its_owner() {
 }
 
 #[test]
-fn names_and_secrets_are_used_once() {
+fn a_token_name_is_taken_until_the_token_is_revoked() {
     let mut state = with_administrators();
     state.apply(&api_token(1, "ada", Auditor, None)).unwrap();
     let taken = Err(Rejection::ApiTokenNameTaken { name: name("token1") });
@@ -40,7 +40,7 @@ fn names_and_secrets_are_used_once() {
 }
 
 #[test]
-fn a_lower_role_ends_what_it_does_not_include() {
+fn lowering_a_role_revokes_the_tokens_that_exceed_it() {
     let mut state = with_administrators();
     for (number, role) in [(1, Administrator), (2, Operator), (3, Auditor)] {
         state.apply(&api_token(number, "ada", role, None)).unwrap();
@@ -56,7 +56,7 @@ fn a_lower_role_ends_what_it_does_not_include() {
 }
 
 #[test]
-fn an_end_comes_with_the_time() {
+fn a_token_expires_at_its_expiry_time() {
     let mut state = with_administrators();
     state.apply(&api_token(1, "ada", Auditor, Some(CREATED_MS + 500))).unwrap();
     state.apply(&api_token(2, "ada", Auditor, None)).unwrap();
@@ -67,7 +67,7 @@ fn an_end_comes_with_the_time() {
 }
 
 #[test]
-fn there_are_not_too_many() {
+fn the_number_of_tokens_is_limited() {
     let mut state = with_administrators();
     for number in 0..1000u32 {
         let mut command = api_token(1, "ada", Auditor, None);
@@ -81,7 +81,7 @@ fn there_are_not_too_many() {
 }
 
 #[test]
-fn rows_say_how_people_came_in_and_are_chained() {
+fn audit_rows_record_the_credential_and_are_chained() {
     let mut state = with_administrators();
     state.apply(&set("Audit.maxRecords", 3)).unwrap();
     for number in 1..6 {

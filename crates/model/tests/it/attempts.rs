@@ -1,4 +1,4 @@
-//! Attempts of SFTP and FTPS: which part shows under a name, and which appends and resumes the log accepts.
+//! SFTP and FTPS attempts: which part is visible under a name, and which appends and resumes the log accepts.
 
 use flotilla_model::*;
 use proptest::prelude::*;
@@ -66,7 +66,7 @@ fn a_file_that_is_being_replaced_cannot_be_extended() {
 }
 
 #[test]
-fn the_longest_row_of_the_newest_attempt_shows_and_only_that_attempt_is_continued() {
+fn the_newest_attempt_shows_its_longest_row_and_is_the_only_one_that_can_resume() {
     let mut state = with_old_file();
     for command in [mark(3, 5), append("b", 3, 0, 50, 9, 1), mark(4, 5)] {
         apply(&mut state, command).unwrap();
@@ -80,7 +80,7 @@ fn the_longest_row_of_the_newest_attempt_shows_and_only_that_attempt_is_continue
 }
 
 #[test]
-fn any_newer_file_ends_the_attempts_of_its_name() {
+fn any_newer_file_ends_the_attempts_on_its_name() {
     let same_contents = {
         let Command::FileStored(file) = stored("b", "x", 2, 1) else { unreachable!() };
         Command::FileStored(FileStored { sha256: OLD, ..file })
@@ -97,7 +97,7 @@ fn any_newer_file_ends_the_attempts_of_its_name() {
 }
 
 #[test]
-fn no_path_and_no_account_extends_a_file_that_is_being_replaced() {
+fn a_file_being_replaced_cannot_be_extended_through_any_path_or_account() {
     let extend = |state: &mut State, account: &str, file: &str| {
         let Command::FileStored(file) = stored(account, file, 9, 1) else { unreachable!() };
         apply(state, Command::FileStored(FileStored { condition: PutCondition::Extends(Some(OLD)), ..file }))
@@ -120,7 +120,7 @@ fn no_path_and_no_account_extends_a_file_that_is_being_replaced() {
 }
 
 #[test]
-fn a_part_stays_when_the_old_file_leaves() {
+fn a_part_stays_when_the_old_file_is_moved_away() {
     let mut state = with_old_file();
     for command in [mark(1, 5), append("b", 1, 0, 50, 9, 1), relocate("x", "done")] {
         apply(&mut state, command).unwrap();
@@ -129,7 +129,7 @@ fn a_part_stays_when_the_old_file_leaves() {
 }
 
 #[test]
-fn a_tus_upload_without_a_length_is_no_attempt() {
+fn a_tus_upload_without_a_length_is_not_an_attempt() {
     let mut state = with_old_file();
     apply(&mut state, row(1, "x", PutCondition::Any, 5)).unwrap();
     assert_eq!(shown(&state), None);
@@ -174,7 +174,7 @@ fn an_expired_attempt_frees_its_bytes_and_the_old_file_but_still_prevents_append
 }
 
 #[test]
-fn an_attempt_that_an_administrator_cancels_prevents_appends_until_it_is_cancelled_again() {
+fn a_cancelled_attempt_prevents_appends_until_it_is_cancelled_again() {
     let mut state = with_old_file();
     let cancel = attributed("password", &Command::CancelUpload { account: name("b"), id: UploadId(1) });
     for command in [mark(1, 5), append("b", 1, 0, 50, 9, 1), cancel.clone()] {
@@ -186,7 +186,7 @@ fn an_attempt_that_an_administrator_cancels_prevents_appends_until_it_is_cancell
 }
 
 #[test]
-fn marks_have_a_limit_of_their_own_and_lapsed_ones_give_way() {
+fn marks_have_their_own_limit_and_lapsed_ones_are_evicted() {
     let mut state = with_old_file();
     state.set_limits(Limits { marks: 2, ..Limits::default() });
     for command in [set(parameter_names::MAX_OPEN_UPLOADS, 1), mark(1, 5), mark(2, 5), open_upload("b", 3, "y", 10)] {
@@ -201,7 +201,7 @@ fn marks_have_a_limit_of_their_own_and_lapsed_ones_give_way() {
 }
 
 #[test]
-fn parts_in_a_shared_folder_must_fit_into_the_quota_of_its_owner() {
+fn parts_in_a_shared_folder_must_fit_in_the_owners_quota() {
     let mut state = with_old_file();
     let Command::PutAccount(owner) = account("bank") else { unreachable!() };
     for command in [
@@ -230,7 +230,7 @@ fn a_new_version_gets_a_later_second_but_does_not_run_ahead_of_the_clock() {
 }
 
 #[test]
-fn the_conditions_keep_their_bytes() {
+fn conditions_keep_their_encoding() {
     use PutCondition::{Attempt, Continues, Extends, Lapsed};
     for (condition, bytes) in [
         (Attempt(None), vec![5, 0]),

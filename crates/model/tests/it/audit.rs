@@ -1,4 +1,4 @@
-//! The audit log: what people did, with what was before and after.
+//! The audit log: what users did, with the values before and after.
 
 use crate::common::*;
 use crate::folders::begin;
@@ -9,7 +9,7 @@ fn last(state: &State) -> &AuditRecord {
 }
 
 #[test]
-fn a_change_and_its_row_come_together() {
+fn a_change_and_its_row_are_recorded_together() {
     let mut state = three_nodes();
     state.apply(&attributed("password", &set("EventQueue.maxRetryCount", 2))).unwrap();
     state.apply(&attributed("password", &set("EventQueue.maxRetryCount", 7))).unwrap();
@@ -21,7 +21,7 @@ fn a_change_and_its_row_come_together() {
 }
 
 #[test]
-fn what_is_refused_leaves_no_row() {
+fn a_rejected_command_leaves_no_row() {
     let mut state = three_nodes();
     let before = state.digest();
     let unknown = Command::RemoveMember { node: NodeId(9), now_ms: CREATED_MS };
@@ -30,7 +30,7 @@ fn what_is_refused_leaves_no_row() {
 }
 
 #[test]
-fn every_event_that_was_changed_is_named_and_no_other() {
+fn the_row_lists_exactly_the_events_that_were_changed() {
     let mut state = three_nodes();
     published(&mut state, "a", 1, vec![new_event("order.a"); 100]);
     let discard = |events: Vec<u64>| {
@@ -44,7 +44,7 @@ fn every_event_that_was_changed_is_named_and_no_other() {
 }
 
 #[test]
-fn secrets_stay_out() {
+fn secrets_are_not_recorded() {
     let mut state = three_nodes();
     state.apply(&attributed("password", &account("c"))).unwrap();
     let administrator = Command::PutAdministrator {
@@ -62,7 +62,7 @@ fn secrets_stay_out() {
 }
 
 #[test]
-fn only_commands_of_people_are_audited_and_none_within_another() {
+fn only_user_commands_are_audited_and_they_cannot_be_nested() {
     let mut state = three_nodes();
     for command in [Command::Tick { now_ms: CREATED_MS }, attributed("password", &account("c"))] {
         assert_eq!(state.apply(&attributed("password", &command)), Err(Rejection::NestedCommand));
@@ -79,7 +79,7 @@ fn only_commands_of_people_are_audited_and_none_within_another() {
 }
 
 #[test]
-fn the_oldest_rows_go_first() {
+fn the_oldest_rows_are_removed_first() {
     let mut state = three_nodes();
     state.apply(&set("Audit.maxRecords", 3)).unwrap();
     for value in 0..5 {
@@ -102,7 +102,7 @@ fn the_oldest_rows_go_first() {
 }
 
 #[test]
-fn a_change_may_depend_on_a_version() {
+fn a_change_can_be_conditional_on_a_version() {
     let mut state = three_nodes();
     state.apply(&administrator("ada", AdministratorRole::Administrator)).unwrap();
     state.apply(&administrator("bob", AdministratorRole::Administrator)).unwrap();
@@ -117,7 +117,7 @@ fn a_change_may_depend_on_a_version() {
         let refused = Err(Rejection::VersionConflict { expected, actual });
         assert_eq!(state.apply(&attributed("password", &removal(expected))), refused);
     }
-    // Neither alone nor within itself.
+    // `IfVersion` is valid neither on its own nor nested in itself.
     let nested = Command::IfVersion {
         row: VersionedRow::Account(name("nobody")),
         expected_version: 0,
@@ -132,7 +132,7 @@ fn a_change_may_depend_on_a_version() {
 }
 
 #[test]
-fn a_request_under_a_key_is_carried_out_once() {
+fn a_request_with_an_idempotency_key_is_applied_once() {
     let mut state = three_nodes();
     let once = |key: u8, request: u8, name: &str| {
         attributed(
@@ -161,7 +161,7 @@ fn a_request_under_a_key_is_carried_out_once() {
     let mut bytes = Vec::new();
     state.encode_snapshot(&mut bytes).unwrap();
     assert_eq!(State::decode_snapshot(&mut bytes.as_slice()).unwrap().digest(), state.digest());
-    // A day later it is forgotten; and there is a bound.
+    // The request is forgotten after a day, and the number of requests is limited.
     state.apply(&Command::Tick { now_ms: CREATED_MS + 86_400_000 }).unwrap();
     assert_eq!(state.requests.len(), 0);
     for number in 0..1100_u32 {
@@ -176,7 +176,7 @@ fn a_request_under_a_key_is_carried_out_once() {
 }
 
 #[test]
-fn lanes_and_the_order_of_promotion_are_changed_only_as_they_were_seen() {
+fn lane_and_promotion_order_changes_require_the_current_version() {
     let mut state = three_nodes();
     published(&mut state, "a", 1, vec![new_event("order.a")]);
     let lane = LaneName::of(&name("a"));
@@ -237,7 +237,7 @@ pub(crate) fn reloaded(state: &State) -> State {
 }
 
 #[test]
-fn partners_and_failed_logins_displace_no_row_of_an_administrator() {
+fn partners_and_failed_logins_never_displace_an_administrators_row() {
     let mut state = with_limits(100);
     state.apply(&administrator("ada", AdministratorRole::Administrator)).unwrap();
     for who in ["partner a", "directory corp", "sign-on corp"] {
@@ -276,7 +276,7 @@ fn no_row_can_be_removed_or_altered_in_a_log_with_gaps() {
 }
 
 #[test]
-fn every_mix_of_rows_stays_bounded_and_verifiable_across_an_upgrade_and_snapshots() {
+fn any_mix_of_rows_stays_bounded_and_verifiable_across_upgrades_and_snapshots() {
     for (limit, seed) in [(1, 1_u64), (4, 2), (20, 3), (20, 4), (150, 5)] {
         let mut state = three_nodes();
         state.apply(&set("Audit.maxRecords", limit)).unwrap();

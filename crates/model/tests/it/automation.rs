@@ -60,7 +60,7 @@ pub(crate) fn failed() -> WorkEnd {
     WorkEnd::Failed { reason: "no".to_owned(), retryable: false }
 }
 
-/// By the event's present lease, for its next step.
+/// Builds a change for the event's next step, under its current lease.
 pub(crate) fn change_of(state: &State, event: EventId, change: RunChange) -> Command {
     let row = state.events.get(&event).unwrap();
     let EventState::Leased(Lease { node, session, attempt, .. }) = row.state else { panic!("{row:?}") };
@@ -74,7 +74,7 @@ pub(crate) fn apply(state: &mut State, commands: impl IntoIterator<Item = Comman
     }
 }
 
-/// Twice, as after a lost answer.
+/// Applies a change twice, as if the first answer had been lost.
 pub(crate) fn change(state: &mut State, event: EventId, change: RunChange) {
     let command = change_of(state, event, change);
     apply(state, [command.clone(), command]);
@@ -97,7 +97,7 @@ pub(crate) fn arrives(state: &mut State, file: &str, blob: u128) -> EventId {
     claimed(state, 1, 1)[0]
 }
 
-/// Puts a row into each table of snapshot 16. Event 2 is leased.
+/// Adds a row to each table of snapshot version 16. Event 2 is leased.
 pub(crate) fn fill(state: &mut State) {
     let window = TimeWindow { zone_rule: "UTC0".to_owned(), days: 31, from_minute: 60, until_minute: 120 };
     let when = Step::When {
@@ -168,7 +168,7 @@ fn results_appear_together_and_a_crash_leaves_none() {
 }
 
 #[test]
-fn one_result_without_a_place_keeps_all_back() {
+fn no_result_is_released_if_one_cannot_be_placed() {
     let mut state = cluster(vec![action(ActionKind::Decompress)]);
     let event = arrives(&mut state, "x.zip", 1);
     change(&mut state, event, result("one", 2));
@@ -180,7 +180,7 @@ fn one_result_without_a_place_keeps_all_back() {
 }
 
 #[test]
-fn a_newer_file_of_the_same_name_is_not_deleted() {
+fn a_newer_file_with_the_same_name_is_not_deleted() {
     let mut state = cluster(vec![action(ActionKind::Delete)]);
     let event = arrives(&mut state, "x", 1);
     apply(&mut state, [stored("a", "x", 2, 1)]);
@@ -189,7 +189,7 @@ fn a_newer_file_of_the_same_name_is_not_deleted() {
 }
 
 #[test]
-fn progress_survives_the_steps_for_failures_and_a_doubt_needs_an_answer_about_one_file() {
+fn progress_survives_failure_steps_and_an_unknown_outcome_concerns_one_file() {
     let mut state = cluster(vec![action(ActionKind::Send), Step::OnFailure, action(ActionKind::Notify)]);
     let event = arrives(&mut state, "x", 1);
     change(&mut state, event, RunChange::Progress { done: 3, is_in_doubt: false });
@@ -263,7 +263,7 @@ fn a_firing_runs_once_and_does_not_take_the_files_of_a_failed_run() {
 }
 
 #[test]
-fn each_version_of_a_remote_file_comes_in_once() {
+fn each_version_of_a_remote_file_is_fetched_once() {
     let mut state = cluster(vec![action(ActionKind::Fetch)]);
     let event = arrives(&mut state, "x", 1);
     for (version, blob) in [(1, 2), (1, 3), (2, 4)] {
@@ -274,7 +274,7 @@ fn each_version_of_a_remote_file_comes_in_once() {
         files: vec![(Sha256([2; 32]), BlobId(blob))],
         fate,
     };
-    // An unmounted share, and a run that has downloaded the file before another one deleted it.
+    // Simulates an unmounted share, and a run that downloaded the file before another run deleted it.
     for fate in [RemoteFate::Missing, RemoteFate::Deleted] {
         change(&mut state, event, seen(fate, 4));
         change(&mut state, event, fetched(2, 5));
@@ -306,7 +306,7 @@ fn an_overtaken_run_does_not_replace_a_newer_file() {
 }
 
 #[test]
-fn one_run_takes_a_set_whose_files_all_start_the_route() {
+fn only_one_run_takes_a_set_whose_files_all_start_the_route() {
     let mut state = cluster(vec![action(ActionKind::WaitFor)]);
     let events = [arrives(&mut state, "x", 1), arrives(&mut state, "y", 2)];
     for event in events {
@@ -338,7 +338,7 @@ fn a_set_waits_for_the_scans_of_all_its_files() {
 }
 
 #[test]
-fn rows_of_deleted_files_go_although_their_folder_is_not_listed_again() {
+fn rows_of_deleted_files_are_removed_even_if_their_folder_is_never_listed_again() {
     let mut state = cluster(vec![action(ActionKind::Fetch)]);
     let event = arrives(&mut state, "x", 1);
     change(&mut state, event, fetched(1, 2));
@@ -376,7 +376,7 @@ fn a_restore_suspends_schedules_until_they_are_set_again() {
 }
 
 #[test]
-fn the_feed_waits_for_a_reader_up_to_its_bound() {
+fn the_feed_keeps_entries_for_a_slow_reader_up_to_its_limit() {
     let mut state = cluster(Vec::new());
     apply(&mut state, [set("Tracking.keptEntries", 10), set("Tracking.maxEntries", 100), service("tracking")]);
     apply(&mut state, (1..=40).map(|blob| stored("b", "x", blob, 1)));
@@ -390,7 +390,7 @@ fn the_feed_waits_for_a_reader_up_to_its_bound() {
 }
 
 #[test]
-fn the_only_copy_of_a_file_is_never_forgotten() {
+fn an_object_that_is_the_only_copy_of_a_file_cannot_be_dropped() {
     let mut state = cluster(Vec::new());
     apply(&mut state, [stored("a", "x", 1, 1)]);
     assert!(state.apply(&object(1, ObjectChange::Evicted { version: String::new() })).is_err());
@@ -406,7 +406,7 @@ fn the_only_copy_of_a_file_is_never_forgotten() {
     assert!(state.apply(&Command::RemoveIntegration { name: name("site"), expected_version: None }).is_err());
 }
 
-/// A command that fits the state, more often than not.
+/// Generates a command that is usually valid for the state.
 fn drawn_command(state: &State, (kind, pick): (u8, usize), new: u128) -> Option<Command> {
     let file = ["x", "y", "x/z", "x.part"][pick % 4];
     let event = state.events.values().nth(pick % state.events.len().max(1));

@@ -1,4 +1,4 @@
-//! Work that grows with a folder, a run or a table is spread over several commands, and survives a restart in between.
+//! Work that is proportional to a folder, a run or a table is spread over several commands, and survives a restart in between.
 
 use flotilla_model::*;
 
@@ -10,7 +10,8 @@ use crate::limits::{before_the_upgrade, copy, make, reloaded, relocate, remove};
 pub(crate) const SMALL: fn() -> Limits =
     || Limits { counted_at_once: 4, backlog_per_command: 2, backlog_per_tick: 8, ..Limits::default() };
 
-/// Ticks until nothing is left, with a restart before each tick, beside a node that keeps running. Returns the number of ticks.
+/// Ticks until the backlog is empty, and compares a node that restarts before each tick with one that keeps running. Returns the number of
+/// ticks.
 pub(crate) fn work_off(state: &mut State) -> usize {
     let mut ticks = 0;
     while state.has_backlog() {
@@ -31,7 +32,7 @@ fn with_folder(mut state: State, files: u128) -> State {
     state
 }
 
-/// Puts a row into each table of snapshot 17. Node 3 is about to leave.
+/// Adds a row to each table of snapshot version 17. Node 3 is about to leave.
 pub(crate) fn fill(state: &mut State) {
     state.set_limits(Limits { backlog_per_command: 1, ..SMALL() });
     let holds = |node| Command::ReplicaAdded { blob: BlobId(3000), node: NodeId(node) };
@@ -52,7 +53,7 @@ fn a_removed_folder_frees_its_contents_a_few_at_a_time() {
 }
 
 #[test]
-fn a_copy_keeps_its_contents_when_the_original_goes_before_it_is_counted() {
+fn a_copy_keeps_its_contents_if_the_original_is_removed_before_it_is_counted() {
     let mut state = with_folder(cluster(Vec::new()), 42);
     apply(&mut state, [copy("d", "e"), copy("e/0", "f"), remove("d"), remove("e")]);
     work_off(&mut state);
@@ -71,7 +72,7 @@ fn large_copies_wait_while_the_backlog_is_long() {
 }
 
 #[test]
-fn an_upload_of_one_part_keeps_its_contents_while_a_folder_is_counted() {
+fn a_single_part_upload_keeps_its_contents_while_a_folder_is_counted() {
     for state in [cluster(Vec::new()), before_the_upgrade()] {
         let mut state = with_folder(state, 8);
         for number in 0..7 {
@@ -90,12 +91,12 @@ fn an_upload_of_one_part_keeps_its_contents_while_a_folder_is_counted() {
 }
 
 #[test]
-fn a_removed_member_leaves_the_holders_a_few_contents_at_a_time() {
+fn a_removed_member_is_dropped_from_the_holders_a_few_blobs_at_a_time() {
     let mut state = with_folder(cluster(Vec::new()), 42);
     let named = |state: &State| state.blobs.values().filter(|row| row.holders.contains(&NodeId(2))).count();
     apply(&mut state, [Command::RemoveMember { node: NodeId(2), now_ms: CREATED_MS }]);
     assert_eq!(named(&state), 40);
-    // The former member is no copy: the remaining holder is the last one.
+    // The former member's copy does not count, so the remaining holder is the last one.
     let only_holder = Rejection::OnlyHolder { node: NodeId(1), contents: 42 };
     assert_eq!(state.apply(&Command::RemoveMember { node: NodeId(1), now_ms: CREATED_MS }), Err(only_holder));
     apply(&mut state, [Command::ReplicaLost { blob: BlobId(42), node: NodeId(1) }]);
@@ -114,7 +115,7 @@ fn other_names_of_a_refused_file_are_hidden_and_then_removed() {
     assert_eq!((state.files.len(), state.quarantine.len()), (200, 1));
 }
 
-/// A run of account `a` that has selected so many files, which it has not started itself.
+/// A run in account `a` that has selected these files, none of which started it.
 pub(crate) fn run_of(state: &mut State, blobs: std::ops::Range<u128>) -> EventId {
     apply(state, blobs.clone().map(|blob| stored("a", &blob.to_string(), blob, 1)).chain([fire(Firing::Now)]));
     let event = claimed(state, 1, 1)[0];
@@ -124,7 +125,7 @@ pub(crate) fn run_of(state: &mut State, blobs: std::ops::Range<u128>) -> EventId
 }
 
 #[test]
-fn reports_of_a_large_run_reach_all_its_transfers_in_their_order() {
+fn reports_of_a_large_run_reach_all_its_transfers_in_order() {
     let mut state = with_folder(cluster(Vec::new()), 0);
     let event = run_of(&mut state, 1..21);
     let (node, session, worker) = (NodeId(1), SessionId(1), WorkerId(1));
@@ -142,7 +143,7 @@ fn reports_of_a_large_run_reach_all_its_transfers_in_their_order() {
 }
 
 #[test]
-fn one_command_ends_a_limited_number_of_files_of_runs() {
+fn one_command_ends_a_limited_number_of_run_files() {
     let mut state = cluster(Vec::new());
     state.set_limits(Limits { ended_run_files: 5, ..SMALL() });
     let events = [1..6, 6..11].map(|blobs| {
@@ -158,7 +159,7 @@ fn one_command_ends_a_limited_number_of_files_of_runs() {
 }
 
 #[test]
-fn numbers_fill_gaps_and_continue_behind_earlier_files() {
+fn numbering_fills_gaps_and_continues_after_earlier_files() {
     let mut state = cluster(vec![action(ActionKind::Move)]);
     apply(&mut state, [stored("b", "y", 1, 1), stored("b", "y (3)", 2, 1)]);
     for blob in 3..6 {
@@ -171,7 +172,7 @@ fn numbers_fill_gaps_and_continue_behind_earlier_files() {
 }
 
 #[test]
-fn event_keys_of_a_removed_account_mean_nothing_while_they_are_dropped() {
+fn event_keys_of_a_removed_account_are_ignored_until_they_are_dropped() {
     let mut state = with_folder(cluster(Vec::new()), 0);
     let keyed = |number: u8| NewEvent { idempotency_key: key(&number.to_string()), ..new_event("unrouted") };
     published(&mut state, "b", 1, (10..50).map(keyed).collect());

@@ -1,4 +1,4 @@
-//! Small contents come within the log, and leave the state when enough nodes have them on their disks.
+//! Small contents are carried in the log, and leave the state once enough nodes have them on disk.
 
 use flotilla_model::*;
 
@@ -9,7 +9,7 @@ fn nodes(numbers: &[u64]) -> Vec<NodeId> {
     numbers.iter().copied().map(NodeId).collect()
 }
 
-/// A file of account `b`, to be held by these nodes.
+/// A file in account `b`, to be held by these nodes.
 pub(crate) fn small(file: &str, blob: u128, bytes: &[u8], on: &[u64]) -> Command {
     let mut inner = stored("b", file, blob, 1);
     if let Command::FileStored(FileStored { length, holders, .. }) = &mut inner {
@@ -51,7 +51,7 @@ impl Scene {
 }
 
 #[test]
-fn they_stay_until_enough_nodes_have_written_them() {
+fn contents_are_carried_until_enough_nodes_have_written_them() {
     let mut scene = Scene::new();
     scene.apply(small("x", 1, b"abc", &[1, 2])).unwrap();
     scene.apply(small("y", 2, b"", &[2, 3])).unwrap();
@@ -66,7 +66,7 @@ fn they_stay_until_enough_nodes_have_written_them() {
 }
 
 #[test]
-fn another_node_stands_in_for_a_holder_that_is_gone() {
+fn another_node_takes_over_from_a_lost_holder() {
     let mut scene = Scene::new();
     scene.apply(small("x", 1, b"abc", &[1, 2])).unwrap();
     scene.apply(written(1, &[1])).unwrap();
@@ -75,7 +75,7 @@ fn another_node_stands_in_for_a_holder_that_is_gone() {
 }
 
 #[test]
-fn a_copy_that_was_made_elsewhere_counts() {
+fn a_copy_on_another_node_counts_as_written() {
     let mut scene = Scene::new();
     scene.apply(small("x", 1, b"abc", &[1, 2])).unwrap();
     scene.apply(written(1, &[1])).unwrap();
@@ -84,7 +84,7 @@ fn a_copy_that_was_made_elsewhere_counts() {
 }
 
 #[test]
-fn they_go_with_their_last_name() {
+fn carried_contents_are_dropped_with_their_last_name() {
     let mut scene = Scene::new();
     scene.apply(small("x", 1, b"abc", &[1, 2])).unwrap();
     let copy = Command::CopyEntry(CopyEntry {
@@ -106,7 +106,7 @@ fn they_go_with_their_last_name() {
 }
 
 #[test]
-fn a_command_that_comes_again_carries_nothing() {
+fn a_repeated_command_carries_nothing() {
     let mut scene = Scene::new();
     let command = small("x", 1, b"abc", &[1, 2]);
     let first = scene.apply(command.clone()).unwrap();
@@ -121,7 +121,7 @@ fn a_command_that_comes_again_carries_nothing() {
 }
 
 #[test]
-fn what_does_not_fit_its_command_is_refused() {
+fn contents_that_do_not_match_their_command_are_rejected() {
     let mut scene = Scene::new();
     let Command::WithContents { command, .. } = small("x", 1, b"abc", &[1, 2]) else { unreachable!() };
     let tick = EncodedCommand::new(&Command::Tick { now_ms: CREATED_MS });
@@ -136,7 +136,7 @@ fn what_does_not_fit_its_command_is_refused() {
 }
 
 #[test]
-fn they_wait_for_the_end_of_the_upgrade() {
+fn carrying_contents_requires_a_finished_upgrade() {
     let mut state = three_nodes();
     let refused = state.apply(&small("x", 1, b"abc", &[1, 2]));
     assert!(matches!(refused, Err(Rejection::FeatureNotActive { .. })), "{refused:?}");

@@ -71,12 +71,12 @@ pub(crate) fn stored(account: &str, file: &str, blob: u128, node: u64) -> Comman
     })
 }
 
-/// The same for an account that was made at that time.
+/// Like `stored`, for an account created at the given time.
 pub(crate) fn stored_for(account: &str, file: &str, blob: u128, account_created_ms: u64) -> Command {
     Command::FileStoredFor { account_created_ms, file: EncodedCommand::new(&stored(account, file, blob, 1)) }
 }
 
-/// Three members that run (session = node id), accounts `a` and `b`, a route for `a`.
+/// Three running members (session = node id), accounts `a` and `b`, and a route for `a`.
 pub(crate) fn three_nodes() -> State {
     let mut state = State::default();
     let token = |number: u64| Sha256([number as u8; 32]);
@@ -126,7 +126,7 @@ pub(crate) fn publish(account: &str, node: u64, events: Vec<NewEvent>) -> Comman
     Command::PublishEvents { account: name(account), node: NodeId(node), events, now_ms: CREATED_MS }
 }
 
-/// A route for a kind: with one cheap step.
+/// A route for a kind, with one cheap step.
 pub(crate) fn kind_route(account: &str, kind: &str, lane: Option<&str>) -> Command {
     Command::PutKindRoute {
         account: name(account),
@@ -149,7 +149,7 @@ pub(crate) fn set(parameter: &str, value: u64) -> Command {
     }
 }
 
-/// Publishes and gives the ids; every event must be taken.
+/// Publishes events and returns their ids. Every event must be accepted.
 pub(crate) fn published(state: &mut State, account: &str, node: u64, events: Vec<NewEvent>) -> Vec<EventId> {
     match state.apply(&publish(account, node, events)).unwrap() {
         Outcome::Published(publications) => publications
@@ -183,7 +183,7 @@ pub(crate) fn ended(state: &mut State, event: EventId, end: WorkEnd) {
     assert_eq!(state.apply(&complete), Ok(Outcome::Completed { stale: vec![] }));
 }
 
-/// The log's time goes on by `after_ms`.
+/// Advances the log's time by `after_ms`.
 pub(crate) fn passes(state: &mut State, after_ms: u64) {
     let now_ms = state.clock_ms() + after_ms;
     state.apply(&Command::Tick { now_ms }).unwrap();
@@ -193,7 +193,7 @@ pub(crate) fn state_name(state: &State, event: EventId) -> &'static str {
     state.events.get(&event).map_or("ended", |event| event.state.name())
 }
 
-/// `ended` as a way how, of an event of the journal.
+/// How an event ended, according to the journal.
 pub(crate) fn end_of(state: &State, event: EventId) -> Option<EventEnd> {
     state.journal.get(event).unwrap().ended.map(|(end, _)| end)
 }

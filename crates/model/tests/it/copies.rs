@@ -1,10 +1,10 @@
-//! Which contents have too few copies, and which need a member that is about to be removed.
+//! Which blobs have too few copies, and which depend on a member that is about to be removed.
 
 use flotilla_model::*;
 
 use crate::common::*;
 
-/// Four members that run, or as many as that; contents 1, 2, … with these holders.
+/// A cluster of `members` running members, with blobs 1, 2, … on the given holders.
 fn cluster(members: u64, replicas: u64, holders: &[&[u64]]) -> State {
     let mut state = three_nodes();
     for number in 4..=members {
@@ -61,7 +61,7 @@ fn leaves(state: &mut State, node: u64) {
     state.apply(&Command::SetMemberLeaving { node: NodeId(node), is_leaving: true, now_ms: CREATED_MS }).unwrap();
 }
 
-/// Contents with too few copies, and those that need the member.
+/// Counts the blobs with too few copies, and those that depend on the leaving member.
 fn counts(state: &State, leaving: u64) -> (u64, u64) {
     state.check_invariants().unwrap();
     (state.contents_short_of_copies(), state.contents_in_need_of(NodeId(leaving)))
@@ -93,7 +93,7 @@ fn no_more_copies_are_needed_than_nodes_can_hold() {
 }
 
 #[test]
-fn a_witness_counts_for_nothing() {
+fn a_witness_does_not_count_as_a_holder() {
     let mut state = cluster(3, 3, &[&[1, 2, 3]]);
     join(&mut state, 4, MemberRole::Witness);
     leaves(&mut state, 3);
@@ -116,11 +116,11 @@ fn a_copy_on_a_node_that_is_down_is_not_relied_on() {
 }
 
 #[test]
-fn while_a_node_is_down_another_one_stays_needed_for_the_last_copy() {
+fn a_leaving_node_is_still_needed_while_another_node_is_down() {
     let mut state = cluster(4, 3, &[&[1, 2, 4], &[1, 2, 3]]);
     goes(&mut state, 3);
     leaves(&mut state, 4);
-    // Nobody could make a further copy now. Without node 4 there would be two of the first content.
+    // No node could make another copy now. Without node 4, the first blob would have only two.
     assert_eq!(counts(&state, 4), (0, 1));
     state.apply(&started(3, 9)).unwrap();
     assert_eq!(counts(&state, 4), (1, 1));
@@ -129,7 +129,7 @@ fn while_a_node_is_down_another_one_stays_needed_for_the_last_copy() {
 }
 
 #[test]
-fn what_died_with_another_node_is_no_reason_to_keep_one() {
+fn contents_lost_with_another_node_do_not_block_a_removal() {
     let mut state = cluster(4, 2, &[&[3], &[4]]);
     goes(&mut state, 3);
     leaves(&mut state, 4);

@@ -1,4 +1,4 @@
-//! A retry with the current route uses the correction, and repeats no delivery.
+//! A retry with the current route picks up the correction and does not repeat a delivery.
 
 use flotilla_model::*;
 
@@ -11,7 +11,7 @@ fn corrected(kind: ActionKind) -> Step {
     Step::Action { kind, settings: r#"{"name":"new"}"#.to_owned() }
 }
 
-/// The step and the file at which the event continues.
+/// Retries the event, and returns the step and the file at which it continues.
 fn retry(state: &mut State, event: EventId, kind: &str, steps: Vec<Step>) -> Result<(u32, u32), Rejection> {
     apply(state, [route("a", kind, steps.clone())]);
     let before = state.events.get(&event).cloned();
@@ -29,7 +29,7 @@ fn retry(state: &mut State, event: EventId, kind: &str, steps: Vec<Step>) -> Res
 }
 
 #[test]
-fn a_schedules_run_continues_behind_the_files_that_it_has_sent() {
+fn a_scheduled_run_continues_after_the_files_that_it_has_sent() {
     use ActionKind::{Compress, Select, Send};
     let again = Err(Rejection::WouldDeliverAgain { event: EventId(1), number: 2 });
     for (done, steps, expected) in [
@@ -62,7 +62,7 @@ fn files_that_a_restarted_run_does_not_select_again_stay_failed() {
 }
 
 #[test]
-fn an_upload_leaves_its_steps_for_failures_and_is_not_copied_twice() {
+fn a_retried_upload_leaves_its_failure_steps_and_is_not_copied_twice() {
     use ActionKind::{Copy, Notify, Send};
     let mut state = cluster(vec![action(Copy), action(Send), Step::OnFailure, action(Notify)]);
     let event = arrives(&mut state, "x", 1);
@@ -83,7 +83,7 @@ fn an_upload_leaves_its_steps_for_failures_and_is_not_copied_twice() {
 }
 
 #[test]
-fn an_applications_event_gets_the_route_of_its_kind() {
+fn an_application_event_gets_the_route_for_its_kind() {
     let mut state = cluster(Vec::new());
     let event = published(&mut state, "a", 1, vec![new_event("order.paid")])[0];
     claimed(&mut state, 1, 1);

@@ -16,7 +16,7 @@ fn first_answer(state: &mut State, account: &str, event: NewEvent) -> Publicatio
 }
 
 #[test]
-fn a_key_stands_for_one_event_until_its_window_ends() {
+fn a_key_identifies_one_event_until_its_window_ends() {
     let mut state = three_nodes();
     assert_eq!(first_answer(&mut state, "a", with_key("i")), Publication::New(EventId(1)));
     assert_eq!(first_answer(&mut state, "a", with_key("i")), Publication::Again(EventId(1)));
@@ -31,7 +31,7 @@ fn a_key_stands_for_one_event_until_its_window_ends() {
 }
 
 #[test]
-fn how_long_keys_are_remembered_depends_on_how_fast_they_come() {
+fn key_retention_depends_on_the_event_rate() {
     let mut state = three_nodes();
     state.apply(&set(parameter_names::MAX_DEDUPLICATION_KEYS, 3)).unwrap();
     let reach = |state: &State| [1, 2, 4].map(|count| state.remembers_keys_for_ms(count));
@@ -44,7 +44,7 @@ fn how_long_keys_are_remembered_depends_on_how_fast_they_come() {
 }
 
 #[test]
-fn twice_in_one_batch_is_once() {
+fn a_duplicate_within_one_batch_is_published_once() {
     let mut state = three_nodes();
     let batch = publish("a", 1, vec![with_key("i"), with_key("i")]);
     let expected = Outcome::Published(vec![Publication::New(EventId(1)), Publication::Again(EventId(1))]);
@@ -53,7 +53,7 @@ fn twice_in_one_batch_is_once() {
 
 proptest! {
     #[test]
-    fn the_number_of_keys_is_bounded_and_the_oldest_go(keys in prop::collection::vec(0u32..50, 1..100), limit in 1u64..10) {
+    fn the_number_of_keys_is_limited_and_the_oldest_are_dropped(keys in prop::collection::vec(0u32..50, 1..100), limit in 1u64..10) {
         let mut state = three_nodes();
         state.apply(&set(parameter_names::MAX_DEDUPLICATION_KEYS, limit)).unwrap();
         // Reference model: the keys that a window of `limit` keys remembers.
@@ -75,7 +75,7 @@ proptest! {
 }
 
 #[test]
-fn an_account_that_is_made_anew_has_no_keys() {
+fn a_recreated_account_has_no_keys() {
     let mut state = three_nodes();
     assert_eq!(first_answer(&mut state, "b", with_key("i")), Publication::New(EventId(1)));
     state.apply(&Command::RemoveAccount { name: name("b") }).unwrap();

@@ -1,4 +1,4 @@
-//! States that release 0.8 accepted and could not read again. The two samples were written by its code.
+//! States that release 0.8 accepted but could not read back. The two samples were written by its code.
 
 use flotilla_model::*;
 
@@ -21,7 +21,7 @@ fn files(state: &State) -> Vec<(String, u128)> {
     state.files.iter().map(|(_, path, file)| (path.to_string(), file.blob.0)).collect()
 }
 
-/// A chain of 260 folders with a file was moved to the end of another one.
+/// A chain of 260 folders containing a file was moved to the end of another such chain.
 #[test]
 fn a_snapshot_with_a_folder_that_was_moved_down_opens_and_its_file_can_be_used() {
     let mut state = sample(include_bytes!("../golden/snapshot-v16-moved-down.bin"), false);
@@ -45,7 +45,7 @@ fn a_snapshot_with_a_folder_that_was_moved_up_opens_with_all_its_files() {
 }
 
 #[test]
-fn a_wrong_digest_is_refused_in_the_present_version() {
+fn a_wrong_digest_is_rejected_in_the_current_version() {
     let mut state = before_the_upgrade();
     apply(&mut state, [begin(), make("a/b/c")]);
     let mut bytes = encoded(&state);
@@ -53,7 +53,7 @@ fn a_wrong_digest_is_refused_in_the_present_version() {
     assert!(matches!(State::decode_snapshot(&mut bytes.as_slice()), Err(SnapshotError::Digest { .. })));
 }
 
-/// A node replays such commands from a log of release 0.8.
+/// A node replays such commands from a release 0.8 log.
 #[test]
 fn forty_thousand_nested_folders_need_little_stack_and_a_small_snapshot() {
     let replay = || {

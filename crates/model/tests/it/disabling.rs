@@ -1,4 +1,4 @@
-//! Administrators who are shut out, and let in again.
+//! Disabling and re-enabling administrators.
 
 use AdministratorRole::{Administrator, Operator};
 
@@ -17,7 +17,7 @@ fn is_enabled(state: &State, who: &str) -> bool {
 }
 
 #[test]
-fn who_is_disabled_has_no_password_session_or_token_left() {
+fn a_disabled_administrator_loses_password_access_sessions_and_tokens() {
     let mut state = three_nodes();
     state.apply(&administrator("ada", Administrator)).unwrap();
     state.apply(&administrator("bob", Operator)).unwrap();
@@ -29,7 +29,7 @@ fn who_is_disabled_has_no_password_session_or_token_left() {
     state.apply(&open_session(1, "bob", version, None)).unwrap();
     set_enabled(&mut state, "bob", false).unwrap();
     assert!(!is_enabled(&state, "bob") && state.login_sessions.is_empty() && state.api_tokens.is_empty());
-    // Neither a log-in that has just compared the password, nor a new password gets in.
+    // Neither a login that has just checked the password nor a new password restores access.
     assert!(matches!(state.apply(&open_session(2, "bob", version, None)), Err(Rejection::VersionConflict { .. })));
     state.apply(&administrator("bob", Operator)).unwrap();
     assert!(!is_enabled(&state, "bob"));
@@ -40,7 +40,7 @@ fn who_is_disabled_has_no_password_session_or_token_left() {
 }
 
 #[test]
-fn somebody_who_may_administer_stays() {
+fn the_last_administrator_cannot_be_disabled() {
     let mut state = three_nodes();
     state.apply(&administrator("ada", Administrator)).unwrap();
     assert_eq!(set_enabled(&mut state, "ada", false), Err(Rejection::LastAdministrator));

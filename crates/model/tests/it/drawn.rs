@@ -1,4 +1,4 @@
-//! Commands drawn at random, over few members, names and ids, so that they meet each other.
+//! Random commands that use only a few members, names and ids, so that they interact.
 
 use flotilla_model::*;
 use proptest::prelude::*;
@@ -80,7 +80,7 @@ fn any_action() -> impl Strategy<Value = EventAction> {
     ])
 }
 
-/// Commands about who may do what.
+/// Access control commands.
 fn any_command_of_access() -> impl Strategy<Value = Command> {
     use AdministratorRole::{Administrator, Auditor, Operator};
     let role = || prop::sample::select(vec![Administrator, Operator, Auditor]);
@@ -138,7 +138,7 @@ fn any_change_of_acme() -> impl Strategy<Value = AcmeChange> {
     ]
 }
 
-/// Commands about trust, secrets and the Transaction Manager, and notes of what people did on one node.
+/// Commands for trust, secrets and the Transaction Manager, and records of operations on a single node.
 fn any_command_of_the_set_up() -> impl Strategy<Value = Command> {
     let node = || (1u64..5).prop_map(NodeId);
     let ca = || prop::sample::select(vec!["ca1", "ca2", "ca9"]);
@@ -203,7 +203,7 @@ fn any_command_of_the_set_up() -> impl Strategy<Value = Command> {
     ]
 }
 
-/// Commands about folders, and the end of the upgrade that brings them.
+/// Folder commands, and the command that finishes the upgrade that enables them.
 fn any_command_of_folders() -> impl Strategy<Value = Command> {
     let time = || CREATED_MS..CREATED_MS + 1_000_000;
     let replaces = || prop::sample::select(vec![Replaces::Nothing, Replaces::File, Replaces::FileOrFolder]);
@@ -253,7 +253,7 @@ fn any_command_of_folders() -> impl Strategy<Value = Command> {
     ]
 }
 
-/// Commands about settings of accounts and groups.
+/// Commands for account and group settings.
 fn any_command_of_groups() -> impl Strategy<Value = Command> {
     prop_oneof![
         1 => (any_account(), any_account(), any::<bool>()).prop_map(|(a, group, is_in)| {
@@ -285,7 +285,7 @@ fn any_command_of_groups() -> impl Strategy<Value = Command> {
     ]
 }
 
-/// Commands about uploads in parts, and about partners who log in.
+/// Commands for multipart uploads and partner logins.
 fn any_command_of_partners() -> impl Strategy<Value = Command> {
     let id = || 1u8..4;
     prop_oneof![
@@ -354,7 +354,7 @@ fn any_host_keys() -> impl Strategy<Value = SshHostKeyChange> {
     ]
 }
 
-/// Any command, of few members, names and ids.
+/// Any command, using only a few members, names and ids.
 pub(crate) fn any_command() -> impl Strategy<Value = Command> {
     prop_oneof![
         8 => any_command_of_work(),

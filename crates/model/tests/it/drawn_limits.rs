@@ -1,5 +1,5 @@
-//! Histories that press against every limit. The limits are small, and commands are drawn from what the state contains, so that most of
-//! them take effect. One replica is restarted from a snapshot again and again.
+//! Random histories that push against every limit. The limits are small, and commands are generated from the state's contents, so most of
+//! them take effect. One replica is repeatedly restarted from a snapshot.
 
 use std::collections::BTreeSet;
 
@@ -77,7 +77,7 @@ impl Chooser<'_> {
     }
 
     fn folder(&self) -> Option<String> {
-        // Those at the top have most below them.
+        // Prefer folders near the top, which contain the most.
         self.one_of(0, self.folders().into_iter().take(if self.picks[2].is_multiple_of(4) { usize::MAX } else { 3 }))
     }
 
@@ -116,7 +116,7 @@ impl Chooser<'_> {
         })
     }
 
-    /// The next step of an upload in one part.
+    /// The next step of a single-part upload.
     fn of_upload(&self) -> Option<Command> {
         let open = self
             .state
@@ -175,7 +175,7 @@ impl Chooser<'_> {
                 Command::RemoveMember { node: NodeId(2 + self.picks[1] as u64 % 2), now_ms }
             }
             3 => route("b", &format!("kind.{}", self.picks[1] % 3), vec![Step::Checksum]),
-            // Account `c` comes and goes, with files that wait for a scanner.
+            // Account `c` is repeatedly created and removed, with files that are waiting for a scanner.
             _ if !state.accounts.contains(&name("c")) => hold("c"),
             _ => match self.picks[0] % 5 {
                 0 => stored("c", "x", self.new, 1),
@@ -209,7 +209,7 @@ fn start() -> State {
     state
 }
 
-/// Plays a history on two replicas, and returns the names of the rejections that it has met.
+/// Plays a history on two replicas, and returns the names of the rejections that occurred.
 fn play(history: Vec<Draw>) -> BTreeSet<String> {
     let (mut state, mut restarted, mut rejections) = (start(), start(), BTreeSet::new());
     for (draw, new) in history.into_iter().zip(1..) {

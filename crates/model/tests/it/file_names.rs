@@ -1,4 +1,4 @@
-//! A transfer records the further names of its file.
+//! A transfer records the additional names of its file.
 
 use flotilla_model::*;
 
@@ -51,7 +51,7 @@ fn each_file_of_an_archive_has_the_names_of_the_archive() {
 }
 
 #[test]
-fn a_partners_names_are_recorded_up_to_a_bound() {
+fn names_given_by_a_partner_are_recorded_up_to_a_limit() {
     let mut state = cluster(Vec::new());
     apply(&mut state, [stored("b", "x.part", 1, 1), relocate("x.part", "x"), copy("x", "y"), relocate("y", "0")]);
     assert_eq!(names(&state, 1), ["b:x.part", "b:y", "b:0"]);

@@ -1,4 +1,4 @@
-//! The name space: conditions, quotas, folders, repeated commands.
+//! The namespace: conditions, quotas, folders and repeated commands.
 
 use crate::common::{CREATED_MS, account, name, path, stored, stored_for, three_nodes};
 use flotilla_model::*;
@@ -37,7 +37,7 @@ fn with_condition(command: Command, wanted: PutCondition) -> Command {
 }
 
 #[test]
-fn a_repeated_command_answers_alike_and_changes_nothing() {
+fn a_repeated_command_gets_the_same_answer_and_changes_nothing() {
     let mut state = three_nodes();
     let first = state.apply(&stored("a", "x", 1, 1)).unwrap();
     let digest = state.digest();
@@ -57,7 +57,7 @@ fn file_and_event_are_recorded_together() {
 }
 
 #[test]
-fn too_few_copies_are_refused() {
+fn a_file_with_too_few_copies_is_rejected() {
     let mut state = three_nodes();
     let mut command = stored("a", "x", 1, 1);
     if let Command::FileStored(FileStored { holders, .. }) = &mut command {
@@ -67,7 +67,7 @@ fn too_few_copies_are_refused() {
 }
 
 #[test]
-fn conditions() {
+fn put_conditions_are_enforced() {
     let mut state = three_nodes();
     let match_1 = PutCondition::MustMatch(Sha256([1; 32]));
     for (blob, condition, taken) in [
@@ -85,7 +85,7 @@ fn conditions() {
 }
 
 #[test]
-fn quotas() {
+fn quotas_are_enforced() {
     let mut state = three_nodes();
     let quota = Command::PutAccount(PutAccount {
         name: name("b"),
@@ -106,7 +106,7 @@ fn quotas() {
 }
 
 #[test]
-fn a_name_is_a_file_or_a_folder() {
+fn a_name_cannot_be_both_a_file_and_a_folder() {
     let mut state = three_nodes();
     state.apply(&stored("b", "d/x", 1, 1)).unwrap();
     assert_eq!(state.apply(&stored("b", "d", 2, 1)), Err(Rejection::PathIsFolder { path: path("d") }));
@@ -114,7 +114,7 @@ fn a_name_is_a_file_or_a_folder() {
 }
 
 #[test]
-fn listing_a_folder() {
+fn a_folder_can_be_listed() {
     let mut state = three_nodes();
     for (blob, file) in (1..).zip(["d.txt", "d/1", "d/2", "d/e/1", "e", "d0"]) {
         state.apply(&stored("b", file, blob, 1)).unwrap();
@@ -134,7 +134,7 @@ fn listing_a_folder() {
 }
 
 #[test]
-fn contents_go_with_their_last_name_and_event() {
+fn contents_are_dropped_with_their_last_name_and_event() {
     let mut state = three_nodes();
     state.apply(&stored("a", "x", 1, 1)).unwrap();
     state.apply(&stored("a", "x", 2, 1)).unwrap();
@@ -161,7 +161,7 @@ fn contents_go_with_their_last_name_and_event() {
 }
 
 #[test]
-fn a_member_that_alone_holds_contents_stays() {
+fn the_only_holder_of_a_blob_cannot_be_removed() {
     let mut state = three_nodes();
     state.apply(&stored("b", "x", 1, 1)).unwrap();
     state.apply(&Command::ReplicaLost { blob: BlobId(1), node: NodeId(2) }).unwrap();
@@ -176,7 +176,7 @@ fn a_member_that_alone_holds_contents_stays() {
 }
 
 #[test]
-fn a_file_that_was_sent_to_a_removed_account_is_not_given_to_the_next_one_of_its_name() {
+fn a_file_sent_to_a_removed_account_does_not_reach_a_new_one_with_its_name() {
     let mut state = three_nodes();
     let made_ms = |state: &State| state.accounts.get(&name("b")).unwrap().created_ms;
     let former_ms = made_ms(&state);

@@ -3,7 +3,7 @@
 use crate::common::*;
 use flotilla_model::*;
 
-/// From here on the cluster uses the newest formats.
+/// The command that switches the cluster to the newest formats.
 pub(crate) fn begin() -> Command {
     let mut begin = set(parameter_names::FORMATS, 0);
     if let Command::SetParameter { value, .. } = &mut begin {
@@ -12,7 +12,7 @@ pub(crate) fn begin() -> Command {
     begin
 }
 
-/// An upload of so many bytes, changed at 7 by the client.
+/// An upload of this many bytes, with a client modification time of 7.
 pub(crate) fn sent(account: &str, file: &str, blob: u128, bytes: u64) -> Command {
     let mut inner = stored(account, file, blob, 1);
     if let Command::FileStored(FileStored { length, .. }) = &mut inner {
@@ -63,7 +63,7 @@ fn paths(state: &State) -> Vec<String> {
 }
 
 #[test]
-fn a_folder_is_there_without_files() {
+fn a_folder_can_exist_without_files() {
     let mut state = upgraded();
     apply(&mut state, make("d/e")).unwrap();
     assert!(state.folder(&name("b"), "d/e").unwrap().is_empty());
@@ -77,7 +77,7 @@ fn a_folder_is_there_without_files() {
 }
 
 #[test]
-fn before_the_upgrade_is_finished_a_folder_goes_with_its_last_file() {
+fn before_the_upgrade_is_finished_a_folder_disappears_with_its_last_file() {
     let mut state = three_nodes();
     assert!(matches!(apply(&mut state, make("d")), Err(Rejection::FeatureNotActive { .. })));
     apply(&mut state, stored("b", "d/e/x", 1, 1)).unwrap();
@@ -107,14 +107,14 @@ fn folders_are_moved_copied_and_removed_as_a_whole() {
 }
 
 #[test]
-fn large_folders_are_copied_and_removed_at_once_and_counted_later() {
+fn large_folders_are_copied_and_removed_immediately_and_counted_later() {
     let mut state = upgraded();
     for blob in 1..=1000 {
         state.apply(&stored("b", &format!("d/{blob}"), blob, 1)).unwrap();
     }
     apply(&mut state, copy("d", "e")).unwrap();
     apply(&mut state, remove("d", true)).unwrap();
-    // Its only other name is a copy that is not counted yet.
+    // The blob's only other name is in a copy that has not been counted yet.
     apply(&mut state, Command::RemoveFile { account: name("b"), path: path("e/7"), expected: None }).unwrap();
     assert!(state.next_deadline_ms().is_some_and(|due_ms| due_ms <= state.clock_ms()));
     apply(&mut state, Command::Tick { now_ms: CREATED_MS }).unwrap();
@@ -123,7 +123,7 @@ fn large_folders_are_copied_and_removed_at_once_and_counted_later() {
 }
 
 #[test]
-fn quotas_hold_for_copies() {
+fn quotas_apply_to_copies() {
     let mut state = upgraded();
     apply(&mut state, stored("b", "d/x", 1, 1)).unwrap();
     let quota = Command::PutAccount(PutAccount {
@@ -168,7 +168,7 @@ fn a_route_waits_for_the_final_name() {
 }
 
 #[test]
-fn an_empty_file_and_its_contents_are_one_arrival() {
+fn an_empty_file_and_its_later_contents_count_as_one_arrival() {
     let mut state = upgraded();
     let lock = |until_ms| Lock {
         path: "x".to_owned(),
@@ -194,7 +194,7 @@ fn an_empty_file_and_its_contents_are_one_arrival() {
 }
 
 #[test]
-fn times_and_notes_go_along() {
+fn times_and_properties_stay_with_their_entry() {
     let mut state = upgraded();
     apply(&mut state, sent("b", "d/x", 1, 10)).unwrap();
     let note = |path: &str, value: Option<&str>| {
@@ -221,7 +221,7 @@ fn times_and_notes_go_along() {
 }
 
 #[test]
-fn locks_exclude_each_other_until_they_end() {
+fn locks_exclude_each_other_until_they_expire() {
     let mut state = upgraded();
     apply(&mut state, make("d/e")).unwrap();
     let lock = |number, folder: &str, is_deep| Command::LockEntry {
@@ -249,7 +249,7 @@ fn locks_exclude_each_other_until_they_end() {
 }
 
 #[test]
-fn a_deep_path_of_release_0_8_harms_nobody() {
+fn a_deep_path_from_release_0_8_does_no_harm() {
     for mut state in [three_nodes(), crate::limits::before_the_upgrade()] {
         let deep = vec!["a"; 2000].join("/");
         apply(&mut state, stored("b", &deep, 1, 1)).unwrap();

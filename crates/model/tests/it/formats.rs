@@ -1,9 +1,9 @@
-//! During an upgrade nothing is written that the former release cannot read.
+//! During an upgrade, nothing is written that the previous release cannot read.
 
 use crate::common::*;
 use flotilla_model::*;
 
-/// Three members of these versions; an empty one has never run.
+/// Three members with these versions. An empty version means that the member has never run.
 fn cluster(versions: [&str; 3]) -> State {
     let mut state = three_nodes();
     for (node, version) in (1..).zip(versions) {
@@ -43,7 +43,7 @@ fn snapshot_version(state: &State) -> u8 {
 }
 
 #[test]
-fn what_a_new_release_brings_waits_for_the_end_of_the_upgrade() {
+fn new_features_require_a_finished_upgrade() {
     let retry = |steps| Command::ChangeEvents {
         events: vec![EventId(1)],
         action: EventAction::Retry { steps: Some(steps) },
@@ -76,7 +76,7 @@ fn what_a_new_release_brings_waits_for_the_end_of_the_upgrade() {
 }
 
 #[test]
-fn a_refusal_names_the_nodes_to_upgrade_or_the_command_that_is_left() {
+fn a_rejection_names_the_nodes_to_upgrade_or_the_command_to_run() {
     let refusal = |versions| cluster(versions).check_formats(&order()).unwrap_err().to_string();
     let mixed = refusal(["0.2.0", "0.1.0", ""]);
     assert!(mixed.contains("node2 runs 0.1.0, node3 has not started yet; upgrade"), "{mixed}");
@@ -85,11 +85,11 @@ fn a_refusal_names_the_nodes_to_upgrade_or_the_command_that_is_left() {
 }
 
 #[test]
-fn snapshots_have_the_form_that_all_nodes_can_read() {
+fn snapshots_use_the_format_that_all_nodes_can_read() {
     let state = cluster(["0.1.0", "0.2.0", "0.2.0"]);
     assert_eq!(snapshot_version(&state), 9);
     assert_eq!(snapshot_version(&with_parameter(state.clone(), parameter_names::FORMATS, "0.2")), 10);
-    // A cluster of the first 0.2 began its formats without that parameter.
+    // The first 0.2 release switched to its formats without that parameter.
     assert_eq!(snapshot_version(&with_parameter(state.clone(), parameter_names::QUOTED_KEYS_FROM, "0")), 10);
     let mut with_rows = state;
     with_rows.apply(&order()).unwrap();
@@ -97,7 +97,7 @@ fn snapshots_have_the_form_that_all_nodes_can_read() {
 }
 
 #[test]
-fn releases_are_compared_by_their_numbers() {
+fn releases_are_compared_numerically() {
     let release = |text| Release::parse(text).unwrap();
     assert!(release("0.10.0") > release("0.9.7") && release("1.0.0") > release("0.10"));
     assert_eq!(release("0.2.1").to_string(), "0.2");

@@ -1,6 +1,6 @@
-//! Commands in the log of an older version must stay readable: a sample of each, kept as bytes.
+//! Commands in an older version's log must stay readable, so a sample of each is kept as bytes.
 //!
-//! A new variant adds a line (`UPDATE_GOLDEN=1` writes the missing ones); a line that is there never changes.
+//! A new variant adds a line (`UPDATE_GOLDEN=1` writes the missing ones). Existing lines must never change.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -20,7 +20,7 @@ fn variant(command: &Command) -> String {
     format!("{command:?}").split([' ', '{', '(']).next().unwrap_or_default().to_owned()
 }
 
-/// The name and the fields, the same whether the variant has them itself or in a struct of its name.
+/// The command's name and fields, formatted identically whether the fields are inline or in a struct of the same name.
 fn text_of(command: &Command) -> String {
     let text = format!("{command:?}");
     let within = text.strip_prefix(&format!("{}(", variant(command))).and_then(|rest| rest.strip_suffix(')'));
@@ -134,9 +134,9 @@ fn unhex(text: &str) -> Vec<u8> {
     (0..text.len()).step_by(2).map(|at| u8::from_str_radix(&text[at..at + 2], 16).unwrap()).collect()
 }
 
-/// Variants of values inside commands that the commands' samples do not contain.
+/// Covers the variants of nested values that the command samples do not contain.
 #[test]
-fn steps_and_ends_of_work_keep_their_form() {
+fn steps_and_work_ends_keep_their_encoding() {
     fn keeps<T: serde::Serialize + serde::de::DeserializeOwned + PartialEq + std::fmt::Debug>(value: T, bytes: &str) {
         assert_eq!(hex(&postcard::to_stdvec(&value).unwrap()), bytes, "{value:?} is written otherwise");
         assert_eq!(postcard::from_bytes::<T>(&unhex(bytes)).unwrap(), value);
@@ -165,7 +165,7 @@ fn steps_and_ends_of_work_keep_their_form() {
 }
 
 #[test]
-fn commands_of_version_1_are_read() {
+fn version_1_commands_stay_readable() {
     let file = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/golden/commands-v1.txt");
     let text = std::fs::read_to_string(&file).unwrap_or_default();
     let mut kept: BTreeMap<String, (String, String)> = text

@@ -1,4 +1,4 @@
-//! Services of the company, and people whom a directory refuses.
+//! Integrations, and users whom a directory rejects.
 
 use flotilla_model::*;
 
@@ -20,7 +20,7 @@ pub(crate) fn refused(of: &str) -> Command {
 }
 
 #[test]
-fn integrations_are_set_sealed_again_and_removed() {
+fn integrations_are_set_resealed_and_removed() {
     let mut state = three_nodes();
     state.apply(&crate::folders::begin()).unwrap();
     state.apply(&put("corp")).unwrap();
@@ -39,7 +39,7 @@ fn integrations_are_set_sealed_again_and_removed() {
 }
 
 #[test]
-fn wrong_passwords_of_a_person_count_for_a_quarter_of_an_hour() {
+fn a_users_wrong_passwords_count_for_15_minutes() {
     let mut state = three_nodes();
     state.apply(&crate::folders::begin()).unwrap();
     let ann = name("ann");
@@ -53,7 +53,7 @@ fn wrong_passwords_of_a_person_count_for_a_quarter_of_an_hour() {
     let answered = |was_right| Command::DirectoryAnswered { name: ann.clone(), was_right, now_ms: later_ms + 1 };
     state.apply(&answered(false)).unwrap();
     assert_eq!(state.directory_refusals(&ann, later_ms + 1), 1);
-    // As in the directory itself, the right password ends the count.
+    // As in the directory itself, a correct password resets the count.
     state.apply(&answered(true)).unwrap();
     assert_eq!(state.directory_refusals(&ann, later_ms + 1), 0);
 }

@@ -26,17 +26,17 @@ fn flood(state: &mut State, account: &str, node: u64, count: usize) -> Vec<Event
 }
 
 #[test]
-fn a_flood_of_one_account_does_not_delay_anothers_one_event() {
+fn a_flood_from_one_account_does_not_delay_another_accounts_event() {
     let mut state = two_lanes();
     flood(&mut state, "a", 1, 1000);
-    // The flood is being worked off when the other one comes.
+    // The other event arrives while the flood is being processed.
     claimed(&mut state, 1, 500);
     let one = flood(&mut state, "b", 1, 1)[0];
     assert!(claimed(&mut state, 1, 2).contains(&one));
 }
 
 #[test]
-fn an_idle_lane_saves_up_no_share() {
+fn an_idle_lane_accumulates_no_credit() {
     let mut state = two_lanes();
     flood(&mut state, "a", 1, 1000);
     claimed(&mut state, 1, 500);
@@ -47,7 +47,7 @@ fn an_idle_lane_saves_up_no_share() {
 }
 
 #[test]
-fn urgent_events_of_a_lane_go_first_and_equal_ones_in_order() {
+fn urgent_events_go_first_and_equal_priorities_keep_their_order() {
     let mut state = two_lanes();
     let with = |priority| NewEvent { priority: Priority::new(priority), ..new_event("order.a") };
     let ids = published(&mut state, "a", 1, vec![with(0), with(4), with(9), with(4), with(9)]);
@@ -56,7 +56,7 @@ fn urgent_events_of_a_lane_go_first_and_equal_ones_in_order() {
 }
 
 #[test]
-fn a_paused_lane_gives_nothing_out_and_goes_on_when_resumed() {
+fn a_paused_lane_hands_out_nothing_until_it_is_resumed() {
     let mut state = two_lanes();
     let ids = flood(&mut state, "a", 1, 3);
     assert_eq!(claimed(&mut state, 1, 1), [ids[0]]);
@@ -74,7 +74,7 @@ fn a_paused_lane_gives_nothing_out_and_goes_on_when_resumed() {
 }
 
 #[test]
-fn lanes_are_shared_among_stolen_events_too() {
+fn lanes_also_take_turns_when_events_are_stolen() {
     let mut state = two_lanes();
     flood(&mut state, "a", 1, 100);
     let one = flood(&mut state, "b", 1, 1)[0];
@@ -84,7 +84,7 @@ fn lanes_are_shared_among_stolen_events_too() {
     assert!(claimed(&mut state, 2, 2).contains(&one));
 }
 
-/// Events of each lane that two nodes get who claim one event each in turns; each lane's come in through one node.
+/// Counts the events served per lane when two nodes take turns claiming one event each. Each lane's events arrive through one node.
 fn served_in_turns(state: &mut State, lanes: &[(&str, u64)], rounds: u32) -> Vec<u32> {
     let mut lane_of = BTreeMap::new();
     for (at, (text, node)) in lanes.iter().enumerate() {
@@ -103,13 +103,13 @@ fn served_in_turns(state: &mut State, lanes: &[(&str, u64)], rounds: u32) -> Vec
 }
 
 #[test]
-fn what_one_node_serves_delays_no_lane_of_another() {
+fn work_on_one_node_does_not_delay_a_lane_on_another() {
     let served = served_in_turns(&mut three_nodes(), &[("p", 1), ("q", 1), ("r", 1), ("s", 2)], 300);
     assert!(served[..3].iter().all(|served| served.abs_diff(100) <= 1) && served[3] == 300, "{served:?}");
 }
 
 #[test]
-fn weights_hold_at_each_node() {
+fn weights_apply_on_each_node() {
     let mut state = three_nodes();
     state.apply(&set_lane("q", Some(4), None)).unwrap();
     let served = served_in_turns(&mut state, &[("p", 1), ("q", 1), ("s", 2)], 300);
@@ -117,7 +117,7 @@ fn weights_hold_at_each_node() {
 }
 
 #[test]
-fn a_lane_that_comes_and_goes_gets_no_more_than_its_share() {
+fn a_lane_that_leaves_and_rejoins_gets_no_more_than_its_share() {
     let mut state = two_lanes();
     state.apply(&set_lane("a", Some(4), None)).unwrap();
     flood(&mut state, "a", 1, 1000);
@@ -133,7 +133,7 @@ fn a_lane_that_comes_and_goes_gets_no_more_than_its_share() {
 }
 
 #[test]
-fn events_of_a_node_that_takes_none_wait_for_no_flood() {
+fn a_flood_does_not_starve_events_from_a_node_that_claims_none() {
     for away in [
         Command::NodeLost { node: NodeId(2), session: SessionId(2), reason: "gone".to_owned(), now_ms: CREATED_MS },
         Command::SetTransactionManager { node: Some(NodeId(2)), is_stopped: true, now_ms: CREATED_MS },
@@ -150,7 +150,7 @@ fn events_of_a_node_that_takes_none_wait_for_no_flood() {
 }
 
 #[test]
-fn events_of_a_witness_wait_for_no_flood() {
+fn a_flood_does_not_starve_events_from_a_witness() {
     let mut state = two_lanes();
     let token = Sha256([4; 32]);
     let created_by = "ada".to_owned();
@@ -168,7 +168,7 @@ fn events_of_a_witness_wait_for_no_flood() {
 }
 
 #[test]
-fn the_primary_of_a_passive_cluster_may_have_everything_at_once() {
+fn the_primary_of_a_passive_cluster_may_claim_everything_immediately() {
     let mut state = two_lanes();
     flood(&mut state, "a", 1, 10);
     flood(&mut state, "b", 2, 10);
@@ -197,7 +197,7 @@ fn fresh_urgent_events_do_not_hide_old_ones_from_other_nodes() {
 }
 
 #[test]
-fn weights_have_bounds() {
+fn out_of_range_weights_are_rejected() {
     let mut state = two_lanes();
     for weight in [0, 1001] {
         assert_eq!(state.apply(&set_lane("a", Some(weight), None)), Err(Rejection::LaneWeight { limit: 1000 }));
@@ -205,7 +205,7 @@ fn weights_have_bounds() {
 }
 
 #[test]
-fn counts_and_ages_by_lane() {
+fn counts_and_ages_are_reported_per_lane() {
     let mut state = two_lanes();
     flood(&mut state, "a", 1, 3);
     passes(&mut state, 500);
@@ -220,7 +220,7 @@ fn counts_and_ages_by_lane() {
 }
 
 #[test]
-fn a_lane_goes_with_its_account_unless_something_is_in_it() {
+fn a_lane_is_removed_with_its_account_if_it_is_empty() {
     let mut state = two_lanes();
     flood(&mut state, "b", 1, 1);
     state.apply(&Command::RemoveAccount { name: name("b") }).unwrap();
@@ -234,7 +234,7 @@ fn a_lane_goes_with_its_account_unless_something_is_in_it() {
 }
 
 proptest! {
-    /// While all lanes have work, each gets its share within one event a lane, however claims are cut.
+    /// While all lanes have work, each gets its share to within one event per lane, whatever the claim sizes.
     #[test]
     fn shares_follow_weights(
         weights in prop::collection::vec(1u32..20, 2..5),

@@ -1,4 +1,4 @@
-//! Limits on paths, times and the budget of an account: values at the limit pass, the next ones are refused, and older data stays usable.
+//! Limits on paths, times and account budgets: values at the limit are accepted, larger ones are rejected, and older data stays usable.
 
 use flotilla_model::*;
 
@@ -34,7 +34,7 @@ pub(crate) fn copy(from: &str, to: &str) -> Command {
     Command::CopyEntry(CopyEntry { account, from, to, replaces, is_shallow: false, now_ms: CREATED_MS })
 }
 
-/// Sets one property whose name and value have so many bytes together.
+/// Sets one property whose name and value total this many bytes.
 pub(crate) fn note(entry: &str, bytes: usize, client_modified_ms: Option<u64>) -> Command {
     let properties = vec![("p".to_owned(), bytes.checked_sub(1).map(|bytes| "v".repeat(bytes)))];
     let (account, path) = (name("b"), entry.to_owned());
@@ -67,7 +67,7 @@ fn refusal(state: &mut State, command: Command) -> Rejection {
 }
 
 #[test]
-fn a_path_has_500_names_at_most_however_it_is_made() {
+fn a_path_has_at_most_500_components_however_it_is_created() {
     let mut state = cluster(Vec::new());
     let too_deep = Rejection::PathTooDeep { limit: 500 };
     apply(&mut state, [make(&chain("d", 500)), sent("b", &chain("a", 300), 1, 5), sent("b", "x", 2, 5)]);
@@ -97,12 +97,12 @@ fn a_moved_folder_keeps_its_paths_within_4096_bytes() {
     assert_eq!(refusal(&mut state, copy("p", &"q".repeat(56))), too_long);
     apply(&mut state, [copy("p", &"q".repeat(55))]);
     state.check_limits().unwrap();
-    // The answer depends on the paths that there are now, not on former ones: a restarted node knows no others.
+    // The answer depends only on the current paths, because a restarted node knows nothing about earlier ones.
     apply(&mut state, [remove(&format!("p/{long}")), relocate("p", &"r".repeat(255))]);
 }
 
 #[test]
-fn paths_in_a_shared_folder_fit_for_its_owner_too() {
+fn paths_in_a_shared_folder_must_also_fit_the_owners_limits() {
     let mut state = cluster(Vec::new());
     let folders = vec![crate::shared_folders::shared("s", "a", &chain("o", 499))];
     let group = crate::account_options::group("g", vec![AccountOption::SharedFolders(folders)]);
@@ -114,7 +114,7 @@ fn paths_in_a_shared_folder_fit_for_its_owner_too() {
 }
 
 #[test]
-fn times_end_in_the_year_9999() {
+fn times_after_the_year_9999_are_rejected() {
     let mut state = cluster(Vec::new());
     let at = |time_ms, blob| {
         let file = EncodedCommand::new(&stored("b", "x", blob, 1));
@@ -129,7 +129,7 @@ fn times_end_in_the_year_9999() {
 }
 
 #[test]
-fn doubling_a_folder_ends_at_a_million_files() {
+fn doubling_a_folder_stops_at_a_million_files() {
     let mut state = cluster(Vec::new());
     apply(&mut state, (1..=32).map(|blob| sent("b", &format!("d/{blob}"), blob, 0)));
     let mut double =
@@ -142,7 +142,7 @@ fn doubling_a_folder_ends_at_a_million_files() {
 }
 
 #[test]
-fn an_account_above_the_limit_of_files_can_do_everything_but_grow() {
+fn an_account_over_its_file_limit_can_do_everything_but_grow() {
     let mut state = cluster(vec![action(ActionKind::Move)]);
     apply(&mut state, (1..=3).map(|blob| sent("b", &format!("d/{blob}"), blob, 5)));
     apply(&mut state, [set("Files.maxPerAccount", 1), sent("b", "d/1", 4, 5), relocate("d", "e"), copy("e/1", "e/2")]);
@@ -161,7 +161,7 @@ fn an_account_above_the_limit_of_files_can_do_everything_but_grow() {
 }
 
 #[test]
-fn properties_count_towards_the_account_also_in_copies() {
+fn copied_properties_also_count_towards_the_account() {
     let mut state = cluster(Vec::new());
     state.set_limits(Limits { account_property_bytes: 100, property_bytes_per_entry: 10, ..Limits::default() });
     apply(&mut state, [make("d"), note("d", 110, None)]);
@@ -186,7 +186,7 @@ fn locks_are_limited_in_number_and_size_but_can_always_be_renewed() {
 }
 
 #[test]
-fn an_account_has_a_thousand_routes() {
+fn an_account_can_have_up_to_a_thousand_routes() {
     let mut state = cluster(Vec::new());
     let mut put = |number| state.apply(&route("b", &format!("kind.{number}"), vec![Step::Checksum])).err();
     let refused = (1..2000).find_map(|number| Some((number, put(number)?)));
@@ -248,7 +248,7 @@ fn a_quarantined_file_of_a_removed_account_is_not_released_to_its_successor() {
 }
 
 #[test]
-fn a_run_of_a_removed_account_neither_gives_files_to_its_successor_nor_takes_any() {
+fn a_removed_accounts_run_neither_gives_files_to_its_successor_nor_takes_any() {
     let mut state = cluster(vec![action(ActionKind::Decompress)]);
     let event = arrives(&mut state, "x", 1);
     let deletion = Command::RemoveFile { account: name("a"), path: path("x"), expected: None };
@@ -268,7 +268,7 @@ fn a_run_of_a_removed_account_neither_gives_files_to_its_successor_nor_takes_any
 }
 
 #[test]
-fn a_snapshot_has_a_route_once_for_all_its_events() {
+fn a_snapshot_stores_a_route_once_for_all_its_events() {
     let mut state = cluster(vec![Step::Log { message: "m".repeat(50_000) }]);
     apply(&mut state, (1..=20).map(|blob| stored("a", &blob.to_string(), blob, 1)));
     assert!(encoded(&reloaded(&state)).len() < 3 * 50_000);

@@ -1,4 +1,4 @@
-//! Lists from the indexes hold what looking through all events would find.
+//! Listings built from the indexes match a scan of all events.
 
 use std::collections::BTreeSet;
 
@@ -17,7 +17,7 @@ fn sorted(ids: impl Iterator<Item = EventId>) -> Vec<EventId> {
 
 proptest! {
     #[test]
-    fn they_agree_with_the_events(commands in prop::collection::vec(any_command(), 1..80), from in 0u64..8) {
+    fn listings_agree_with_the_events(commands in prop::collection::vec(any_command(), 1..80), from in 0u64..8) {
         let mut state = three_nodes();
         for command in &commands {
             let _ = state.apply(command);

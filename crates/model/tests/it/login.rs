@@ -1,4 +1,4 @@
-//! Sessions, locks and second factors.
+//! Sessions, lockouts and second factors.
 
 use crate::common::*;
 use flotilla_model::AdministratorRole::{Administrator, Operator};
@@ -16,7 +16,7 @@ fn version(state: &State) -> u64 {
     state.administrators.get(&name("ada")).unwrap().version
 }
 
-/// Opens a session of ada.
+/// Opens a session for ada.
 fn opened(state: &mut State, number: u8, step: Option<u64>) -> Result<Outcome, Rejection> {
     let version = version(state);
     let answer = state.apply(&attributed("password", &open_session(number, "ada", version, step)));
@@ -29,7 +29,7 @@ fn sessions(state: &State) -> Vec<u128> {
 }
 
 #[test]
-fn a_session_is_opened_ended_and_ends_with_its_time() {
+fn a_session_can_be_opened_and_ended_and_expires() {
     let mut state = with_administrators();
     opened(&mut state, 1, None).unwrap();
     opened(&mut state, 2, None).unwrap();
@@ -44,7 +44,7 @@ fn a_session_is_opened_ended_and_ends_with_its_time() {
 }
 
 #[test]
-fn a_new_password_or_role_and_removal_end_all_sessions() {
+fn a_new_password_a_new_role_or_removal_ends_all_sessions() {
     let change = |password: &str, role| Command::PutAdministrator {
         name: name("ada"),
         password_hash: Some(password.to_owned()),
@@ -68,7 +68,7 @@ fn a_new_password_or_role_and_removal_end_all_sessions() {
 }
 
 #[test]
-fn a_password_that_was_changed_meanwhile_opens_nothing() {
+fn a_password_that_has_since_changed_opens_no_session() {
     let mut state = with_administrators();
     let actual = version(&state);
     let late = open_session(1, "ada", actual - 1, None);
@@ -76,7 +76,7 @@ fn a_password_that_was_changed_meanwhile_opens_nothing() {
 }
 
 #[test]
-fn the_oldest_session_makes_room_and_texts_are_cut() {
+fn the_oldest_session_is_evicted_and_texts_are_truncated() {
     let mut state = with_administrators();
     for number in 1..=25 {
         let mut command = open_session(number, "ada", version(&state), None);
@@ -108,7 +108,7 @@ fn failures_lock_a_name_for_a_while_and_leave_one_row() {
 }
 
 #[test]
-fn failures_are_forgotten_by_time_by_a_log_in_and_by_an_administrator() {
+fn failures_are_cleared_by_time_by_a_login_or_by_an_administrator() {
     let mut state = with_administrators();
     state.apply(&failed_logins("ada", 9)).unwrap();
     passes(&mut state, 600_000);
@@ -131,7 +131,7 @@ fn failures_are_forgotten_by_time_by_a_log_in_and_by_an_administrator() {
 }
 
 #[test]
-fn no_limit_no_lock() {
+fn there_is_no_lockout_without_a_failure_limit() {
     let mut state = with_administrators();
     state.apply(&set("Access.maxLoginFailures", 0)).unwrap();
     state.apply(&failed_logins("ada", u32::MAX)).unwrap();
@@ -140,7 +140,7 @@ fn no_limit_no_lock() {
 }
 
 #[test]
-fn a_confirmed_factor_is_asked_for_and_no_code_is_taken_twice() {
+fn a_confirmed_factor_is_required_and_no_code_is_accepted_twice() {
     let mut state = with_administrators();
     state.apply(&enrol("ada")).unwrap();
     opened(&mut state, 1, None).unwrap();
@@ -159,7 +159,7 @@ fn a_confirmed_factor_is_asked_for_and_no_code_is_taken_twice() {
 }
 
 #[test]
-fn each_recovery_code_is_good_once() {
+fn each_recovery_code_works_only_once() {
     let mut state = with_administrators();
     state.apply(&enrol("ada")).unwrap();
     state.apply(&confirm("ada", 10)).unwrap();
@@ -177,7 +177,7 @@ fn each_recovery_code_is_good_once() {
 }
 
 #[test]
-fn a_factor_is_reset_and_sealed_anew_only_as_it_was() {
+fn a_factor_can_be_reset_and_is_resealed_only_if_unchanged() {
     let mut state = with_administrators();
     let none = Err(Rejection::NoSecondFactor { name: name("ada") });
     assert_eq!(state.apply(&confirm("ada", 1)), none);

@@ -1,13 +1,13 @@
-//! The model from outside.
+//! Black-box tests of the model.
 //!
 //! | file | subject |
 //! |---|---|
-//! | `common`, `drawn` | states and commands, by hand and at random |
+//! | `common`, `drawn` | predefined and random states and commands |
 //! | `properties`, `golden`, `snapshots`, `formats`, `restored` | invariants, stored formats, upgrades and restores |
 //! | `limits`, `drawn_limits`, `backlog`, `deep_trees` | limits, work that is spread over commands, and states from before the limits |
 //! | `files`, `folders`, `shared_folders`, `uploads`, `attempts`, `copies`, `carried` | files and contents |
 //! | `queue`, `lanes`, `ordering`, `times`, `publishing`, `deduplication`, `journal`, `listing` | the event queue |
-//! | `operators`, `resubmission`, `current_route`, `automation` | what people and routes do with events |
+//! | `operators`, `resubmission`, `current_route`, `automation` | what operators and routes do with events |
 //! | `standing`, `file_names` | the state and the names of a file in the transfer log |
 //! | `account_options`, `account_import`, `ssh`, `partner_sessions`, `activity`, `integrations`, `sites` | partners |
 //! | `login`, `api_tokens`, `disabling`, `people_of_accounts`, `audit` | administrators |

@@ -22,7 +22,7 @@ fn two_dead_letters() -> State {
 }
 
 #[test]
-fn bulk_changes_say_what_was_refused() {
+fn bulk_changes_report_the_rejected_events() {
     let mut state = two_dead_letters();
     let ids = [EventId(1), EventId(2), EventId(3), EventId(9)];
     let (changed, refused) = change(&mut state, &ids, EventAction::Discard);
@@ -36,7 +36,7 @@ fn bulk_changes_say_what_was_refused() {
 }
 
 #[test]
-fn a_retry_with_another_route_begins_anew() {
+fn a_retry_with_another_route_starts_from_the_beginning() {
     let mut state = two_dead_letters();
     let steps = vec![Step::Checksum, Step::Checksum];
     assert_eq!(change(&mut state, &[EventId(1)], EventAction::Retry { steps: Some(steps.clone()) }).0, 1);
@@ -88,7 +88,7 @@ fn an_event_in_a_step_that_may_have_had_an_effect_is_not_cancelled() {
 }
 
 #[test]
-fn one_command_changes_a_bounded_number() {
+fn one_command_changes_a_limited_number_of_events() {
     let mut state = three_nodes();
     let events = (1..=1025).map(EventId).collect();
     let command = Command::ChangeEvents { events, action: EventAction::Discard, now_ms: CREATED_MS };

@@ -1,4 +1,4 @@
-//! Ordering keys: events of one key run in order, one at a time, whatever happens to them.
+//! Ordering keys: events with the same key run one at a time and in order, whatever happens to them.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +11,7 @@ fn keyed(text: &str) -> NewEvent {
 }
 
 #[test]
-fn the_second_waits_until_the_first_has_ended() {
+fn the_second_event_waits_until_the_first_has_ended() {
     let mut state = three_nodes();
     let ids = published(&mut state, "a", 1, vec![keyed("k"), keyed("k"), keyed("l")]);
     assert_eq!(claimed(&mut state, 1, 8), [ids[0], ids[2]]);
@@ -24,7 +24,7 @@ fn the_second_waits_until_the_first_has_ended() {
 }
 
 #[test]
-fn a_dead_letter_holds_its_key_until_a_person_decides() {
+fn a_dead_letter_blocks_its_key_until_an_operator_decides() {
     for (action, goes_on) in [
         (EventAction::Discard, true),
         (EventAction::Cancel, true),
@@ -44,7 +44,7 @@ fn a_dead_letter_holds_its_key_until_a_person_decides() {
 }
 
 #[test]
-fn an_account_goes_when_none_of_its_events_holds_a_key() {
+fn an_account_can_only_be_removed_when_none_of_its_events_holds_a_key() {
     let mut state = three_nodes();
     let id = published(&mut state, "a", 1, vec![keyed("k")])[0];
     let remove = Command::RemoveAccount { name: name("a") };
@@ -55,7 +55,7 @@ fn an_account_goes_when_none_of_its_events_holds_a_key() {
 }
 
 #[test]
-fn one_that_leaves_from_the_middle_lets_nobody_pass() {
+fn cancelling_an_event_in_the_middle_does_not_unblock_later_ones() {
     let mut state = three_nodes();
     let ids = published(&mut state, "a", 1, vec![keyed("k"), keyed("k"), keyed("k")]);
     let cancel = Command::ChangeEvents { events: vec![ids[1]], action: EventAction::Cancel, now_ms: CREATED_MS };
@@ -67,7 +67,7 @@ fn one_that_leaves_from_the_middle_lets_nobody_pass() {
 }
 
 #[test]
-fn a_key_counts_within_its_account() {
+fn a_key_is_scoped_to_its_account() {
     let mut state = three_nodes();
     state.apply(&kind_route("b", "*", None)).unwrap();
     let first = published(&mut state, "a", 1, vec![keyed("k")]);
@@ -76,9 +76,9 @@ fn a_key_counts_within_its_account() {
 }
 
 proptest! {
-    /// Any mixture of claims, results, losses and time: of each key, events end in their order and never two are leased.
+    /// For any mix of claims, results, losses and time, events with the same key end in order and at most one is leased.
     #[test]
-    fn events_of_a_key_never_overtake(steps in prop::collection::vec((0u8..6, 1u64..4, 0usize..3), 1..200)) {
+    fn events_with_the_same_key_never_overtake_each_other(steps in prop::collection::vec((0u8..6, 1u64..4, 0usize..3), 1..200)) {
         let mut state = three_nodes();
         let mut finished: BTreeMap<EventKey, Vec<EventId>> = BTreeMap::new();
         for (action, node, which) in steps {

@@ -1,4 +1,4 @@
-//! Partners who are logged in, and what ends it.
+//! Partner sessions, and what ends them.
 
 use crate::common::*;
 use flotilla_model::*;
@@ -31,7 +31,7 @@ fn change(password_hash: Option<&str>, enabled: Option<bool>) -> Command {
 }
 
 #[test]
-fn whatever_takes_the_right_away_ends_every_session() {
+fn losing_access_in_any_way_ends_every_session() {
     for (command, left) in [
         (change(None, None), 2),
         (change(Some("$argon2id$new"), None), 0),
@@ -49,7 +49,7 @@ fn whatever_takes_the_right_away_ends_every_session() {
 }
 
 #[test]
-fn a_log_in_with_an_account_that_has_changed_since_is_refused() {
+fn a_login_is_rejected_if_the_account_has_changed_since() {
     let mut state = logged_in();
     let old = version(&state);
     state.apply(&change(Some("$argon2id$new"), None)).unwrap();
@@ -61,7 +61,7 @@ fn a_log_in_with_an_account_that_has_changed_since_is_refused() {
 }
 
 #[test]
-fn the_oldest_session_makes_room() {
+fn the_oldest_session_is_evicted() {
     let mut state = logged_in();
     for number in 3..=25 {
         let version = version(&state);

@@ -1,4 +1,4 @@
-//! Delegates and what is theirs; client certificates of administrators.
+//! Delegates and their accounts, and administrators' client certificates.
 
 use crate::common::*;
 use flotilla_model::AdministratorRole::{Administrator, Auditor, Delegate};
@@ -38,7 +38,7 @@ fn accounts(state: &State, who: &str) -> Vec<String> {
 }
 
 #[test]
-fn a_delegate_has_the_accounts_that_were_named_last_and_are_there() {
+fn a_delegate_has_the_most_recently_assigned_accounts_that_still_exist() {
     let mut state = with_root();
     let unknown = Err(Rejection::NoSuchAccount { name: name("nobody") });
     assert_eq!(state.apply(&delegate("dora", &["a", "nobody"])), unknown);
@@ -53,7 +53,7 @@ fn a_delegate_has_the_accounts_that_were_named_last_and_are_there() {
 }
 
 #[test]
-fn who_gets_another_role_or_goes_is_no_delegate() {
+fn changing_the_role_or_removing_the_administrator_ends_the_delegation() {
     let mut state = with_root();
     for end in [administrator("dora", Auditor), Command::RemoveAdministrator { name: name("dora") }] {
         state.apply(&delegate("dora", &["a"])).unwrap();
@@ -65,7 +65,7 @@ fn who_gets_another_role_or_goes_is_no_delegate() {
 }
 
 #[test]
-fn the_role_of_a_delegate_is_beside_the_others() {
+fn the_delegate_role_is_outside_the_role_hierarchy() {
     let mut state = with_root();
     state.apply(&delegate("dora", &["a"])).unwrap();
     for (owner, role) in [("dora", Auditor), ("root", Delegate)] {
@@ -79,7 +79,7 @@ fn the_role_of_a_delegate_is_beside_the_others() {
 }
 
 #[test]
-fn a_certificate_is_of_one_administrator_and_goes_with_them() {
+fn a_certificate_belongs_to_one_administrator_and_is_removed_with_them() {
     let mut state = with_root();
     state.apply(&administrator("ada", Auditor)).unwrap();
     state.apply(&attributed("password", &add_certificate(1, "ada"))).unwrap();
@@ -100,7 +100,7 @@ fn a_certificate_is_of_one_administrator_and_goes_with_them() {
 }
 
 #[test]
-fn an_administrator_has_few_certificates() {
+fn the_number_of_certificates_per_administrator_is_limited() {
     let mut state = with_root();
     (1..=20).for_each(|number| drop(state.apply(&add_certificate(number, "root")).unwrap()));
     let limit = Err(Rejection::TooManyAdministratorCertificates { limit: 20 });
@@ -111,7 +111,7 @@ fn an_administrator_has_few_certificates() {
 }
 
 #[test]
-fn snapshots_hold_both() {
+fn delegations_and_certificates_survive_a_snapshot() {
     let mut state = with_root();
     state.apply(&delegate("dora", &["a"])).unwrap();
     state.apply(&add_certificate(1, "dora")).unwrap();

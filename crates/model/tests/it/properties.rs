@@ -1,4 +1,4 @@
-//! Any sequence of commands keeps the invariants, and any two replicas that apply it end alike.
+//! Any sequence of commands preserves the invariants, and any two replicas that apply it end up identical.
 
 use crate::common::three_nodes;
 use crate::drawn::any_command;
@@ -29,10 +29,10 @@ proptest! {
     }
 
     #[test]
-    fn replicas_end_with_one_digest(commands in prop::collection::vec(any_command(), 1..120), cut in 0usize..120) {
+    fn replicas_end_with_the_same_digest(commands in prop::collection::vec(any_command(), 1..120), cut in 0usize..120) {
         let (mut first, mut second) = (three_nodes(), three_nodes());
         for (index, command) in commands.iter().enumerate() {
-            // The second replica reads the command off the wire and is restored from a snapshot on the way.
+            // The second replica decodes the command from its wire format, and is restored from a snapshot along the way.
             let bytes = postcard::to_stdvec(command).unwrap();
             let decoded: Command = postcard::from_bytes(&bytes).unwrap();
             prop_assert_eq!(&decoded, command);
@@ -53,7 +53,7 @@ proptest! {
         let mut bad = good.clone();
         let at = at % bad.len();
         bad[at] ^= flip;
-        // A digest is no checksum: what it need not catch is caught by the snapshot file's own checksum. It must not panic.
+        // A digest is not a checksum, and the snapshot file's own checksum catches what it misses. Decoding just must not panic.
         let _ = State::decode_snapshot(&mut bad.as_slice());
         prop_assert!(State::decode_snapshot(&mut &good[..at]).is_err());
     }

@@ -1,4 +1,4 @@
-//! Applications' events: taken one by one, bounded, and let go of when there is nothing to do.
+//! Application events: accepted individually, limited, and ended immediately if there is nothing to do.
 
 use crate::common::*;
 use flotilla_model::*;
@@ -11,7 +11,7 @@ fn answers(state: &mut State, command: &Command) -> Vec<Publication> {
 }
 
 #[test]
-fn an_event_with_a_route_is_queued_and_one_without_has_ended() {
+fn an_event_with_a_route_is_queued_and_one_without_ends_immediately() {
     let mut state = three_nodes();
     let ids = published(&mut state, "a", 1, vec![new_event("order.created"), new_event("other")]);
     assert_eq!(ids, [EventId(1), EventId(2)]);
@@ -24,7 +24,7 @@ fn an_event_with_a_route_is_queued_and_one_without_has_ended() {
 }
 
 #[test]
-fn the_closest_route_is_taken() {
+fn the_most_specific_route_is_chosen() {
     let mut state = three_nodes();
     for (kind, lane) in [("*", "all"), ("order.created", "exact"), ("order.cr*", "longer")] {
         state.apply(&kind_route("a", kind, Some(lane))).unwrap();
@@ -38,7 +38,7 @@ fn the_closest_route_is_taken() {
 }
 
 #[test]
-fn a_full_queue_refuses_by_number_and_by_bytes() {
+fn a_queue_that_is_full_by_count_or_by_bytes_rejects_events() {
     let mut state = three_nodes();
     state.apply(&set(parameter_names::MAX_EVENTS, 2)).unwrap();
     let three = publish("a", 1, vec![new_event("order.a"), new_event("order.b"), new_event("order.c")]);
@@ -58,7 +58,7 @@ fn a_full_queue_refuses_by_number_and_by_bytes() {
 }
 
 #[test]
-fn room_gets_tight_before_it_ends() {
+fn the_queue_reports_tight_room_before_it_is_full() {
     let mut state = three_nodes();
     state.apply(&set(parameter_names::MAX_EVENTS, 100)).unwrap();
     let mut seen = Vec::new();
@@ -73,7 +73,7 @@ fn room_gets_tight_before_it_ends() {
 }
 
 #[test]
-fn accounts_that_are_not_there_or_disabled_publish_nothing() {
+fn missing_or_disabled_accounts_cannot_publish() {
     let mut state = three_nodes();
     let refused = state.apply(&publish("nobody", 1, vec![new_event("order.a")]));
     assert_eq!(refused, Err(Rejection::NoSuchAccount { name: name("nobody") }));
@@ -105,7 +105,7 @@ fn accounts_that_are_not_there_or_disabled_publish_nothing() {
 }
 
 #[test]
-fn an_event_about_data_publishes_no_file() {
+fn a_data_event_cannot_publish_a_file() {
     let mut state = three_nodes();
     let id = published(&mut state, "a", 1, vec![new_event("order.a")])[0];
     claimed(&mut state, 1, 1);

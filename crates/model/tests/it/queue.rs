@@ -1,4 +1,4 @@
-//! Leases and their fences, retries, dead letters, unknown outcomes: case by case.
+//! Individual cases for leases and fencing, retries, dead letters and unknown outcomes.
 
 use crate::common::{CREATED_MS, claimed, name, path, stored, three_nodes};
 use flotilla_model::*;
@@ -27,7 +27,7 @@ fn complete(state: &mut State, node: u64, attempt: u32, end: WorkEnd) -> Vec<Eve
     }
 }
 
-/// Time passes until then, with a tick each ten seconds, as in a cluster that works.
+/// Advances the time with a tick every ten seconds, as in a healthy cluster.
 fn tick(state: &mut State, after_ms: u64) {
     let until_ms = CREATED_MS + after_ms;
     loop {
@@ -58,7 +58,7 @@ fn transfer(state: &State) -> &Transfer {
 }
 
 #[test]
-fn the_node_that_took_the_file_goes_first_and_others_after_a_delay() {
+fn the_receiving_node_may_claim_first_and_other_nodes_after_a_delay() {
     let mut state = one_event();
     assert_eq!(claim(&mut state, 2, 2).unwrap(), vec![]);
     tick(&mut state, 100);
@@ -67,14 +67,14 @@ fn the_node_that_took_the_file_goes_first_and_others_after_a_delay() {
 }
 
 #[test]
-fn events_of_a_lost_node_are_taken_at_once() {
+fn events_of_a_lost_node_can_be_claimed_immediately() {
     let mut state = one_event();
     state.apply(&lost(1)).unwrap();
     assert_eq!(claim(&mut state, 2, 2).unwrap(), vec![(EventId(1), 1)]);
 }
 
 #[test]
-fn a_lost_nodes_result_is_refused() {
+fn a_result_from_a_lost_node_is_rejected() {
     let mut state = one_event();
     assert_eq!(claim(&mut state, 1, 1).unwrap(), vec![(EventId(1), 1)]);
     state.apply(&lost(1)).unwrap();
@@ -123,7 +123,7 @@ fn an_event_that_kills_its_process_three_times_is_given_up() {
 }
 
 #[test]
-fn a_begun_step_that_must_not_be_repeated_waits_for_a_person() {
+fn an_interrupted_step_that_is_unsafe_to_repeat_waits_for_an_operator() {
     for (answer, next_step) in [(ResolveAnswer::Happened, 3), (ResolveAnswer::DoItAgain, 2)] {
         let mut state = one_event();
         claim(&mut state, 1, 1).unwrap();
@@ -146,7 +146,7 @@ fn a_begun_step_that_must_not_be_repeated_waits_for_a_person() {
 }
 
 #[test]
-fn a_begun_step_that_may_be_repeated_is_repeated() {
+fn an_interrupted_step_that_is_safe_to_repeat_is_repeated() {
     let mut state = one_event();
     claim(&mut state, 1, 1).unwrap();
     let begin = Command::BeginStep {
@@ -163,7 +163,7 @@ fn a_begun_step_that_may_be_repeated_is_repeated() {
 }
 
 #[test]
-fn a_lease_that_is_not_renewed_ends() {
+fn a_lease_that_is_not_renewed_expires() {
     let mut state = one_event();
     claim(&mut state, 1, 1).unwrap();
     tick(&mut state, 299_000);
@@ -183,7 +183,7 @@ fn a_lease_that_is_not_renewed_ends() {
 }
 
 #[test]
-fn a_lease_that_is_renewed_for_a_shorter_time_ends_when_it_says() {
+fn a_lease_renewed_for_a_shorter_time_expires_at_the_new_time() {
     let mut state = one_event();
     claim(&mut state, 1, 1).unwrap();
     state.apply(&crate::common::set("EventQueue.leaseTimeout", 5)).unwrap();
@@ -212,7 +212,7 @@ fn publish(event: u64, attempt: u32) -> Command {
 }
 
 #[test]
-fn an_older_file_does_not_take_the_place_of_a_newer_one() {
+fn an_older_file_does_not_replace_a_newer_one() {
     let mut state = one_event();
     state.apply(&stored("a", "x", 2, 1)).unwrap();
     assert_eq!(claimed(&mut state, 1, 2).len(), 2);
@@ -254,7 +254,7 @@ fn an_older_file_does_not_appear_after_a_newer_one_was_fetched_and_deleted() {
 }
 
 #[test]
-fn a_newer_file_stays_though_its_transfer_is_forgotten() {
+fn a_newer_file_is_kept_even_after_its_transfer_row_is_gone() {
     let mut state = one_event();
     state.apply(&stored("a", "x", 2, 1)).unwrap();
     assert_eq!(claimed(&mut state, 1, 2).len(), 2);
@@ -271,7 +271,7 @@ fn a_newer_file_stays_though_its_transfer_is_forgotten() {
 }
 
 #[test]
-fn what_was_published_does_not_appear_again() {
+fn a_published_file_is_not_published_again() {
     let mut state = one_event();
     claimed(&mut state, 1, 1);
     state.apply(&publish(1, 1)).unwrap();
@@ -295,7 +295,7 @@ fn publish_is_fenced_and_copies_no_contents() {
 }
 
 #[test]
-fn a_full_queue_refuses_and_keeps_nothing() {
+fn a_full_queue_rejects_a_file_and_keeps_nothing() {
     let mut state = one_event();
     let bound = Command::SetParameter {
         name: parameter_names::MAX_EVENTS.to_owned(),

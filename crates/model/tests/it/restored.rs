@@ -1,4 +1,4 @@
-//! The state of a backup goes on in a new cluster.
+//! Restoring the state from a backup into a new cluster.
 
 use crate::common::*;
 use flotilla_model::*;
@@ -19,7 +19,7 @@ fn home(runs_pending_steps: bool) -> NewHome {
     }
 }
 
-/// Three events: in its webhook, in an earlier step, ready.
+/// Three events: one in its webhook step, one in an earlier step, and one ready.
 fn at_work() -> State {
     let mut state = three_nodes();
     for (file, contents) in [("x", 1), ("y", 2), ("z", 3)] {
@@ -33,7 +33,7 @@ fn at_work() -> State {
 }
 
 #[test]
-fn it_has_one_new_member_and_everything_that_people_made() {
+fn a_restored_state_has_one_new_member_and_keeps_all_user_data() {
     let former = at_work();
     let mut state = former.clone();
     let node = state.settle(&home(false)).unwrap();
@@ -52,7 +52,7 @@ fn it_has_one_new_member_and_everything_that_people_made() {
 }
 
 #[test]
-fn ids_that_the_former_cluster_may_have_given_out_are_not_given_out_again() {
+fn ids_that_the_former_cluster_may_have_assigned_are_not_reused() {
     let mut state = at_work();
     let former = state.events.last().unwrap().id;
     state.settle(&home(false)).unwrap();
@@ -63,14 +63,14 @@ fn ids_that_the_former_cluster_may_have_given_out_are_not_given_out_again() {
     assert_eq!((transfer, event), (TransferId(10_000_000_001), EventId(10_000_000_001)));
     assert_eq!(state.former_cluster_of(former).map(|cluster| cluster.id), Some(7));
     assert_eq!(state.former_cluster_of(event), None);
-    // Restored once more, each event keeps the cluster that published it.
+    // After a second restore, each event still maps to the cluster that published it.
     state.settle(&NewHome { cluster_id: 9, ..home(true) }).unwrap();
     let clusters = [former, event, EventId(u64::MAX)].map(|id| state.former_cluster_of(id).map(|cluster| cluster.id));
     assert_eq!(clusters, [Some(7), Some(8), None]);
 }
 
 #[test]
-fn steps_that_may_have_happened_since_are_known() {
+fn steps_that_may_have_run_since_the_backup_are_identified() {
     let mut state = at_work();
     let events: Vec<EventId> = state.events.values().map(|event| event.id).collect();
     let mut free = state.clone();
@@ -82,7 +82,7 @@ fn steps_that_may_have_happened_since_are_known() {
     );
     let is_doubtful = |state: &State, id| state.may_have_happened_before(state.events.get(&id).unwrap(), WEBHOOK);
     assert!(is_doubtful(&state, events[2]) && !is_doubtful(&free, events[2]));
-    // Its worker has said so, and a person has decided.
+    // The worker reports the unknown outcome, and an operator decides.
     state.apply(&started(4, 4)).unwrap();
     passes(&mut state, 1_000);
     let claimed = claimed(&mut state, 4, 1)[0];
@@ -135,7 +135,7 @@ fn a_step_that_waits_for_its_retry_is_listed_immediately_and_only_once() {
 }
 
 #[test]
-fn a_stopped_copy_is_isolated_until_a_command_or_another_restore_ends_that() {
+fn a_stopped_copy_is_isolated_until_a_command_or_another_restore_lifts_it() {
     let mut state = at_work();
     assert_eq!((state.check_contact(), state.end_of_isolation("ada", 1)), (Ok(()), None));
     state.settle(&NewHome { is_stopped: true, ..home(false) }).unwrap();

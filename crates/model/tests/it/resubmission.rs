@@ -1,4 +1,4 @@
-//! A file's work is done again.
+//! Resubmitting a file for processing.
 
 use crate::common::*;
 use flotilla_model::*;
@@ -13,7 +13,7 @@ fn resubmit(state: &mut State, transfer: u64) -> Result<EventId, Rejection> {
     }
 }
 
-/// Transfer 1 of account `a` was worked on by event 1, which ended so.
+/// Transfer 1 of account `a` was processed by event 1, which ended with `end`.
 fn worked_on(end: WorkEnd) -> State {
     let mut state = three_nodes();
     state.apply(&stored("a", "x", 1, 1)).unwrap();
@@ -23,7 +23,7 @@ fn worked_on(end: WorkEnd) -> State {
 }
 
 #[test]
-fn what_was_processed_gets_a_new_event_with_the_route_of_now() {
+fn a_processed_file_gets_a_new_event_with_the_current_route() {
     let mut state = worked_on(WorkEnd::Done);
     let steps = vec![Step::Log { message: "again".to_owned() }];
     let route = Command::PutRoute { account: name("a"), steps: steps.clone(), expected_version: None };
@@ -36,7 +36,7 @@ fn what_was_processed_gets_a_new_event_with_the_route_of_now() {
         (transfer.state, transfer.event, transfer.ended_ms),
         (TransferState::InProgress, Some(EventId(2)), None)
     );
-    // While it runs, it is not begun twice.
+    // The transfer cannot be resubmitted while its event is active.
     let refused = Rejection::WrongEventState { event: EventId(2), state: "ready".to_owned() };
     assert_eq!(resubmit(&mut state, 1), Err(refused));
     claimed(&mut state, 1, 1);
@@ -47,10 +47,10 @@ fn what_was_processed_gets_a_new_event_with_the_route_of_now() {
 }
 
 #[test]
-fn a_new_event_takes_the_place_of_a_dead_letter() {
+fn a_new_event_replaces_a_dead_letter() {
     let mut state = worked_on(WorkEnd::Failed { reason: "gone".to_owned(), retryable: false });
     assert_eq!(state_name(&state, EventId(1)), "dead");
-    // Only the event names the contents still.
+    // After this, only the event references the contents.
     state.apply(&Command::RemoveFile { account: name("a"), path: path("x"), expected: None }).unwrap();
     assert_eq!(resubmit(&mut state, 1), Ok(EventId(2)));
     assert_eq!([1, 2].map(|event| state_name(&state, EventId(event))), ["ended", "ready"]);
@@ -62,7 +62,7 @@ fn a_new_event_takes_the_place_of_a_dead_letter() {
 }
 
 #[test]
-fn without_contents_or_route_there_is_nothing_to_do() {
+fn resubmission_is_rejected_without_contents_or_a_route() {
     let mut state = worked_on(WorkEnd::Done);
     assert_eq!(resubmit(&mut state, 9), Err(Rejection::NoSuchTransfer { transfer: TransferId(9) }));
     state.apply(&Command::RemoveFile { account: name("a"), path: path("x"), expected: None }).unwrap();

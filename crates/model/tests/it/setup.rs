@@ -1,4 +1,4 @@
-//! Parameters by the dozen, CAs, revocations, the cluster secret, stopped Transaction Managers, members that go.
+//! Bulk parameter changes, CAs, revocations, the cluster secret, stopped Transaction Managers and leaving members.
 
 use crate::common::*;
 use flotilla_model::*;
@@ -56,7 +56,7 @@ fn a_ca_is_removed_when_nothing_needs_it() {
 }
 
 #[test]
-fn a_report_replaces_the_one_before_and_is_bounded() {
+fn a_report_replaces_the_previous_one_and_is_limited_in_size() {
     let mut state = three_nodes();
     state.apply(&report(1, vec![certificate("x", "ca1", 1), certificate("y", "ca1", 1)])).unwrap();
     state.apply(&report(2, vec![certificate("x", "ca2", 1)])).unwrap();
@@ -96,7 +96,7 @@ fn revocations_last_as_long_as_their_certificates() {
 }
 
 #[test]
-fn the_old_secret_goes_when_every_member_has_the_new_one() {
+fn the_old_secret_is_retired_when_every_member_has_the_new_one() {
     let mut state = three_nodes();
     let rotate = |fingerprint: &str| Command::RotateSecret {
         fingerprint: fingerprint.to_owned(),
@@ -143,7 +143,7 @@ fn a_stopped_transaction_manager_gets_no_work() {
 }
 
 #[test]
-fn a_member_goes_only_if_a_majority_stays_up() {
+fn a_member_can_only_be_removed_if_a_majority_stays_up() {
     let mut state = three_nodes();
     let remove = |node| Command::RemoveMember { node: NodeId(node), now_ms: CREATED_MS };
     let lost = |node| Command::NodeLost {
@@ -167,7 +167,7 @@ fn a_member_goes_only_if_a_majority_stays_up() {
 }
 
 #[test]
-fn a_disabled_cluster_is_one_node_by_itself() {
+fn a_disabled_cluster_is_limited_to_one_node() {
     let mut state = three_nodes();
     let disable = set_all(vec![change("Cluster.mode", Some("disabled"), None)]);
     assert_eq!(state.apply(&disable), Err(Rejection::NotAlone { members: 3 }));
@@ -202,7 +202,7 @@ fn a_disabled_cluster_is_one_node_by_itself() {
 }
 
 #[test]
-fn what_a_member_has_goes_to_others_before_it_leaves() {
+fn a_members_contents_move_to_other_nodes_before_it_leaves() {
     let mut state = three_nodes();
     let leave = |node, is_leaving| Command::SetMemberLeaving { node: NodeId(node), is_leaving, now_ms: CREATED_MS };
     state.apply(&set("Files.replicas", 1)).unwrap();
@@ -212,7 +212,7 @@ fn what_a_member_has_goes_to_others_before_it_leaves() {
     assert_eq!(state.contents_only_on(NodeId(1)), 1);
     assert_eq!(claimed(&mut state, 1, 5), [], "it gets no new work");
 
-    // Its own copy of a new file does not count; one that stays does.
+    // A new file's copy on the leaving node does not count, but one on a remaining node does.
     let Command::FileStored(FileStored { account, path, sha256, protocol, remote, condition, .. }) =
         stored("a", "y", 2, 1)
     else {
@@ -237,7 +237,7 @@ fn what_a_member_has_goes_to_others_before_it_leaves() {
     assert_eq!(state.apply(&new(&[1])), Err(Rejection::TooFewReplicas { copies: 0, needed: 1 }));
     state.apply(&new(&[1, 2])).unwrap();
 
-    // That the others leave too is refused as soon as nobody would be left to hold what there is.
+    // Other members cannot leave too if no node would remain to hold the files.
     state.apply(&leave(2, true)).unwrap();
     assert_eq!(state.apply(&leave(3, true)), Err(Rejection::LastMember));
     assert_eq!(state.contents_only_on(NodeId(1)), 2, "who leaves too is no one to rely on");
@@ -253,7 +253,7 @@ fn what_a_member_has_goes_to_others_before_it_leaves() {
 }
 
 #[test]
-fn a_copy_on_a_node_that_is_down_is_none_to_rely_on() {
+fn a_copy_on_a_node_that_is_down_does_not_count() {
     let mut state = three_nodes();
     state.apply(&stored("a", "x", 1, 2)).unwrap();
     assert_eq!(state.contents_only_on(NodeId(3)), 0);

@@ -1,4 +1,4 @@
-//! Folders of one account among the files of others.
+//! Folders that one account shares with others.
 
 use flotilla_model::*;
 
@@ -34,7 +34,7 @@ fn move_to(account: &str, from: &str, to: &str) -> Command {
 }
 
 #[test]
-fn a_file_of_one_is_a_file_of_all() {
+fn a_file_uploaded_by_one_member_is_visible_to_all() {
     let mut state = sharing();
     state.apply(&sent("ann", "a", 1, 10)).unwrap();
     state.apply(&sent("ann", "z", 2, 10)).unwrap();
@@ -44,7 +44,7 @@ fn a_file_of_one_is_a_file_of_all() {
     assert_eq!(names(&state, "bob", "prices"), ["today"]);
     assert_eq!(state.file(&name("bob"), &path("prices/today")).unwrap().blob, BlobId(3));
     assert_eq!(state.file(&name("bank"), &path("out/prices/today")).unwrap().blob, BlobId(3));
-    // The owner's quota counts, and the log names the account that sent the file.
+    // The owner's quota applies, and the log names the account that sent the file.
     let used = ["bank", "ann", "bob"].map(|account| state.usage(&name(account)).bytes);
     assert_eq!(used, [30, 20, 0]);
     let transfer = state.transfers.last().unwrap().1;
@@ -63,7 +63,7 @@ fn a_file_of_one_is_a_file_of_all() {
 }
 
 #[test]
-fn an_own_folder_of_the_name_comes_first() {
+fn a_members_own_folder_hides_a_share_with_the_same_name() {
     let mut state = sharing();
     state.apply(&account("eve")).unwrap();
     state.apply(&sent("eve", "prices/mine", 1, 10)).unwrap();
@@ -81,7 +81,7 @@ fn an_own_folder_of_the_name_comes_first() {
 }
 
 #[test]
-fn nobody_takes_a_shared_folder_away() {
+fn a_shared_folder_cannot_be_moved_or_removed() {
     let mut state = sharing();
     let remove = |account: &str, folder: &str| Command::RemoveFolder {
         account: name(account),
@@ -102,7 +102,7 @@ fn nobody_takes_a_shared_folder_away() {
         let refusal = state.apply(&refused).unwrap_err();
         assert!(matches!(refusal, Rejection::FolderShared { .. }), "{refused:?}: {refusal}");
     }
-    // Another name for the same folder leads into itself.
+    // A folder cannot be moved into itself through another share either.
     state.apply(&sent("ann", "prices/sub/f", 2, 10)).unwrap();
     let folders = vec![shared("prices", "bank", "out/prices"), shared("all", "bank", "out")];
     state.apply(&group("dealers", vec![AccountOption::SharedFolders(folders)])).unwrap();
@@ -113,7 +113,7 @@ fn nobody_takes_a_shared_folder_away() {
 }
 
 #[test]
-fn the_rights_of_the_folder_and_of_the_account_hold_together() {
+fn the_rights_of_the_share_and_of_the_account_both_apply() {
     let mut state = sharing();
     let ann = name("ann");
     let may = |state: &State, right, path| state.allows(&ann, right, path);
@@ -126,7 +126,7 @@ fn the_rights_of_the_folder_and_of_the_account_hold_together() {
 }
 
 #[test]
-fn a_lock_holds_for_everybody() {
+fn a_lock_applies_to_all_members() {
     let mut state = sharing();
     state.apply(&sent("ann", "prices/today", 3, 30)).unwrap();
     let lock = |path: &str| Lock {

@@ -1,4 +1,4 @@
-//! The state of sites: turns for logins, and the pause after a rejected one.
+//! Site state: taking turns to log in, and the pause after a rejected login.
 
 use flotilla_model::*;
 
@@ -23,14 +23,14 @@ pub(crate) fn samples() -> [Command; 1] {
     [Command::NoteSite { name: name("site"), version: 7, node: NodeId(2), news: rejected(), now_ms: CREATED_MS }]
 }
 
-/// Puts a row into each table of snapshot 18. Event 2 is leased.
+/// Adds a row to each table of snapshot version 18. Event 2 is leased.
 pub(crate) fn fill(state: &mut State) {
     tell(state, rejected(), 0).unwrap();
     change(state, EventId(2), RunChange::Downloading { path: Some("out/a.csv".to_owned()) });
 }
 
 #[test]
-fn one_login_has_the_turn_until_its_result_or_its_time_is_over() {
+fn one_login_has_the_turn_until_it_reports_a_result_or_times_out() {
     let mut state = cluster(vec![Step::Checksum]);
     apply(&mut state, [service("site")]);
     let begins = |rejected_logins| SiteNews::LoginBegins { rejected_logins };
@@ -44,7 +44,7 @@ fn one_login_has_the_turn_until_its_result_or_its_time_is_over() {
 }
 
 #[test]
-fn a_rejected_login_holds_the_site_back_until_a_success_or_new_settings() {
+fn a_rejected_login_pauses_the_site_until_a_success_or_new_settings() {
     let mut state = cluster(vec![Step::Checksum]);
     apply(&mut state, [service("site")]);
     let pause_minutes = |row: SiteState| row.held_until_ms().map(|until_ms| (until_ms - row.rejected_ms) / 60_000);
@@ -65,7 +65,7 @@ fn a_rejected_login_holds_the_site_back_until_a_success_or_new_settings() {
 }
 
 #[test]
-fn a_download_is_noted_until_its_file_is_stored_or_its_event_ends() {
+fn a_download_is_tracked_until_its_file_is_stored_or_its_event_ends() {
     let mut state = cluster(vec![Step::Checksum]);
     let event = arrives(&mut state, "x", 1);
     let begins = || RunChange::Downloading { path: Some("a".to_owned()) };

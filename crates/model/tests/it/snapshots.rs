@@ -19,7 +19,7 @@ pub(crate) fn version_of(snapshot: &[u8]) -> u32 {
     u32::from_le_bytes(snapshot[8..12].try_into().unwrap())
 }
 
-/// The sample of a version, written by the first program that wrote it.
+/// The sample for a version, written by the first program that used that version.
 fn sample_file(version: u32) -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR")).join(format!("tests/golden/snapshot-v{version}.bin"))
 }
@@ -108,7 +108,7 @@ fn further_rows(state: &State) -> Vec<Command> {
     ]
 }
 
-/// The same after the upgrade to the newest formats, with what they bring.
+/// Like `filled`, after upgrading to the newest formats and adding the rows that they introduce.
 fn filled_with_folders() -> State {
     let mut state = filled();
     let (path, owner) = ("d".to_owned(), "<me/>".to_owned());
@@ -202,9 +202,9 @@ fn rows(state: &State) -> [(&'static str, usize); 31] {
     ]
 }
 
-/// A new version needs a sample of its own: `UPDATE_GOLDEN=1` writes the missing one. A sample that is there never changes.
+/// Each new version needs its own sample; `UPDATE_GOLDEN=1` writes the missing one. Existing samples must never change.
 #[test]
-fn snapshots_from_version_9_on_open_completely_and_the_state_works() {
+fn snapshots_since_version_9_load_completely_and_give_a_working_state() {
     let mut newest = filled_with_folders();
     crate::automation::fill(&mut newest);
     crate::sites::fill(&mut newest);
@@ -252,7 +252,7 @@ fn snapshots_from_version_9_on_open_completely_and_the_state_works() {
             if version >= 15 { (Some(4), Some(5), &[Protocol::Https][..]) } else { (None, None, &[][..]) }
         );
         assert_eq!(state.entry(&name("b"), "ours").is_some(), version >= 15, "version {version}");
-        // A node writes the form of the former release during an upgrade, which that release must be able to read. No release writes 17.
+        // During an upgrade, a node writes the previous release's format, which that release must be able to read. No release writes 17.
         assert!(
             version == 17 || encoded(&state) == sample,
             "version {version} is written in another form than its release wrote it"
@@ -268,7 +268,7 @@ fn snapshots_from_version_9_on_open_completely_and_the_state_works() {
 }
 
 #[test]
-fn versions_that_are_too_old_or_of_the_future_are_refused_by_number() {
+fn too_old_or_too_new_versions_are_rejected_with_their_number() {
     for version in [0, 8, 99] {
         let mut bytes = encoded(&three_nodes());
         bytes[8] = version;
@@ -277,7 +277,7 @@ fn versions_that_are_too_old_or_of_the_future_are_refused_by_number() {
     }
 }
 
-/// A snapshot that data is read from.
+/// A snapshot that serves event data.
 struct Written(Vec<u8>);
 
 impl PayloadFile for Written {
@@ -291,7 +291,7 @@ impl PayloadFile for Written {
     fn release(&self, _: u32) {}
 }
 
-/// Says how far it was read.
+/// A reader that tracks how far it has been read.
 struct Counted<'a>(&'a [u8], &'a Cell<usize>);
 
 impl std::io::Read for Counted<'_> {
@@ -303,7 +303,7 @@ impl std::io::Read for Counted<'_> {
 }
 
 #[test]
-fn data_of_events_can_stay_in_the_snapshot() {
+fn event_data_can_stay_in_the_snapshot() {
     let mut state = three_nodes();
     let event = |number| NewEvent { data: Payload::new(&[number; 50]), ..new_event("order.a") };
     let ids = published(&mut state, "a", 1, (0..9).map(event).collect());

@@ -1,4 +1,4 @@
-//! Keys and second factors of partners, and the cluster's host keys.
+//! Partners' keys and second factors, and the cluster's host keys.
 
 use flotilla_model::*;
 
@@ -44,7 +44,7 @@ pub(crate) fn host_key(algorithm: &str, private: u8) -> SshHostKey {
 }
 
 #[test]
-fn keys_are_those_of_their_account() {
+fn keys_are_scoped_to_their_account() {
     let mut state = newest();
     for command in
         [account("a"), account("b"), put_key("a", "one", "x"), put_key("a", "two", "y"), put_key("b", "one", "z")]
@@ -80,7 +80,7 @@ fn keys_are_those_of_their_account() {
 }
 
 #[test]
-fn a_code_counts_once_and_the_first_one_confirms_the_factor() {
+fn a_code_works_only_once_and_the_first_one_confirms_the_factor() {
     let mut state = newest();
     let secret = Sealed(vec![1]);
     let spend = |step| change("a", SshAccessChange::SpendCode { secret: Sealed(vec![1]), step });
@@ -101,7 +101,7 @@ fn a_code_counts_once_and_the_first_one_confirms_the_factor() {
 }
 
 #[test]
-fn only_the_first_nodes_host_keys_count() {
+fn only_the_host_keys_from_the_first_node_are_kept() {
     let mut state = newest();
     let mut change = |change| state.apply(&Command::ChangeSshHostKeys { change, now_ms: CREATED_MS });
     change(SshHostKeyChange::Begin(vec![host_key("ssh-ed25519", 1)])).unwrap();

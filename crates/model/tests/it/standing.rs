@@ -1,4 +1,4 @@
-//! A file's state follows every run that works on it, and the feed reports each change of it.
+//! A file's state reflects every run that works on it, and the feed reports each change.
 
 use flotilla_model::TransferState::{Failed, FailedSubtransmission, InProgress, Paused, Processed};
 use flotilla_model::*;
@@ -12,7 +12,7 @@ pub(crate) fn schedule(kinds: &[ActionKind]) -> Command {
     route("a", "file.scheduled.s", kinds.iter().copied().map(action).collect())
 }
 
-/// Uploads of account `a` have no route; its schedule selects and sends.
+/// Account `a` has no route for uploads, and a schedule that selects and sends files.
 pub(crate) fn sending() -> State {
     let mut state = cluster(Vec::new());
     apply(&mut state, [schedule(&[ActionKind::Select, ActionKind::Send])]);
@@ -34,7 +34,7 @@ pub(crate) fn states(state: &State) -> Vec<TransferState> {
     state.transfers.values().map(|row| row.standing().state).collect()
 }
 
-/// The feed's entries about one transfer, without those of steps.
+/// The feed entries for one transfer, excluding those for steps.
 pub(crate) fn story(state: &State, id: u64) -> Vec<(&'static str, TransferState)> {
     let entries = state.feed.values().filter_map(|entry| match &entry.fact {
         FeedFact::Transfer { change, row } if row.id.0 == id => Some((change.name(), row.standing().state)),
@@ -74,7 +74,7 @@ fn all_selected_files_follow_their_run_until_it_succeeds() {
 }
 
 #[test]
-fn a_run_without_trouble_does_not_report_its_files_as_processed_again() {
+fn a_successful_run_does_not_report_its_files_as_processed_again() {
     let mut state = sending();
     let event = run_of(&mut state, 1..2);
     end(&mut state, event, WorkEnd::Done);
@@ -145,7 +145,7 @@ fn rows_of_a_failed_run_stay_in_a_full_log() {
 }
 
 #[test]
-fn states_of_a_large_run_reach_its_files_in_their_order() {
+fn states_of_a_large_run_reach_its_files_in_order() {
     let mut state = sending();
     state.set_limits(SMALL());
     let event = run_of(&mut state, 1..21);
@@ -161,7 +161,7 @@ fn states_of_a_large_run_reach_its_files_in_their_order() {
 }
 
 #[test]
-fn a_file_in_the_quarantine_is_a_failure_although_its_route_has_succeeded() {
+fn a_quarantined_file_is_a_failure_even_if_its_route_succeeded() {
     for (releases, expected) in [(true, Processed), (false, FailedSubtransmission)] {
         let mut state = cluster(Vec::new());
         apply(&mut state, [hold("a")]);
@@ -176,7 +176,7 @@ fn a_file_in_the_quarantine_is_a_failure_although_its_route_has_succeeded() {
 }
 
 #[test]
-fn reasons_name_what_a_step_waits_for_and_the_failure_behind_a_failed_mail() {
+fn reasons_show_what_a_step_waits_for_and_the_original_failure_after_a_failed_mail() {
     let steps = vec![action(ActionKind::Send), Step::OnFailure, action(ActionKind::Notify)];
     for is_scheduled in [false, true] {
         let mut state = cluster(steps.clone());
@@ -197,7 +197,7 @@ fn reasons_name_what_a_step_waits_for_and_the_failure_behind_a_failed_mail() {
 }
 
 #[test]
-fn a_deletion_is_recorded_although_its_attempt_is_lost_or_recalled() {
+fn a_deletion_is_recorded_even_if_its_attempt_is_lost_or_recalled() {
     for is_lost in [true, false] {
         let mut state = sending();
         apply(&mut state, [schedule(&[ActionKind::Select, ActionKind::Delete])]);
@@ -221,7 +221,7 @@ fn a_deletion_is_recorded_although_its_attempt_is_lost_or_recalled() {
 }
 
 #[test]
-fn nodes_of_the_former_release_get_the_rows_that_they_expect() {
+fn nodes_of_the_previous_release_get_the_rows_that_they_expect() {
     let mut state = sending();
     let former = state.use_formats(Release::parse("0.8").unwrap(), "test", CREATED_MS);
     apply(&mut state, [former]);

@@ -1,10 +1,10 @@
-//! Not before a time, not after one, and delays between tries.
+//! Earliest start times, expiry times and retry delays.
 
 use crate::common::*;
 use flotilla_model::*;
 
 #[test]
-fn an_event_is_not_given_out_before_its_time() {
+fn an_event_is_not_handed_out_before_its_start_time() {
     let mut state = three_nodes();
     let later = NewEvent { not_before_ms: Some(CREATED_MS + 5_000), ..new_event("order.a") };
     let id = published(&mut state, "a", 1, vec![later])[0];
@@ -16,7 +16,7 @@ fn an_event_is_not_given_out_before_its_time() {
 }
 
 #[test]
-fn its_time_counts_behind_another_of_its_key_too() {
+fn the_start_time_still_applies_after_an_event_is_unblocked() {
     let mut state = three_nodes();
     let first = NewEvent { ordering_key: key("k"), ..new_event("order.a") };
     let second = NewEvent { not_before_ms: Some(CREATED_MS + 5_000), ..first.clone() };
@@ -27,7 +27,7 @@ fn its_time_counts_behind_another_of_its_key_too() {
 }
 
 #[test]
-fn an_event_that_no_worker_took_in_time_expires() {
+fn an_event_that_is_not_claimed_in_time_expires() {
     let mut state = three_nodes();
     let short = || NewEvent { expires_ms: Some(CREATED_MS + 1_000), ..new_event("order.a") };
     let ids = published(&mut state, "a", 1, vec![short(), short()]);
@@ -42,7 +42,7 @@ fn an_event_that_no_worker_took_in_time_expires() {
     state.check_invariants().unwrap();
 }
 
-/// How long the event waits for its next try.
+/// How long the event waits for its next attempt.
 fn delay_ms(state: &State, event: EventId) -> u64 {
     match state.events.get(&event).unwrap().state {
         EventState::Waiting { not_before_ms } => not_before_ms - state.clock_ms(),
@@ -74,7 +74,7 @@ fn delays_grow_and_are_the_same_on_every_node() {
 }
 
 #[test]
-fn a_failure_on_this_side_has_a_delay_of_its_own() {
+fn an_internal_failure_has_its_own_delay() {
     let mut state = three_nodes();
     state.apply(&set(parameter_names::INTERNAL_RETRY_DELAY, 30)).unwrap();
     let id = published(&mut state, "a", 1, vec![new_event("order.a")])[0];
@@ -96,7 +96,7 @@ fn the_poison_limit_is_a_parameter() {
 }
 
 #[test]
-fn one_wrong_clock_does_not_move_the_logs_time() {
+fn one_wrong_clock_does_not_move_the_log_time() {
     let mut state = three_nodes();
     let token = |now_ms| Command::CreateJoinToken {
         secret_hash: Sha256([9; 32]),
@@ -112,7 +112,7 @@ fn one_wrong_clock_does_not_move_the_logs_time() {
 }
 
 #[test]
-fn keys_outlive_a_rest_of_the_logs_time() {
+fn keys_survive_a_pause_in_the_log_time() {
     let mut state = three_nodes();
     let event = |text| NewEvent { idempotency_key: key(text), ..new_event("order.a") };
     let publish_at = |text, now_ms| match publish("a", 1, vec![event(text)]) {
@@ -136,7 +136,7 @@ fn keys_outlive_a_rest_of_the_logs_time() {
 }
 
 #[test]
-fn a_node_whose_clock_is_ahead_keeps_no_key_and_no_lease_alive() {
+fn a_node_whose_clock_is_ahead_does_not_keep_keys_or_leases_alive() {
     let mut state = three_nodes();
     let event = NewEvent { idempotency_key: key("once"), ..new_event("order.a") };
     published(&mut state, "a", 1, vec![event]);
@@ -161,7 +161,7 @@ fn a_node_whose_clock_is_ahead_keeps_no_key_and_no_lease_alive() {
 }
 
 #[test]
-fn leases_outlive_a_rest_of_the_logs_time() {
+fn leases_survive_a_pause_in_the_log_time() {
     let mut state = three_nodes();
     published(&mut state, "a", 1, vec![new_event("order.a"); 2]);
     assert_eq!(claimed(&mut state, 1, 2).len(), 2);
@@ -173,7 +173,7 @@ fn leases_outlive_a_rest_of_the_logs_time() {
 }
 
 #[test]
-fn a_refused_event_waits_for_the_time_that_its_receiver_named() {
+fn a_postponed_event_waits_for_the_delay_that_its_receiver_requested() {
     let mut state = three_nodes();
     let id = published(&mut state, "a", 1, vec![new_event("order.a")])[0];
     claimed(&mut state, 1, 1);
@@ -190,7 +190,7 @@ fn a_refused_event_waits_for_the_time_that_its_receiver_named() {
 }
 
 #[test]
-fn dead_letters_are_found_by_their_time() {
+fn dead_letters_can_be_listed_by_time() {
     let mut state = three_nodes();
     let ids = published(&mut state, "a", 1, vec![new_event("order.a"), new_event("order.b")]);
     claimed(&mut state, 1, 2);

@@ -1,4 +1,4 @@
-//! Uploads in parts: where they go on, when they become a file, what is left of them.
+//! Multipart uploads: where they resume, when they become a file, and what they leave behind.
 
 use crate::common::*;
 use crate::folders::begin;
@@ -20,7 +20,7 @@ fn offset(state: &State, id: u8) -> Option<u64> {
 }
 
 #[test]
-fn parts_become_a_file_and_go() {
+fn parts_become_a_file_and_are_removed() {
     let mut state = three_nodes();
     apply_all(
         &mut state,
@@ -42,7 +42,7 @@ fn parts_become_a_file_and_go() {
 }
 
 #[test]
-fn a_file_of_one_part_is_that_part() {
+fn a_single_part_file_reuses_that_part() {
     let mut state = three_nodes();
     apply_all(
         &mut state,
@@ -55,7 +55,7 @@ fn a_file_of_one_part_is_that_part() {
 }
 
 #[test]
-fn a_part_goes_where_the_last_one_ended() {
+fn a_part_must_start_where_the_previous_one_ended() {
     let mut state = three_nodes();
     apply_all(&mut state, &[open_upload("b", 1, "x", 30), append("b", 1, 0, 50, 10, 1)]);
     let digest = state.digest();
@@ -76,7 +76,7 @@ fn a_part_goes_where_the_last_one_ended() {
 }
 
 #[test]
-fn a_part_that_is_proposed_again_is_known_whatever_came_after_it() {
+fn a_repeated_part_is_recognized_even_after_later_parts() {
     let mut state = three_nodes();
     let parts = [append("b", 1, 0, 50, 10, 1), append("b", 1, 10, 51, 10, 1), append("b", 1, 20, 52, 10, 1)];
     apply_all(&mut state, &[open_upload("b", 1, "x", 40)]);
@@ -89,7 +89,7 @@ fn a_part_that_is_proposed_again_is_known_whatever_came_after_it() {
 }
 
 #[test]
-fn parts_count_for_the_quota_until_they_are_the_file() {
+fn parts_count_towards_the_quota_until_they_become_the_file() {
     let mut state = three_nodes();
     let quota = Command::PutAccount(PutAccount {
         name: name("b"),
@@ -108,7 +108,7 @@ fn parts_count_for_the_quota_until_they_are_the_file() {
 }
 
 #[test]
-fn the_wanted_contents_and_the_condition_hold_at_the_end() {
+fn the_expected_checksum_and_the_condition_are_checked_on_completion() {
     let mut state = three_nodes();
     let mut open = open_upload("b", 1, "x", 20);
     if let Command::OpenUpload(OpenUpload { sha256, condition, .. }) = &mut open {
@@ -125,7 +125,7 @@ fn the_wanted_contents_and_the_condition_hold_at_the_end() {
 }
 
 #[test]
-fn what_nobody_goes_on_with_expires() {
+fn an_abandoned_upload_expires() {
     let mut state = three_nodes();
     apply_all(
         &mut state,
@@ -143,7 +143,7 @@ fn what_nobody_goes_on_with_expires() {
 }
 
 #[test]
-fn an_upload_is_given_up_and_goes_with_its_account() {
+fn an_upload_can_be_cancelled_and_is_removed_with_its_account() {
     let mut state = three_nodes();
     apply_all(&mut state, &[open_upload("b", 1, "x", 20), append("b", 1, 0, 50, 10, 1)]);
     let cancel = Command::CancelUpload { account: name("b"), id: UploadId(1) };
@@ -182,7 +182,7 @@ fn open_uploads_and_remembered_ones_are_bounded() {
 }
 
 #[test]
-fn an_upload_that_has_finished_just_now_is_known() {
+fn a_just_finished_upload_is_remembered() {
     let mut state = three_nodes();
     apply_all(&mut state, &[open_upload("b", 1, "large", 10)]);
     for number in 2..=101 {
@@ -217,7 +217,7 @@ fn join(id: u8, pieces: &[u8]) -> Command {
 }
 
 #[test]
-fn pieces_become_one_upload_and_never_a_file_by_themselves() {
+fn pieces_are_joined_into_one_upload_and_never_become_files_themselves() {
     let mut state = three_nodes();
     assert!(matches!(state.apply(&piece(1, 10)), Err(Rejection::FeatureNotActive { .. })));
     apply_all(&mut state, &[begin(), piece(1, 10), piece(2, 20), append("b", 1, 0, 50, 10, 1)]);
@@ -237,7 +237,7 @@ fn pieces_become_one_upload_and_never_a_file_by_themselves() {
 }
 
 #[test]
-fn a_length_may_come_later_and_only_once() {
+fn a_length_can_be_declared_later_but_only_once() {
     let mut state = three_nodes();
     let length = |length| Command::SetUploadLength { account: name("b"), id: UploadId(1), length };
     apply_all(&mut state, &[begin(), open_upload("b", 1, "x", LENGTH_UNKNOWN), append("b", 1, 0, 50, 10, 1)]);
