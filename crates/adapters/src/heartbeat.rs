@@ -1,4 +1,4 @@
-//! Heartbeats between nodes: the fields of [`Heartbeat`] in postcard, and behind them those that it skips. Readers ignore what follows.
+//! Encoding of heartbeats: [`Heartbeat`] in postcard, followed by the fields that its serialization skips. Readers ignore trailing bytes.
 
 use bytes::Bytes;
 use flotilla_actors::ports::{Checkpoint, Heartbeat};
@@ -8,7 +8,7 @@ use flotilla_mesh::Refusal;
 const FORMAT_VERSION: u8 = 1;
 const CODE_MALFORMED: u16 = 400;
 
-/// Stall of the workers, round trip to the majority, clock.
+/// Worker stall, round-trip time to the majority, and clock.
 type Further = (u64, Option<u64>, Option<u64>);
 
 pub(super) fn encode(heartbeat: &Heartbeat) -> Result<Bytes, postcard::Error> {
@@ -16,7 +16,7 @@ pub(super) fn encode(heartbeat: &Heartbeat) -> Result<Bytes, postcard::Error> {
     postcard::to_extend(&(heartbeat, further, heartbeat.current), vec![FORMAT_VERSION]).map(Bytes::from)
 }
 
-/// Reads a heartbeat that came over the liveness lane.
+/// Decodes a heartbeat received on the liveness lane.
 pub fn decode(bytes: &[u8]) -> Result<Heartbeat, Refusal> {
     let malformed = || Refusal::new(CODE_MALFORMED, "the heartbeat cannot be read");
     let unreadable = |_| malformed();
@@ -24,7 +24,7 @@ pub fn decode(bytes: &[u8]) -> Result<Heartbeat, Refusal> {
     let ((mut heartbeat, further), rest): ((Heartbeat, Further), &[u8]) =
         postcard::take_from_bytes(body).map_err(unreadable)?;
     (heartbeat.fitness.work_stalled_ms, heartbeat.majority_round_trip_us, heartbeat.unix_ms) = further;
-    // Nodes of 0.1 do not send their current state.
+    // Version 0.1 nodes do not send their current state.
     if !rest.is_empty() {
         let (current, _newer): (Option<Checkpoint>, &[u8]) = postcard::take_from_bytes(rest).map_err(unreadable)?;
         heartbeat.current = current;
@@ -40,7 +40,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn heartbeats_of_0_1_are_read_and_later_fields_are_ignored() {
+    fn heartbeats_from_0_1_are_decoded_and_newer_fields_are_ignored() {
         let heartbeat = Heartbeat {
             node: NodeId(2),
             session: SessionId(7),
@@ -58,7 +58,7 @@ mod tests {
         let mut bytes = encode(&heartbeat).unwrap().to_vec();
         // Version, node, session, term, primary, last and applied index, stall, lag, draining, no checkpoint, parameters.
         let own_fields = [1, 2, 7, 5, 1, 1, 0xac, 2, 0xab, 2, 1, 2, 1, 0, 9];
-        // Stall of the workers, round trip, clock.
+        // Worker stall, round-trip time, clock.
         let further = [0x90, 3, 1, 0xac, 2, 1, 0x80, 0xd0, 0x95, 0xff, 0xbc, 0x31];
         let of_0_1 = [&own_fields[..], &further].concat();
         assert_eq!(bytes[..of_0_1.len()], of_0_1);

@@ -1,4 +1,4 @@
-//! The actors' ports to mesh and Raft, as a node and the simulation (`tests/sim`) use them.
+//! Connects the actors' ports to the mesh and to Raft. Used by both the node and the simulation (`tests/sim`).
 
 mod heartbeat;
 mod links;

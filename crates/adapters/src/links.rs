@@ -10,21 +10,20 @@ use tokio::runtime::Handle;
 
 use crate::heartbeat;
 
-/// A heartbeat that was not taken by then is out of date.
+/// A heartbeat that is not delivered within this time is stale.
 const HEARTBEAT_DEADLINE: Duration = Duration::from_millis(500);
 
-/// Links, and the way for heartbeats.
+/// Reports the state of the links and sends heartbeats.
 pub struct Links {
-    /// The mesh.
     pub mesh: Mesh,
-    /// Where heartbeats are sent from.
+    /// The runtime that sends the heartbeats.
     pub runtime: Handle,
 }
 
 fn level(level: PeerReachability) -> LinkLevel {
     match level {
         PeerReachability::Connected { since_ms } => LinkLevel::Connected { since_ms },
-        // A host that refuses from the start says as much as one that refuses after a reset: no process listens.
+        // A refused first connection means the same as a refused redial after a reset: no process is listening.
         PeerReachability::Reset { since_ms, refused_redial: true }
         | PeerReachability::Connecting { since_ms, refused: true } => LinkLevel::Gone { since_ms },
         PeerReachability::Farewell { since_ms } => LinkLevel::Left { since_ms },
@@ -77,17 +76,17 @@ impl MeshLinks for Links {
         };
         for node in connected {
             let (mesh, body) = (self.mesh.clone(), body.clone());
-            // Ends at the deadline at the latest.
+            // The task ends no later than the deadline.
             self.runtime.spawn(async move {
                 if let Err(error) = mesh.call(node, Lane::Liveness, body, HEARTBEAT_DEADLINE).await {
-                    tracing::trace!(%node, %error, "a heartbeat was not taken");
+                    tracing::trace!(%node, %error, "heartbeat was not delivered");
                 }
             });
         }
     }
 }
 
-/// The cluster listener, to be watched over by its actor.
+/// The cluster listener, monitored by its actor.
 pub struct Listening(pub Mesh);
 
 #[async_trait]

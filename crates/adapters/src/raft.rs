@@ -1,4 +1,4 @@
-//! Raft's levers for the actors.
+//! The actors' interface to Raft.
 
 use std::collections::BTreeMap;
 
@@ -9,13 +9,11 @@ use flotilla_model::NodeId;
 use futures::stream;
 use tokio::runtime::Handle;
 
-/// Status and levers.
+/// Gives the actors Raft's status and controls.
 pub struct RaftLevers {
-    /// This node.
     pub node: NodeId,
-    /// Its consensus.
     pub consensus: Consensus,
-    /// Where short tasks run.
+    /// The runtime for short-lived tasks.
     pub runtime: Handle,
 }
 
@@ -74,7 +72,7 @@ impl RaftControl for RaftLevers {
 
     fn suspect_primary(&self, primary: NodeId) {
         let consensus = self.consensus.clone();
-        // Ends when Raft has taken note.
+        // The task ends once Raft has handled the report.
         self.runtime.spawn(async move { consensus.suspect_dead(primary, None).await });
     }
 

@@ -15,7 +15,7 @@ fn resident_mib() -> usize {
 
 #[test]
 #[expect(clippy::disallowed_methods, reason = "the condition is looked at again and again")]
-fn what_is_freed_goes_back() {
+fn freed_memory_is_returned_to_the_system() {
     flotilla_allocator::set_up();
     let before = resident_mib();
 

@@ -1,25 +1,25 @@
-//! The cluster's time.
+//! Cluster time.
 //!
-//! Expiries, locks, delays and time stamps are compared with the log's time, which is what most nodes' clocks say. The clock of one
-//! machine may be hours off, and may jump. A node that went by it would let things expire too early, or stamp them with a wrong time.
+//! Expiries, locks, delays and timestamps are compared with the log's time, which follows the clocks of the majority of nodes. A single
+//! machine's clock may be hours off, and may jump. A node that relied on it would expire things too early or give them wrong timestamps.
 //!
-//! So [`now_ms`] is the one place to ask for the time: the ticker of the node compares the clocks several times a second and keeps it right.
-//! In between, time passes by the monotonic clock, which does not jump. `clippy.toml` forbids to read the machine's clock anywhere else.
+//! [`now_ms`] is therefore the only source of time. The node's ticker compares the clocks several times a second and corrects it. In
+//! between, it advances with the monotonic clock, which does not jump. `clippy.toml` forbids reading the machine's clock anywhere else.
 //!
-//! One clock for the whole process, as the machine has one: with a second one at hand, somebody would ask the wrong one.
+//! The clock is global to the process, like the machine's clock. With a second instance, sooner or later the wrong one would be used.
 
 use std::sync::LazyLock;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-/// The comparison is not more exact than this. Following it would only make short times that are measured wrong.
+/// The accuracy of the clock comparison. Applying smaller corrections would only distort measurements of short durations.
 const INEXACTNESS_US: u64 = 5_000;
 
-/// A time that was set, and has passed since.
+/// A clock that can be set and then advances monotonically.
 #[derive(Debug)]
 struct Clock {
     started: Instant,
-    /// The time at `started`, in microseconds; 0: it was never set.
+    /// The time at `started`, in microseconds; 0 if the clock was never set.
     base_us: AtomicU64,
 }
 
@@ -31,7 +31,7 @@ impl Clock {
     fn set(&self, now_ms: u64) {
         let now_us = now_ms.saturating_mul(1000);
         if self.now_us().is_none_or(|known_us| known_us.abs_diff(now_us) > INEXACTNESS_US) {
-            // Not 0, whatever is set.
+            // Never store 0, which means "not set".
             self.base_us.store(now_us.saturating_sub(micros(self.started.elapsed())).max(1), Ordering::Relaxed);
         }
     }
@@ -48,29 +48,29 @@ fn micros(duration: Duration) -> u64 {
 
 static CLUSTER: LazyLock<Clock> = LazyLock::new(Clock::new);
 
-/// The cluster's time in milliseconds since the Unix epoch. In a process that is no node, and until a node has compared the clocks, that of
-/// this machine.
+/// The cluster time in milliseconds since the Unix epoch. Falls back to this machine's time until the node has compared clocks, and in
+/// processes that are not nodes.
 pub fn now_ms() -> u64 {
     CLUSTER.now_us().map_or_else(machine_ms, |now_us| now_us / 1000)
 }
 
-/// The same as a time of the system.
+/// [`now_ms`] as a `SystemTime`.
 pub fn now() -> SystemTime {
     CLUSTER.now_us().map_or_else(machine_time, |now_us| UNIX_EPOCH + Duration::from_micros(now_us))
 }
 
-/// The clocks were compared: this is the cluster's time.
+/// Sets the cluster time after a clock comparison.
 pub fn set_now_ms(now_ms: u64) {
     CLUSTER.set(now_ms);
 }
 
-/// The time by this machine's clock, in milliseconds since the Unix epoch: to be compared with other clocks, or with certificates,
-/// which TLS judges by the same clock.
+/// This machine's time in milliseconds since the Unix epoch. Use it for comparisons with other clocks, and for certificates, which TLS
+/// validates against the same clock.
 pub fn machine_ms() -> u64 {
     machine_time().duration_since(UNIX_EPOCH).map_or(0, |since| micros(since) / 1000)
 }
 
-/// The same as a time of the system.
+/// [`machine_ms`] as a `SystemTime`.
 #[expect(clippy::disallowed_methods, reason = "the one place that reads the machine's clock")]
 pub fn machine_time() -> SystemTime {
     SystemTime::now()
@@ -81,7 +81,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn time_goes_on_from_where_it_was_set() {
+    fn time_advances_from_the_value_that_was_set() {
         let clock = Clock::new();
         assert_eq!(clock.now_us(), None, "nobody has compared the clocks");
         for set_ms in [machine_ms() + 86_400_000, machine_ms() - 86_400_000, 0] {
@@ -93,7 +93,7 @@ mod tests {
     }
 
     #[test]
-    fn a_comparison_that_agrees_changes_nothing() {
+    fn a_correction_within_the_tolerance_is_ignored() {
         let clock = Clock::new();
         clock.set(1_000_000);
         let base_us = clock.base_us.load(Ordering::Relaxed);
@@ -102,7 +102,7 @@ mod tests {
     }
 
     #[test]
-    fn a_process_that_is_no_node_goes_by_its_machine() {
+    fn a_process_that_is_not_a_node_uses_the_machine_clock() {
         assert!(now_ms().abs_diff(machine_ms()) < 60_000);
         assert!(now().duration_since(UNIX_EPOCH).unwrap().as_millis().abs_diff(machine_ms().into()) < 60_000);
     }

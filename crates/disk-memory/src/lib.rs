@@ -1,31 +1,31 @@
-//! Memory that a disk writes from and reads into, past the page cache.
+//! Memory for direct disk I/O, which bypasses the page cache.
 //!
-//! It begins at the border of a block, as direct I/O wants it, and lies in huge pages. A device is told where each page lies, and small ones lie
-//! anywhere: a virtual disk, which goes from one to the next, takes twice as long for 256 KiB.
+//! The memory is block-aligned, as direct I/O requires, and backed by huge pages. A device is given the address of each page, and small
+//! pages are scattered: a virtual disk, which processes them one by one, takes twice as long for 256 KiB.
 
 use std::ffi::c_void;
 
 use bytes::BytesMut;
 use rustix::mm::{Advice, madvise};
 
-/// Direct I/O wants offset, length and address to be multiples of the device's block; this suits every disk in use.
+/// Direct I/O requires offset, length and address to be multiples of the device's block size. This value suits all current disks.
 pub const BLOCK_BYTES: usize = 4096;
 
-/// A huge page of x86-64, and of ARM where the small ones have 4 KiB.
+/// The huge page size on x86-64, and on ARM with 4 KiB base pages.
 pub const HUGE_PAGE_BYTES: usize = 2 << 20;
 
-/// Zeros in whole blocks, for small pieces.
+/// Allocates zeroed memory in whole blocks, for small buffers.
 pub fn blocks(length: usize) -> BytesMut {
     at_border(length.next_multiple_of(BLOCK_BYTES), BLOCK_BYTES)
 }
 
-/// Zeros in whole huge pages where the system has them, else in as many small ones. They take room when they are first touched.
-#[expect(unsafe_code, reason = "no library has such memory that can be split among several who write to it")]
+/// Allocates zeroed memory in whole huge pages, or in small pages if the system has none. Pages use memory only once they are touched.
+#[expect(unsafe_code, reason = "no library offers such memory in a form that can be split among several writers")]
 pub fn huge_pages(length: usize) -> BytesMut {
     let mut pages = at_border(length.next_multiple_of(HUGE_PAGE_BYTES), HUGE_PAGE_BYTES);
-    // SAFETY: it is advice on the pages that lie under this memory: what the memory holds stays as it is.
+    // SAFETY: this only advises the kernel about the pages backing this memory; the contents do not change.
     let advised = unsafe { madvise(pages.as_mut_ptr().cast::<c_void>(), pages.len(), Advice::LinuxHugepage) };
-    // A kernel without huge pages refuses it, and small ones do.
+    // A kernel without huge pages rejects the advice, and small pages work too.
     advised.unwrap_or_default();
     pages
 }

@@ -1,11 +1,11 @@
-//! Memory for disks, as they are given it.
+//! Alignment and page size of the memory for direct I/O.
 
 #![allow(clippy::unwrap_used, reason = "test code")]
 
 use flotilla_disk_memory::{BLOCK_BYTES, HUGE_PAGE_BYTES, blocks, huge_pages};
 
 #[test]
-fn memory_begins_at_its_border_and_is_zero() {
+fn memory_is_aligned_and_zeroed() {
     for length in [1, BLOCK_BYTES, 3 * BLOCK_BYTES + 1] {
         let memory = blocks(length);
         assert_eq!(memory.len(), length.next_multiple_of(BLOCK_BYTES));
@@ -20,7 +20,7 @@ fn memory_begins_at_its_border_and_is_zero() {
     }
 }
 
-/// The flags of the mapping that an address lies in (proc(5), `VmFlags`).
+/// The flags of the mapping that contains an address (proc(5), `VmFlags`).
 fn flags_at(address: usize) -> String {
     let maps = std::fs::read_to_string("/proc/self/smaps").unwrap();
     let mut is_inside = false;
@@ -37,7 +37,7 @@ fn flags_at(address: usize) -> String {
 }
 
 #[test]
-fn the_system_is_told_to_take_huge_pages() {
+fn the_kernel_is_advised_to_use_huge_pages() {
     let memory = huge_pages(1);
     assert!(flags_at(memory.as_ptr() as usize).split(' ').any(|flag| flag == "hg"));
 }

@@ -1,4 +1,4 @@
-//! The replicated log as all parts of a node use it: commands go up, views of the state come down.
+//! The interface to the replicated log that all parts of a node use: they propose commands and read views of the state.
 //!
 //! The consensus implements [`ReplicatedLog`]. Tests run on a [`MemoryLog`]. All ports record refused logins through a [`RefusalLog`].
 
@@ -21,13 +21,12 @@ pub use refusals::{RefusalKind, RefusalLog, RefusedAttempt};
 /// The state at an index of the log. Cheap to clone, immutable.
 #[derive(Clone, Default)]
 pub struct View {
-    /// Index of the last entry that is in it; 0 before the first.
+    /// Index of the last applied entry; 0 before the first.
     pub index: u64,
     /// Term of that entry.
     pub term: u64,
     /// Digest of the state: equal on all nodes at equal indices.
     pub digest: u64,
-    /// The state.
     pub state: Arc<State>,
 }
 
@@ -37,48 +36,41 @@ impl fmt::Debug for View {
     }
 }
 
-/// Commands were applied together.
+/// The result of commands that were applied together.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Applied {
-    /// Log index of their entry.
+    /// Log index of the commands' entry.
     pub index: u64,
     /// One answer for each command.
     pub answers: Vec<Result<Outcome, Rejection>>,
 }
 
-/// A command took effect.
+/// The result of a command that took effect.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Committed {
-    /// Log index of its entry.
+    /// Log index of the command's entry.
     pub index: u64,
-    /// The answer of the state machine.
     pub outcome: Outcome,
 }
 
 /// Why a command has no outcome.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum ProposalError {
-    /// The state machine refused it: nothing was changed.
+    /// The state machine rejected the command; nothing was changed.
     #[error(transparent)]
     Rejected(#[from] Rejection),
-    /// The command did not enter the log and never will: no primary, no majority, too much waits.
+    /// The command did not enter the log and never will: there is no primary or no majority, or the queue is full.
     #[error("the cluster cannot take changes now: {reason}")]
-    NotDone {
-        /// In words.
-        reason: String,
-    },
+    NotDone { reason: String },
     /// The command may or may not take effect, now or later.
     #[error("it is not known whether the change was made: {reason}")]
-    Unknown {
-        /// In words.
-        reason: String,
-    },
+    Unknown { reason: String },
 }
 
-/// "Something that you read has changed". One item may stand for many changes; the stream ends with the owner of what is watched.
+/// A stream of change notifications. One item may represent many changes. The stream ends when the owner of the watched value is dropped.
 pub type Changes = Pin<Box<dyn Stream<Item = ()> + Send>>;
 
-/// The changes of a watched value.
+/// Turns a watch receiver into a stream of change notifications.
 pub fn changes<T: Send + Sync + 'static>(receiver: watch::Receiver<T>) -> Changes {
     Box::pin(futures::stream::unfold(receiver, |mut receiver| async move {
         receiver.changed().await.ok()?;
@@ -89,22 +81,22 @@ pub fn changes<T: Send + Sync + 'static>(receiver: watch::Receiver<T>) -> Change
 /// The replicated log.
 #[async_trait]
 pub trait ReplicatedLog: Send + Sync + 'static {
-    /// The latest view of this node. Never waits.
+    /// This node's latest view. Never blocks.
     fn view(&self) -> View;
 
-    /// A view with everything that was acknowledged before the call, on any node. [`ProposalError::NotDone`]: no primary with its majority has
-    /// answered, or this node is far behind.
+    /// Returns a view that includes every write acknowledged on any node before the call. Fails with [`ProposalError::NotDone`] if no
+    /// primary with a majority answers, or if this node is far behind.
     async fn latest(&self) -> Result<View, ProposalError>;
 
-    /// Reports newer views.
+    /// Notifies the caller of newer views.
     fn changes(&self) -> Changes;
 
-    /// Proposes commands as one entry and waits until this node has applied it. [`ProposalError::Rejected`] is never the answer: each command
-    /// has an answer of its own.
+    /// Proposes commands as one entry and waits until this node has applied it. Never returns [`ProposalError::Rejected`], because each
+    /// command has its own answer.
     async fn propose_many(&self, commands: &[Command]) -> Result<Applied, ProposalError>;
 
-    /// The same for statements that hold only while this node is the primary. While no majority answers this node it refuses at once,
-    /// since the commands would otherwise wait and reach the next primary.
+    /// Like [`ReplicatedLog::propose_many`], for statements that hold only while this node is the primary. Fails immediately if no majority
+    /// is answering this node, since the commands would otherwise wait and reach the next primary.
     async fn propose_as_primary(&self, commands: &[Command]) -> Result<Applied, ProposalError>;
 
     /// Proposes one command and waits until this node has applied it.
@@ -112,11 +104,11 @@ pub trait ReplicatedLog: Send + Sync + 'static {
         let applied = self.propose_many(std::slice::from_ref(&command)).await?;
         match applied.answers.into_iter().next() {
             Some(answer) => Ok(Committed { index: applied.index, outcome: answer? }),
-            None => Err(ProposalError::Unknown { reason: "the entry has no answer for it".to_owned() }),
+            None => Err(ProposalError::Unknown { reason: "the entry has no answer for the command".to_owned() }),
         }
     }
 
-    /// Waits until [`ReplicatedLog::view`] shows a later index than this; for ever, if the log ends before.
+    /// Waits until [`ReplicatedLog::view`] is past `index`. Never returns if the log shuts down first.
     async fn later_than(&self, index: u64) {
         let mut changes = self.changes();
         while self.view().index <= index {

@@ -1,4 +1,4 @@
-//! A log in the memory of a test, which can be told to fail.
+//! An in-memory log for tests, with fault injection.
 
 use std::borrow::Borrow;
 use std::collections::VecDeque;
@@ -12,21 +12,21 @@ use tokio::sync::watch;
 
 use super::{Applied, Changes, ProposalError, ReplicatedLog, View, changes};
 
-/// The check of a larger state takes longer than a test has time for.
+/// Checking the invariants of a larger state would take too long for a test.
 const CHECKED_ROWS_MAX: usize = 100;
 
-/// A fault that a proposal meets.
+/// A fault injected into a proposal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Trouble {
     /// The command does not enter the log.
     Refused,
     /// The command takes effect, but the answer is lost.
     AnswerLost,
-    /// The command has no effect, and nobody says so.
+    /// The command has no effect, and the answer is lost.
     Lost,
 }
 
-/// For tests: a state machine with the port of the log.
+/// For tests: a state machine behind the log's interface.
 #[derive(Default)]
 pub struct MemoryLog {
     inner: Mutex<Inner>,
@@ -47,7 +47,7 @@ struct Inner {
     proposed: Vec<Vec<Command>>,
 }
 
-/// For tests: applies a command at the next index and checks the state, if it is small.
+/// For tests: applies a command at the next index and, if the state is small, checks its invariants.
 pub fn apply(view: &mut View, command: &Command) -> Result<Outcome, Rejection> {
     let state = Arc::make_mut(&mut view.state);
     let answer = state.apply(command);
@@ -62,7 +62,7 @@ pub fn apply(view: &mut View, command: &Command) -> Result<Outcome, Rejection> {
 }
 
 impl MemoryLog {
-    /// A log that has come as far as this view.
+    /// Creates a log that starts from this view.
     pub fn new(view: View) -> Self {
         let index = watch::Sender::new(view.index);
         Self { inner: Mutex::new(Inner { view, ..Inner::default() }), index, is_held: watch::Sender::new(false) }
@@ -74,7 +74,7 @@ impl MemoryLog {
         self.change(|view| apply(view, command.borrow())).expect("the command is accepted")
     }
 
-    /// Changes the view as if other nodes had proposed.
+    /// Changes the view as if other nodes had proposed commands.
     pub fn change<R>(&self, change: impl FnOnce(&mut View) -> R) -> R {
         let mut inner = self.inner.lock();
         let answer = change(&mut inner.view);
@@ -92,7 +92,7 @@ impl MemoryLog {
         self.inner.lock().view.index
     }
 
-    /// Waits until the newest view fulfils the condition.
+    /// Waits until the newest view meets the condition.
     pub async fn wait_for(&self, mut condition: impl FnMut(&View) -> bool) -> View {
         let mut index = self.index.subscribe();
         loop {
@@ -101,48 +101,48 @@ impl MemoryLog {
             if condition(&view) {
                 return view;
             }
-            // Never an error: `self` has the sender.
+            // Cannot fail, because `self` holds the sender.
             let _ = index.changed().await;
         }
     }
 
-    /// From now on this node sees nothing new, unless it asks for the latest.
+    /// Freezes this node's view, except when it asks for the latest one.
     pub fn lag(&self) {
         let mut inner = self.inner.lock();
         inner.old = Some(inner.view.clone());
     }
 
-    /// From now on no majority answers this node, or it does again.
+    /// Cuts this node off from the majority, or reconnects it.
     pub fn cut_off(&self, is_cut_off: bool) {
         self.inner.lock().is_cut_off = is_cut_off;
     }
 
-    /// For tests: faults of the next proposals, in order.
+    /// For tests: sets the faults for the next proposals, in order.
     pub fn trouble_next(&self, troubles: &[Trouble]) {
         self.inner.lock().next.extend(troubles);
     }
 
-    /// For tests: the fault of every proposal after those.
+    /// For tests: sets the fault for all proposals that have no individual fault.
     pub fn trouble_always(&self, trouble: Option<Trouble>) {
         self.inner.lock().always = trouble;
     }
 
-    /// For tests: another node is a moment faster than the next proposal.
+    /// For tests: applies `command` just before the next proposal, as if another node had been faster.
     pub fn overtake(&self, command: Command) {
         self.inner.lock().overtaking = Some(command);
     }
 
-    /// For tests: proposals take this time.
+    /// For tests: sets how long proposals take.
     pub fn set_latency(&self, latency: Duration) {
         self.inner.lock().latency = latency;
     }
 
-    /// Proposals wait from now on, or go on.
+    /// Pauses or resumes proposals.
     pub fn hold(&self, is_held: bool) {
         self.is_held.send_replace(is_held);
     }
 
-    /// All proposals so far, whatever became of them.
+    /// All proposals so far, regardless of their outcome.
     pub fn proposed(&self) -> Vec<Vec<Command>> {
         self.inner.lock().proposed.clone()
     }
@@ -178,7 +178,7 @@ impl ReplicatedLog for MemoryLog {
         if !latency.is_zero() {
             tokio::time::sleep(latency).await;
         }
-        // Never an error: `self` has the sender.
+        // Cannot fail, because `self` holds the sender.
         let _ = self.is_held.subscribe().wait_for(|is_held| !is_held).await;
         let (trouble, overtaking) = {
             let mut inner = self.inner.lock();

@@ -1,10 +1,10 @@
-//! Long-running loops that survive a panic and show it.
+//! Long-running loops that survive a panic and report it.
 //!
-//! tokio keeps the panic of a task for whoever awaits the task, and nobody awaits a loop that runs as long as the process: it would
-//! end in silence. [`Loops::keep`] runs such a loop again after a growing pause, logs each panic, and counts it for status, metrics
-//! and console, where loops stand beside the actors.
+//! tokio reports a task's panic to the code that awaits the task, but nothing awaits a loop that runs as long as the process, so the loop
+//! would die silently. [`Loops::keep`] restarts such a loop with increasing backoff. It logs each panic and counts it for the status, the
+//! metrics and the console, which list loops next to the actors.
 //!
-//! It owns no task. The owner of a loop spawns it, and ends it by dropping its future.
+//! This crate owns no tasks. A loop's owner spawns it, and stops it by dropping its future.
 
 mod pause;
 
@@ -22,18 +22,18 @@ use tokio::sync::Notify;
 
 use crate::pause::Pauses;
 
-/// The loops of a process; clones share them.
+/// The registry of a process's loops. Clones share it.
 #[derive(Clone, Default)]
 pub struct Loops(Arc<Mutex<BTreeMap<String, Entry>>>);
 
-/// How a loop fares.
+/// The status of a loop.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LoopStatus {
-    /// The loop's name. Loops of the same name, such as those of one peer, count as one.
+    /// The loop's name. Loops with the same name, such as those for one peer, are reported as one.
     pub name: String,
     /// The loop panicked and is pausing before it runs again.
     pub is_restarting: bool,
-    /// How often it was started again.
+    /// How often the loop was restarted.
     pub restarts: u64,
     /// The message of the last panic.
     pub last_failure: Option<String>,
@@ -41,7 +41,7 @@ pub struct LoopStatus {
 
 #[derive(Default)]
 struct Entry {
-    /// Loops of this name.
+    /// The number of loops with this name.
     members: usize,
     pausing: usize,
     restarts: u64,
@@ -49,18 +49,19 @@ struct Entry {
     fault: Arc<Notify>,
 }
 
-/// One loop's part of an [`Entry`]; given back when it is dropped.
+/// One loop's registration in an [`Entry`], removed on drop.
 struct Member {
     loops: Loops,
     name: String,
     fault: Arc<Notify>,
 }
 
-/// The time between a panic and the next run.
+/// Marks a loop as pausing between a panic and its next run.
 struct Pausing<'a>(&'a Member);
 
 impl Loops {
-    /// Runs what `make` gives until it returns, and after a panic again. Registered from now on until the future is dropped.
+    /// Runs the future from `make` to completion, and makes a new one after each panic. The loop is registered from this call until the
+    /// returned future is dropped.
     pub fn keep<F, R>(&self, name: &str, mut make: F) -> impl Future<Output = ()> + use<F, R>
     where
         F: FnMut() -> R,
@@ -86,7 +87,7 @@ impl Loops {
         }
     }
 
-    /// The same for a loop that has a thread of its own. Blocks until `run` returns.
+    /// Like [`Loops::keep`], for a loop with its own thread. Blocks until `run` returns.
     pub fn keep_blocking(&self, name: &str, mut run: impl FnMut()) {
         let member = self.enter(name);
         let mut pauses = Pauses::for_thread();
@@ -99,7 +100,7 @@ impl Loops {
         }
     }
 
-    /// All loops, by name.
+    /// The status of every loop, sorted by name.
     pub fn statuses(&self) -> Vec<LoopStatus> {
         let status = |(name, entry): (&String, &Entry)| LoopStatus {
             name: name.clone(),
@@ -110,7 +111,7 @@ impl Loops {
         self.0.lock().iter().map(status).collect()
     }
 
-    /// For tests: one loop of this name panics where it waits. Loops on threads of their own cannot be reached so.
+    /// For tests: makes one loop with this name panic at its current await point. Does not work for loops with their own thread.
     pub fn make_panic(&self, name: &str) {
         if let Some(entry) = self.0.lock().get(name) {
             entry.fault.notify_one();
@@ -140,7 +141,7 @@ impl Member {
 
     fn panicked(&self, panic: &(dyn Any + Send)) -> Pausing<'_> {
         let message = panic_message(panic);
-        tracing::error!(name = self.name, message, "a background loop panicked; it is started again");
+        tracing::error!(name = self.name, message, "a background loop panicked and will be restarted");
         self.change(|entry| {
             entry.pausing += 1;
             entry.last_failure = Some(message);

@@ -1,13 +1,13 @@
-//! How long a loop pauses after a panic. It is never given up: what it does for the node is done by nobody else.
+//! How long a loop pauses after a panic. A loop is never abandoned, because nothing else does its work.
 
 use std::time::Duration;
 
 const FIRST: Duration = Duration::from_millis(10);
-/// Often enough for a fault that passes, seldom enough for the log of one that stays.
+/// Short enough to recover from a transient fault, and long enough that a permanent one does not flood the log.
 const LONGEST: Duration = Duration::from_secs(10);
-/// The owner of a thread waits for its end, and so for its pause.
+/// Shorter, because a thread's owner has to wait out the pause when it joins the thread.
 const LONGEST_OF_THREAD: Duration = Duration::from_secs(1);
-/// A loop that ran so long had recovered.
+/// A loop that ran this long counts as recovered.
 const STABLE_AFTER: Duration = Duration::from_secs(60);
 
 #[derive(Debug)]
@@ -27,7 +27,7 @@ impl Pauses {
         Self { next: FIRST, longest: LONGEST_OF_THREAD }
     }
 
-    /// The pause after a run of this length. Each is twice as long as the one before.
+    /// The pause after a run of this length. Each pause is twice as long as the previous one.
     pub(crate) fn after(&mut self, ran: Duration) -> Duration {
         if ran >= STABLE_AFTER {
             self.next = FIRST;

@@ -27,7 +27,7 @@ async fn a_loop_runs_again_after_each_panic_until_it_returns() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_panic_is_shown_while_the_loop_pauses_and_afterwards() {
+async fn a_panic_is_reported_during_the_pause_and_afterwards() {
     let loops = Loops::default();
     let mut kept = Box::pin(loops.keep("probe", std::future::pending));
     let other = loops.keep("probe", std::future::pending);
@@ -46,7 +46,7 @@ async fn a_panic_is_shown_while_the_loop_pauses_and_afterwards() {
 }
 
 #[test]
-fn a_thread_survives_a_panic_with_what_it_holds() {
+fn a_thread_keeps_its_state_across_a_panic() {
     let (loops, mut runs) = (Loops::default(), Vec::new());
     loops.keep_blocking("appender", || {
         runs.push(status(&loops).0);

@@ -1,4 +1,4 @@
-//! One refusal, with texts that are short and printable whatever the client sent.
+//! A single refusal, with its texts made short and printable regardless of what the client sent.
 
 use std::net::IpAddr;
 
@@ -16,11 +16,11 @@ pub enum RefusalKind {
     AdministratorChange,
 }
 
-/// A refusal as a port reports it. All texts may come from outside.
+/// A refusal as reported by a port. All texts are untrusted.
 #[derive(Clone, Copy, Debug)]
 pub struct RefusedAttempt<'a> {
     pub kind: RefusalKind,
-    /// As the client sent it. `None`: the credential names nobody, as an unknown token does.
+    /// The name as the client sent it. `None` if the credential identifies no user, such as an unknown token.
     pub name: Option<&'a str>,
     pub address: IpAddr,
     pub protocol: Protocol,
@@ -33,12 +33,12 @@ pub struct RefusedAttempt<'a> {
 pub(super) enum Name {
     /// An existing account or administrator.
     Known(AccountName),
-    /// As it is shown.
+    /// An unknown name, formatted for display.
     Unknown(String),
     Several,
 }
 
-/// Equal refusals have equal entries. An entry without an address stands for several addresses.
+/// Identical refusals have equal entries. An entry without an address represents several addresses.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Entry {
     pub(super) kind: RefusalKind,
@@ -54,7 +54,7 @@ impl Entry {
         let RefusedAttempt { kind, name, address, protocol, reason, detail } = attempt;
         let name = match name.map(|text| (text, AccountName::parse(text))) {
             None => Name::Unknown("(no name)".to_owned()),
-            // The quotes keep a text such as `administrator ada` apart from the rows of that administrator.
+            // The quotes keep a name such as `administrator ada` from being confused with that administrator's rows.
             Some((text, Err(_))) => Name::Unknown(format!("\"{}\"", printable(text, AccountName::MAX_LENGTH))),
             Some((text, Ok(name))) => {
                 let known = match kind {
@@ -86,7 +86,7 @@ impl Entry {
         let (kind, path) = match (self.kind, &self.name) {
             (RefusalKind::PartnerLogin, Name::Known(_)) => (ActivityKind::Login, String::new()),
             (RefusalKind::PartnerLogin, _) => (ActivityKind::OtherLogin, shown.to_owned()),
-            // No account has a space in its name.
+            // Account names cannot contain spaces.
             (RefusalKind::AdministratorLogin, _) => (ActivityKind::OtherLogin, format!("administrator {shown}")),
             (RefusalKind::AdministratorChange, _) => (ActivityKind::RefusedChange, format!("administrator {shown}")),
         };
@@ -124,7 +124,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn text_from_outside_stays_one_short_line_and_is_nobodys_name() {
+    fn untrusted_text_stays_one_short_line_and_cannot_impersonate_a_user() {
         let long = "x".repeat(100_000);
         for (name, shown) in [
             ("nobody", "nobody".to_owned()),

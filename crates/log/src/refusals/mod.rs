@@ -1,7 +1,7 @@
-//! Refused logins on their way into the activity log, from the partners' ports and from the admin port.
+//! Writes refused logins from the partner ports and the admin port to the activity log.
 //!
-//! Anybody can cause a refusal, so `entry` makes its texts harmless and `tally` bounds the rate of rows. No login waits for its row. A
-//! crash loses the rows that are not written yet.
+//! Anybody can cause a refusal, so `entry` sanitizes its texts and `tally` limits the rate of rows. A login never waits for its row. A
+//! crash loses the rows that have not been written yet.
 
 mod entry;
 mod tally;
@@ -22,16 +22,16 @@ pub use entry::{RefusalKind, RefusedAttempt};
 use tally::Tally;
 
 const GATHERED_FOR: Duration = Duration::from_secs(1);
-/// Time in which a person finds the authenticator and types its code.
+/// The time allowed for a user to find the authenticator and type its code.
 const CODE_WAIT: Duration = Duration::from_secs(120);
-/// Logins that wait for their code. Further ones are recorded immediately.
+/// The maximum number of logins waiting for their code. Further ones are recorded immediately.
 const CODE_WAITS_MAX: usize = 1000;
 
 pub struct RefusalLog {
     log: Arc<dyn ReplicatedLog>,
     runtime: Handle,
     pending: Mutex<Pending>,
-    /// Held while rows are proposed, so that a flush also waits for the rows that are under way.
+    /// Held while rows are proposed, so that a flush also waits for rows in flight.
     writing: tokio::sync::Mutex<()>,
     code_waits: Arc<Semaphore>,
 }
@@ -42,7 +42,7 @@ struct Pending {
 }
 
 impl RefusalLog {
-    /// To be called on a tokio runtime.
+    /// Must be called within a tokio runtime.
     pub fn new(log: Arc<dyn ReplicatedLog>) -> Arc<Self> {
         let pending = Mutex::new(Pending { tally: Tally::new(Instant::now()), is_reporting: false });
         let code_waits = Arc::new(Semaphore::new(CODE_WAITS_MAX));
@@ -53,8 +53,8 @@ impl RefusalLog {
         self.add(Entry::new(attempt, &self.log.view().state));
     }
 
-    /// Records a login in a browser that stops after the password, unless the code follows soon. The code may reach another node, so
-    /// `has_code` looks for its use in the state.
+    /// Records a browser login that stops after the password, unless the code follows soon. The code may be sent to another node, so
+    /// `has_code` checks the state for its use.
     pub fn record_unless_code_follows(
         self: &Arc<Self>,
         attempt: RefusedAttempt<'_>,
@@ -63,7 +63,7 @@ impl RefusalLog {
         let entry = Entry::new(attempt, &self.log.view().state);
         let Ok(place) = Arc::clone(&self.code_waits).try_acquire_owned() else { return self.add(entry) };
         let this = Arc::clone(self);
-        // Ends after the wait.
+        // The task ends after the wait.
         self.runtime.spawn(async move {
             sleep(CODE_WAIT).await;
             if !has_code(&this.log.view().state) {
@@ -77,7 +77,7 @@ impl RefusalLog {
         let mut pending = self.pending.lock();
         pending.tally.add(entry, Instant::now(), now_ms());
         if !std::mem::replace(&mut pending.is_reporting, true) {
-            // Ends when nothing is left to report.
+            // The task ends when nothing is left to report.
             self.runtime.spawn(Arc::clone(self).report());
         }
     }
@@ -95,7 +95,7 @@ impl RefusalLog {
         }
     }
 
-    /// Writes all rows and counts now, before a stop.
+    /// Writes all pending rows and counts immediately. Called before shutdown.
     pub async fn flush(&self) {
         self.pending.lock().tally.sum_up();
         self.write().await;
@@ -120,7 +120,7 @@ impl RefusalLog {
                 }
                 // If the outcome is unknown, a row that appears twice is better than a missing one.
                 Err(error) => {
-                    tracing::warn!(%error, "refused logins are not recorded yet");
+                    tracing::warn!(%error, "refused logins could not be recorded yet");
                     return self.pending.lock().tally.put_back(rows);
                 }
             }
@@ -128,7 +128,7 @@ impl RefusalLog {
     }
 }
 
-/// Whether all nodes can read the row. Otherwise it goes to the server log.
+/// Whether all nodes can read the row. If not, it is written to the server log instead.
 fn has_place(state: &State, row: &Activity) -> bool {
     let checked = state.check_formats(&Command::RecordActivity { rows: vec![row.clone()], now_ms: 0 });
     checked.inspect_err(|_| log_only(row, "the upgrade is not finished")).is_ok()
@@ -175,7 +175,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn only_a_login_whose_code_stays_away_is_recorded() {
+    async fn a_login_is_recorded_only_if_its_code_never_arrives() {
         let (log, refusals) = cluster(Release::newest());
         refusals.record_unless_code_follows(attempt("finished"), |_| true);
         refusals.record_unless_code_follows(attempt("abandoned"), |_| false);
@@ -184,7 +184,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn rows_that_the_former_release_cannot_read_are_not_proposed() {
+    async fn rows_that_the_previous_release_cannot_read_are_not_proposed() {
         let (log, refusals) = cluster(Release::parse("0.8").unwrap());
         refusals.record(attempt("nobody"));
         refusals.flush().await;

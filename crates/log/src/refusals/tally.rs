@@ -1,6 +1,6 @@
-//! Decides which refusals get a row of their own. The others are counted, and their counts become rows at a bounded rate.
+//! Decides which refusals get their own row. The rest are counted, and the counts become rows at a limited rate.
 //!
-//! No refusal is dropped. As room runs out, counts lose detail: first the address or the unknown name, then both.
+//! No refusal is dropped. As space runs out, counts lose detail: first the address or the unknown name, then both.
 
 use std::collections::{HashMap, VecDeque};
 use std::net::IpAddr;
@@ -10,23 +10,23 @@ use flotilla_model::Activity;
 
 use super::entry::{Entry, Name};
 
-/// The limits on rows for single refusals start again after this time.
+/// The limits on individual rows reset after this time.
 const WINDOW: Duration = Duration::from_secs(600);
-/// Single rows in a window for the same name, address and reason: a client with an old password repeats it without end.
+/// The limit on individual rows per window for the same name, address and reason. A client with an outdated password retries indefinitely.
 const ROWS_OF_EQUAL_MAX: usize = 10;
-/// Single rows in a window for one address. One guesser leaves most of the room to other clients.
+/// The limit on individual rows per window for one address, so that one attacker leaves most of the space to other clients.
 const ROWS_OF_ADDRESS_MAX: usize = 250;
 const ROWS_MAX: usize = 1000;
-/// Counts of each [`Detail`] at a time.
+/// The maximum number of simultaneous counts at each [`Detail`] level.
 const COUNTS_MAX: usize = 25;
-/// Counts are written after this time, or after one second for each of them if that is longer.
+/// Counts are written after this time, or after one second per count if that is longer.
 const COUNTED_FOR: Duration = Duration::from_secs(5);
-/// Rows that wait while the cluster takes no changes. Further refusals are counted.
+/// How many rows may queue up while the cluster accepts no changes. Further refusals are only counted.
 const WAITING_MAX: usize = 2000;
-/// Rows of one proposal. A row has less than 4 KiB.
+/// The maximum number of rows per proposal. A row is smaller than 4 KiB.
 const PROPOSED_MAX: usize = 50;
 
-/// The facts that a count keeps. Each level has its own room, so unknown names cannot crowd out existing ones.
+/// The details that a count preserves. Each level has its own limit, so unknown names cannot crowd out existing ones.
 #[derive(Clone, Copy)]
 enum Detail {
     AllOfKnownName,
@@ -62,7 +62,7 @@ impl Window {
         Self { began, rows: 0, of_equal: HashMap::new(), of_address: HashMap::new() }
     }
 
-    /// Takes the room for a single row, if there is any.
+    /// Claims a slot for an individual row, if one is available.
     fn admit(&mut self, entry: &Entry, now: Instant) -> bool {
         if now.duration_since(self.began) >= WINDOW {
             *self = Self::new(now);
@@ -109,7 +109,7 @@ impl Tally {
         *count = Count { attempts: count.attempts + 1, last_ms: now_ms };
     }
 
-    /// The most detailed count that exists or has room.
+    /// The most detailed count that already exists or that there is room for.
     fn most_detailed(&self, entry: Entry) -> (Detail, Entry) {
         let fits = |detail: Detail, entry: &Entry| {
             self.counts_by_detail[detail as usize] < COUNTS_MAX || self.counts.contains_key(entry)
@@ -183,7 +183,7 @@ mod tests {
         Name::Unknown(format!("guess{number}"))
     }
 
-    /// Twenty refusals a second for twenty minutes. Returns the rows, and the most that waited.
+    /// Simulates twenty refusals per second for twenty minutes. Returns the rows and the peak queue length.
     fn flood(is_writing: bool, next: fn(u32) -> Entry) -> (Vec<Activity>, usize) {
         let start = Instant::now();
         let (mut tally, mut rows, mut waiting_max) = (Tally::new(start), Vec::new(), 0);
@@ -218,7 +218,7 @@ mod tests {
     }
 
     #[test]
-    fn a_flood_of_unknown_names_hides_no_other_refusal() {
+    fn a_flood_of_unknown_names_does_not_hide_other_refusals() {
         let now = Instant::now();
         let mut tally = Tally::new(now);
         (0..5000).for_each(|number| tally.add(entry(guess(number), 1), now, 0));
