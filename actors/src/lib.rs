@@ -1,4 +1,7 @@
-//! The actors of a node: each with a pure core that decides and a thin shell that acts, all supervised.
+//! The supervised actors of a node. Each has a pure core that decides and a thin shell that acts.
+//!
+//! Actors on different nodes exchange heartbeats and commands over the TLS mesh. A message updates state and wakes the receiving actor, so
+//! a restarted actor misses nothing.
 
 pub mod acme;
 pub mod certificates;

@@ -1,5 +1,5 @@
-//! Keeps the cluster listener alive: when it dies or panics, it is run again by the restart policy; when it cannot be,
-//! the process ends, since a node that nobody can reach is no member. The mesh itself dials, reconnects and moves the bytes.
+//! Supervises the cluster listener. If the listener fails or panics, it is restarted according to the restart policy. If the restarts run
+//! out, the process exits, since an unreachable node cannot be a member. The mesh itself handles dialling, reconnecting and data transfer.
 
 use std::sync::Arc;
 
@@ -25,7 +25,7 @@ impl Supervised for ListenerActor {
     fn status(&self) {}
 }
 
-/// Starts the listener of a node.
+/// Starts the cluster listener.
 pub fn start(supervisor: &Supervisor, listener: Arc<dyn MeshListener>) -> Result<ActorHandle<()>, SpawnError> {
     supervisor.spawn("mesh-listener", Policy::critical("mesh"), move || ListenerActor(Arc::clone(&listener)))
 }
@@ -41,7 +41,7 @@ mod tests {
     use crate::supervision::ActorState;
     use crate::testing::within;
 
-    /// Dies twice, by error and by panic, and then listens.
+    /// A listener that fails twice, with an error and with a panic, and then keeps running.
     #[derive(Default)]
     struct Mortal(AtomicU32);
 
@@ -57,7 +57,7 @@ mod tests {
     }
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-    async fn a_listener_that_dies_is_run_again() {
+    async fn a_failed_listener_is_restarted() {
         let supervisor = Supervisor::new(tokio::runtime::Handle::current());
         let actor = start(&supervisor, Arc::new(Mortal::default())).unwrap();
         let runs_again = actor.life().wait_for(|life| life.restarts == 2 && life.state == ActorState::Running);

@@ -1,12 +1,12 @@
-//! Replicated parameters as actors read them: from the view, and again only when a parameter has changed.
+//! Reads replicated parameters from the view for the actors, and caches them until a parameter changes.
 
 use flotilla_config::parameters::Parameters;
 use flotilla_model::{NodeId, State};
 
-/// The typed parameters over the stored texts.
+/// Typed access to the stored parameter strings.
 pub(crate) type Stored<'a> = Parameters<Box<dyn Fn(&str) -> Option<String> + 'a>>;
 
-/// The parameters in force on a node.
+/// The parameters that apply to a node.
 pub(crate) fn stored(state: &State, node: NodeId) -> Stored<'_> {
     Parameters(Box::new(move |name| state.parameter(name, Some(node)).map(|row| row.value.clone())))
 }

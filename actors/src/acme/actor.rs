@@ -1,4 +1,4 @@
-//! The shell: one order, or one write of the store, at a time.
+//! The shell of the ACME actor. It runs one order and one installation at a time.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,30 +12,28 @@ use crate::ports::{CertificateOrders, Changes, Clock, OrderRefusal, RaftControl,
 use crate::supervision::{ActorHandle, Cause, Ctx, Policy, SpawnError, Supervised, Supervisor};
 use crate::ticker::clock_error_ms;
 
-/// For orders that become due by time; a change of the state wakes the actor immediately.
+/// The tick catches orders that become due over time; a state change wakes the actor immediately.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
-/// CAs answer within seconds, and look at a name for some minutes at most.
+/// CAs respond within seconds, and take a few minutes at most to validate a name.
 const ORDER_TIMEOUT: Duration = Duration::from_secs(900);
 
 /// The dependencies of the ACME actor.
 #[derive(Clone)]
 pub struct AcmePorts {
-    /// The log.
     pub log: Arc<dyn ReplicatedLog>,
-    /// Whether this node leads.
+    /// Shows whether this node is the primary.
     pub raft: Arc<dyn RaftControl>,
-    /// The protocol, and this node's store.
+    /// The ACME client and this node's certificate store.
     pub orders: Arc<dyn CertificateOrders>,
-    /// Time.
     pub clock: Arc<dyn Clock>,
-    /// Heartbeats of the peers, which tell their clocks.
+    /// The peers' heartbeats, which carry their clocks.
     pub beats: Beats,
 }
 
 impl AcmePorts {
-    /// Whether there is a certificate now, and whether the log knows how it ended.
+    /// Returns whether a certificate was issued, and whether the outcome is recorded in the log.
     async fn order(&self, alias: &str, wanted: AcmeCertificate) -> (bool, bool) {
-        tracing::info!(alias, directory_url = wanted.settings.directory_url, "a certificate is ordered");
+        tracing::info!(alias, directory_url = wanted.settings.directory_url, "ordering a certificate");
         let ordered = tokio::time::timeout(ORDER_TIMEOUT, self.orders.order(alias.to_owned(), wanted.clone())).await;
         let refusal = match ordered {
             Ok(Ok(())) => {
@@ -44,17 +42,17 @@ impl AcmePorts {
             }
             Ok(Err(refusal)) => refusal,
             Err(_elapsed) => {
-                let reason = format!("the order did not end within {} minutes", ORDER_TIMEOUT.as_secs() / 60);
+                let reason = format!("the order did not finish within {} minutes", ORDER_TIMEOUT.as_secs() / 60);
                 OrderRefusal { reason, retry_after_ms: None }
             }
         };
         let pause_ms = AcmeCore::pause_ms(&wanted, &refusal);
-        tracing::warn!(alias, reason = refusal.reason, pause_ms, "the CA issued no certificate");
+        tracing::warn!(alias, reason = refusal.reason, pause_ms, "the CA did not issue a certificate");
         let now_ms = self.clock.now().unix_ms;
         let (version, next_ms) = (wanted.version, now_ms.saturating_add(pause_ms));
         let change = AcmeChange::Failed { version, reason: refusal.reason, next_ms };
         let command = Command::ChangeAcmeCertificate { alias: alias.to_owned(), change, now_ms };
-        // A refusal: people have changed their wish meanwhile, and the log is right.
+        // A rejected command counts as recorded: the settings have changed in the meantime, and the log takes precedence.
         (false, self.log.propose_many(&[command]).await.is_ok())
     }
 }
@@ -76,8 +74,8 @@ impl AcmeActor {
         let (port, name, fingerprint) = (Arc::clone(&self.ports.orders), alias.clone(), issue.fingerprint.clone());
         ctx.offload(async move { port.install(name, issue).await }, move |acme, answer, _| {
             match &answer {
-                Ok(()) => tracing::info!(alias, fingerprint, "the CA's certificate is in this node's store"),
-                Err(error) => tracing::warn!(alias, error, "the CA's certificate could not be stored"),
+                Ok(()) => tracing::info!(alias, fingerprint, "installed the issued certificate in this node's store"),
+                Err(error) => tracing::warn!(alias, error, "the issued certificate could not be stored"),
             }
             acme.core.on_installed(&alias, &fingerprint, answer, acme.ports.clock.now());
         });
@@ -108,7 +106,7 @@ impl Supervised for AcmeActor {
     }
 }
 
-/// Starts the actor. Its policy is ordinary: without it, the node keeps using the certificates that it has.
+/// Starts the ACME actor. It is not critical: without it, the node keeps using its current certificates.
 pub fn start(
     supervisor: &Supervisor,
     ports: AcmePorts,

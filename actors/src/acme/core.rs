@@ -1,4 +1,4 @@
-//! When to order, and what to put into this node's store. Pure: no clock, no I/O.
+//! Decides when to order certificates and which to install in this node's store. Pure: no clock, no I/O.
 
 use std::collections::BTreeMap;
 
@@ -8,13 +8,13 @@ use super::status::AcmeStatus;
 use crate::ports::{Now, OrderRefusal};
 
 const MINUTE_MS: u64 = 60_000;
-/// After the first failure, the second, and so on. Let's Encrypt allows five failures an hour for a name: the first ones are soon, for whoever
-/// is setting it up, and together they stay below that.
+/// The pauses after the first failure, the second, and so on. The first pauses are short, for the benefit of an operator who is setting up
+/// ACME, but the series stays below the Let's Encrypt limit of five failures per hour and name.
 const PAUSES_MS: [u64; 6] =
     [MINUTE_MS, 5 * MINUTE_MS, 15 * MINUTE_MS, 60 * MINUTE_MS, 180 * MINUTE_MS, 720 * MINUTE_MS];
-/// No CA has a limit over a longer time. A time beyond it was noted by a clock that was wrong.
+/// No CA applies a rate limit over a longer period. A retry time further away than this was recorded with a wrong clock.
 const PAUSE_MAX_MS: u64 = 7 * 24 * 60 * MINUTE_MS;
-/// While the log cannot be told of a failure.
+/// The pause after a failure that could not be recorded in the log.
 const UNTOLD_PAUSE_MS: u64 = 5 * MINUTE_MS;
 /// An operator has to repair a store that cannot be written.
 const INSTALL_PAUSE_MS: u64 = 10_000;
@@ -22,50 +22,43 @@ const INSTALL_PAUSE_MS: u64 = 10_000;
 /// The identity of this node and process.
 #[derive(Debug, Clone, Copy)]
 pub struct AcmeConfig {
-    /// This node.
     pub node: NodeId,
-    /// This process.
     pub session: SessionId,
 }
 
 /// An action that the core asks the shell to perform.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Effect {
-    /// Order, tell the log if that fails, and bring the answer.
+    /// Order the certificate, record any failure in the log, and return the result to the core.
     Order {
-        /// The certificate's alias.
         alias: String,
         /// The requested settings, with the current certificate if there is one.
         wanted: Box<AcmeCertificate>,
     },
-    /// Put it into the store, and bring the answer.
+    /// Install the certificate in the store and return the result to the core.
     Install {
-        /// The certificate's alias.
         alias: String,
-        /// The certificate.
         issue: Box<AcmeIssue>,
     },
 }
 
-/// The decisions.
 #[derive(Debug)]
 pub struct AcmeCore {
     config: AcmeConfig,
     is_announced: bool,
     is_clock_wrong: bool,
-    /// By the monotonic clock.
+    /// Monotonic time.
     no_order_before_ms: u64,
-    /// When this process last ordered for an alias: a clock that is months ahead must not order again and again.
+    /// When this process last placed an order, by alias. This keeps a clock that is months ahead from causing repeated orders.
     ordered_ms: BTreeMap<String, u64>,
     is_installing: bool,
     no_install_before_ms: u64,
-    /// Fingerprints of what is in the store, by alias. The log receives this report a little later.
+    /// The fingerprints of the installed certificates, by alias. The log reflects them a little later.
     installed: BTreeMap<String, String>,
     status: AcmeStatus,
 }
 
 impl AcmeCore {
-    /// Knows nothing yet.
     pub fn new(config: AcmeConfig) -> Self {
         Self {
             config,
@@ -80,14 +73,14 @@ impl AcmeCore {
         }
     }
 
-    /// Whether most other nodes' clocks say that this node's is wrong.
+    /// Records whether this node's clock disagrees with most other nodes' clocks.
     pub fn on_clock(&mut self, is_wrong: bool) {
         self.is_clock_wrong = is_wrong;
     }
 
-    /// Compares what is with what should be. One order at a time, and one write of the store.
+    /// Compares the desired state with the actual state. At most one order and one installation run at a time.
     pub fn decide(&mut self, state: &State, is_primary: bool, now: Now) -> Vec<Effect> {
-        // An older view may have an older certificate than the store.
+        // A stale view may contain an older certificate than the store does.
         let member = state.members.get(&self.config.node);
         self.is_announced |= member.is_some_and(|member| member.session == Some(self.config.session));
         if !self.is_announced || state.acme_certificates.is_empty() {
@@ -107,14 +100,14 @@ impl AcmeCore {
         Some(Effect::Order { alias: alias.clone(), wanted: Box::new(row.clone()) })
     }
 
-    /// How long to leave the CA alone after a refusal of an order that began with this row.
+    /// How long to wait before contacting the CA again after it refused the order for `wanted`.
     pub fn pause_ms(wanted: &AcmeCertificate, refusal: &OrderRefusal) -> u64 {
         let failures = wanted.failure.as_ref().map_or(0, |failure| failure.count as usize);
         let pause_ms = PAUSES_MS[failures.min(PAUSES_MS.len() - 1)];
         pause_ms.max(refusal.retry_after_ms.unwrap_or(0)).min(PAUSE_MAX_MS)
     }
 
-    /// An order ended. `is_told`: the log knows how.
+    /// Handles the end of an order. `is_told` is true if the outcome is recorded in the log.
     pub fn on_ordered(&mut self, has_certificate: bool, is_told: bool, now: Now) {
         let Some(alias) = self.status.ordering.take() else { return };
         if has_certificate {
@@ -143,7 +136,7 @@ impl AcmeCore {
         Some(Effect::Install { alias: alias.clone(), issue: Box::new(issue.clone()) })
     }
 
-    /// A write of the store ended.
+    /// Handles the result of an installation.
     pub fn on_installed(&mut self, alias: &str, fingerprint: &str, answer: Result<(), String>, now: Now) {
         self.is_installing = false;
         match answer {
@@ -165,7 +158,7 @@ impl AcmeCore {
     }
 }
 
-/// Whether the cluster orders the successor of this certificate, and nothing is in the way: then people need not hear of its end.
+/// Whether the cluster is on track to renew this certificate. If so, no expiry warning is needed.
 pub(crate) fn renews_in_time(state: &State, alias: &str, now_ms: u64) -> bool {
     let row = state.acme_certificates.get(&alias.to_owned()).filter(|row| row.failure.is_none());
     row.and_then(|row| row.issue.as_ref()).is_some_and(|issue| {
@@ -186,7 +179,7 @@ fn is_due(row: &AcmeCertificate, now: Now, ordered_ms: Option<&u64>) -> bool {
     let is_another =
         issue.names != row.settings.names || issue.directory_url != row.settings.directory_url || row.is_renewal_asked;
     let life_ms = issue.not_after_ms.saturating_sub(issue.not_before_ms);
-    // Two thirds: a third is left for whatever may be in the way.
+    // Renewing at two thirds of the lifetime leaves a third for resolving problems.
     let is_old = now.unix_ms >= issue.not_before_ms.saturating_add(life_ms / 3 * 2);
     let has_rested = ordered_ms.is_none_or(|ordered_ms| now.monotonic_ms >= ordered_ms + life_ms / 10);
     is_another || (is_old && has_rested)

@@ -1,10 +1,10 @@
-//! Certificates from public CAs, ordered and renewed by ACME (RFC 8555).
+//! Certificates from public CAs, ordered and renewed with ACME (RFC 8555).
 //!
-//! The primary orders, one certificate at a time; what comes of it is in the log. Each node puts what the log has into its own store,
-//! from where the certificates actor takes it. `core` decides when, `actor` acts; the protocol is behind a port.
+//! The primary orders one certificate at a time and records the outcome in the log. Each node copies issued certificates from the log to
+//! its own store, where the certificates actor picks them up. `core` decides when, `actor` acts, and the protocol is behind a port.
 //!
-//! CAs limit how many orders and failures there may be in an hour and in a week. So failures are in the log with the time of the next
-//! try: a new primary does not begin from the first pause, and a restart orders nothing again.
+//! CAs limit the number of orders and failures per hour and per week. Failures are therefore recorded in the log with the time of the next
+//! attempt, so that a new primary does not reset the back-off and a restart does not repeat an order.
 
 mod actor;
 mod core;

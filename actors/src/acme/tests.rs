@@ -1,4 +1,4 @@
-//! Cases of the core.
+//! Tests of the pure core.
 
 use flotilla_model::{
     AcmeCertificate, AcmeChange, AcmeFailure, AcmeIssue, AcmeSettings, CertificateRecord, Command, NodeId, Sealed,
@@ -66,7 +66,7 @@ fn the_primary_orders_one_at_a_time() {
 }
 
 #[test]
-fn a_refused_order_waits_as_the_log_says_whoever_leads() {
+fn every_primary_waits_for_the_recorded_retry_time_of_a_refused_order() {
     let mut cluster = Cluster::new(2);
     want(&mut cluster, "a.example");
     let failed = |version| AcmeChange::Failed { version, reason: "no".to_owned(), next_ms: DAY_MS + MINUTE_MS };
@@ -76,7 +76,7 @@ fn a_refused_order_waits_as_the_log_says_whoever_leads() {
         assert_eq!(orders(&core(node).decide(cluster.state(), true, at(DAY_MS))), 0);
         assert_eq!(orders(&core(node).decide(cluster.state(), true, at(DAY_MS + MINUTE_MS))), 1);
     }
-    // A time that a clock noted which was weeks ahead.
+    // The retry time was recorded with a clock that was weeks ahead.
     assert_eq!(orders(&core(1).decide(cluster.state(), true, at(0))), 0, "within a week it may be right");
     change(&mut cluster, AcmeChange::Failed { version: known, reason: "no".to_owned(), next_ms: 60 * DAY_MS });
     assert_eq!(orders(&core(1).decide(cluster.state(), true, at(DAY_MS))), 1);
@@ -87,7 +87,7 @@ fn a_refused_order_waits_as_the_log_says_whoever_leads() {
 }
 
 #[test]
-fn pauses_stay_below_the_limits_of_cas() {
+fn retry_pauses_respect_ca_rate_limits() {
     let refusal = |retry_after_ms| OrderRefusal { reason: String::new(), retry_after_ms };
     let after = |count, retry_after_ms| {
         let failure = AcmeFailure { count, reason: String::new(), failed_ms: 0, next_ms: 0 };
@@ -100,7 +100,7 @@ fn pauses_stay_below_the_limits_of_cas() {
 }
 
 #[test]
-fn a_certificate_is_renewed_at_two_thirds_or_when_something_else_is_wanted() {
+fn a_certificate_is_renewed_at_two_thirds_of_its_lifetime_or_when_settings_change() {
     let mut cluster = Cluster::new(1);
     want(&mut cluster, "a.example");
     issue(&mut cluster, "a.example", "f1", DAY_MS);
@@ -116,7 +116,7 @@ fn a_certificate_is_renewed_at_two_thirds_or_when_something_else_is_wanted() {
 }
 
 #[test]
-fn a_clock_that_is_ahead_orders_once_at_most() {
+fn a_clock_that_is_ahead_causes_at_most_one_order() {
     let mut cluster = Cluster::new(1);
     want(&mut cluster, "a.example");
     issue(&mut cluster, "a.example", "f1", DAY_MS);
@@ -132,7 +132,7 @@ fn a_clock_that_is_ahead_orders_once_at_most() {
 }
 
 #[test]
-fn every_node_stores_what_was_issued() {
+fn every_node_installs_issued_certificates() {
     let mut cluster = Cluster::new(2);
     want(&mut cluster, "a.example");
     issue(&mut cluster, "a.example", "f1", DAY_MS);

@@ -17,24 +17,23 @@ use crate::ports::{
 use crate::supervision::{ActorHandle, Cause, Ctx, Policy, SpawnError, Supervised, Supervisor};
 use crate::ticker::clock_error_ms;
 
-/// Retries are a matter of seconds, and so are the shortest lives.
+/// Retry pauses and the shortest certificate lifetimes are measured in seconds.
 const LOOK_EVERY: Duration = Duration::from_millis(500);
-/// The credential store writes a few small files and makes at most one key, an RSA key in some seconds; a disk that hangs for longer is a failure.
+/// The credential store writes a few small files and generates at most one key, which takes a few seconds for RSA. A disk that hangs for
+/// longer than this counts as a failure.
 const JOB_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The dependencies of the certificates actor.
 #[derive(Clone)]
 pub struct CertificatesPorts {
-    /// The log.
     pub log: Arc<dyn ReplicatedLog>,
     /// Where credentials are stored and published.
     pub store: Arc<dyn CredentialStore>,
-    /// Changes when somebody else has written to the store. Then what is in force is published again, also under an unchanged alias, and
-    /// the log is told.
+    /// Signals that another component has written to the store. The credentials are then published again, even if the alias is unchanged,
+    /// and the store is reported to the log.
     pub store_changed: watch::Receiver<()>,
-    /// Time.
     pub clock: Arc<dyn Clock>,
-    /// Heartbeats of the peers, which tell their clocks.
+    /// The peers' heartbeats, which carry their clocks.
     pub beats: Beats,
 }
 
@@ -64,16 +63,16 @@ impl CertificatesActor {
             renewable = warning.is_renewable,
             days_left = warning.expiry.days_left,
             is_expired = warning.expiry.is_expired,
-            "a certificate comes to its end"
+            "a certificate is about to expire or has expired"
         );
         if events.is_empty() {
             return;
         }
         let log = Arc::clone(&self.ports.log);
-        // Best effort: the line above and the metrics say the same, and the next limit comes.
+        // Best effort: the warning above and the metrics carry the same information, and the next threshold triggers another event.
         ctx.offload(in_time(async move { propose(&*log, &events).await }), |_, answer, _| {
             if let Err(error) = answer {
-                tracing::warn!(error, "the event that tells of a certificate's end could not be published");
+                tracing::warn!(error, "the certificate expiry event could not be published");
             }
         });
     }
@@ -84,15 +83,15 @@ impl CertificatesActor {
         ctx.offload(in_time(async move { store.publish(trust).await }), move |certificates, answer, _| {
             match &answer {
                 Ok(CredentialReport { fingerprint, .. }) => {
-                    tracing::info!(alias, fingerprint, authorities, revoked, "credentials are in force");
+                    tracing::info!(alias, fingerprint, authorities, revoked, "credentials are now active");
                 }
-                Err(error) => tracing::warn!(alias, error, "credentials were refused, the former ones stay in force"),
+                Err(error) => tracing::warn!(alias, error, "the new credentials were rejected; the previous ones remain active"),
             }
             certificates.core.on_published(answer, certificates.ports.clock.machine_now());
         });
     }
 
-    /// Issues the certificate again, or takes it over from a node that has.
+    /// Reissues the certificate, or adopts it from a node that has already done so.
     fn renew(&mut self, alias: String, from: Option<NodeId>, ctx: &mut Ctx<'_, Self>) {
         let store = Arc::clone(&self.ports.store);
         let name = alias.clone();
@@ -116,8 +115,8 @@ impl CertificatesActor {
         let store = Arc::clone(&self.ports.store);
         ctx.offload(in_time(async move { store.renew_authority().await }), move |certificates, answer, _| {
             match &answer {
-                Ok(()) => tracing::info!("the CA of this node was renewed; the former one stays trusted"),
-                Err(error) => tracing::warn!(error, "the CA of this node could not be renewed"),
+                Ok(()) => tracing::info!("this node's CA was renewed; the previous CA remains trusted"),
+                Err(error) => tracing::warn!(error, "this node's CA could not be renewed"),
             }
             certificates.core.on_authority_renewed(answer, certificates.ports.clock.machine_now());
         });
@@ -127,7 +126,7 @@ impl CertificatesActor {
         let store = Arc::clone(&self.ports.store);
         ctx.offload(in_time(async move { store.stored(trust).await }), move |certificates, answer, _| {
             if let Err(error) = &answer {
-                tracing::warn!(error, "the store of certificates cannot be read");
+                tracing::warn!(error, "the certificate store cannot be read");
             }
             certificates.core.on_inspected(answer, certificates.ports.clock.machine_now());
         });
@@ -137,7 +136,7 @@ impl CertificatesActor {
         let log = Arc::clone(&self.ports.log);
         ctx.offload(in_time(async move { propose(&*log, &commands).await }), move |certificates, answer, _| {
             if let Err(error) = &answer {
-                tracing::debug!(error, "the log was not told of the certificates of this node yet");
+                tracing::debug!(error, "this node's certificates are not yet recorded in the log");
             }
             certificates.core.on_reported(answer, certificates.ports.clock.machine_now());
         });
@@ -152,7 +151,7 @@ async fn propose(log: &dyn ReplicatedLog, commands: &[Command]) -> Result<(), St
 async fn in_time<T>(job: impl Future<Output = Result<T, String>>) -> Result<T, String> {
     match tokio::time::timeout(JOB_TIMEOUT, job).await {
         Ok(answer) => answer,
-        Err(_elapsed) => Err(format!("not done within {JOB_TIMEOUT:?}")),
+        Err(_elapsed) => Err(format!("timed out after {JOB_TIMEOUT:?}")),
     }
 }
 
@@ -180,7 +179,7 @@ impl Supervised for CertificatesActor {
     }
 }
 
-/// Starts the certificates actor of a node. Ordinary: without it the node keeps using the credentials in force.
+/// Starts the certificates actor. It is not critical: without it, the node keeps using its current credentials.
 pub fn start(
     supervisor: &Supervisor,
     ports: CertificatesPorts,

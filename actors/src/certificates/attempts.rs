@@ -1,18 +1,18 @@
-//! When something that may fail is tried again, and the pauses between attempts. Pure.
+//! Retry scheduling for the certificates actor. Pure.
 //!
-//! Certificates live for months, and for seconds where someone wants to see how they are renewed: pauses are parts of a life,
-//! up to a bound.
+//! Certificates usually last for months, but only for seconds when renewal is being tried out. Pauses are therefore fractions of the
+//! lifetime, with an upper bound.
 
 use flotilla_model::CLOCK_TOLERANCE_MS;
 
 use crate::ports::Now;
 
-/// Attempts that fail wait longer and longer.
+/// Tracks the attempts at one job, with a longer pause after each failure.
 #[derive(Debug, Default)]
 pub(super) struct Attempts {
     pub(super) failures: u32,
     from_ms: u64,
-    /// When the monotonic clock began, by the wall clock as it was at the last success.
+    /// The wall-clock time of the monotonic clock's origin, as computed at the last success.
     began_unix_ms: i64,
 }
 
@@ -37,7 +37,7 @@ fn began_unix_ms(now: Now) -> i64 {
     now.unix_ms as i64 - now.monotonic_ms as i64
 }
 
-/// Pauses that double from the first to the longest.
+/// Pauses that double from `first_ms` up to `longest_ms`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Pauses {
     pub(super) first_ms: u64,
@@ -53,18 +53,18 @@ impl Pauses {
         (self.first_ms * factor).min(self.longest_ms)
     }
 
-    /// After failed renewals: there are at least ten attempts in the third of a life that is left for them.
+    /// The pauses after failed renewals. They allow at least ten attempts in the last third of the lifetime.
     pub(super) fn of_renewals(life_ms: u64) -> Self {
         Self { first_ms: (life_ms / 100).clamp(100, 60_000), longest_ms: (life_ms / 30).clamp(100, 3_600_000) }
     }
 }
 
-/// After a renewal, so that one which changed nothing does not run in a circle.
+/// The pause after a renewal, which prevents a loop if the renewal changed nothing.
 pub(super) fn after_renewal_ms(life_ms: u64) -> u64 {
     (life_ms / 10).min(3_600_000)
 }
 
-/// From when the log lists a new CA until all nodes trust it, as far as they run.
+/// The time that all running nodes need to trust a new CA once the log lists it.
 pub(super) fn settling_ms(life_ms: u64) -> u64 {
     (life_ms / 20).min(2_000)
 }
@@ -74,12 +74,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn pauses_double_and_fit_the_life() {
+    fn pauses_double_and_scale_with_the_lifetime() {
         let pauses: Vec<u64> = (1..9).map(|failures| PUBLISH.after(failures)).collect();
         assert_eq!(pauses, [1_000, 2_000, 4_000, 8_000, 16_000, 32_000, 60_000, 60_000]);
         let of_a_year = Pauses::of_renewals(365 * 86_400_000);
         assert_eq!((of_a_year.after(1), of_a_year.after(30)), (60_000, 3_600_000));
-        // Ten seconds: of the last three and a third, none is lost in a pause.
+        // With a lifetime of ten seconds, the pauses are short enough to make full use of the last third.
         let of_seconds = Pauses::of_renewals(10_000);
         assert_eq!((of_seconds.after(1), of_seconds.after(30)), (100, 333));
         assert_eq!((after_renewal_ms(10_000), settling_ms(10_000)), (1_000, 500));

@@ -1,11 +1,11 @@
 //! Decides when to publish, renew and report certificates, and when to warn of their expiry. Pure: no clock, no I/O.
 //!
-//! - **Who calls:** the shell calls [`CertificatesCore::decide`] at each tick, and whenever the log or the store of certificates has changed
+//! - **Caller:** the shell calls [`CertificatesCore::decide`] at each tick, and whenever the log or the certificate store has changed
 //!   ([`CertificatesCore::on_store_changed`]).
-//! - **What comes back:** effects. Each is a job whose result the shell brings by the method that is named for it: `on_published`,
-//!   `on_renewed`, `on_authority_renewed`, `on_inspected`, `on_reported`. Then it calls `decide` again. Only a warning has no result.
-//! - **Who keeps what is in progress:** the core, in `Jobs`: one job of each kind at a time, and a pause after a failure. The shell only
-//!   holds the futures, each with a time limit. If it is restarted, they are cancelled, and the new core reads store and log again.
+//! - **Output:** effects. Each effect is a job. The shell passes its result to the matching method (`on_published`, `on_renewed`,
+//!   `on_authority_renewed`, `on_inspected` or `on_reported`) and then calls `decide` again. Only warnings have no result.
+//! - **Work in progress:** the core tracks it in `Jobs`: one job of each kind at a time, with a pause after a failure. The shell only holds
+//!   the futures, each with a timeout. A restart cancels them, and the new core reads the store and the log again.
 
 use std::collections::BTreeMap;
 
@@ -22,36 +22,34 @@ use crate::ports::{CredentialReport, Now, StoredCertificate, StoredCredentials, 
 
 /// Someone may have changed the store by hand.
 const INSPECT_EVERY_MS: u64 = 60_000;
-/// Certificates end with a whole second, by the clock that TLS reads.
+/// TLS checks expiry in whole seconds.
 const END_MARGIN_MS: u64 = 1_000;
-/// The name of this node's CA beside the aliases of certificates, which have no spaces.
+/// The name under which this node's CA is listed among the certificates. It cannot clash with an alias, since aliases contain no spaces.
 const AUTHORITY: &str = "internal CA";
 
 /// The identity of this node and process.
 #[derive(Debug, Clone, Copy)]
 pub struct CertificatesConfig {
-    /// This node.
     pub node: NodeId,
-    /// This process.
     pub session: SessionId,
 }
 
 /// An action that the core asks the shell to perform.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Effect {
-    /// Publish, and bring the answer.
+    /// Publish the credentials.
     Publish(Trust),
-    /// Issue a new certificate for this alias, and bring the answer.
+    /// Issue a new certificate for this alias.
     RenewCertificate(String),
-    /// Take the certificate of this alias over from a node that has renewed it, and bring the answer.
+    /// Adopt the certificate with this alias from a node that has renewed it.
     AdoptCertificate(String, NodeId),
-    /// Make a new CA, and bring the answer.
+    /// Create a new CA.
     RenewAuthority,
-    /// Read the store, and bring what is in it.
+    /// Read the contents of the store.
     Inspect(Trust),
-    /// Tell the log of the store, and bring the answer.
+    /// Report the contents of the store to the log.
     Report(Vec<Command>),
-    /// Tell people that the end of a certificate has come near: in the log, and by these events.
+    /// Log an expiry warning and publish these events.
     Warn(Warning, Vec<Command>),
 }
 
@@ -65,7 +63,7 @@ struct Jobs {
     is_reporting: bool,
 }
 
-/// The decisions. One job of each kind at a time.
+/// The decision logic. It runs one job of each kind at a time.
 #[derive(Debug)]
 pub struct CertificatesCore {
     config: CertificatesConfig,
@@ -73,16 +71,16 @@ pub struct CertificatesCore {
     wanted: Option<Trust>,
     in_force: Option<Trust>,
     stored: Option<StoredCredentials>,
-    /// Since when the log lists this node's CA, and which.
+    /// This node's CA as listed in the log, and the time since when it has been listed.
     authority_listed: Option<(String, u64)>,
-    /// Publish although the wish is unchanged: the store behind the alias has changed.
+    /// Forces a publication with unchanged settings, because the store has changed.
     must_publish: bool,
-    /// The certificate for the other nodes, once it has expired.
+    /// The cluster certificate, once it has expired.
     ended: Option<String>,
     must_inspect: bool,
     jobs: Jobs,
     publishing: Attempts,
-    /// By alias, and that of the CA: one that cannot be renewed must not hold up the others.
+    /// Renewal attempts by alias, including the CA. They are tracked separately so that one failing renewal does not block the others.
     renewals: BTreeMap<String, Attempts>,
     store: Attempts,
     reports: Attempts,
@@ -93,7 +91,6 @@ pub struct CertificatesCore {
 }
 
 impl CertificatesCore {
-    /// Nothing is published yet.
     pub fn new(config: CertificatesConfig) -> Self {
         Self {
             config,
@@ -117,12 +114,12 @@ impl CertificatesCore {
         }
     }
 
-    /// Whether most other nodes' clocks say that this node's is wrong.
+    /// Records whether this node's clock disagrees with most other nodes' clocks.
     pub fn on_clock(&mut self, is_wrong: bool) {
         self.is_clock_wrong = is_wrong;
     }
 
-    /// The store has changed behind the actor's back: a certificate was imported, or the CA renewed.
+    /// Handles an outside change to the store: a certificate was imported, or the CA was renewed.
     pub fn on_store_changed(&mut self) {
         self.must_publish = true;
         self.must_inspect = true;
@@ -130,10 +127,10 @@ impl CertificatesCore {
         self.store = Attempts::default();
     }
 
-    /// The credential store's answer to a publication.
+    /// Handles the result of a publication.
     pub fn on_published(&mut self, answer: Result<CredentialReport, String>, now: Now) {
         let Some(trust) = self.jobs.publishing.take() else { return };
-        // Whether an issuer is known depends on whom we trust.
+        // Whether an issuer is known depends on the trusted CAs.
         self.must_inspect = true;
         match answer {
             Ok(report) => {
@@ -148,7 +145,7 @@ impl CertificatesCore {
             Err(error) => {
                 self.must_publish = true;
                 self.publishing.failed(PUBLISH, now);
-                // A wish that changed meanwhile does not wait for the failure of the one before.
+                // Changed settings are not subject to the back-off of the previous ones.
                 if self.wanted.as_ref() != Some(&trust) {
                     self.publishing = Attempts::default();
                 }
@@ -158,14 +155,14 @@ impl CertificatesCore {
         }
     }
 
-    /// The credential store's answer to a renewal of a certificate.
+    /// Handles the result of a certificate renewal.
     pub fn on_renewed(&mut self, answer: Result<(), String>, now: Now) {
         if self.on_renewal(answer, now) {
             self.status.renewed += 1;
         }
     }
 
-    /// The credential store's answer to a renewal of the CA.
+    /// Handles the result of a CA renewal.
     pub fn on_authority_renewed(&mut self, answer: Result<(), String>, now: Now) {
         if self.on_renewal(answer, now) {
             self.status.authorities_renewed += 1;
@@ -214,7 +211,7 @@ impl CertificatesCore {
         }
     }
 
-    /// The log's answer to a report.
+    /// Handles the result of a report to the log.
     pub fn on_reported(&mut self, answer: Result<(), String>, now: Now) {
         self.jobs.is_reporting = false;
         match answer {
@@ -229,7 +226,7 @@ impl CertificatesCore {
         }
     }
 
-    /// Compares what is with what should be. Called after every change of anything, and now and then.
+    /// Compares the desired state with the actual state. Called after every change, and periodically.
     pub fn decide(&mut self, state: &State, now: Now) -> Vec<Effect> {
         self.follow(state, now);
         let mut effects = Vec::new();
@@ -273,8 +270,8 @@ impl CertificatesCore {
         Some(Effect::Publish(wanted.clone()))
     }
 
-    /// When the certificate for the other nodes has expired, and this node cannot renew it, the credential store puts another one in force: with the
-    /// expired one this node would be cut off, and nobody could give it a new one.
+    /// Triggers a publication when the cluster certificate has expired. If this node cannot renew it, the credential store activates
+    /// another certificate. Otherwise the node would be cut off and could not be given a new one.
     fn notice_end(&mut self, now: Now) {
         let alias = self.wanted.as_ref().map(|wanted| &wanted.alias);
         let foreign = self.stored.iter().flat_map(|stored| &stored.certificates).filter(|one| !one.is_renewable);
@@ -303,7 +300,7 @@ impl CertificatesCore {
 
     fn renew(&mut self, state: &State, now: Now) -> Option<Effect> {
         let (wanted, stored) = (self.wanted.as_ref()?, self.stored.as_ref()?);
-        // Only what has just been read says what is due.
+        // Only a fresh read of the store shows what is due.
         if self.jobs.renewing.is_some() || self.must_inspect || self.jobs.is_inspecting {
             return None;
         }
@@ -314,9 +311,9 @@ impl CertificatesCore {
         let may_try = |name: &str| self.renewals.get(name).is_none_or(|attempts| attempts.is_due(now));
         if let Some(own) = &stored.authority {
             let life = Life { from_ms: own.not_before_ms, to_ms: own.not_after_ms };
-            // Certificates are renewed with a CA that lasts, so it comes first.
-            // Others know it: a clock that begins in 1970 at each start must not replace it. Only what was made here by a clock that
-            // was ahead is made anew.
+            // The CA is renewed first, because certificates need an issuer that remains valid. Other nodes already trust it, so a clock
+            // that restarts at 1970 must not replace it. A CA that is not yet valid is replaced only if this process created it while its
+            // clock was ahead.
             let may_be_early = self.renewals.contains_key(AUTHORITY);
             let is_due = now.unix_ms >= life.renewal_due_ms() || (may_be_early && life.is_renewal_due(now.unix_ms));
             if is_due && may_try(AUTHORITY) {
@@ -335,14 +332,14 @@ impl CertificatesCore {
             may_be && (is_revoked || life.is_renewal_due(now.unix_ms))
         };
         let turn_of = |certificate: &StoredCertificate| {
-            // With a revoked one a node is cut off: it cannot wait for others.
+            // A node with a revoked cluster certificate is cut off, so it cannot wait for other nodes.
             if certificate.record.alias == wanted.alias && wanted.revoked.contains(&certificate.record.serial) {
                 return Turn::Issue;
             }
             let has_failed = self.renewals.get(&certificate.record.alias).is_some_and(|attempts| attempts.failures > 0);
             turn(state, self.config.node, certificate, now.unix_ms, has_failed)
         };
-        // That of the cluster first, then those of other ports, then those that lie in wait.
+        // The cluster certificate comes first, then the certificates of other ports, then unused ones.
         let rank = |alias: &String| (*alias != wanted.alias, wanted.ports_of(alias).is_empty());
         let due = stored.certificates.iter().filter(is_due).map(|certificate| (certificate, turn_of(certificate)));
         let due = due.filter(|(_, turn)| *turn != Turn::Wait);

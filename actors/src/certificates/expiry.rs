@@ -1,7 +1,7 @@
-//! Certificates that near their end: when to renew them, and warnings, once for each limit. Pure.
+//! Decides when to renew an expiring certificate, and issues one warning per threshold. Pure.
 //!
-//! Events belong to accounts. To act on a warning, give an account a route for the kind `certificate.expiring`
-//! (a webhook, a command); each such account gets the event once.
+//! Events belong to accounts. To act on a warning, give an account a route (a webhook or a command) for the kind `certificate.expiring`.
+//! Each such account receives the event once.
 
 use std::collections::BTreeMap;
 
@@ -10,20 +10,20 @@ use flotilla_model::{Command, EventKey, KindName, NewEvent, NodeId, Payload, Sta
 use serde::Serialize;
 
 const DAY_MS: u64 = 86_400_000;
-/// People are told this many days before the end, and once more when it has come.
+/// Warnings are issued this many days before expiry, and once more at expiry.
 const WARN_DAYS: [u64; 5] = [30, 14, 7, 1, 0];
 
-/// From when to when a certificate is accepted.
+/// The validity period of a certificate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Life {
     pub(super) from_ms: u64,
     pub(super) to_ms: u64,
 }
 
-/// The details of an expiry warning: how close a certificate is to its end.
+/// How close a certificate is to expiry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub struct Expiry {
-    /// The limit that was passed: 30, 14, 7 or 1 days before the end, or 0 at the end.
+    /// The threshold that was crossed: 30, 14, 7 or 1 days before expiry, or 0 at expiry.
     pub within_days: u64,
     /// Whole days left.
     pub days_left: u64,
@@ -36,22 +36,23 @@ impl Life {
         self.to_ms.saturating_sub(self.from_ms)
     }
 
-    /// When two thirds of the lifetime are over: a third is left for whatever may be in the way of a renewal.
+    /// The time at which two thirds of the lifetime have passed. This leaves a third for resolving problems with the renewal.
     pub(super) fn renewal_due_ms(self) -> u64 {
         self.from_ms.saturating_add(self.length_ms() / 3 * 2)
     }
 
-    /// Whether a certificate of this life is to be replaced. One that is not valid yet was made while this node's clock was ahead.
+    /// Whether the certificate should be replaced. This includes a certificate that is not yet valid, which was issued while this node's
+    /// clock was ahead.
     pub(super) fn is_renewal_due(self, now_ms: u64) -> bool {
         now_ms < self.from_ms || now_ms >= self.renewal_due_ms()
     }
 
-    /// When five sixths are over: whoever was to renew it has had half of the time that there is for it.
+    /// Whether five sixths of the lifetime have passed, that is, half of the renewal window.
     pub(super) fn is_late(self, now_ms: u64) -> bool {
         now_ms >= self.from_ms.saturating_add(self.length_ms() / 6 * 5)
     }
 
-    /// The tightest limit that is passed. A limit longer than the whole life of the certificate says nothing about it.
+    /// The tightest threshold that has been crossed. Thresholds longer than the certificate's lifetime are ignored.
     pub(super) fn expiry(self, now_ms: u64) -> Option<Expiry> {
         let left_ms = self.to_ms.saturating_sub(now_ms);
         let is_passed = |days: &u64| left_ms <= days * DAY_MS && days * DAY_MS < self.length_ms().max(1);
@@ -60,27 +61,26 @@ impl Life {
     }
 }
 
-/// The kind of the event.
+/// The kind of the expiry event.
 pub const EXPIRING: &str = "certificate.expiring";
 
-/// A certificate whose end has come near.
+/// A warning about a certificate that is close to expiry or has expired.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Warning {
-    /// Its alias, or `internal CA`.
+    /// The certificate's alias, or `internal CA`.
     pub name: String,
     /// SHA-256 in hexadecimal.
     pub fingerprint: String,
     /// End of validity, milliseconds since the Unix epoch.
     pub not_after_ms: u64,
-    /// This node renews it by itself.
+    /// Whether this node renews the certificate automatically.
     pub is_renewable: bool,
-    /// The ports that show it: `cluster`, `administration`, `partners`.
+    /// The ports that present the certificate: `cluster`, `administration`, `partners`.
     pub ports: Vec<&'static str>,
-    /// How near.
     pub expiry: Expiry,
 }
 
-/// Something with an end.
+/// A certificate or CA whose expiry is monitored.
 pub(super) struct Ending {
     pub(super) name: String,
     pub(super) fingerprint: String,
@@ -89,12 +89,12 @@ pub(super) struct Ending {
     pub(super) ports: Vec<TlsPort>,
 }
 
-/// The warnings issued so far: the tightest limit in days, by certificate fingerprint.
+/// The warnings issued so far: the tightest threshold in days, by certificate fingerprint.
 #[derive(Debug, Default)]
 pub(super) struct Told(BTreeMap<String, u64>);
 
 impl Told {
-    /// All warnings that hold, and those of them that are news.
+    /// Returns all current warnings, and the new ones among them.
     pub(super) fn look(&mut self, endings: &[Ending], now_ms: u64) -> (Vec<Warning>, Vec<Warning>) {
         // Forget certificates that are no longer in the store.
         self.0.retain(|fingerprint, _| endings.iter().any(|ending| ending.fingerprint == *fingerprint));
@@ -111,7 +111,7 @@ impl Told {
         };
         let holding: Vec<Warning> = endings.iter().filter_map(warning).collect();
         let is_news = |warning: &&Warning| {
-            // A clock that was set back must not repeat an earlier limit.
+            // A clock that was set back must not repeat an earlier threshold.
             self.0.get(&warning.fingerprint).is_none_or(|told| *told > warning.expiry.within_days)
         };
         let news: Vec<Warning> = holding.iter().filter(is_news).cloned().collect();
@@ -123,13 +123,13 @@ impl Told {
 }
 
 impl Warning {
-    /// The event, for every account that has a route for it.
+    /// Builds the expiry event for every account that has a route for it.
     pub(super) fn events(&self, state: &State, node: NodeId, now_ms: u64) -> Vec<Command> {
         let (Ok(kind), Ok(payload)) = (KindName::parse(EXPIRING), serde_json::to_vec(&Data { node, warning: self }))
         else {
             return Vec::new();
         };
-        // The same of a later process of this node, and of a later look, is the same event.
+        // The key deduplicates the event across later checks and restarts of this node.
         let key = format!("{EXPIRING} {} {}", self.fingerprint, self.expiry.within_days);
         let event =
             NewEvent { idempotency_key: EventKey::parse(&key).ok(), ..NewEvent::new(kind, Payload::new(&payload)) };
@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn the_tightest_limit_counts() {
+    fn the_tightest_threshold_applies() {
         for (lifetime_days, age_ms, expected) in [
             (365, 0, None),
             (365, 335 * DAY_MS - 1, None),

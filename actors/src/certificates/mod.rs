@@ -1,18 +1,17 @@
-//! The node's credentials follow the log: whom to trust, which certificate to show, and its renewal in time. And the log
-//! follows the node's store, so that every node knows which certificates there are.
+//! Keeps the node's credentials in line with the log: which CAs to trust, which certificates to present, and when to renew them. The actor
+//! also reports the node's store to the log, so that every node can list all certificates.
 //!
-//! `wanted` reads the view, `expiry` judges a certificate's age, `shared` says which node renews one that several have, `report` compares the log with the store, `warning` says whom
-//! to tell of an end, `core` decides, `actor` acts. It holds no key and reads no certificate itself: storing, validating and
-//! publishing are up to the credential store, which leaves the certificate in force when a new one is not usable.
+//! The actor holds no keys and parses no certificates. The credential store stores, validates and publishes them, and keeps the current
+//! certificate active if a new one is unusable.
 //!
-//! Until the view shows this process's own session nothing is published: an older view may lack the CA of a member that
-//! joined meanwhile, perhaps of the primary, and trusting it would cut this node off from the log that could tell it
-//! better. Until then the node shows and trusts what it kept on disk.
+//! Nothing is published until the view shows this process's own session. An older view may lack the CA of a member that has joined since,
+//! possibly the primary. Relying on that view would cut this node off from the log that could correct it. Until then, the node uses the
+//! credentials that it has on disk.
 //!
 //! | file | subject |
 //! |---|---|
-//! | `actor`, `status` | the shell, and what it publishes |
-//! | `core`, `wanted`, `report` | decisions: what to publish, and what to tell the log |
+//! | `actor`, `status` | the shell and its published status |
+//! | `core`, `wanted`, `report` | decisions: what to publish, and what to report to the log |
 //! | `expiry`, `attempts`, `shared` | renewals: when, how often, and by which node |
 
 mod actor;

@@ -5,7 +5,7 @@ use flotilla_model::{CertificateRecord, Command, NodeId, State};
 use super::core::CertificatesConfig;
 use crate::ports::StoredCredentials;
 
-/// The commands that make the log say what is in the store; none when it does.
+/// The commands that bring the log in line with the store. Empty if the two already agree.
 pub(super) fn commands(
     state: &State,
     config: CertificatesConfig,
@@ -15,7 +15,7 @@ pub(super) fn commands(
     let node = config.node;
     let mut commands = Vec::new();
     let known = state.members.get(&node).map(|member| &member.authority);
-    // A new CA is trusted by all before a certificate of it is shown to anyone.
+    // All nodes must trust a new CA before any certificate issued by it is presented.
     if let (Some(known), Some(own)) = (known, &stored.authority)
         && *known != own.authority.fingerprint
     {

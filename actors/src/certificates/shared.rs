@@ -1,5 +1,5 @@
-//! The renewal of a certificate that several nodes share: one of them issues it, the others take it over. Partners trust the CA that has
-//! issued the shared one, and would meet a strange CA on each node if each issued its own.
+//! Renewal of a certificate that several nodes share: one node issues it and the others adopt it. Partners trust the CA that issued the
+//! shared certificate. If each node issued its own, they would encounter a different CA on each node.
 
 use flotilla_model::{CertificateRecord, NodeId, State};
 
@@ -9,15 +9,15 @@ use crate::ports::StoredCertificate;
 /// This node's part in the renewal of a shared certificate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Turn {
-    /// This node issues it.
+    /// This node issues the certificate.
     Issue,
-    /// Another node has a newer one: it is taken over.
+    /// Another node has a newer certificate, which this node adopts.
     Adopt(NodeId),
-    /// Another node is about to issue it.
+    /// Another node is about to issue the certificate.
     Wait,
 }
 
-/// Decides for a certificate that is due. `has_failed`: the last attempt at it did.
+/// Decides this node's part for a certificate that is due. `has_failed` is true if the last attempt failed.
 pub(super) fn turn(state: &State, node: NodeId, own: &StoredCertificate, now_ms: u64, has_failed: bool) -> Turn {
     if !own.is_shared {
         return Turn::Issue;
@@ -42,6 +42,6 @@ pub(super) fn turn(state: &State, node: NodeId, own: &StoredCertificate, now_ms:
     holders.push(node);
     let issuer = own.record.authority.as_ref().and_then(|authority| state.authorities.get(authority)?.node);
     let chosen = issuer.filter(|issuer| holders.contains(issuer)).or_else(|| holders.into_iter().min());
-    // The chosen one may be down: better a certificate of its own than none.
+    // The chosen node may be down, and a separate certificate is better than none.
     if chosen == Some(node) || is_late { Turn::Issue } else { Turn::Wait }
 }

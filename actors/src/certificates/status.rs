@@ -5,47 +5,46 @@ use serde::Serialize;
 use super::expiry::Warning;
 use crate::ports::CredentialReport;
 
-/// The status of the certificates actor. Totals are of the running incarnation.
+/// The status of the certificates actor. Totals cover the current incarnation.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct CertificatesStatus {
-    /// The alias that the parameters ask for; `None` until the view is current.
+    /// The configured alias; `None` until the view is current.
     pub wanted_alias: Option<String>,
-    /// The CAs that the log asks to trust.
+    /// The number of CAs that the log lists as trusted.
     pub wanted_authorities: usize,
-    /// The certificate in force, as far as this actor has published one.
+    /// The active certificate, if this actor has published one.
     pub certificate: Option<CredentialReport>,
-    /// CAs that are trusted with it.
+    /// The number of CAs that are currently trusted.
     pub authorities: usize,
-    /// Serial numbers that are refused.
+    /// The number of revoked serial numbers.
     pub revoked: usize,
-    /// The credentials in force match those that the log requires.
+    /// Whether the active credentials match those that the log requires.
     pub is_current: bool,
-    /// Certificates in the store, those of the log included.
+    /// The number of certificates in the store, including those that came from the log.
     pub stored: usize,
-    /// The log says of the store what is in it.
+    /// Whether the log reflects the contents of the store.
     pub is_reported: bool,
-    /// Certificates whose end comes near, and this node's CA.
+    /// Expiry warnings for the certificates and this node's CA.
     pub warnings: Vec<Warning>,
-    /// When the certificate in force is to be renewed, if this node can.
+    /// When the active certificate is due for renewal, if this node can renew it.
     pub renewal_due_ms: Option<u64>,
-    /// When this node's CA is to be renewed.
+    /// When this node's CA is due for renewal.
     pub authority_renewal_due_ms: Option<u64>,
     /// Publications that took effect.
     pub published: u64,
-    /// Publications that were refused; what was in force stayed.
+    /// Rejected publications. The previous credentials remained active.
     pub publish_failures: u64,
-    /// Why the last publication failed, until one succeeds.
+    /// The last publication error. Cleared on success.
     pub last_failure: Option<String>,
-    /// Certificates issued anew.
+    /// Certificate renewals.
     pub renewed: u64,
-    /// CAs made anew.
+    /// CA renewals.
     pub authorities_renewed: u64,
-    /// Renewals that failed.
     pub renewal_failures: u64,
-    /// Why the last renewal failed, until one succeeds.
+    /// The last renewal error. Cleared on success.
     pub last_renewal_failure: Option<String>,
-    /// Why the store could not be read, until it can.
+    /// The last error in reading the store. Cleared on success.
     pub last_store_failure: Option<String>,
-    /// Why the log could not be told of it, until that succeeds.
+    /// The last error in reporting the store to the log. Cleared on success.
     pub last_report_failure: Option<String>,
 }

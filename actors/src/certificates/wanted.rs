@@ -6,13 +6,13 @@ use flotilla_model::{NodeId, SessionId, State};
 use crate::parameters::stored;
 use crate::ports::Trust;
 
-/// The alias of the certificate that a node is to show on a port.
+/// The alias of the certificate that a node should present on a port.
 pub fn alias_in_force(state: &State, node: NodeId, port: TlsPort) -> String {
     let is_witness = state.members.get(&node).is_some_and(|member| !member.is_full());
     stored(state, node).crypto_alias(port, is_witness)
 }
 
-/// Reads the view; again only when what it reads has changed.
+/// Reads the view, but only when the relevant tables have changed.
 #[derive(Debug, Default)]
 pub(super) struct Reader {
     is_announced: bool,
@@ -22,7 +22,7 @@ pub(super) struct Reader {
 impl Reader {
     /// The CAs to trust and the certificates to present, if they may have changed since the last call.
     pub(super) fn read(&mut self, state: &State, node: NodeId, session: SessionId) -> Option<Trust> {
-        // Once seen, the view is never older again within this process, even if the node is then declared lost.
+        // Once the view has shown this session, it stays recent enough for this process, even if the node is later declared lost.
         self.is_announced |= state.members.get(&node).is_some_and(|member| member.session == Some(session));
         let digests = (state.authorities.digest(), state.parameters.digest(), state.revocations.digest());
         if !self.is_announced || state.authorities.is_empty() || self.read == Some(digests) {

@@ -1,4 +1,4 @@
-//! The shell of config sync.
+//! The shell of the config sync actor.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -14,19 +14,17 @@ use crate::supervision::{ActorHandle, Cause, Ctx, Policy, SpawnError, Supervised
 
 /// Checkpoints are compared this often when nothing is written.
 const TICK: Duration = Duration::from_secs(1);
-/// While the log grows: often enough to see nearly every checkpoint.
+/// The interval while the log is growing. It is short enough to catch nearly every checkpoint.
 const LOOK_EVERY: Duration = Duration::from_millis(100);
 
 /// The dependencies of the config sync actor.
 #[derive(Clone)]
 pub struct ConfigSyncPorts {
-    /// The log.
     pub log: Arc<dyn ReplicatedLog>,
-    /// Raft, for this node's checkpoints.
+    /// Provides this node's checkpoints.
     pub raft: Arc<dyn RaftControl>,
-    /// Heartbeats, for the others' checkpoints.
+    /// The peers' heartbeats, which carry their checkpoints.
     pub beats: Beats,
-    /// Time.
     pub clock: Arc<dyn Clock>,
 }
 
@@ -75,7 +73,7 @@ impl Supervised for ConfigSyncActor {
     }
 }
 
-/// Starts config sync of a node.
+/// Starts the config sync actor.
 pub fn start(supervisor: &Supervisor, ports: ConfigSyncPorts) -> Result<ActorHandle<ConfigSyncStatus>, SpawnError> {
     let factory = move || {
         let (drift, agreed) = (DriftDetector::default(), BTreeMap::new());

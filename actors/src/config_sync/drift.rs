@@ -7,12 +7,12 @@ use flotilla_model::NodeId;
 use super::status::Drift;
 use crate::ports::Checkpoint;
 
-/// Checkpoints kept of each node. A node that is further behind than this is compared later.
+/// The number of checkpoints kept per node. A node that lags further behind is compared later.
 const CHECKPOINTS_MAX: usize = 64;
-/// Every node has a checkpoint at multiples of this, however busy it is. Those in between go first.
+/// Every node has a checkpoint at each multiple of this index, however busy it is. Checkpoints in between are discarded first.
 const COMMON_INTERVAL: u64 = 1024;
 
-/// Checkpoints of this node and of the others.
+/// Holds and compares the checkpoints of this node and its peers.
 #[derive(Debug, Default)]
 pub struct DriftDetector {
     own: BTreeMap<u64, u64>,
@@ -22,7 +22,7 @@ pub struct DriftDetector {
 }
 
 impl DriftDetector {
-    /// This node has reached a checkpoint, or has another state there since it was repaired. Returns nodes newly found to differ.
+    /// Records a checkpoint of this node, which may replace an earlier one after a repair. Returns the newly detected drifts.
     pub fn on_own(&mut self, checkpoint: Checkpoint) -> Vec<Drift> {
         if self.own.get(&checkpoint.index) == Some(&checkpoint.digest) {
             return Vec::new();
@@ -33,7 +33,7 @@ impl DriftDetector {
         same_index.into_iter().filter_map(|(node, digest)| self.compare(node, checkpoint.index, digest)).collect()
     }
 
-    /// Another node has told of a checkpoint. Returns it if it newly differs.
+    /// Records a peer's checkpoint. Returns the drift if it is newly detected.
     pub fn on_other(&mut self, node: NodeId, checkpoint: Checkpoint) -> Option<Drift> {
         let theirs = self.others.entry(node).or_default();
         if theirs.get(&checkpoint.index) == Some(&checkpoint.digest) {
@@ -43,7 +43,7 @@ impl DriftDetector {
         self.compare(node, checkpoint.index, checkpoint.digest)
     }
 
-    /// Only members count.
+    /// Forgets nodes that are no longer members.
     pub fn retain(&mut self, is_member: impl Fn(NodeId) -> bool) {
         self.others.retain(|node, _| is_member(*node));
         self.drifts.retain(|node, _| is_member(*node));
@@ -55,7 +55,7 @@ impl DriftDetector {
         if own_digest == its_digest {
             let compared = self.compared.entry(node).or_default();
             *compared = (*compared).max(index);
-            // A node that was repaired is equal again, at the same index if nothing was written meanwhile.
+            // A repaired node matches again, possibly at the same index if nothing was written in the meantime.
             if self.drifts.get(&node).is_some_and(|drift| drift.index <= index) {
                 self.drifts.remove(&node);
             }
@@ -66,12 +66,12 @@ impl DriftDetector {
         is_new.then_some(drift)
     }
 
-    /// Nodes that differ now.
+    /// The nodes that currently differ from this one.
     pub fn drifts(&self) -> Vec<Drift> {
         self.drifts.values().cloned().collect()
     }
 
-    /// Up to where each node was found equal.
+    /// The latest index at which each node was found to match.
     pub fn compared(&self) -> BTreeMap<NodeId, u64> {
         self.compared.clone()
     }
@@ -97,7 +97,7 @@ mod tests {
     }
 
     #[test]
-    fn equal_indexes_are_compared_whoever_gets_there_first() {
+    fn equal_indexes_are_compared_whichever_node_reaches_them_first() {
         let mut detector = DriftDetector::default();
         assert_eq!(detector.on_other(NodeId(2), checkpoint(100, 7)), None, "not there ourselves");
         assert_eq!(detector.on_own(checkpoint(100, 7)), []);
@@ -113,13 +113,13 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_is_repaired_while_nothing_is_written_is_equal_again() {
+    fn a_node_repaired_while_the_log_is_idle_matches_again() {
         let mut detector = DriftDetector::default();
         detector.on_own(checkpoint(37, 1));
         assert_eq!(detector.on_other(NodeId(2), checkpoint(37, 2)).map(|drift| drift.index), Some(37));
         assert_eq!(detector.on_other(NodeId(2), checkpoint(37, 1)), None);
         assert_eq!(detector.drifts(), []);
-        // And if it is this one.
+        // The same applies if this node is the repaired one.
         assert_eq!(detector.on_own(checkpoint(37, 3)).len(), 1);
         assert_eq!(detector.on_own(checkpoint(37, 1)), []);
         assert_eq!(detector.drifts(), []);
@@ -135,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_kept_is_bounded_and_former_members_go() {
+    fn stored_checkpoints_are_bounded_and_former_members_are_dropped() {
         let mut detector = DriftDetector::default();
         for index in 0..1_000 {
             detector.on_other(NodeId(2), checkpoint(index, index));

@@ -1,6 +1,6 @@
-//! Proof that all nodes hold the same configuration: digests of the replicated state are compared at equal log indexes.
+//! Verifies that all nodes hold the same configuration by comparing digests of the replicated state at equal log indexes.
 //!
-//! A parameter needs no help to take effect: each part of a node reads it from the view at every use.
+//! This actor does not apply parameters: each component reads them from the view at every use.
 
 mod actor;
 mod drift;

@@ -5,16 +5,16 @@ use std::collections::BTreeMap;
 use flotilla_model::NodeId;
 use serde::Serialize;
 
-/// Another node has another state at the same log index: one of the two is wrong.
+/// A peer has a different state at the same log index, so one of the two nodes is wrong.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Drift {
     /// The other node.
     pub node: NodeId,
-    /// Where.
+    /// The log index at which the states differ.
     pub index: u64,
-    /// This node's digest there.
+    /// This node's digest at that index.
     pub own_digest: u64,
-    /// The other node's.
+    /// The other node's digest at that index.
     pub its_digest: u64,
 }
 
@@ -23,15 +23,15 @@ pub struct Drift {
 pub struct ConfigSyncStatus {
     /// Nodes that differ from this one.
     pub drifts: Vec<Drift>,
-    /// Where each node's state was last compared and found equal.
+    /// The latest comparison at which each node's state matched.
     pub agreed: BTreeMap<NodeId, Agreement>,
 }
 
 /// Two nodes have the same state at a log index.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub struct Agreement {
-    /// Where.
+    /// The log index at which the states match.
     pub index: u64,
-    /// When that was found, in milliseconds since the Unix epoch.
+    /// The time of the comparison, in milliseconds since the Unix epoch.
     pub at_ms: u64,
 }

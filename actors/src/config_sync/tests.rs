@@ -1,4 +1,4 @@
-//! The shell against heartbeats of nodes with another state.
+//! Tests of the shell with heartbeats from nodes whose state differs.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -40,7 +40,7 @@ async fn the_shell_reports_drift() {
     beats.put(NodeId(2), beat.clone());
     let status = within(sync.status().wait_for(|status| !status.drifts.is_empty())).await;
     assert_eq!((status.drifts[0].node, status.drifts[0].index), (NodeId(2), 1024));
-    // However little is written: where both are now is compared, too.
+    // The current states are compared too, so drift is detected even if little is written.
     beats.put(
         NodeId(3),
         Heartbeat { node: NodeId(3), checkpoint: None, current: Some(Checkpoint { index: 1037, digest: 5 }), ..beat },

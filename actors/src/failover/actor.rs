@@ -1,4 +1,4 @@
-//! The shell of the failure detector: ticks on its own thread, so that no other actor's load delays it.
+//! The shell of the failure detector. It ticks on its own thread, so that the load of other actors cannot delay it.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -14,24 +14,19 @@ use crate::parameters::Cached;
 use crate::ports::{Changes, Clock, FitnessSource, LinkLevel, LinkView, MeshLinks, RaftControl, ReplicatedLog};
 use crate::supervision::{ActorHandle, Cause, Ctx, Policy, SpawnError, Supervised, Supervisor};
 
-/// Four heartbeats within the default connection timeout: a late one changes nothing. Each wakes all nodes, and this is when
-/// other actors look, too.
+/// Four heartbeats fit into the default connection timeout, so a single late one has no effect. Each heartbeat wakes all nodes, so other
+/// actors tick at the same moments.
 const HEARTBEAT_EVERY: Duration = Duration::from_millis(250);
 
 /// The dependencies of the failure detector.
 #[derive(Clone)]
 pub struct FailoverPorts {
-    /// The log.
     pub log: Arc<dyn ReplicatedLog>,
-    /// Raft.
     pub raft: Arc<dyn RaftControl>,
-    /// The mesh.
     pub links: Arc<dyn MeshLinks>,
     /// Heartbeats of the peers.
     pub beats: Beats,
-    /// This node's fitness.
     pub fitness: Arc<dyn FitnessSource>,
-    /// Time.
     pub clock: Arc<dyn Clock>,
 }
 
@@ -40,7 +35,7 @@ struct FailoverActor {
     config: FailoverConfig,
     core: FailoverCore,
     patience: Cached<Patience>,
-    /// As they are in this process's log.
+    /// The link levels that this process last logged.
     levels: BTreeMap<NodeId, LinkLevel>,
 }
 
@@ -66,7 +61,7 @@ impl FailoverActor {
                 ctx.offload(async move { raft.campaign().await }, |_, answer, _| log_failure("election", answer));
             }
             Effect::TransferLeadership { to, reason } => {
-                tracing::warn!(%to, reason, "handing the primary role over");
+                tracing::warn!(%to, reason, "handing over the primary role");
                 let transfer = async move { raft.transfer_leadership(to).await };
                 ctx.offload(transfer, |_, answer, _| log_failure("hand-over", answer));
             }
@@ -84,7 +79,7 @@ impl FailoverActor {
 
 fn log_failure<E: std::fmt::Display>(what: &str, answer: Result<(), E>) {
     if let Err(error) = answer {
-        tracing::warn!(%error, "{what} failed and is tried again");
+        tracing::warn!(%error, "{what} failed and will be retried");
     }
 }
 
@@ -105,7 +100,7 @@ impl Supervised for FailoverActor {
             raft: &raft,
             state: &view.state,
             fitness: self.ports.fitness.fitness(),
-            // Each part reads the view at every use.
+            // Each component reads its parameters from the view at every use.
             parameters_index: view.index,
             machine_ms: self.ports.clock.machine_ms(),
         };
@@ -122,13 +117,13 @@ impl Supervised for FailoverActor {
         self.core.status().clone()
     }
 
-    /// Evidence must not wait for a tick.
+    /// Evidence of a failure is handled without waiting for a tick.
     fn changes(&self) -> Vec<Changes> {
         vec![self.ports.links.changes(), self.ports.raft.changes()]
     }
 }
 
-/// Starts the failure detector of a node. Critical: a node that cannot tell which nodes are alive must not take part.
+/// Starts the failure detector. It is critical: a node that cannot tell which nodes are alive must not take part in the cluster.
 pub fn start(
     supervisor: &Supervisor,
     ports: FailoverPorts,

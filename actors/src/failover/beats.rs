@@ -1,4 +1,4 @@
-//! The latest heartbeat of each peer. Heartbeats are levels, so the newest replaces the one before: no queue, no flood.
+//! The latest heartbeat of each peer. A heartbeat describes the current state, so it replaces the previous one and no queue is needed.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -9,10 +9,10 @@ use tokio::sync::watch;
 
 use crate::ports::{Changes, Clock, Heartbeat, changes};
 
-/// More members than a cluster may have; a peer's heartbeat beyond it is dropped.
+/// More than the maximum number of members. Heartbeats from further peers are dropped.
 const PEERS_MAX: usize = 128;
 
-/// Shared by the mesh's handler, which puts, and the actors, which read.
+/// The heartbeats, written by the mesh's handler and read by the actors.
 #[derive(Clone)]
 pub struct Beats {
     inside: Arc<Inside>,
@@ -25,16 +25,15 @@ struct Inside {
 }
 
 impl Beats {
-    /// None yet.
     pub fn new(clock: Arc<dyn Clock>) -> Self {
         let (changed, _) = watch::channel(());
         Self { inside: Arc::new(Inside { clock, latest: Mutex::default(), changed }) }
     }
 
-    /// A heartbeat came from `peer`, whose identity the mesh has proven. One that speaks for another node is dropped.
+    /// Records a heartbeat from `peer`, which the mesh has authenticated. A heartbeat that names another node is dropped.
     pub fn put(&self, peer: NodeId, heartbeat: Heartbeat) {
         if heartbeat.node != peer {
-            tracing::warn!(%peer, claimed = %heartbeat.node, "a heartbeat that speaks for another node was dropped");
+            tracing::warn!(%peer, claimed = %heartbeat.node, "dropped a heartbeat that claims to be from another node");
             return;
         }
         let now_ms = self.inside.clock.monotonic_ms();
@@ -46,7 +45,7 @@ impl Beats {
         self.inside.changed.send_replace(());
     }
 
-    /// The latest of each peer, with the monotonic time at which it came.
+    /// The latest heartbeat of each peer, with its monotonic arrival time.
     pub fn latest(&self) -> BTreeMap<NodeId, (Heartbeat, u64)> {
         self.inside.latest.lock().clone()
     }
@@ -61,7 +60,7 @@ impl Beats {
         self.inside.latest.lock().values().filter_map(clock_ms).collect()
     }
 
-    /// Tells of new ones.
+    /// Signals new heartbeats.
     pub fn changes(&self) -> Changes {
         changes(self.inside.changed.subscribe())
     }

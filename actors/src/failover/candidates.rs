@@ -1,4 +1,4 @@
-//! Chooses the next primary: the first node in promotion order that votes, is reachable, is fit and has the log. Pure.
+//! Chooses the next primary: the first node in promotion order that votes, is reachable, is fit and has caught up with the log. Pure.
 
 use flotilla_model::NodeId;
 
@@ -14,14 +14,14 @@ pub(crate) struct Candidate {
     pub(crate) majority_round_trip_us: Option<u64>,
 }
 
-/// Heartbeats are up to an interval old, and under load thousands of entries are written in one. A node that is further
-/// behind than this would have to be waited for.
+/// A heartbeat can be one interval old, and under load thousands of entries are written per interval. The cluster would have to wait for a
+/// node that lags further behind than this.
 const LAG_MAX: u64 = 10_000;
 
-/// The pool shows itself several times a second; a loaded machine may keep it waiting for longer than a disk.
+/// The pool signals progress several times a second, but a loaded machine may stall it for longer than a disk.
 const WORK_PATIENCE: u64 = 5;
 
-/// The first suitable one of `candidates`, in promotion order. Nodes that are not in the list come last, by id.
+/// The first suitable candidate in promotion order. Nodes that are not in the list come last, ordered by id.
 pub(crate) fn next_primary(candidates: &[Candidate], order: &[NodeId], stall_limit_ms: u64) -> Option<NodeId> {
     let furthest = candidates.iter().map(|candidate| candidate.last_log_index).max()?;
     let suits = |candidate: &&Candidate| {
@@ -31,7 +31,7 @@ pub(crate) fn next_primary(candidates: &[Candidate], order: &[NodeId], stall_lim
     candidates.iter().filter(suits).map(|candidate| candidate.node).min_by_key(|node| rank(*node))
 }
 
-/// Whether a node can do a primary's duty.
+/// Whether a node is fit to be the primary.
 pub(crate) fn is_fit(fitness: Fitness, stall_limit_ms: u64) -> bool {
     fitness.disk_stalled_ms < stall_limit_ms
         && fitness.work_stalled_ms < stall_limit_ms * WORK_PATIENCE

@@ -1,12 +1,12 @@
-//! The failure detector's decisions. Pure: levels and heartbeats in, effects out.
+//! The failure detector's decisions. Pure: it turns link levels and heartbeats into effects.
 //!
-//! - **Who calls:** the shell calls [`FailoverCore::decide`] at each tick and whenever a link or Raft's status has changed, with all that it
-//!   can observe and the monotonic time. Then it sends the [`FailoverCore::heartbeat`]: at a tick, and to greet a new link
+//! - **Caller:** the shell calls [`FailoverCore::decide`] with its observations and the monotonic time, at each tick and whenever a link or
+//!   Raft's status has changed. It then sends the [`FailoverCore::heartbeat`] if this is a tick or a link is new
 //!   ([`FailoverCore::takes_new_link`]).
-//! - **What comes back:** effects, to be carried out immediately and in order. They have no answers: whether an election or a hand-over
-//!   has succeeded shows in the next observation.
-//! - **Who keeps what is in progress:** the core. It notes what it asked for and when, and asks again after a pause while the reason lasts.
-//!   The shell keeps nothing, and a new core begins with nothing: it observes for a moment before it judges.
+//! - **Output:** effects, which must be carried out immediately and in order. They have no results: the next observation shows whether an
+//!   election or a hand-over succeeded.
+//! - **Work in progress:** the core records what it requested and when, and retries after a pause for as long as the reason persists. The
+//!   shell keeps no state. A new core starts empty and observes briefly before it acts.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -22,13 +22,11 @@ use crate::ports::{Fitness, Heartbeat, LinkView, RaftStatus, taken_after_ms};
 /// The identity of this node and process.
 #[derive(Debug, Clone, Copy)]
 pub struct FailoverConfig {
-    /// This node.
     pub node: NodeId,
-    /// This process.
     pub session: SessionId,
 }
 
-/// The parameters that are obeyed.
+/// The parameters that the failure detector uses.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Patience {
     /// `Cluster.connectionTimeout`.
@@ -37,72 +35,67 @@ pub struct Patience {
     pub fails_back: bool,
 }
 
-/// Everything that is looked at.
+/// The inputs to a decision.
 pub struct Observed<'a> {
-    /// The links.
     pub links: &'a [LinkView],
-    /// The latest heartbeats, with the monotonic time at which each came.
+    /// The latest heartbeats, with their monotonic arrival times.
     pub beats: &'a BTreeMap<NodeId, (Heartbeat, u64)>,
-    /// Raft.
     pub raft: &'a RaftStatus,
     /// The replicated state.
     pub state: &'a State,
     /// This node's own fitness.
     pub fitness: Fitness,
-    /// Log index up to which this node's components run with the parameters.
+    /// The log index up to which this node's components have applied the parameters.
     pub parameters_index: u64,
-    /// The time by this machine's clock, right or wrong: peers compare it with their own.
+    /// The time on this machine's clock, which may be wrong. Peers compare it with their own.
     pub machine_ms: u64,
 }
 
 /// An action that the core asks the shell to perform.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Effect {
-    /// Tell Raft that the primary is dead, and who is to follow it.
+    /// Report the dead primary and its successor to Raft.
     SuspectDead {
-        /// The dead one.
+        /// The dead primary.
         primary: NodeId,
-        /// The first suitable node of the promotion order.
+        /// The first suitable node in promotion order.
         next: Option<NodeId>,
     },
-    /// This node is to follow: stand for election now.
+    /// This node is the successor: stand for election now.
     Campaign,
     /// Propose that a process is gone, which frees its leases.
     ProposeLost {
-        /// The node.
         node: NodeId,
-        /// The process that is meant.
+        /// The process that is gone.
         session: SessionId,
-        /// In words.
+        /// A human-readable reason.
         reason: &'static str,
     },
-    /// Hand the lead over.
+    /// Hand over the primary role.
     TransferLeadership {
-        /// To whom.
         to: NodeId,
-        /// In words.
+        /// A human-readable reason.
         reason: &'static str,
     },
 }
 
-/// The same thing is tried again after this, if nothing came of it.
+/// The pause before an action that had no effect is retried.
 const RETRY_MS: u64 = 1_000;
-/// After a hand-over that came to nothing; each costs a moment without writes.
+/// The pause after a failed hand-over. Each attempt briefly blocks writes.
 const HAND_OVER_RETRY_MS: u64 = 5_000;
-/// A node that would do as well or better must have been so for this long before it gets the lead: nothing is broken.
+/// Unless the primary is failing, an equal or better candidate must qualify for this long before it receives the primary role.
 const STEADY_MS: u64 = 10_000;
 
 /// The other voters, compared with this node as candidates for the primary role.
 struct Others {
-    /// The next in order that can do a primary's duty.
+    /// The next node in order that is fit to be the primary.
     fitter: Option<NodeId>,
-    /// The next in order of those beside which this node's links are slow.
+    /// The next node in order whose links are much faster than this node's.
     nearer: Option<NodeId>,
     /// The voters whose links are slow compared with this node's.
     farther: Vec<NodeId>,
 }
 
-/// The decisions.
 #[derive(Debug)]
 pub struct FailoverCore {
     config: FailoverConfig,
@@ -115,14 +108,13 @@ pub struct FailoverCore {
     better: Steady,
     nearer: Steady,
     unheard_since_ms: Option<u64>,
-    /// Since when this node is the primary.
+    /// When this node became the primary.
     leads_since_ms: Option<u64>,
     has_new_link: bool,
     status: FailoverStatus,
 }
 
 impl FailoverCore {
-    /// Knows nothing yet.
     pub fn new(config: FailoverConfig) -> Self {
         Self {
             config,
@@ -141,7 +133,7 @@ impl FailoverCore {
         }
     }
 
-    /// Called at each tick and at each change of a level, with monotonic time.
+    /// Called with the monotonic time at each tick and whenever a link level changes.
     pub fn decide(&mut self, observed: &Observed<'_>, patience: Patience, now_ms: u64) -> Vec<Effect> {
         self.notice_pause(patience, now_ms);
         self.follow_links(observed, now_ms);
@@ -155,7 +147,7 @@ impl FailoverCore {
             self.leads_since_ms = None;
         } else {
             let leads_since_ms = *self.leads_since_ms.get_or_insert(now_ms);
-            // The primary before this one may have answered a node until then that this one has not heard for long.
+            // The previous primary may have been in contact with a node until the takeover, even if this node lost contact long before.
             let is_fenced = |track: &Track| {
                 let contact_ms = track.reached_ms().max(leads_since_ms);
                 now_ms.saturating_sub(contact_ms) >= taken_after_ms(patience.connection_timeout_ms)
@@ -183,8 +175,8 @@ impl FailoverCore {
         effects
     }
 
-    /// Whether a peer was connected since this was asked last. It may still take this process for the one before, which is
-    /// gone, and would suspect it as soon as it leads: it is to have a heartbeat at once.
+    /// Whether a peer has connected since the last call. Such a peer needs a heartbeat immediately. Otherwise it may mistake this process
+    /// for its dead predecessor and suspect it as soon as it becomes the primary.
     pub fn takes_new_link(&mut self) -> bool {
         std::mem::take(&mut self.has_new_link)
     }
@@ -216,7 +208,7 @@ impl FailoverCore {
         &self.status
     }
 
-    /// When this node's own clock shows that it stood still, whatever it believes about others is old: they went on.
+    /// Detects from the clock that this process was paused. The other nodes kept running, so its information about them is stale.
     fn notice_pause(&mut self, patience: Patience, now_ms: u64) {
         let passed_ms = self.last_ms.map_or(0, |last_ms| now_ms.saturating_sub(last_ms));
         self.last_ms = Some(now_ms);
@@ -256,7 +248,7 @@ impl FailoverCore {
         self.tracks.iter().map(|(node, track)| (*node, health(node, track))).collect()
     }
 
-    /// This node and every voter that is heard.
+    /// This node and every reachable voter.
     fn candidates(&self, observed: &Observed<'_>, healths: &BTreeMap<NodeId, Health>) -> Vec<Candidate> {
         let raft = observed.raft;
         let candidate = |node: &NodeId| {
@@ -306,8 +298,8 @@ impl FailoverCore {
         }
     }
 
-    /// Silence may be this node's own: if a peer that we hear tells, after our silence began, that it hears the primary,
-    /// then only our link is down.
+    /// Whether a reachable peer has reported contact with the primary since the primary fell silent for this node. If so, only this node's
+    /// link is down.
     fn others_hear(&self, observed: &Observed<'_>, healths: &BTreeMap<NodeId, Health>, primary: NodeId) -> bool {
         let silent_ms = self.tracks.get(&primary).map_or(0, Track::seen_ms);
         observed.beats.iter().any(|(node, (beat, at_ms))| {
@@ -334,7 +326,7 @@ impl FailoverCore {
             let Some(session) = member.session else { continue };
             let reason = match healths.get(&member.id) {
                 Some(Health::Gone) => "its process is gone",
-                // Before, it may still work on what others would begin anew.
+                // Until it is fenced, the node may still be working on events that other nodes would restart.
                 Some(Health::Lost) if fenced.contains(&member.id) => "it has been silent for too long",
                 _ => continue,
             };
@@ -347,7 +339,7 @@ impl FailoverCore {
         }
     }
 
-    /// Whether most voters, this node included, are alive for it.
+    /// Whether this node sees a majority of the voters, including itself, as alive.
     fn hears_majority(&self, observed: &Observed<'_>, healths: &BTreeMap<NodeId, Health>) -> bool {
         let voters = &observed.raft.voters;
         let is_alive = |node: &&NodeId| **node == self.config.node || healths.get(node) == Some(&Health::Alive);
@@ -367,11 +359,11 @@ impl FailoverCore {
         let fitter = others.fitter;
         let nearer = self.nearer.look(others.nearer.filter(is_full), STEADY_MS, now_ms);
         let (to, reason) = if unfit {
-            (fitter, "this node cannot do a primary's duty")
+            (fitter, "this node is not fit to be the primary")
         } else if !is_full(&self.config.node) {
-            (fitter.filter(is_full), "this node is a witness, and a full one can lead")
+            (fitter.filter(is_full), "this node is a witness, and a full node can be the primary")
         } else if nearer.is_some() {
-            (nearer, "another node is much nearer to the others")
+            (nearer, "another node is much closer to the others")
         } else {
             let better = fitter.filter(|node| {
                 patience.fails_back && self.is_better(observed, *node) && !others.farther.contains(node)
@@ -387,7 +379,7 @@ impl FailoverCore {
         effects.push(Effect::TransferLeadership { to, reason });
     }
 
-    /// Most of those that are heard say that they do not hear this primary: its links are bad in one direction.
+    /// Whether most reachable peers report that they receive nothing from this primary, which means that its links fail in one direction.
     fn is_unheard(
         &mut self,
         observed: &Observed<'_>,

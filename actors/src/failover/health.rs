@@ -5,7 +5,7 @@ use serde::Serialize;
 
 use crate::ports::LinkLevel;
 
-/// How a peer is.
+/// The health of a peer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Health {
@@ -13,30 +13,30 @@ pub enum Health {
     Alive,
     /// The peer does not respond, but it is too early to act on that.
     Suspected,
-    /// There is evidence that its process is gone.
+    /// There is evidence that the peer's process is gone.
     Gone,
     /// The peer has been silent for the connection timeout: gone, cut off, or paused.
     Lost,
 }
 
 impl Health {
-    /// Gone or lost.
+    /// Whether the peer is gone or lost.
     pub fn is_dead(self) -> bool {
         matches!(self, Self::Gone | Self::Lost)
     }
 }
 
-/// After a pause of this node, the mesh gets this long to find out how things stand now before a level counts.
+/// After this node was paused, the mesh has this long to refresh the link levels before they are used.
 pub(crate) const SETTLE_MS: u64 = 500;
 
-/// One link over time, by this node's own clock.
+/// The history of one link, timed with this node's clock.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Track {
     level: LinkLevel,
     seen_ms: u64,
-    /// When the peer was connected last: until then it can have had an answer from here.
+    /// When the peer was last connected. It may have received responses from this node until then.
     reached_ms: u64,
-    /// The process that was heard last before it was gone.
+    /// The peer's last known process before it was gone.
     session: Option<SessionId>,
     /// This node has been connected to the peer since it started.
     was_connected: bool,
@@ -53,7 +53,7 @@ impl Track {
         if self.level != level && !stays_unheard {
             self.seen_ms = now_ms;
         }
-        // This node hears of the end a moment later, and never too early.
+        // A disconnect is noticed slightly late, but never early.
         if self.level.is_connected() || level.is_connected() {
             self.reached_ms = now_ms;
         }
@@ -61,15 +61,15 @@ impl Track {
         self.level = level;
     }
 
-    /// Which process was heard last.
+    /// Records the process that sent the peer's latest heartbeat.
     pub(crate) fn on_session(&mut self, heard: Option<SessionId>) {
         if !self.is_gone() {
             self.session = heard;
         }
     }
 
-    /// Whether a heartbeat of this process shows that it lives although this node does not reach it: the process took the place of the
-    /// one that is gone, or this node has just started and cannot find the peer's address.
+    /// Whether a heartbeat from this process proves that the peer is alive although this node cannot reach it. Either the process has
+    /// replaced the one that is gone, or this node has just started and cannot resolve the peer's address.
     pub(crate) fn is_heard_first(&self, session: SessionId) -> bool {
         match self.level {
             LinkLevel::Gone { .. } | LinkLevel::Left { .. } => self.session != Some(session),
@@ -82,7 +82,7 @@ impl Track {
         matches!(self.level, LinkLevel::Gone { .. } | LinkLevel::Left { .. })
     }
 
-    /// The clock stood still for this node, not for the others: what it saw before counts from now.
+    /// Restarts the timing of earlier observations, because this node was paused while its peers kept running.
     pub(crate) fn on_woken(&mut self, now_ms: u64) {
         (self.seen_ms, self.reached_ms) = (now_ms, now_ms);
     }
@@ -121,7 +121,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn evidence_counts_at_once_and_silence_after_the_timeout() {
+    fn evidence_counts_immediately_and_silence_after_the_timeout() {
         let since_ms = 0;
         for (level, after_ms, expected) in [
             (LinkLevel::Connected { since_ms }, 0, Health::Alive),
@@ -138,7 +138,7 @@ mod tests {
     }
 
     #[test]
-    fn silence_goes_on_while_it_is_dialled_again() {
+    fn redialling_does_not_reset_the_silence() {
         let mut track = Track::new(LinkLevel::Silent { since_ms: 0 }, 0);
         track.on_level(LinkLevel::Connecting { since_ms: 5 }, 600);
         assert_eq!(track.health(1_000, None, 1_000), Health::Lost);
@@ -148,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn after_a_pause_nothing_old_counts() {
+    fn observations_from_before_a_pause_are_ignored() {
         let mut silent = Track::new(LinkLevel::Silent { since_ms: 0 }, 0);
         let mut gone = Track::new(LinkLevel::Gone { since_ms: 0 }, 0);
         silent.on_woken(60_000);

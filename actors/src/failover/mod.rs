@@ -1,16 +1,16 @@
 //! Failure detection and failover: which nodes are alive, which becomes primary next, and whether this node may stay primary.
 //!
-//! `health` judges one peer, `core` decides, `actor` acts. Raft alone makes a primary: everything here only tells it
-//! earlier what its timers would find out later, so that a wrong suspicion costs an election and nothing else.
+//! `health` assesses one peer, `core` decides, and `actor` acts. Only Raft elects a primary. This module merely reports early what Raft's
+//! timers would detect later, so a false suspicion costs no more than an election.
 //!
 //! | file | what it holds |
 //! |---|---|
 //! | `core` | the decisions |
-//! | `health` | what a link says about its peer |
-//! | `candidates`, `steady` | which node could be the next primary, and for how long it has been so |
-//! | `round_trips` | how near a node is to its majority |
+//! | `health` | a peer's health, derived from its link |
+//! | `candidates`, `steady` | which node could be the next primary, and for how long it has qualified |
+//! | `round_trips` | how close a node is to its majority |
 //! | `beats` | the latest heartbeat of each peer |
-//! | `actor`, `status` | the shell, and what it publishes |
+//! | `actor`, `status` | the shell and its published status |
 
 mod actor;
 mod beats;

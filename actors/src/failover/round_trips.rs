@@ -1,16 +1,16 @@
-//! How near a node is to the majority that has to sync what it writes as primary. Pure.
+//! Measures how close a node is to the majority that would have to sync its writes if it were the primary. Pure.
 
 use flotilla_model::NodeId;
 
 use crate::ports::LinkView;
 
-/// Below this nobody is slow, however near another is: sites of one country are that far from each other.
+/// A round trip below this never counts as slow, however close another node is. Sites within one country can be this far apart.
 const SLOW_US: u64 = 100_000;
-/// A hand-over must be worth it.
+/// A hand-over is only worthwhile if the primary is this many times slower.
 const SLOWER_TIMES: u64 = 4;
 
-/// Round trip to the farthest voter of the nearest majority, of which `own` is one. None while there is no majority in
-/// sight, and for a node that is alone.
+/// The round-trip time to the farthest voter of the nearest majority that includes `own`. `None` if no majority is reachable or the node is
+/// alone.
 pub(super) fn to_majority(own: NodeId, voters: &[NodeId], links: &[LinkView]) -> Option<u64> {
     let is_heard = |link: &&LinkView| link.level.is_connected();
     let others = links.iter().filter(|link| link.node != own && voters.contains(&link.node)).filter(is_heard);
@@ -19,7 +19,7 @@ pub(super) fn to_majority(own: NodeId, voters: &[NodeId], links: &[LinkView]) ->
     round_trips.get((voters.len() / 2).checked_sub(1)?).copied()
 }
 
-/// Whether a primary with `own` to its majority should give way to a node with `other`. What is not known is not slow.
+/// Whether a primary with the round-trip time `own` should yield to a node with `other`. An unknown time never counts as slow.
 pub(super) fn is_slow(own: Option<u64>, other: Option<u64>) -> bool {
     matches!((own, other), (Some(own), Some(other)) if own >= SLOW_US && own >= other.saturating_mul(SLOWER_TIMES))
 }
@@ -39,7 +39,7 @@ mod tests {
     }
 
     #[test]
-    fn the_majority_is_as_far_as_the_last_voter_it_needs() {
+    fn the_round_trip_to_a_majority_is_that_of_its_farthest_voter() {
         let links =
             [link(2, Some(900), true), link(3, Some(100), true), link(4, Some(500), true), link(5, Some(700), true)];
         assert_eq!(of_node_1(1, &links), None, "alone");
@@ -51,7 +51,7 @@ mod tests {
     }
 
     #[test]
-    fn slow_is_far_and_much_farther_than_the_other() {
+    fn a_node_is_slow_only_if_it_is_far_and_much_farther_than_the_other() {
         assert!(is_slow(Some(100_000), Some(25_000)));
         assert!(!is_slow(Some(99_999), Some(100)), "near enough");
         assert!(!is_slow(Some(400_000), Some(100_001)), "not worth it");

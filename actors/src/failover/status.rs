@@ -6,42 +6,38 @@ use serde::Serialize;
 use super::health::Health;
 use crate::ports::{Fitness, LinkLevel};
 
-/// A peer.
+/// The status of one peer.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct PeerStatus {
-    /// The peer's node id.
     pub node: NodeId,
-    /// How it is.
     pub health: Health,
-    /// How its link stands.
+    /// The state of the link to the peer.
     pub level: LinkLevel,
     /// Round-trip time of the liveness lane.
     pub round_trip_us: Option<u64>,
-    /// Last index in its log, by its heartbeat.
+    /// The last index in the peer's log, according to its heartbeat.
     pub last_log_index: Option<u64>,
-    /// Last index that it has applied.
+    /// The last index that the peer has applied.
     pub applied_index: Option<u64>,
-    /// Its fitness.
     pub fitness: Option<Fitness>,
-    /// Log index up to which its components run with the parameters.
+    /// The log index up to which the peer's components have applied the parameters.
     pub parameters_index: Option<u64>,
 }
 
 /// The status of the failure detector.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct FailoverStatus {
-    /// The peers.
     pub peers: Vec<PeerStatus>,
     /// The node that this one would promote now if the primary died.
     pub next_primary: Option<NodeId>,
-    /// Whether this node can do a primary's duty.
+    /// Whether this node is fit to be the primary.
     pub fit: bool,
     /// Elections that this node stood for because the primary was dead.
     pub campaigns: u64,
-    /// Times that this node handed the lead over.
+    /// How often this node has handed over the primary role.
     pub hand_overs: u64,
-    /// Times that this node was paused for longer than the connection timeout.
+    /// How often this node was paused for longer than the connection timeout.
     pub pauses: u64,
-    /// How long the last of them was.
+    /// The duration of the last such pause.
     pub last_pause_ms: u64,
 }

@@ -1,13 +1,13 @@
-//! A wish that counts once it has stood for a while. Pure.
+//! Debounces the choice of a node: a choice counts only after it has been stable for a while. Pure.
 
 use flotilla_model::NodeId;
 
-/// Since when the same node is wished for.
+/// The chosen node, and the time since when it has been chosen.
 #[derive(Debug, Default)]
 pub(super) struct Steady(Option<(NodeId, u64)>);
 
 impl Steady {
-    /// The node, once it has been the same one at each look for `after_ms`.
+    /// Returns the node once every call for `after_ms` has passed the same node.
     pub(super) fn look(&mut self, node: Option<NodeId>, after_ms: u64, now_ms: u64) -> Option<NodeId> {
         let since_ms = match (node, self.0) {
             (Some(node), Some((same, since_ms))) if node == same => since_ms,

@@ -1,4 +1,4 @@
-//! Cases of the failure detector, and its shell against fakes.
+//! Tests of the failure detector's core, and of its shell against fakes.
 
 mod acting;
 mod deciding;

@@ -1,17 +1,17 @@
-//! When a majority was last known to have this process at work. Pure. What follows from it is told in [`crate::ports::Fence`].
+//! Tracks when a majority last confirmed this process's session. Pure. [`crate::ports::Fence`] explains how this time is used.
 
 use super::core::{PoolConfig, PoolCore};
 use crate::ports::{Now, View};
 
-/// While there is work and the log is not written to anyway, a majority is asked this often.
+/// The interval between probes of the majority while there is work but no other write to the log.
 const ASK_EVERY_MS: u64 = 250;
-/// The least time between two questions. A log that has failed refuses each one immediately.
+/// The minimum time between two probes. A failed log rejects each probe immediately.
 const ASK_AGAIN_MS: u64 = 20;
 
-/// The last contact, by the monotonic clock.
+/// The last contact with a majority, in monotonic time.
 #[derive(Debug, Default)]
 pub(crate) struct Contact {
-    /// A proposal that was made then is the entry of this index, which the view has not reached.
+    /// The index and proposal time of a committed entry that the view has not reached yet.
     entry: Option<(u64, u64)>,
     asked_ms: Option<u64>,
     is_asking: bool,
@@ -19,13 +19,13 @@ pub(crate) struct Contact {
 }
 
 impl Contact {
-    /// A majority has committed what was proposed at `asked_ms`.
+    /// Records that a majority has committed the entry proposed at `asked_ms`.
     pub(crate) fn on_entry(&mut self, index: u64, asked_ms: u64) {
-        // Not the newest: under load the view would never have reached it.
+        // Keep the older entry: under load the view would never catch up with the newest.
         self.entry.get_or_insert((index, asked_ms));
     }
 
-    /// Answers on their way are lost.
+    /// Handles a restart of the shell, which loses all pending responses.
     pub(crate) fn on_restart(&mut self) {
         (self.entry, self.is_asking) = (None, false);
     }
@@ -34,7 +34,7 @@ impl Contact {
         self.asked_ms.is_none_or(|asked_ms| now.monotonic_ms >= asked_ms + ASK_EVERY_MS)
     }
 
-    /// Whether to ask now. The answer goes to [`Contact::on_answer`].
+    /// Whether to send a probe now. The response goes to [`Contact::on_answer`].
     pub(crate) fn begins_to_ask(&mut self, now: Now) -> bool {
         let asks = self.is_due(now) && !self.is_asking && now.monotonic_ms >= self.ask_not_before_ms;
         if asks {
@@ -43,7 +43,7 @@ impl Contact {
         asks
     }
 
-    /// The view shows all that was committed at `asked_ms`, or there was no answer.
+    /// Handles the response to a probe. `view` contains everything committed at `asked_ms`, and is `None` if there was no response.
     pub(crate) fn on_answer(&mut self, view: Option<&View>, config: &PoolConfig, asked_ms: u64) {
         self.is_asking = false;
         if let Some(view) = view {
@@ -51,7 +51,7 @@ impl Contact {
         }
     }
 
-    /// A newer view.
+    /// Handles a newer view.
     pub(crate) fn follow(&mut self, view: &View, config: &PoolConfig) {
         if let Some((_, asked_ms)) = self.entry.take_if(|(index, _)| *index <= view.index) {
             self.note(view, config, asked_ms);
@@ -60,13 +60,13 @@ impl Contact {
 
     fn note(&mut self, view: &View, config: &PoolConfig, asked_ms: u64) {
         let session = view.state.members.get(&config.node).and_then(|member| member.session);
-        // Else others have its work already.
+        // If the session has ended, other nodes already have this process's work.
         if session == Some(config.session) {
             self.asked_ms = self.asked_ms.max(Some(asked_ms));
         }
     }
 
-    /// When the fence closes, if nothing more is heard.
+    /// When the fence closes unless there is further contact.
     pub(crate) fn closes_ms(&self, after_ms: u64) -> u64 {
         self.asked_ms.map_or(0, |asked_ms| asked_ms + after_ms)
     }
@@ -75,16 +75,16 @@ impl Contact {
 /// The fencing instructions for a pool's shell after each decision.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FenceOrder {
-    /// When the fence closes by the monotonic clock, if nothing more is heard.
+    /// The monotonic time at which the fence closes unless there is further contact.
     pub closes_ms: u64,
-    /// A majority is to be asked now; [`PoolCore::on_contact`] takes the answer.
+    /// Whether to probe the majority now. [`PoolCore::on_contact`] handles the response.
     pub asks: bool,
-    /// The pool has to decide again after this time, because a question had to wait.
+    /// The pool must decide again after this delay, because a probe had to be postponed.
     pub asks_after_ms: Option<u64>,
 }
 
 impl PoolCore {
-    /// Follows the contact with a majority. `fence_ms` is how long work continues without one.
+    /// Tracks contact with a majority. `fence_ms` is how long work continues without it.
     pub fn keep_contact(&mut self, view: &View, fence_ms: u64, now: Now) -> FenceOrder {
         let config = self.config();
         self.contact.follow(view, &config);
@@ -94,7 +94,7 @@ impl PoolCore {
         FenceOrder { closes_ms: self.contact.closes_ms(fence_ms), asks, asks_after_ms: is_paused.then_some(pause_ms) }
     }
 
-    /// The answer to what was asked at `asked_ms`: a view with all that was committed by then, if there was one.
+    /// Handles the response to the probe sent at `asked_ms`: a view with everything committed by then, or `None` if the probe failed.
     pub fn on_contact(&mut self, latest: Option<&View>, asked_ms: u64) {
         let config = self.config();
         self.contact.on_answer(latest, &config, asked_ms);
@@ -113,7 +113,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_was_asked_after_the_last_contact_keeps_the_fence_open() {
+    fn only_probes_sent_after_the_last_contact_keep_the_fence_open() {
         let config = PoolConfig { node: NodeId(1), session: SessionId(1_000), steal_after_ms: 0 };
         let mut cluster = Cluster::new(2);
         let mut contact = Contact::default();
@@ -127,7 +127,7 @@ mod tests {
         contact.on_answer(None, &config, 10_250);
         assert_eq!(contact.closes_ms(1_500), 11_500, "nobody has answered");
         assert!(!contact.begins_to_ask(at(10_250)), "a question that fails immediately is not repeated immediately");
-        // An entry counts from its proposal, and when the view shows it.
+        // An entry counts once the view shows it, and is dated by its proposal.
         contact.on_entry(cluster.view.index + 1, 10_300);
         contact.on_entry(cluster.view.index + 9, 10_900);
         contact.follow(&cluster.view, &config);

@@ -1,8 +1,8 @@
 //! The pool's decisions: which leases to hand out, what to claim, what to report. Pure: no clock, no I/O.
 //!
-//! Level-triggered: leases are what the view says is leased to this process, whatever was answered to a claim. One
-//! proposal carries results, renewals and the next claim together; while two are on their way, results gather for the
-//! next, so that batches grow with load by themselves.
+//! Level-triggered: the view determines which leases this process holds, regardless of the response to a claim. One proposal carries
+//! results, renewals and the next claim together. While two proposals are in flight, results accumulate for the next, so batches grow
+//! automatically with the load.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -18,44 +18,42 @@ use super::status::PoolTotals;
 use super::supply::Supply;
 use crate::ports::{Applied, Now, ProposalError, View};
 
-/// Events in one proposal, and bytes of their results: an entry holds 512 KiB, and what cannot be proposed could never be
-/// told.
+/// The limits on the events in one proposal and on the size of their results. An entry holds 512 KiB, and the results in an oversized
+/// proposal could never be recorded.
 const BATCH_MAX: usize = 512;
 const BATCH_BYTES_MAX: usize = 256 << 10;
-/// Proposals on their way at once: one is decided while the next gathers.
+/// The limit on proposals in flight: one is being committed while the next fills up.
 const ROUNDS_MAX: usize = 2;
-/// Pause after a proposal that was not accepted; doubles up to the longest.
+/// The pause after a proposal that was not accepted. It doubles up to a maximum.
 const FIRST_PAUSE_MS: u64 = 50;
 const LONGEST_PAUSE_MS: u64 = 2_000;
-/// Pause after a claim that got nothing, since others were faster or what is ready may not run now; doubles up to the
-/// longest. Without it, such a claim would be repeated as fast as the log answers.
+/// The pause after a claim that returned nothing, because other nodes were faster or the ready events may not run yet. It doubles up to a
+/// maximum. Without it, the claim would be repeated as fast as the log responds.
 const FIRST_BARREN_PAUSE_MS: u64 = 5;
 const LONGEST_BARREN_PAUSE_MS: u64 = 250;
-/// All workers are at long work when none has taken an event for so many times as long as events are left to their node. Less,
-/// and events would go to and fro between workers that begin and end together.
+/// The workers count as tied up in long work when none has taken an event for this multiple of the steal delay. With a smaller factor,
+/// events would bounce between workers that start and finish together.
 const STANDSTILL_FACTOR: u64 = 5;
 
 /// The identity of the pool's node and process, and the delay before it steals events.
 #[derive(Debug, Clone, Copy)]
 pub struct PoolConfig {
-    /// This node.
     pub node: NodeId,
-    /// This process.
     pub session: SessionId,
-    /// How long another node's events are left to it.
+    /// How long another node's events are reserved for that node.
     pub steal_after_ms: u64,
 }
 
 /// An action that the core asks the shell to perform.
 #[derive(Debug)]
 pub enum Effect {
-    /// Give it to a worker.
+    /// Give the event to a worker.
     Hand(Arc<WorkItem>),
-    /// The lease is lost: stop working on it, its result would be refused.
+    /// The lease is lost: stop working on the event, since its result would be rejected.
     Revoke(EventId, u32),
-    /// Propose, and bring the answer.
+    /// Propose the commands and return the result to the core.
     Propose(u64, Arc<[Command]>),
-    /// Decide again after this time.
+    /// Decide again after this delay.
     DecideAfter(u64),
 }
 
@@ -101,9 +99,9 @@ pub struct PoolCore {
     refused: Pause,
     barren: Pause,
     looked_at_leases_ms: u64,
-    /// Leases of workers that are over their step's time: not renewed.
+    /// The leases of workers that have exceeded their step's timeout. These are not renewed.
     overdue: BTreeSet<(EventId, u32)>,
-    /// All workers are at long work: what is held in advance would wait for them while other nodes have time.
+    /// All workers are tied up in long work, so prefetched events would wait here while other nodes have capacity.
     stands_still: bool,
     pub(crate) sizer: Sizer,
     pub(crate) pace: Pace,
@@ -112,7 +110,7 @@ pub struct PoolCore {
 }
 
 impl PoolCore {
-    /// A pool that holds nothing.
+    /// Creates a pool that holds no events.
     pub fn new(config: PoolConfig, target: u32) -> Self {
         Self {
             config,
@@ -139,36 +137,36 @@ impl PoolCore {
         self.config
     }
 
-    /// How many workers there should be, whether this node claims at all, and how long a lease lasts.
+    /// Sets the target number of workers, whether this node claims events, and the lease timeout.
     pub fn on_settings(&mut self, target: u32, claims: bool, lease_timeout_ms: u64) {
         (self.target, self.claims, self.lease_timeout_ms) = (target, claims, lease_timeout_ms);
     }
 
-    /// Whether the next decision may renew leases, so that it should be told first which of them are overdue.
+    /// Whether the next decision may renew leases. If so, the caller should first report which leases are overdue.
     pub fn looks_at_leases(&self, now: Now) -> bool {
         now.monotonic_ms >= self.looked_at_leases_ms + self.lease_timeout_ms / 12
     }
 
-    /// Workers that make no progress: their steps run longer than they may, and the workers could not be replaced yet.
-    /// Their leases are left to expire, so that other nodes get the events.
+    /// Records the leases of workers that have exceeded their step's timeout and could not be replaced yet. These leases are left to
+    /// expire, so that other nodes get the events.
     pub fn on_overdue(&mut self, overdue: BTreeSet<(EventId, u32)>) {
         self.overdue = overdue;
     }
 
-    /// For how long no worker has been free. Says whether that is too long for events to wait here; then nothing is claimed in
-    /// advance until a worker is free again.
+    /// Records how long all workers have been busy, and returns whether that is too long for events to wait here. If so, prefetching stops
+    /// until a worker is free again.
     pub fn on_standstill(&mut self, standstill_ms: u64) -> bool {
         self.stands_still = standstill_ms > self.config.steal_after_ms * STANDSTILL_FACTOR;
         self.stands_still
     }
 
-    /// Nothing is claimed any more; what comes is given back.
+    /// Stops claiming. Events that are still granted afterwards are returned.
     pub fn on_stop(&mut self) {
         self.stopping = true;
     }
 
-    /// The shell was restarted: answers on their way are lost, and so are hand-overs that did not happen. `known` is
-    /// what the workers have.
+    /// Handles a restart of the shell, which loses pending responses and incomplete hand-overs. `known` lists the leases that the workers
+    /// have.
     pub fn on_restart(&mut self, known: &BTreeSet<(EventId, u32)>) {
         for round in std::mem::take(&mut self.rounds).into_values() {
             self.leases.take_back(round.results());
@@ -177,18 +175,18 @@ impl PoolCore {
         self.contact.on_restart();
     }
 
-    /// A worker has ended an event.
+    /// Handles the result of an event that a worker has finished.
     pub fn on_result(&mut self, result: WorkResult, duration_us: u64) {
         let is_work = !matches!(result.end, WorkEnd::Returned | WorkEnd::OutcomeUnknown { .. });
         if !self.leases.end(result) {
-            // Revoked meanwhile.
+            // The lease was revoked in the meantime.
             self.totals.stale += 1;
         } else if is_work {
             self.pace.worked(duration_us);
         }
     }
 
-    /// An answer to a proposal.
+    /// Handles the response to a proposal.
     pub fn on_answer(&mut self, id: u64, answer: Result<Applied, ProposalError>, now: Now) {
         let Some(round) = self.rounds.remove(&id) else { return };
         self.pace.proposed(now.monotonic_ms.saturating_sub(round.proposed_ms).saturating_mul(1000));
@@ -245,7 +243,7 @@ impl PoolCore {
         *counter += 1;
     }
 
-    /// Compares what is with what should be. Called after every change of anything.
+    /// Compares the desired state with the actual state. Called after every change.
     pub fn decide(&mut self, view: &View, now: Now) -> Vec<Effect> {
         let mut effects = Vec::new();
         self.leases.follow(view, &self.config, self.stopping, now, &mut self.totals, &mut effects);
@@ -276,8 +274,8 @@ impl PoolCore {
         effects.push(Effect::Propose(self.next_round, commands));
     }
 
-    /// How many events to claim now, some of them in advance. Events that came in through this node, or through one that takes none, at
-    /// once; others when their own node has left them for a while, so cannot keep up with them.
+    /// How many events to claim now, including prefetched ones. Events that arrived through this node, or through a node that claims none,
+    /// are claimed immediately. Other events are claimed once they have waited for a while, which shows that their node cannot keep up.
     fn claim_now(&self, view: &View, now: Now, effects: &mut Vec<Effect>) -> u32 {
         if self.stopping || !self.claims {
             return 0;
@@ -290,10 +288,10 @@ impl PoolCore {
             return 0;
         }
         let supply = Supply::read(&view.state, &self.config, now);
-        // The view shows events as ready that were claimed behind it.
+        // The view still shows events as ready if they were claimed at a later index.
         let claimed = claiming + self.leases.granted() as u32;
         let unclaimed = supply.own.saturating_sub(claimed);
-        // Claims for others' events wait for each other: how many are ripe is not known.
+        // Only one claim for other nodes' events runs at a time, because the number that may be stolen is unknown.
         let stealable = if claimed == 0 { supply.others } else { 0 };
         let claim = if unclaimed > 0 {
             room.min(unclaimed)
@@ -314,13 +312,13 @@ impl PoolCore {
         }
     }
 
-    /// Leases that have used up a third of their time, looked for at most each twelfth of it.
+    /// The leases that have used up a third of their timeout. They are checked at most twelve times per timeout.
     fn renewals(&mut self, view: &View, now: Now) -> Vec<(EventId, u32)> {
         if !self.looks_at_leases(now) {
             return Vec::new();
         }
         self.looked_at_leases_ms = now.monotonic_ms;
-        // By the log's time, or a node whose clock is behind would let them end.
+        // Use the log's time as well; otherwise a node whose clock is behind would let its leases expire.
         let due_ms = now.unix_ms.max(view.state.clock_ms()) + self.lease_timeout_ms / 3 * 2;
         let is_due = |event: &EventId| match view.state.events.get(event).map(|row| &row.state) {
             Some(EventState::Leased(lease)) => lease.expires_ms < due_ms,
@@ -329,17 +327,16 @@ impl PoolCore {
         self.leases.held().filter(|held| is_due(&held.0) && !self.overdue.contains(held)).collect()
     }
 
-    /// Nothing is held, and everything is reported.
+    /// Whether the pool holds no events and has reported all results.
     pub fn is_drained(&self) -> bool {
         self.leases.is_empty() && self.rounds.is_empty()
     }
 
-    /// Whether it claims.
     pub fn is_claiming(&self) -> bool {
         self.claims && !self.stopping
     }
 
-    /// Ended, not yet in the log.
+    /// The number of results that are not yet in the log.
     pub fn unrecorded(&self) -> usize {
         self.leases.unreported() + self.rounds.values().map(|round| round.results().len()).sum::<usize>()
     }

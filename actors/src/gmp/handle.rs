@@ -13,24 +13,22 @@ use super::worker::Tools;
 use crate::ports::{Clock, CpuLoad, Fence, RaftControl, ReplicatedLog, StepRunner};
 use crate::supervision::{ActorHandle, Observer, Policy, SpawnError, StopError, Supervisor};
 
-/// Renewals, retries and late steals are looked after this often when nothing else happens.
+/// The interval at which an otherwise idle pool handles renewals, retries and delayed steals.
 const TICK: Duration = Duration::from_millis(250);
 
-/// How long a stopping pool may take, beyond its deadline, to give back what it has recalled: one entry of the log, and another try.
+/// The time beyond its deadline that a stopping pool has to return recalled events. It allows for one log entry and one retry.
 const GIVING_BACK: Duration = Duration::from_secs(3);
 
 /// The dependencies of the pool.
 #[derive(Clone)]
 pub struct GmpPorts {
-    /// The log.
     pub log: Arc<dyn ReplicatedLog>,
-    /// Raft, for passive mode.
+    /// Used in passive mode to check whether this node is the primary.
     pub raft: Arc<dyn RaftControl>,
     /// The runner that executes an event's steps.
     pub runner: Arc<dyn StepRunner>,
-    /// Time.
     pub clock: Arc<dyn Clock>,
-    /// How busy the machine is, for a pool that chooses its own size.
+    /// The machine's CPU load, for automatic sizing.
     pub cpu: Arc<dyn CpuLoad>,
 }
 
@@ -42,8 +40,8 @@ pub struct Gmp {
 }
 
 impl Gmp {
-    /// Starts the pool; its size follows the parameters of `…GeneralMessageProcessing` live. Workers are spread over `threads`
-    /// Arbiters, which only watch: steps run on the shared runtime.
+    /// Starts the pool. Its size follows changes to the `…GeneralMessageProcessing` parameters live. Workers are spread over `threads`
+    /// Arbiters, which only supervise: steps run on the shared runtime.
     pub fn start(
         supervisor: &Supervisor,
         ports: GmpPorts,
@@ -78,18 +76,18 @@ impl Gmp {
         self.pool.status()
     }
 
-    /// Ends without giving anything back, for a node whose log takes nothing any more: its leases return with the end of the
-    /// session.
+    /// Stops the pool without returning any events, for a node whose log no longer accepts writes. The leases are released when the session
+    /// ends.
     pub async fn abandon(&self) {
-        // A deadline of zero is always missed, and is the order to cut off.
+        // A deadline of zero is always missed, which cuts the pool off.
         let _ = self.pool.stop(Duration::ZERO).await;
         let left: Vec<_> = self.queue.workers.lock().values().map(|worker| worker.handle.clone()).collect();
         futures::future::join_all(left.iter().map(|worker| worker.stop(Duration::ZERO))).await;
     }
 
-    /// Stops claiming, gives back what is not begun, lets workers end their events and records the results. What is not
-    /// done at the deadline is given back with the steps that have ended. What cannot even be given back within
-    /// [`GIVING_BACK`] is cut off; its leases return with the end of the session.
+    /// Stops claiming, returns queued events, lets workers finish their events and records the results. Events that are unfinished at the
+    /// deadline are returned with their completed steps. If that takes longer than [`GIVING_BACK`], the pool is cut off, and its leases are
+    /// released when the session ends.
     pub async fn stop(&self, deadline: Duration) -> Result<(), StopError> {
         let until = Instant::now() + deadline + GIVING_BACK;
         let mut stopping = std::pin::pin!(self.pool.stop(deadline + GIVING_BACK));

@@ -1,9 +1,9 @@
-//! The leases that the pool's workers hold, and the results on their way to the log.
+//! The leases that the pool's workers hold, and the results that are not yet in the log.
 //!
-//! The view is the truth about leases, but asking it about each of a thousand at each of hundreds of changes a second is
-//! the pool's hot path. So leases are handed out from the answers to the pool's own claims, as soon as the view has
-//! reached them, and all of them are compared with the view only when one may have been lost (the state counts lost
-//! leases, and tells the session), when an answer was lost, and now and then.
+//! The view is authoritative for leases, but checking a thousand leases at each of hundreds of changes a second would dominate the pool's
+//! hot path. Leases are therefore handed out from the responses to the pool's own claims, as soon as the view has reached them. A full
+//! comparison with the view happens only when a lease may have been lost (as the state's lost-lease count and session show), when a
+//! response was lost, and periodically.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -16,14 +16,14 @@ use super::core::{Effect, PoolConfig};
 use super::status::PoolTotals;
 use crate::ports::{Now, View};
 
-/// The comparison that needs no reason.
+/// The interval of the periodic full comparison.
 const COMPARE_EVERY_MS: u64 = 500;
 
 /// Leases that were granted or ended by an entry that the view has not reached.
 #[derive(Debug)]
 struct Pending {
     index: u64,
-    /// In order of their events.
+    /// Ordered by event.
     leases: Vec<(EventId, u32)>,
 }
 
@@ -43,28 +43,28 @@ impl Witness {
 
 #[derive(Debug, Default)]
 pub(crate) struct Leases {
-    /// With a worker, or queued for one.
+    /// Leases that are with a worker or queued for one.
     held: BTreeMap<EventId, u32>,
-    /// Ended, not on their way to the log.
+    /// Results that have not been proposed yet.
     results: BTreeMap<EventId, WorkResult>,
-    /// Results on their way.
+    /// Results in a pending proposal.
     reporting: BTreeMap<EventId, u32>,
-    /// Reported at an index that the view has not reached: still leased there, but not to be handed out again.
+    /// Results recorded at an index that the view has not reached. The view still shows their leases, which must not be handed out again.
     settled: Vec<Pending>,
-    /// Granted at an index that the view has not reached: they take up capacity already.
+    /// Leases granted at an index that the view has not reached. They already count against the capacity.
     granted: Vec<Pending>,
     compared: Option<(Witness, u64)>,
-    /// A proposal's outcome is not known: the view alone tells, whenever it does.
+    /// The outcome of a proposal is unknown, so only the view can show whether it took effect.
     in_doubt: bool,
 }
 
 impl Leases {
-    /// Events that workers have or will have.
+    /// The number of events that workers have or are about to receive.
     pub(crate) fn taken(&self) -> usize {
         self.held.len() + self.granted()
     }
 
-    /// Events that were granted and that the view does not show so yet.
+    /// The number of granted leases that the view does not show yet.
     pub(crate) fn granted(&self) -> usize {
         self.granted.iter().map(|pending| pending.leases.len()).sum()
     }
@@ -77,18 +77,18 @@ impl Leases {
         self.held.is_empty() && self.results.is_empty()
     }
 
-    /// Ended, not on their way to the log.
+    /// The number of results that have not been proposed yet.
     pub(crate) fn unreported(&self) -> usize {
         self.results.len()
     }
 
-    /// Hand-overs that did not happen are done again; `known` is what the workers have.
+    /// Arranges for incomplete hand-overs to be repeated. `known` lists the leases that the workers have.
     pub(crate) fn on_restart(&mut self, known: &BTreeSet<(EventId, u32)>) {
         self.held.retain(|event, attempt| known.contains(&(*event, *attempt)));
         self.compared = None;
     }
 
-    /// Takes a worker's result, unless the lease was lost meanwhile.
+    /// Accepts a worker's result, unless the lease was lost in the meantime.
     pub(crate) fn end(&mut self, result: WorkResult) -> bool {
         if self.held.get(&result.event) != Some(&result.attempt) {
             return false;
@@ -98,7 +98,7 @@ impl Leases {
         true
     }
 
-    /// Results for the next proposal: at least one if there is one, and no more than so many bytes.
+    /// Takes the results for the next proposal, up to `count_max` and `bytes_max`, but at least one if there are any.
     pub(crate) fn take_results(&mut self, count_max: usize, bytes_max: usize) -> Vec<WorkResult> {
         let mut bytes = 0;
         let first_left = self.results.values().enumerate().find(|(count, result)| {
@@ -114,8 +114,8 @@ impl Leases {
         results
     }
 
-    /// The proposal was not accepted, or nobody knows. Whether its results are proposed again depends on the view: only
-    /// while it still shows the lease.
+    /// Takes back the results of a proposal that was rejected or whose outcome is unknown. A result is proposed again only while the view
+    /// still shows its lease.
     pub(crate) fn take_back(&mut self, results: &[WorkResult]) {
         for result in results {
             self.reporting.remove(&result.event);
@@ -124,7 +124,7 @@ impl Leases {
         self.in_doubt = true;
     }
 
-    /// The entry at `index` took these results and granted these leases.
+    /// Records that the entry at `index` accepted these results and granted these leases.
     pub(crate) fn record(&mut self, index: u64, results: &[WorkResult], granted: Vec<(EventId, u32)>) {
         for result in results {
             self.reporting.remove(&result.event);
@@ -141,7 +141,7 @@ impl Leases {
         }
     }
 
-    /// Hands out what was granted, and finds out what was lost.
+    /// Hands out granted leases and detects lost ones.
     pub(crate) fn follow(
         &mut self,
         view: &View,
@@ -167,7 +167,7 @@ impl Leases {
     fn hand_out_granted(&mut self, view: &View, hand_out: &mut HandOut<'_>) {
         let reached = self.granted.extract_if(.., |pending| pending.index <= view.index);
         for (event, attempt) in reached.flat_map(|pending| pending.leases).collect::<Vec<_>>() {
-            // Gone: it was lost again before the view came so far.
+            // The event was removed before the view reached the grant.
             let Some(record) = view.state.events.get(&event) else { continue };
             let Some(lease) = hand_out.lease(record).filter(|lease| lease.attempt == attempt) else { continue };
             if !self.is_known(event, attempt) {
@@ -176,7 +176,7 @@ impl Leases {
         }
     }
 
-    /// The full comparison.
+    /// Compares all leases with the view.
     fn compare(&mut self, view: &View, hand_out: &mut HandOut<'_>) {
         let mut leased = BTreeMap::new();
         for record in view.state.leased_to(hand_out.config.node) {
@@ -227,7 +227,7 @@ struct HandOut<'a> {
 }
 
 impl HandOut<'_> {
-    /// The event's lease, if it is this process's.
+    /// The event's lease, if this process holds it.
     fn lease(&self, record: &EventRecord) -> Option<Lease> {
         match record.state {
             EventState::Leased(lease) if lease.node == self.config.node && lease.session == self.config.session => {
@@ -238,7 +238,7 @@ impl HandOut<'_> {
     }
 }
 
-/// About what it takes in a log entry, rather more.
+/// A generous estimate of the result's size in a log entry.
 fn weight_bytes(result: &WorkResult) -> usize {
     let step_bytes = |step: &StepReport| {
         let (StepResult::Succeeded { detail: text } | StepResult::Failed { message: text }) = &step.result;
@@ -255,7 +255,7 @@ fn weight_bytes(result: &WorkResult) -> usize {
     64 + reason_bytes + result.steps.iter().map(step_bytes).sum::<usize>()
 }
 
-/// The result of an event that nobody began.
+/// The result of an event that was never started.
 pub(crate) fn returned(event: EventId, attempt: u32) -> WorkResult {
     WorkResult { event, attempt, worker: WorkerId(0), steps: Vec::new(), end: WorkEnd::Returned }
 }

@@ -1,17 +1,17 @@
-//! GeneralMessageProcessing: a pool that claims events for its workers, and the workers that carry them out.
+//! GeneralMessageProcessing: a pool that claims events for its workers, and the workers that run them.
 //!
-//! The pool claims events for its workers and proposes their results. A worker takes the next event from the queue by itself.
+//! Each worker takes its next event from the queue by itself, and the pool proposes the results.
 //!
 //! | file | what it holds |
 //! |---|---|
 //! | `handle` | starting and stopping the pool of a node |
 //! | `core` | the decisions: what to claim, hand out, report |
-//! | `leases` | the events that this node has, and results on their way to the log |
+//! | `leases` | the events that this node holds, and results that are not yet in the log |
 //! | `rounds` | one proposal to the log |
 //! | `supply` | the events that the log offers this node |
-//! | `contact` | until when this node may work at all: see [`crate::ports::Fence`] |
+//! | `contact` | how long this node may keep working: see [`crate::ports::Fence`] |
 //! | `pace`, `sizing`, `settings` | how long events take, how many workers there should be, parameters |
-//! | `pool` | the actor that carries the decisions out, and starts and retires workers |
+//! | `pool` | the actor that carries out the decisions, and starts and retires workers |
 //! | `work_queue` | leased events that wait for a worker, and results that wait for the pool |
 //! | `slot` | the event that one worker runs |
 //! | `worker` | the actor that runs one event after another |

@@ -1,18 +1,18 @@
-//! How much work to hold in advance, so that workers need not wait for the log.
+//! Decides how many events to prefetch, so that workers do not have to wait for the log.
 //!
-//! A worker that ends an event gets the next one only a round trip of the log later, unless it was claimed before. For
-//! short work that wait is the whole cost; for long work, holding events that others could run now is worse. So the
-//! number held in advance follows from measured times: what the workers end during two round trips, slow ones included,
-//! and a little more when the work is short enough that it waits no longer than it would at any other node.
+//! Without prefetching, a worker that finishes an event waits one round trip of the log for the next. For short work, that wait dominates
+//! the cost. For long work, it is worse to hold events that other nodes could run now. The prefetch count is therefore derived from
+//! measured times: as many events as the workers finish in two slow round trips, and a few more if the work is so short that an event waits
+//! no longer here than on any other node.
 
-/// Held in advance at most; bounds what a lost node delays, and the memory.
+/// The prefetch limit. It bounds memory use and the number of events that a lost node delays.
 const PREFETCH_MAX: u32 = 512;
-/// How long an event may wait in advance for nothing but evenness: workers that began together end together, and all want
-/// the next event at once. Half of the time that events are left to the node that took them anyway.
+/// How long a prefetched event may wait just to smooth the load: workers that start together also finish together, and all need an event at
+/// the same time. This is half of the time for which events are reserved for their own node anyway.
 const PATIENCE_US: f64 = 100_000.0;
-/// Weight of the newest of the measurements.
+/// The weight of the newest measurement.
 const NEWEST: f64 = 0.1;
-/// Assumed until something was measured: nothing is held in advance for long work by mistake.
+/// The work time assumed before the first measurement, chosen so that long work is not prefetched by mistake.
 const FIRST_WORK_US: f64 = 20_000.0;
 const FIRST_ROUND_US: f64 = 5_000.0;
 
@@ -21,8 +21,8 @@ const FIRST_ROUND_US: f64 = 5_000.0;
 pub(crate) struct Pace {
     work_us: f64,
     round_us: f64,
-    /// Mean distance of a round from the mean round (as TCP measures round trips, RFC 6298): a wait for the disk or for a
-    /// large group must not find the workers idle.
+    /// The mean deviation of the round time, as TCP computes it (RFC 6298). It keeps the workers supplied when a round waits for the disk
+    /// or for a large group commit.
     round_deviation_us: f64,
 }
 
@@ -51,9 +51,8 @@ impl Pace {
         self.round_us as u64
     }
 
-    /// How many events to hold for `workers` workers beyond those that they run: what they end during two slow rounds
-    /// (one that is on its way already when an event ends, and the one that brings the next), or one for each of them if
-    /// it would not wait long.
+    /// How many events to prefetch for `workers` workers. This is as many as they finish in two slow rounds (the round already in flight
+    /// when an event finishes, and the round that claims the next), or one per worker if the wait would be short.
     pub(crate) fn prefetch(&self, workers: u32) -> u32 {
         let slow_round_us = self.round_us + 2.0 * self.round_deviation_us;
         let ended = f64::from(workers) * 2.0 * slow_round_us / self.work_us;
@@ -72,7 +71,7 @@ mod tests {
     }
 
     #[test]
-    fn short_work_is_held_in_advance_and_long_work_is_not() {
+    fn short_work_is_prefetched_and_long_work_is_not() {
         for (work_us, round_us, workers, expected) in [
             (1_000.0, 5_000.0, 4, 40),
             (5_000.0, 5_000.0, 4, 8),
@@ -87,7 +86,7 @@ mod tests {
     }
 
     #[test]
-    fn rounds_of_uneven_length_need_more_in_advance() {
+    fn uneven_round_times_increase_the_prefetch() {
         let mut pace = pace(10_000.0, 10_000.0);
         let even = pace.prefetch(128);
         for round in 0..200 {
@@ -98,7 +97,7 @@ mod tests {
     }
 
     #[test]
-    fn it_follows_what_is_measured() {
+    fn the_prefetch_follows_the_measurements() {
         let mut pace = Pace::default();
         for _ in 0..200 {
             pace.worked(100);

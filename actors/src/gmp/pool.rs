@@ -23,7 +23,7 @@ use crate::supervision::{
     ActorHandle, Cause, Ctx, Drain, Liveness, Policy, RestartPolicy, SpawnError, Supervised, Supervisor,
 };
 
-/// How often workers are looked at that may hang.
+/// How often to check for hung workers.
 const LOOK_EVERY: Duration = Duration::from_millis(250);
 
 /// The state and dependencies that survive a restart of the pool actor.
@@ -37,21 +37,21 @@ pub(crate) struct PoolParts {
     pub(crate) raft: Arc<dyn RaftControl>,
     pub(crate) cpu: Arc<dyn CpuLoad>,
     pub(crate) supervisor: Supervisor,
-    /// Arbiters that the workers are spread over.
+    /// The number of Arbiters that the workers are spread over.
     pub(crate) threads: u32,
 }
 
 pub(crate) struct Pool {
     parts: PoolParts,
     settings: Cached<Settings>,
-    /// How many workers there should be.
+    /// The target number of workers.
     target: u32,
-    /// The size that the workers were last started or retired for; nothing when one has left since.
+    /// The target for which workers were last started or retired; `None` if a worker has left since.
     sized_for: Option<u32>,
     stopping: bool,
     alarm_ms: Option<u64>,
     looks_after_workers: bool,
-    /// Since when the Transaction Manager of this node is stopped.
+    /// When this node's Transaction Manager was stopped.
     halted_ms: Option<u64>,
     fence_ms: u64,
     beat: u64,
@@ -101,8 +101,8 @@ impl Pool {
         }
     }
 
-    /// Has a majority asked while there is work, and stops what others may repeat when there was no answer for too long. To be called when
-    /// the workers know of the leases that the view shows as lost.
+    /// Probes the majority while there is work. If there has been no response for too long, interrupts the steps that other nodes may
+    /// repeat. Call this after the workers have been notified of the leases that the view shows as lost.
     fn keep_contact(&mut self, view: &View, now: Now, ctx: &mut Ctx<'_, Self>) {
         let (FenceOrder { closes_ms, asks, asks_after_ms }, is_drained) = {
             let mut core = self.parts.core.lock();
@@ -126,7 +126,7 @@ impl Pool {
         }
     }
 
-    /// How many workers there should be, and whether this node claims.
+    /// Reads the target number of workers, and whether this node claims events.
     fn read_settings(&mut self, state: &State, now: Now) -> u32 {
         let settings = self.settings.read(state, self.parts.config.node, Settings::read);
         let own = self.parts.config.node;
@@ -147,7 +147,7 @@ impl Pool {
         target
     }
 
-    /// A stopped Transaction Manager gives back what is not begun at once, and what is not done in time.
+    /// A stopped Transaction Manager returns queued events immediately, and running events if they do not finish in time.
     fn drain(&mut self, is_halted: bool, drain_ms: u64, now: Now) {
         if !is_halted {
             self.halted_ms = None;
@@ -184,7 +184,7 @@ impl Pool {
                 let proposal = async move { log.propose_many(&commands).await };
                 ctx.offload(proposal, move |pool, answer, _| {
                     if let Err(error) = &answer {
-                        tracing::warn!(%error, "results and claims of the pool were not recorded, they are kept");
+                        tracing::warn!(%error, "the pool's results and claims were not recorded; keeping them for a retry");
                     }
                     let now = pool.parts.tools.clock.now();
                     pool.parts.core.lock().on_answer(id, answer, now);
@@ -193,7 +193,7 @@ impl Pool {
         }
     }
 
-    /// One alarm at a time, unless an earlier one is asked for.
+    /// Keeps a single alarm, unless an earlier one is requested.
     fn set_alarm(&mut self, delay_ms: u64, ctx: &mut Ctx<'_, Self>) {
         let at_ms = self.parts.tools.clock.monotonic_ms() + delay_ms;
         if self.alarm_ms.is_some_and(|alarm_ms| alarm_ms <= at_ms) {
@@ -203,9 +203,8 @@ impl Pool {
         ctx.spawn(tokio::time::sleep(Duration::from_millis(delay_ms)), |pool, (), _| pool.alarm_ms = None);
     }
 
-    /// Gives up runs that are overdue, again and again while there is work. The pool's own thread keeps this time: a step
-    /// that keeps its thread may have taken just the one on which the shared runtime waits for its timers and sockets. The
-    /// poke makes another one take over from there.
+    /// Periodically abandons overdue runs while there is work. The timer runs on the pool's own thread, because a step may be blocking the
+    /// very thread on which the shared runtime polls its timers and sockets. The poke makes another thread take over the polling.
     fn look_after_workers(&mut self, ctx: &mut Ctx<'_, Self>) {
         if std::mem::replace(&mut self.looks_after_workers, true) {
             return;
@@ -215,14 +214,14 @@ impl Pool {
             let (queue, now) = (&pool.parts.queue, Instant::now());
             queue.workers.lock().values().for_each(|worker| worker.slot.give_up_if_overdue(now));
             pool.parts.tools.runtime.spawn(async {});
-            // A worker whose lease was lost may still run, and nothing is held for it.
+            // A worker whose lease was lost may still be running although the pool holds no lease for it.
             if queue.busy() > 0 || !pool.parts.core.lock().is_drained() {
                 pool.look_after_workers(ctx);
             }
         });
     }
 
-    /// Grows at once; shrinks by retiring workers, who leave when their event has ended.
+    /// Grows the pool immediately, or shrinks it by retiring workers, which leave after their current event.
     fn resize(&mut self, target: u32, ctx: &mut Ctx<'_, Self>) {
         if self.sized_for == Some(target) {
             return;
@@ -314,7 +313,7 @@ impl Supervised for Pool {
     }
 
     fn changes(&self) -> Vec<Changes> {
-        // Under load there are thousands of entries a second, of which many bring this node no work.
+        // Under load there are thousands of entries a second, and many of them bring no work for this node.
         let (log, node) = (Arc::clone(&self.parts.log), self.parts.config.node);
         let has_work = move || {
             let state = &log.view().state;
@@ -331,8 +330,8 @@ impl Supervised for Pool {
     }
 }
 
-/// Workers run what partners and operators configured, so they may fail often; each failure is already counted against
-/// its event. They are never given up, only slowed down.
+/// Workers run steps that partners and operators configured, so they may fail often, and each failure already counts against its event.
+/// Workers are therefore always restarted, with back-off.
 fn worker_policy(group: &str) -> Policy {
     Policy::ordinary(group)
         .with_restart(RestartPolicy {

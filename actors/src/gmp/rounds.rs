@@ -7,8 +7,7 @@ use flotilla_model::{Command, EventId, WorkResult};
 use super::core::PoolConfig;
 use crate::ports::Now;
 
-/// A proposal on its way. It shares the commands with whoever proposes them, so that the results can be had back
-/// without a copy of each.
+/// A proposal in flight. It shares the commands with the proposing task, so that the results can be recovered without copying them.
 #[derive(Debug)]
 pub(crate) struct Round {
     commands: Arc<[Command]>,

@@ -1,11 +1,11 @@
-//! The parameters that the pool obeys, read from the view.
+//! The pool's parameters, read from the view.
 
 use super::sizing::Bounds;
 use crate::parameters::Stored;
 use crate::ports::closes_after_ms;
 use flotilla_config::parameters::ClusterMode;
 
-/// How long a lease lasts when nothing else is set.
+/// The default lease timeout.
 pub(crate) const LEASE_TIMEOUT_MS: u64 = 300_000;
 
 /// The cluster parameters that the pool uses.
@@ -14,9 +14,9 @@ pub(crate) struct Settings {
     pub(crate) bounds: Bounds,
     pub(crate) mode: ClusterMode,
     pub(crate) lease_timeout_ms: u64,
-    /// How long running work may go on when the Transaction Manager is stopped.
+    /// How long running work may continue after the Transaction Manager is stopped.
     pub(crate) drain_ms: u64,
-    /// How long work goes on without a majority.
+    /// How long work continues without a majority.
     pub(crate) fence_ms: u64,
 }
 

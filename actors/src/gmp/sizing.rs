@@ -1,21 +1,20 @@
-//! How many workers a node should have when the operator leaves it to the pool (`sizing` = `auto`). Pure.
+//! Chooses the number of workers when `sizing` is `auto`. Pure.
 //!
-//! It grows quickly and shrinks slowly. More workers help when events wait although every worker has one, and when the
-//! processor still has something to give: on a saturated one, more workers only make everything slower. Workers that idle
-//! cost little, so a size is given up only when a whole while has shown that it is not needed.
+//! The pool grows quickly and shrinks slowly. More workers help when events are waiting, all workers are busy and the processor has spare
+//! capacity. On a saturated processor they only slow everything down. Idle workers cost little, so the pool shrinks only after they have
+//! been unneeded for some time.
 
 use flotilla_config::parameters::GmpSizing;
 
-/// Between two steps of growth: long enough to see what the last one did, by waiting events and by CPU.
+/// The time between two growth steps: long enough to see how the last step affected the backlog and the CPU load.
 const GROW_EVERY_MS: u64 = 250;
-/// How long events must have waited before the pool grows for them, unless there are more of them than workers. Below
-/// this the claims in advance even things out.
+/// How long events must have waited before the pool grows, unless they outnumber the workers. Prefetching absorbs shorter waits.
 const GROW_AGE_MS: u64 = 100;
-/// Share of the processor beyond which it counts as saturated.
+/// The CPU utilisation above which the processor counts as saturated.
 const CPU_SATURATED: f64 = 0.9;
 /// Peak demand is measured over two windows of this length; the pool does not shrink before both have passed.
 const SHRINK_WINDOW_MS: u64 = 5_000;
-/// Kept beyond what was needed at most, so that a small change of the load changes nothing: a quarter.
+/// The pool keeps a quarter more workers than the peak demand, so that small changes in load do not resize it.
 const SPARE_SHARE: u32 = 4;
 
 /// The bounds that the parameters set.
@@ -27,31 +26,30 @@ pub(crate) struct Bounds {
 }
 
 impl Bounds {
-    /// The largest pool wins over a smallest one that is larger.
+    /// If the minimum exceeds the maximum, the maximum wins.
     fn clamp(&self, size: u32) -> u32 {
         size.clamp(self.min.min(self.max), self.max)
     }
 }
 
-/// How the pool fares.
+/// The current load of the pool.
 #[derive(Debug, Clone, Copy, Default, PartialEq)]
 pub(crate) struct Load {
     /// Workers with an event.
     pub(crate) busy: u32,
-    /// Events that wait for a worker: leased already, or ready in the log and open to this node.
+    /// Events waiting for a worker: already leased, or ready in the log and available to this node.
     pub(crate) waiting: u32,
-    /// How long the oldest of them has waited.
+    /// How long the oldest waiting event has waited.
     pub(crate) oldest_ms: u64,
-    /// Share of all processors of this machine that is in use, 0 to 1. Nothing while it is not known.
+    /// The utilisation of all processors of this machine, from 0 to 1; `None` while it is unknown.
     pub(crate) cpu: Option<f64>,
 }
 
-/// The decisions.
 #[derive(Debug, Default)]
 pub(crate) struct Sizer {
     size: Option<u32>,
     grown_ms: u64,
-    /// The most workers needed in this window, and in the one before.
+    /// The peak demand for workers in this window and in the previous one.
     needed: u32,
     needed_before: u32,
     window_ms: u64,
@@ -59,7 +57,7 @@ pub(crate) struct Sizer {
 }
 
 impl Sizer {
-    /// The size from now on. `now_ms` is monotonic.
+    /// Returns the new size. `now_ms` is monotonic.
     pub(crate) fn decide(&mut self, bounds: Bounds, load: Load, now_ms: u64) -> u32 {
         if bounds.sizing == GmpSizing::Fixed {
             *self = Self::default();
@@ -89,13 +87,13 @@ impl Sizer {
 
     fn must_grow(&self, size: u32, load: Load, now_ms: u64) -> bool {
         let may_grow = now_ms >= self.grown_ms.saturating_add(GROW_EVERY_MS);
-        // Some are always between two events.
+        // Some workers are always between two events.
         let is_short = load.busy >= size - size / 8 && load.waiting > 0;
         let is_urgent = load.oldest_ms >= GROW_AGE_MS || load.waiting >= size;
         may_grow && is_short && is_urgent && load.cpu.is_none_or(|cpu| cpu < CPU_SATURATED)
     }
 
-    /// Down to what two windows have needed and a quarter more, when there is more than that.
+    /// Shrinks to the peak demand of two windows plus a quarter, if the pool is larger than that.
     fn shrunk(&mut self, size: u32) -> u32 {
         if self.windows < 2 {
             return size;
@@ -116,7 +114,7 @@ mod tests {
 
     const BOUNDS: Bounds = Bounds { sizing: GmpSizing::Auto, min: 4, max: 100 };
 
-    /// Every worker has an event, and more wait.
+    /// Every worker has an event, and more events are waiting.
     fn short(size: u32) -> Load {
         Load { busy: size, waiting: 10, oldest_ms: 500, cpu: Some(0.3) }
     }
@@ -126,13 +124,13 @@ mod tests {
     }
 
     #[test]
-    fn a_fixed_pool_has_its_largest_size() {
+    fn a_fixed_pool_has_its_maximum_size() {
         let fixed = Bounds { sizing: GmpSizing::Fixed, ..BOUNDS };
         assert_eq!(Sizer::default().decide(fixed, calm(0), 0), 100);
     }
 
     #[test]
-    fn it_grows_only_when_events_wait_for_workers_and_the_processor_has_room() {
+    fn the_pool_grows_only_when_events_wait_and_the_processor_has_capacity() {
         for (load, grows) in [
             (short(4), true),
             (Load { busy: 3, ..short(4) }, false),
@@ -149,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn it_grows_by_half_each_quarter_of_a_second_up_to_its_largest_size() {
+    fn the_pool_grows_by_half_every_quarter_second_up_to_its_maximum() {
         let (mut sizer, mut size, mut sizes) = (Sizer::default(), 4, Vec::new());
         for round in 0..50 {
             let next = sizer.decide(BOUNDS, short(size), 1_000 + round * 100);
@@ -162,7 +160,7 @@ mod tests {
     }
 
     #[test]
-    fn it_shrinks_after_a_while_to_what_was_needed_and_a_quarter_more() {
+    fn the_pool_shrinks_after_a_while_to_peak_demand_plus_a_quarter() {
         let mut sizer = Sizer::default();
         sizer.decide(Bounds { min: 80, ..BOUNDS }, calm(80), 0);
         let mut changes = Vec::new();
@@ -180,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn a_load_that_comes_and_goes_moves_nothing() {
+    fn an_intermittent_load_does_not_resize_the_pool() {
         let mut sizer = Sizer::default();
         sizer.decide(Bounds { min: 40, ..BOUNDS }, calm(40), 0);
         for now_ms in (1_000..120_000).step_by(250) {
@@ -190,7 +188,7 @@ mod tests {
     }
 
     #[test]
-    fn bounds_hold_at_once() {
+    fn bounds_apply_immediately() {
         let mut sizer = Sizer::default();
         sizer.decide(Bounds { min: 50, ..BOUNDS }, calm(0), 0);
         for (min, max, expected) in [(4, 100, 50), (4, 30, 30), (60, 100, 60), (90, 20, 20)] {

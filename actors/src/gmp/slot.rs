@@ -1,5 +1,5 @@
-//! A worker's slot: what it works on. It outlives the worker's incarnations, so that the work of one that panicked is
-//! reported by the next and never lost.
+//! A worker's slot, which holds its current event. The slot outlives the worker's incarnations, so that after a panic the next incarnation
+//! reports the event and nothing is lost.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -19,11 +19,11 @@ struct Job {
     started: Instant,
     started_ms: u64,
     is_revoked: bool,
-    /// Stopped to be given back: what can be repeated goes on elsewhere.
+    /// The run was stopped so that its event can be returned. Repeatable steps continue on another node.
     is_recalled: bool,
-    /// Why the run ends; the next incarnation reports it.
+    /// Why the run is ending. The next incarnation reports it.
     failure: Option<String>,
-    /// The run is given up, though it goes on.
+    /// The run has been abandoned, although it is still executing.
     is_given_up: bool,
 }
 
@@ -38,7 +38,7 @@ impl Job {
 
     fn result(self, worker: WorkerId, mut outcome: WorkOutcome) -> (WorkResult, u64) {
         shorten(&mut outcome);
-        // Transfers and schedules keep their steps; of another event nothing is kept once it is done.
+        // Step reports are kept for transfers and schedules. Nothing is kept of other events once they are done.
         let has_files =
             self.work.event.file().is_some() || self.work.event.route.steps.iter().any(|step| step.is_automation());
         if outcome.end == WorkEnd::Done && !has_files {
@@ -55,7 +55,7 @@ impl Job {
     }
 }
 
-/// Which of a worker's incarnations, counted from 1.
+/// The number of a worker's incarnation, starting at 1.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Incarnation(u64);
 
@@ -63,12 +63,12 @@ pub(crate) struct Incarnation(u64);
 pub(crate) struct Slot {
     pub(crate) worker: WorkerId,
     retired: watch::Sender<bool>,
-    /// Changed under the lock of `job`.
+    /// Changed only while `job` is locked.
     incarnation: AtomicU64,
     job: Mutex<Option<Job>>,
     /// Notified when the job is revoked.
     revoked: Notify,
-    /// Notified when the job is given up.
+    /// Notified when the job is abandoned.
     gave_up: Notify,
 }
 
@@ -84,31 +84,31 @@ impl Slot {
         }
     }
 
-    /// The worker leaves when its event has ended, unless it is asked to stay after all.
+    /// A retired worker leaves after its current event, unless the retirement is withdrawn first.
     pub(crate) fn set_retired(&self, retired: bool) {
         self.retired.send_replace(retired);
     }
 
     /// Waits until the worker is retired.
     pub(crate) async fn retirement(&self) {
-        // The slot owns the sender, so that this never fails.
+        // The slot owns the sender, so this never fails.
         let _ = self.retired.subscribe().wait_for(|retired| *retired).await;
     }
 
-    /// A new incarnation of the worker begins. The result of an event that an earlier one has left is returned.
+    /// Starts a new incarnation of the worker. Also returns the result of any event that the previous incarnation left behind.
     pub(crate) fn take_over(&self) -> (Incarnation, Option<(WorkResult, u64)>) {
         let mut job = self.job.lock();
         let incarnation = Incarnation(self.incarnation.fetch_add(1, Ordering::Relaxed) + 1);
         (incarnation, job.take().map(|job| self.abandon(job)))
     }
 
-    /// Whether it is this incarnation's. An earlier one may still run for a moment, on another thread.
+    /// Whether the slot belongs to this incarnation. An earlier incarnation may briefly keep running on another thread.
     pub(crate) fn is_of(&self, incarnation: Incarnation) -> bool {
         let _changes = self.job.lock();
         self.incarnation.load(Ordering::Relaxed) == incarnation.0
     }
 
-    /// The worker begins an event.
+    /// Records that the worker is starting an event.
     pub(crate) fn take(&self, work: Arc<WorkItem>, fence: Fence, now_unix_ms: u64) -> Progress {
         let progress = Progress::behind(fence);
         let job = Job {
@@ -125,14 +125,14 @@ impl Slot {
         progress
     }
 
-    /// Why the run is about to be given up; the next incarnation reports it.
+    /// Records why the run is about to be abandoned. The next incarnation reports it.
     pub(crate) fn note_failure(&self, work: &WorkItem, reason: String) {
         if let Some(job) = self.job.lock().as_mut().filter(|job| job.is(work)) {
             job.failure = Some(reason);
         }
     }
 
-    /// Stops the run if it is this one.
+    /// Stops the current run if it has this event and attempt.
     pub(crate) fn revoke(&self, event: EventId, attempt: u32) {
         if let Some(job) = self.job.lock().as_mut().filter(|job| job.is_lease(event, attempt)) {
             job.is_revoked = true;
@@ -141,15 +141,16 @@ impl Slot {
         }
     }
 
-    /// Stops the run, whatever it is, to be given back.
+    /// Stops the current run so that its event can be returned.
     pub(crate) fn recall(&self) {
         self.recall_if(|_| true, "the Transaction Manager of this node was stopped");
     }
 
-    /// The fence is closed: stops a step that others may repeat by now. Between steps, the next one does not begin.
+    /// Handles a closed fence by stopping a step that other nodes may now be repeating. If the run is between steps, the next step does not
+    /// start.
     pub(crate) fn interrupt(&self) {
         let is_repeatable = |job: &Job| job.progress.running().is_some_and(|running| running.is_idempotent);
-        self.recall_if(is_repeatable, "this node heard no majority");
+        self.recall_if(is_repeatable, "this node lost contact with the majority");
     }
 
     fn recall_if(&self, is_meant: impl Fn(&Job) -> bool, reason: &str) {
@@ -172,19 +173,19 @@ impl Slot {
     pub(crate) async fn revocation(&self, work: &WorkItem) {
         let is_revoked = || self.job.lock().as_ref().is_some_and(|job| job.is(work) && job.is_revoked);
         while !is_revoked() {
-            // The notice may belong to an earlier job, hence the loop.
+            // The notification may belong to an earlier job, hence the loop.
             self.revoked.notified().await;
         }
     }
 
-    /// The lease of a job that runs longer than it may: it makes no progress.
+    /// The lease of the current job, if the job has exceeded its timeout.
     pub(crate) fn overdue(&self, now: Instant) -> Option<(EventId, u32)> {
         let job = self.job.lock();
         let job = job.as_ref().filter(|job| job.progress.is_overdue(now))?;
         Some((job.work.event.id, job.work.lease.attempt))
     }
 
-    /// Gives the run up if it is overdue.
+    /// Abandons the run if it is overdue.
     pub(crate) fn give_up_if_overdue(&self, now: Instant) {
         let mut job = self.job.lock();
         let Some(job) = job.as_mut().filter(|job| !job.is_given_up && job.progress.is_overdue(now)) else { return };
@@ -196,14 +197,14 @@ impl Slot {
         self.gave_up.notify_one();
     }
 
-    /// Waits until the job is given up, and returns why.
+    /// Waits until the job is abandoned, and returns the reason.
     pub(crate) async fn given_up(&self) -> String {
         let reason = || self.job.lock().as_ref().filter(|job| job.is_given_up).and_then(|job| job.failure.clone());
         loop {
             if let Some(reason) = reason() {
                 return reason;
             }
-            // The notice may belong to a job that ended after all.
+            // The notification may belong to a job that finished after all.
             self.gave_up.notified().await;
         }
     }
@@ -213,13 +214,13 @@ impl Slot {
         self.job.lock().take_if(|job| job.is(work)).is_some()
     }
 
-    /// The run has returned. Nothing if the slot was freed meanwhile: a run that was given up may return late.
+    /// Handles a run that has returned. Returns `None` if the slot was freed in the meantime, since an abandoned run may return late.
     pub(crate) fn finish(&self, work: &WorkItem, outcome: WorkOutcome) -> Option<(WorkResult, u64)> {
         let job = self.job.lock().take_if(|job| job.is(work))?;
         Some(job.result(self.worker, outcome))
     }
 
-    /// The run never returned.
+    /// Builds the result of a run that never returned.
     fn abandon(&self, mut job: Job) -> (WorkResult, u64) {
         let reason = job.failure.take().unwrap_or_else(|| "the worker was cut off".to_owned());
         let mut outcome = interrupted(&job.work, self.worker, &job.progress, reason, job.started_ms);
@@ -231,7 +232,7 @@ impl Slot {
     }
 }
 
-/// Texts come from outside (a panic, a program, a server) and go into the log and the state of every node.
+/// Messages come from outside (a panic, a program, a server) and are stored in the log and in every node's state, so their size is limited.
 const TEXT_BYTES_MAX: usize = 2048;
 
 fn shorten(outcome: &mut WorkOutcome) {
@@ -255,8 +256,8 @@ fn shorten(outcome: &mut WorkOutcome) {
     }
 }
 
-/// The outcome of a run that stopped in the middle. If it was in a step that must not be repeated blindly, nobody can
-/// tell whether it happened; otherwise it is one more failed attempt.
+/// The outcome of an interrupted run. If the current step must not be repeated blindly, its outcome is unknown. Otherwise the run counts as
+/// a failed attempt.
 fn interrupted(work: &WorkItem, worker: WorkerId, progress: &Progress, reason: String, started_ms: u64) -> WorkOutcome {
     let mut steps = progress.ended();
     let Some(running) = progress.running() else {
@@ -286,7 +287,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn long_texts_are_cut_at_a_character() {
+    fn long_texts_are_truncated_at_a_character_boundary() {
         let long = "ä".repeat(3000);
         let step = StepReport {
             step: 0,

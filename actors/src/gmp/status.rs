@@ -5,15 +5,15 @@ use serde::Serialize;
 /// Totals since the process started.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
 pub struct PoolTotals {
-    /// Leases taken over from the log.
+    /// Leases obtained from the log.
     pub claimed: u64,
-    /// Events that ended well.
+    /// Events that completed successfully.
     pub completed: u64,
     /// Attempts that failed.
     pub failed: u64,
     /// Attempts whose outcome is unknown.
     pub outcome_unknown: u64,
-    /// Events given back untouched.
+    /// Events returned unprocessed.
     pub returned: u64,
     /// Results refused or dropped because the lease was lost.
     pub stale: u64,
@@ -26,37 +26,37 @@ pub struct PoolTotals {
 /// The status of the pool.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct PoolStatus {
-    /// How many workers there should be.
+    /// The target number of workers.
     pub target: u32,
-    /// How many there are, retiring ones included.
+    /// The current number of workers, including retiring ones.
     pub workers: u32,
-    /// How many of them run an event.
+    /// Workers that are running an event.
     pub busy: u32,
-    /// How many wait for one.
+    /// Workers that are waiting for an event.
     pub idle: u32,
-    /// How many leave after their event.
+    /// Workers that will leave after their current event.
     pub retiring: u32,
-    /// Leased events that no worker has begun.
+    /// Leased events that no worker has started.
     pub queued: u32,
     /// Results not yet recorded in the log.
     pub unrecorded: u32,
-    /// Runs that ended by panic since the process started; each cost its worker one incarnation.
+    /// Runs that panicked since the process started. Each panic restarted its worker.
     pub panics: u64,
     /// Runs that were cut off because a step hung.
     pub hung: u64,
-    /// Runs that left something running that they had started; it was ended.
+    /// Runs that left something running, which then had to be stopped.
     pub leaked: u64,
-    /// Mean time of an event on a worker.
+    /// The mean time that a worker spends on an event.
     pub work_us: u64,
-    /// Mean time of a proposal.
+    /// The mean duration of a proposal.
     pub round_us: u64,
-    /// Raised whenever the pool looks around: while it stands still, the pool hangs.
+    /// A counter that the pool increments regularly. If it stops changing, the pool is hung.
     pub beat: u64,
-    /// Whether it claims (not when stopping or stopped by an operator, nor on a secondary of a passive cluster).
+    /// Whether the pool claims events. False while it is stopping, after an operator has stopped it, and on a secondary of a passive
+    /// cluster.
     pub claiming: bool,
-    /// Whether it holds no event, and every result is recorded.
+    /// Whether the pool holds no events and all results are recorded.
     pub drained: bool,
-    /// Totals.
     #[serde(flatten)]
     pub totals: PoolTotals,
 }

@@ -8,15 +8,15 @@ use crate::ports::Now;
 /// Ready events as one node sees them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Supply {
-    /// This node may have them at once: they came in through it, or through a node that takes none.
+    /// Events that this node may claim immediately, because they arrived through it or through a node that claims none.
     pub(crate) own: u32,
-    /// Are left to other nodes for a while.
+    /// Events that are reserved for other nodes for a while.
     pub(crate) others: u32,
-    /// Whether a claim would get some of the others now: they have waited.
+    /// Whether some of the other nodes' events have waited long enough to be claimed now.
     pub(crate) may_steal: bool,
-    /// How long the oldest has waited.
+    /// How long the oldest event has waited.
     pub(crate) oldest_ms: u64,
-    /// Until the oldest has waited long enough, by what is known now.
+    /// The estimated time until the oldest event may be stolen.
     pub(crate) ripe_in_ms: u64,
 }
 
@@ -27,14 +27,14 @@ impl Supply {
             return Self { own: 0, others: 0, may_steal: false, oldest_ms: 0, ripe_in_ms: 0 };
         }
         let own = state.ready_for(config.node) as u32;
-        // By the log's time when the claim is applied, which a wrong clock does not move.
+        // Use the time that the log will have when the claim is applied. A wrong clock does not advance it.
         let is_wrong = now.unix_ms > state.clock_ms().saturating_add(REST_MS);
         let clock_ms = if is_wrong { state.clock_ms() } else { now.unix_ms.max(state.clock_ms()) };
         let others = ready - own;
         let may_steal = others > 0 && state.may_steal(config.node, config.steal_after_ms, clock_ms);
         let oldest_ms = state.oldest_ready_age_ms();
         let ripe_in_ms = match config.steal_after_ms.saturating_sub(oldest_ms) {
-            // The oldest is none that may be had: look again later.
+            // This node may not claim the oldest event yet; check again later.
             0 => config.steal_after_ms,
             left_ms => left_ms,
         };

@@ -1,7 +1,7 @@
-//! The queue between pool and workers: leased events that wait, the workers' slots, and results. It outlives restarts of both.
+//! The queue between the pool and its workers: waiting events, the workers' slots, and results. It survives restarts of both.
 //!
-//! A worker takes the next event by itself, so that an event costs no message; the pool is woken by results,
-//! once for many.
+//! A worker takes the next event by itself, so no mailbox message is needed per event. Results wake the pool, and one wake-up covers many
+//! results.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
@@ -18,8 +18,8 @@ use super::slot::{Incarnation, Slot};
 use crate::ports::{Changes, Clock, Fence, Progress, changes};
 use crate::supervision::ActorHandle;
 
-/// Leased events that wait for a worker. The core never holds more than the largest pool and its work in advance; beyond
-/// that an event is given back.
+/// The limit on leased events waiting for a worker. The core never holds more than the maximum pool size plus the prefetch. Events beyond
+/// the limit are returned.
 const QUEUE_MAX: usize = 4096;
 
 pub(crate) struct WorkerEntry {
@@ -27,15 +27,15 @@ pub(crate) struct WorkerEntry {
     pub(crate) handle: ActorHandle<()>,
 }
 
-/// Where an event is that was handed over and whose result was not taken yet.
+/// The location of an event between its hand-over and the collection of its result.
 enum Place {
     Queued,
-    /// Queued, and to be skipped.
+    /// The event is queued, but must be skipped.
     Revoked,
     Slot(Arc<Slot>),
 }
 
-/// Since the process started.
+/// Counts of failed runs since the process started.
 #[derive(Default)]
 pub(crate) struct RunFailures {
     pub(crate) panics: AtomicU64,
@@ -45,15 +45,15 @@ pub(crate) struct RunFailures {
 
 pub(crate) struct WorkQueue {
     waiting: ArrayQueue<Arc<WorkItem>>,
-    /// One permit for each queued event: a fair line of idle workers.
+    /// One permit for each queued event. Idle workers are served in order.
     queued: Semaphore,
-    /// Bounded by the events held: each has one result at most.
+    /// Bounded by the number of events held, since each has at most one result.
     results: SegQueue<(WorkResult, u64)>,
     changed: watch::Sender<()>,
     /// Locked before a slot, never the other way round.
     assigned: Mutex<HashMap<(EventId, u32), Place>>,
     busy: AtomicU32,
-    /// When a worker took an event last, by the monotonic clock.
+    /// The monotonic time at which a worker last took an event.
     taken_ms: AtomicU64,
     pub(crate) workers: Mutex<BTreeMap<WorkerId, WorkerEntry>>,
     pub(crate) failures: RunFailures,
@@ -76,7 +76,7 @@ impl Default for WorkQueue {
 }
 
 impl WorkQueue {
-    /// A change: results have come, or a slot is free.
+    /// Signals that results have arrived or a slot has become free.
     pub(crate) fn changes(&self) -> Changes {
         changes(self.changed.subscribe())
     }
@@ -90,8 +90,7 @@ impl WorkQueue {
         }
     }
 
-    /// Puts the next event into the worker's slot. Nothing is lost when the future is dropped: it takes the event in the poll that
-    /// returns it.
+    /// Puts the next event into the worker's slot. Cancellation-safe: the future takes the event in the same poll that returns it.
     pub(crate) async fn next(
         &self,
         slot: &Arc<Slot>,
@@ -108,7 +107,7 @@ impl WorkQueue {
             let mut assigned = self.assigned.lock();
             if !slot.is_of(incarnation) {
                 drop(assigned);
-                // This worker was replaced at this very moment: the event is for another.
+                // This worker has just been replaced, so leave the event to another worker.
                 self.queued.add_permits(1);
                 std::future::pending::<()>().await;
                 continue;
@@ -130,34 +129,34 @@ impl WorkQueue {
         self.waiting.len() as u32
     }
 
-    /// Workers with an event.
+    /// The number of workers with an event.
     pub(crate) fn busy(&self) -> u32 {
         self.busy.load(Ordering::Relaxed)
     }
 
-    /// For how long all workers have been at what they have, so that nothing queued was taken; 0 while one is free.
+    /// How long all workers have been busy without taking a queued event; 0 while a worker is free.
     pub(crate) fn standstill_ms(&self, now_ms: u64) -> u64 {
         let size = self.workers.lock().len().max(1);
         if (self.busy() as usize) < size { 0 } else { now_ms.saturating_sub(self.taken_ms.load(Ordering::Relaxed)) }
     }
 
-    /// A slot is free again.
+    /// Records that a slot is free again.
     pub(crate) fn slot_freed(&self) {
         self.busy.fetch_sub(1, Ordering::Relaxed);
     }
 
-    /// A worker's result.
+    /// Submits a worker's result.
     pub(crate) fn report(&self, result: WorkResult, duration_us: u64) {
         self.results.push((result, duration_us));
         self.notify();
     }
 
-    /// Something on the queue has changed.
+    /// Signals a change in the queue.
     pub(crate) fn notify(&self) {
         self.changed.send_replace(());
     }
 
-    /// The lease is lost: a queued event is skipped, a running one stopped.
+    /// Handles a lost lease: a queued event is skipped, and a running one is stopped.
     pub(crate) fn revoke(&self, event: EventId, attempt: u32) {
         if let Some(place) = self.assigned.lock().get_mut(&(event, attempt)) {
             match place {
@@ -167,12 +166,12 @@ impl WorkQueue {
         }
     }
 
-    /// The event left its slot without a result.
+    /// Forgets an event that left its slot without a result.
     pub(crate) fn forget(&self, event: EventId, attempt: u32) {
         self.assigned.lock().remove(&(event, attempt));
     }
 
-    /// Results that have come, each once.
+    /// Passes each available result to `take`, exactly once.
     pub(crate) fn take_results(&self, mut take: impl FnMut(WorkResult, u64)) {
         while let Some((result, duration_us)) = self.results.pop() {
             let lease = (result.event, result.attempt);
@@ -181,7 +180,7 @@ impl WorkQueue {
         }
     }
 
-    /// Gives back what no worker has begun.
+    /// Returns the events that no worker has started.
     pub(crate) fn return_queued(&self) {
         while let Ok(permit) = self.queued.try_acquire() {
             permit.forget();
@@ -191,12 +190,12 @@ impl WorkQueue {
         }
     }
 
-    /// Stops all that runs, to be given back.
+    /// Stops all runs so that their events can be returned.
     pub(crate) fn recall(&self) {
         self.workers.lock().values().for_each(|worker| worker.slot.recall());
     }
 
-    /// Stops what others may repeat.
+    /// Stops the steps that other nodes may repeat.
     pub(crate) fn interrupt(&self) {
         self.workers.lock().values().for_each(|worker| worker.slot.interrupt());
     }

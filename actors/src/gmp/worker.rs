@@ -1,8 +1,8 @@
 //! A GMP worker: a supervised actor that runs one event at a time.
 //!
-//! The loop over events runs on the shared runtime, and the actor only watches it: what a step does to its thread
-//! cannot stop the watch. A run that panics, hangs or leaks ends this incarnation; the next one reports the event from
-//! the slot, if that is still to be done, and continues.
+//! The event loop runs on the shared runtime and the actor only monitors it, so a step that blocks its thread cannot block the monitoring.
+//! A run that panics, hangs or leaks ends the incarnation. The next incarnation reports the event left in the slot, if necessary, and
+//! continues.
 
 use std::panic::AssertUnwindSafe;
 use std::pin::pin;
@@ -36,7 +36,7 @@ pub(crate) struct Worker {
 
 enum Left {
     Retired,
-    /// By another incarnation; nobody reads this.
+    /// Another incarnation has taken over, so this result is never read.
     Replaced,
     Hung(String),
     Leaked(String),
@@ -65,15 +65,15 @@ impl Supervised for Worker {
     fn status(&self) {}
 }
 
-/// Waits until the work ends by itself or has to be given up. A run that blocks its thread stays behind there; whatever
-/// it does later finds its slot free.
+/// Waits until the work ends or has to be abandoned. A run that blocks its thread is left behind, and anything it does later is ignored
+/// because its slot is free.
 async fn watch(mut working: AbortOnDropHandle<Left>, slot: Arc<Slot>, queue: Arc<WorkQueue>) -> Left {
     tokio::select! {
         biased;
         left = &mut working => match left {
             Ok(left) => left,
             Err(error) if error.is_panic() => std::panic::resume_unwind(error.into_panic()),
-            // Only the end of the runtime cancels it.
+            // Only the runtime's shutdown cancels the task.
             Err(_cancelled) => std::future::pending().await,
         },
         reason = slot.given_up() => {
@@ -83,7 +83,7 @@ async fn watch(mut working: AbortOnDropHandle<Left>, slot: Arc<Slot>, queue: Arc
     }
 }
 
-/// Event after event, until the worker is retired or has to be replaced.
+/// Runs events one by one until the worker is retired or has to be replaced.
 async fn work(slot: Arc<Slot>, incarnation: Incarnation, tools: Tools) -> Left {
     let mut retirement = pin!(slot.retirement());
     loop {

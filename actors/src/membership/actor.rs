@@ -1,4 +1,4 @@
-//! The shell of membership.
+//! The shell of the membership actor.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -8,19 +8,15 @@ use super::status::MembershipStatus;
 use crate::ports::{Changes, Clock, MeshLinks, RaftControl, RaftFailure, ReplicatedLog, settings_changes};
 use crate::supervision::{ActorHandle, Cause, Ctx, Policy, SpawnError, Supervised, Supervisor};
 
-/// The progress of learners is not reported as a change.
+/// The progress of learners is not signalled as a change, so it has to be polled.
 const TICK: Duration = Duration::from_millis(250);
 
 /// The dependencies of the membership actor.
 #[derive(Clone)]
 pub struct MembershipPorts {
-    /// The log.
     pub log: Arc<dyn ReplicatedLog>,
-    /// Raft.
     pub raft: Arc<dyn RaftControl>,
-    /// The mesh.
     pub links: Arc<dyn MeshLinks>,
-    /// Time.
     pub clock: Arc<dyn Clock>,
 }
 
@@ -63,7 +59,7 @@ impl MembershipActor {
                 self.change(async move { raft.remove_node(node).await }, ctx);
             }
             Effect::TransferLeadership(to) => {
-                tracing::info!(%to, "this node was removed and hands the primary role over");
+                tracing::info!(%to, "this node was removed and is handing over the primary role");
                 self.change(async move { raft.transfer_leadership(to).await }, ctx);
             }
         }
@@ -75,7 +71,7 @@ impl MembershipActor {
     {
         ctx.offload(change, |membership, outcome, _| {
             if let Err(error) = &outcome {
-                tracing::warn!(%error, "a change of the membership failed and is tried again");
+                tracing::warn!(%error, "a membership change failed and will be retried");
             }
             membership.core.on_changed(outcome.map_err(|error| error.to_string()), membership.ports.clock.now());
         });
@@ -101,7 +97,7 @@ impl Supervised for MembershipActor {
     }
 }
 
-/// Starts the membership actor of a node.
+/// Starts the membership actor.
 pub fn start(
     supervisor: &Supervisor,
     ports: MembershipPorts,

@@ -1,11 +1,10 @@
-//! The membership actor's decisions. Pure; level-triggered: it compares the `servers` list with the actual cluster.
+//! The membership actor's decisions. Pure and level-triggered: it compares the `servers` list with the actual cluster.
 //!
-//! - **Who calls:** the shell calls [`MembershipCore::decide`] at each tick, and whenever the log or Raft's status has changed.
-//! - **What comes back:** effects. Mesh and Raft are told of a list once for each change. An announcement ends with
-//!   [`MembershipCore::on_announced`], a change of Raft's membership with [`MembershipCore::on_changed`]; then the shell calls `decide`
-//!   again.
-//! - **Who keeps what is in progress:** the core. It has at most one announcement and one change under way, and pauses after a failure. The
-//!   shell only holds the futures. If it is restarted, they are cancelled, and the new core sees in Raft's status how far they got.
+//! - **Caller:** the shell calls [`MembershipCore::decide`] at each tick, and whenever the log or Raft's status has changed.
+//! - **Output:** effects. The mesh and Raft receive each list once per change. An announcement ends with [`MembershipCore::on_announced`],
+//!   and a change of Raft's membership with [`MembershipCore::on_changed`]. The shell then calls `decide` again.
+//! - **Work in progress:** the core tracks at most one announcement and one change, and pauses after a failure. The shell only holds the
+//!   futures. A restart cancels them, and the new core reads their progress from Raft's status.
 
 use std::collections::BTreeSet;
 
@@ -15,25 +14,23 @@ use super::status::MembershipStatus;
 use super::voters::{Standing, desired_voters};
 use crate::ports::{Now, Peer, RaftStatus, View};
 
-/// How this node announces its process.
+/// The details that this node announces about its process.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Announcement {
-    /// Version of the software.
+    /// The software version.
     pub version: String,
-    /// `host:port` of the cluster listener, as others reach it.
+    /// The `host:port` at which other nodes reach the cluster listener.
     pub mesh_address: String,
-    /// Where administrators go.
+    /// The URL for administrators.
     pub admin_url: String,
-    /// Where partners go.
+    /// The URL for partners.
     pub transfer_url: String,
 }
 
 /// The identity of this node and process.
 #[derive(Debug, Clone)]
 pub struct MembershipConfig {
-    /// This node.
     pub node: NodeId,
-    /// This process.
     pub session: SessionId,
     /// The version and addresses that this node announces.
     pub announcement: Announcement,
@@ -44,30 +41,28 @@ pub struct MembershipConfig {
 pub enum Effect {
     /// The peers that the mesh keeps connections with.
     SetPeers(Vec<Peer>),
-    /// Former members, whom nobody lets in any more.
+    /// Former members, whose connections are refused.
     SetBarred(Vec<NodeId>),
-    /// The order of promotion.
     SetPromotionOrder(Vec<NodeId>),
-    /// Propose that this process runs. Ends with [`MembershipCore::on_announced`].
+    /// Propose that this process is running. Ends with [`MembershipCore::on_announced`].
     Announce(Box<Command>),
-    /// A member begins to follow. This and what follows ends with [`MembershipCore::on_changed`].
+    /// Start replicating to a member. This effect and the following ones end with [`MembershipCore::on_changed`].
     AddLearner(Peer),
-    /// These nodes vote.
+    /// Make these nodes the voters.
     ChangeVoters(Vec<NodeId>),
-    /// A former member no longer follows.
+    /// Stop replicating to a former member.
     RemoveNode(NodeId),
     /// This node was removed, or is about to be, and must not be the primary.
     TransferLeadership(NodeId),
 }
 
-/// A learner this close to the end of the log has caught up: the rest is on its way within a heartbeat.
+/// A learner this close to the end of the log counts as caught up: it receives the rest within a heartbeat.
 const CAUGHT_UP_LAG: u64 = 1_000;
-/// A voter that is gone for this long gives its vote up, if another member can take it.
+/// A voter that has been down for this long loses its vote, if another member can take it.
 const LONG_GONE_MS: u64 = 60_000;
-/// After something came to nothing.
+/// The pause after a failure.
 const RETRY_MS: u64 = 1_000;
 
-/// The decisions.
 #[derive(Debug)]
 pub struct MembershipCore {
     config: MembershipConfig,
@@ -82,7 +77,6 @@ pub struct MembershipCore {
 }
 
 impl MembershipCore {
-    /// Knows nothing yet.
     pub fn new(config: MembershipConfig) -> Self {
         Self {
             config,
@@ -102,7 +96,7 @@ impl MembershipCore {
         &self.status
     }
 
-    /// An announcement ended.
+    /// Handles the result of an announcement.
     pub fn on_announced(&mut self, outcome: Result<(), String>, now: Now) {
         self.announcing = false;
         if let Err(reason) = outcome {
@@ -111,7 +105,7 @@ impl MembershipCore {
         }
     }
 
-    /// A change of Raft's membership ended.
+    /// Handles the result of a change of Raft's membership.
     pub fn on_changed(&mut self, outcome: Result<(), String>, now: Now) {
         self.changing = false;
         match outcome {
@@ -123,7 +117,7 @@ impl MembershipCore {
         }
     }
 
-    /// Compares what is with what should be.
+    /// Compares the desired state with the actual state.
     pub fn decide(&mut self, view: &View, raft: &RaftStatus, now: Now) -> Vec<Effect> {
         let mut effects = Vec::new();
         self.tell_mesh_and_raft(view, &mut effects);
@@ -135,7 +129,7 @@ impl MembershipCore {
             && let Some(change) = self.next_change(view, raft, now)
         {
             self.changing = true;
-            // A hand-over has only begun when Raft says that it is done: the heir needs an election.
+            // When Raft reports a hand-over as done, it has only started: the successor still has to win an election.
             if matches!(change, Effect::TransferLeadership(_)) {
                 self.change_not_before_ms = now.monotonic_ms + RETRY_MS;
             }
@@ -150,7 +144,7 @@ impl MembershipCore {
     fn tell_mesh_and_raft(&mut self, view: &View, effects: &mut Vec<Effect>) {
         let others = view.state.members.values().filter(|member| member.id != self.config.node);
         let peers: Vec<_> = others.map(peer).collect();
-        // An empty state knows nobody yet: what a joining node was told to dial at its start stays.
+        // An empty state has no members yet, so a joining node keeps the peers that it was started with.
         if self.peers.as_ref() != Some(&peers) && !view.state.members.is_empty() {
             effects.push(Effect::SetPeers(peers.clone()));
             self.peers = Some(peers);
@@ -167,7 +161,7 @@ impl MembershipCore {
         }
     }
 
-    /// The log must know that this process runs: at its start, and again if it was declared lost while it lived.
+    /// Records in the log that this process is running: at start-up, and again if it was declared lost while still alive.
     fn announce(&mut self, view: &View, now: Now, effects: &mut Vec<Effect>) {
         let MembershipConfig { node, session, announcement } = &self.config;
         let Some(member) = view.state.members.get(node) else {
@@ -213,7 +207,7 @@ impl MembershipCore {
         match &raft.next_voters {
             // The former primary died halfway through a change. Until it ends, commits need majorities of both the old and the new voters.
             Some(next) if next.contains(&own) => return Some(Effect::ChangeVoters(next.clone())),
-            // That change would take the vote from this primary: it ends with other voters.
+            // That change would remove this primary's vote, so complete it with different voters.
             Some(_) => {}
             None => {
                 if let Some(stranger) = raft.learners.iter().find(|node| !members.contains(node)) {

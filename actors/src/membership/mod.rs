@@ -1,5 +1,5 @@
-//! The `servers` list against Raft and mesh: whom to dial, who follows, who votes, who is promoted first; and this
-//! node's own word that its process runs.
+//! Keeps Raft and the mesh in line with the `servers` list: which nodes are dialled, which replicate, which vote, and which is promoted
+//! first. The actor also announces this node's process in the log.
 
 mod actor;
 mod core;

@@ -1,4 +1,4 @@
-//! Cases of the core, and the shell that takes a cluster from one node to three.
+//! Tests of the pure core, and of the shell growing a cluster from one node to three.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -25,7 +25,7 @@ fn at(ms: u64) -> Now {
     Now { unix_ms: ms, monotonic_ms: ms }
 }
 
-/// Node 1 leads; `voters` and `learners` are up to date.
+/// Node 1 is the primary; `voters` and `learners` are up to date.
 fn leading(voters: &[u64], learners: &[u64]) -> RaftStatus {
     let ids = |nodes: &[u64]| nodes.iter().copied().map(NodeId).collect::<Vec<_>>();
     RaftStatus {
@@ -40,7 +40,7 @@ fn leading(voters: &[u64], learners: &[u64]) -> RaftStatus {
     }
 }
 
-/// A core that has told mesh and Raft already.
+/// A core that has already passed its lists to the mesh and Raft.
 fn told(cluster: &Cluster) -> MembershipCore {
     let mut core = MembershipCore::new(config(1));
     core.decide(&cluster.view, &RaftStatus::default(), at(0));
@@ -48,7 +48,7 @@ fn told(cluster: &Cluster) -> MembershipCore {
 }
 
 #[test]
-fn mesh_and_raft_are_told_once_of_each_list() {
+fn mesh_and_raft_receive_each_list_once() {
     let mut cluster = Cluster::new(3);
     let mut core = MembershipCore::new(config(1));
     let follower = RaftStatus::default();
@@ -63,13 +63,13 @@ fn mesh_and_raft_are_told_once_of_each_list() {
 }
 
 #[test]
-fn a_joining_node_keeps_its_first_peers_while_it_knows_no_members() {
+fn a_joining_node_keeps_its_initial_peers_while_the_state_has_no_members() {
     let mut core = MembershipCore::new(config(1));
     assert_eq!(core.decide(&Cluster::default().view, &RaftStatus::default(), at(0)), []);
 }
 
 #[test]
-fn a_process_that_the_log_does_not_know_is_announced() {
+fn a_process_missing_from_the_log_is_announced() {
     let mut cluster = Cluster::new(2);
     let mut core = told(&cluster);
     assert!(core.status().announced);
@@ -84,7 +84,7 @@ fn a_process_that_the_log_does_not_know_is_announced() {
 }
 
 #[test]
-fn joined_members_follow_and_then_vote() {
+fn new_members_become_learners_and_then_voters() {
     let cluster = Cluster::new(3);
     let mut core = told(&cluster);
     let effects = core.decide(&cluster.view, &leading(&[1], &[]), at(1));
@@ -101,7 +101,7 @@ fn joined_members_follow_and_then_vote() {
 }
 
 #[test]
-fn a_primary_without_a_vote_takes_it_back() {
+fn a_primary_without_a_vote_regains_it() {
     let cluster = Cluster::new(3);
     let mut raft = leading(&[2, 3], &[1]);
     raft.replicated_index.remove(&NodeId(1));
@@ -121,7 +121,7 @@ fn a_learner_far_behind_or_not_running_does_not_vote() {
 }
 
 #[test]
-fn removed_members_lose_their_vote_and_then_go() {
+fn removed_members_lose_their_vote_before_they_leave_raft() {
     let mut cluster = Cluster::new(3);
     let mut core = told(&cluster);
     cluster.apply(Command::RemoveMember { node: NodeId(3), now_ms: 1 }).unwrap();
@@ -151,7 +151,7 @@ fn a_removed_primary_hands_over() {
 }
 
 #[test]
-fn who_is_about_to_leave_gives_up_lead_and_vote() {
+fn a_leaving_node_gives_up_the_primary_role_and_its_vote() {
     let mut cluster = Cluster::new(3);
     let mut core = told(&cluster);
     let leave = |node| Command::SetMemberLeaving { node: NodeId(node), is_leaving: true, now_ms: 1 };
@@ -177,7 +177,7 @@ fn a_secondary_changes_nothing() {
 }
 
 #[test]
-fn a_new_primary_ends_the_change_of_voters_that_its_predecessor_began() {
+fn a_new_primary_completes_the_voter_change_of_its_predecessor() {
     let cluster = Cluster::new(4);
     let nodes = |ids: [u64; 3]| ids.map(NodeId).to_vec();
     // The primary keeps its own vote.
@@ -190,7 +190,7 @@ fn a_new_primary_ends_the_change_of_voters_that_its_predecessor_began() {
 }
 
 #[test]
-fn a_voter_gone_for_long_is_replaced_by_a_member_that_is_there() {
+fn a_long_absent_voter_is_replaced_by_a_running_member() {
     let mut cluster = Cluster::new(4);
     let mut core = told(&cluster);
     cluster.lose(3);
@@ -201,7 +201,7 @@ fn a_voter_gone_for_long_is_replaced_by_a_member_that_is_there() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_shell_takes_a_cluster_from_one_node_to_three() {
+async fn the_shell_grows_a_cluster_from_one_node_to_three() {
     let supervisor = Supervisor::new(tokio::runtime::Handle::current());
     let mut cluster = Cluster::new(1);
     cluster.lose(1);

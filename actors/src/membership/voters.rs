@@ -1,14 +1,13 @@
 //! Chooses the members that should vote. Pure.
 //!
-//! Five voters at most: each further one makes every commit wait for more disks and adds no failure that a transfer
-//! cluster needs to outlive. Odd numbers, because an even one outlives no more failures than the odd one below; except
-//! two, since a single voter of two nodes would acknowledge what is on one disk only.
+//! There are at most five voters: each additional one makes every commit wait for more disks, and a transfer cluster does not need the
+//! extra fault tolerance. The count is odd, because an even count tolerates no more failures than the odd count below it. The exception is
+//! two nodes, where a single voter would acknowledge data that is on only one disk.
 
 use std::collections::BTreeSet;
 
 use flotilla_model::NodeId;
 
-/// Most voters.
 const VOTERS_MAX: usize = 5;
 
 /// How many of `members` nodes vote.
@@ -30,12 +29,12 @@ pub(crate) struct Standing {
     pub(crate) long_gone: bool,
 }
 
-/// The voters that there should be now, given the members in promotion order. `keep` (the primary) stays a voter.
+/// The desired voters, given the members in promotion order. `keep` (the primary) remains a voter.
 pub(crate) fn desired_voters(standings: &[Standing], keep: NodeId) -> BTreeSet<NodeId> {
     let wanted = voter_count(standings.len());
     let spare = standings.iter().filter(|other| !other.votes && other.caught_up).count();
     let gone = standings.iter().filter(|other| other.votes && other.long_gone).count();
-    // A voter that is gone gives its vote up only to one that is there.
+    // An absent voter loses its vote only if a running member can take it.
     let mut replaced = gone.min(spare);
     let mut stays = Vec::new();
     for standing in standings.iter().rev().filter(|standing| standing.votes) {
@@ -45,7 +44,7 @@ pub(crate) fn desired_voters(standings: &[Standing], keep: NodeId) -> BTreeSet<N
             stays.push(standing.node);
         }
     }
-    // Too many: the last in promotion order lose their vote first.
+    // If there are too many voters, the last in promotion order lose their vote first.
     let surplus = stays.len().saturating_sub(wanted);
     let mut dropped = 0;
     stays.retain(|node| {
@@ -62,7 +61,7 @@ pub(crate) fn desired_voters(standings: &[Standing], keep: NodeId) -> BTreeSet<N
             voters.insert(node);
         }
     }
-    // On the way from three to five, not by way of four: it waits until both are there.
+    // Go from three voters to five without stopping at four: wait until both new members are ready.
     if voters.len() > before && voters.len() > 2 && voters.len() % 2 == 0 && before % 2 == 1 {
         let newest = standings.iter().rev().find(|other| !other.votes && voters.contains(&other.node));
         if let Some(newest) = newest {
@@ -77,7 +76,7 @@ mod tests {
     use super::*;
 
     fn standing(text: &str) -> Vec<Standing> {
-        // A letter a member: V votes, v votes and is long gone, C has caught up, c has not.
+        // One letter per member: V votes, v votes and is long gone, C has caught up, c has not.
         let one = |(index, letter): (usize, char)| Standing {
             node: NodeId(index as u64 + 1),
             votes: letter.eq_ignore_ascii_case(&'v'),
@@ -121,7 +120,7 @@ mod tests {
     }
 
     #[test]
-    fn counts_are_odd_and_at_most_five() {
+    fn the_voter_count_is_odd_and_at_most_five() {
         let counts: Vec<_> = (0..9).map(voter_count).collect();
         assert_eq!(counts, [0, 1, 2, 3, 3, 5, 5, 5, 5]);
     }

@@ -1,4 +1,4 @@
-//! Fewer changes for actors that need not follow every entry of the log.
+//! Throttled change notifications for actors that do not need to follow every log entry.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -7,11 +7,11 @@ use flotilla_log::{Changes, ReplicatedLog};
 use futures::{FutureExt, StreamExt};
 use tokio::time::Instant;
 
-/// Between two looks of an actor that need not follow every entry of the log.
+/// The minimum time between two wake-ups of a throttled actor.
 const CALM: Duration = Duration::from_millis(20);
 
-/// Reports the first change immediately, then at most one per `calm`. Under load every entry of the log is a change; an actor that acts
-/// on rare ones would otherwise be woken thousands of times a second for nothing.
+/// Reports the first change immediately, then at most one per `calm`. Under load every log entry is a change, so an actor that only needs
+/// rare changes would otherwise be woken needlessly thousands of times a second.
 pub(crate) fn calmed(changes: Changes, calm: Duration) -> Changes {
     Box::pin(futures::stream::unfold((changes.fuse(), Instant::now()), move |(mut changes, calm_until)| async move {
         changes.next().await?;
@@ -24,7 +24,7 @@ pub(crate) fn calmed(changes: Changes, calm: Duration) -> Changes {
     }))
 }
 
-/// Changes of the cluster's [settings](flotilla_model::State::settings_digest) only. The actor sees all others at its next tick.
+/// Reports only changes to the cluster's [settings](flotilla_model::State::settings_digest). The actor sees other changes at its next tick.
 pub(crate) fn settings_changes(log: &Arc<dyn ReplicatedLog>) -> Changes {
     let (changes, log) = (calmed(log.changes(), CALM), Arc::clone(log));
     let mut seen = None;
@@ -61,7 +61,7 @@ mod tests {
     use crate::testing::Cluster;
 
     #[tokio::test(start_paused = true)]
-    async fn many_changes_are_one_and_the_last_is_not_lost() {
+    async fn changes_are_coalesced_and_the_last_is_not_lost() {
         let sender = watch::Sender::new(0);
         let mut calm = calmed(changes(sender.subscribe()), CALM);
         let start = tokio::time::Instant::now();

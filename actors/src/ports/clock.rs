@@ -1,35 +1,36 @@
-//! Time comes through a port, so that cores and simulation choose it.
+//! The clock port, which lets tests of the cores and the simulation control time.
 
 use std::time::Instant;
 
-/// One moment, on both clocks.
+/// One instant, on both the wall clock and the monotonic clock.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Now {
     /// Milliseconds since the Unix epoch.
     pub unix_ms: u64,
-    /// Milliseconds that never go back, for delays.
+    /// Monotonic milliseconds, for measuring delays.
     pub monotonic_ms: u64,
 }
 
 /// A node's clocks.
 pub trait Clock: Send + Sync + 'static {
-    /// This moment, by the cluster's time.
+    /// The current instant in cluster time.
     fn now(&self) -> Now {
         Now { unix_ms: self.unix_ms(), monotonic_ms: self.monotonic_ms() }
     }
 
-    /// This moment by the machine's clock, which may be wrong and may jump: to be compared with others, and with certificates.
+    /// The current instant on the machine's clock, which may be wrong and may jump. Used for comparisons with other clocks and with
+    /// certificates.
     fn machine_now(&self) -> Now {
         Now { unix_ms: self.machine_ms(), monotonic_ms: self.monotonic_ms() }
     }
 
-    /// The cluster's time in milliseconds since the Unix epoch, for what goes into the log.
+    /// The cluster time in milliseconds since the Unix epoch, for timestamps in the log.
     fn unix_ms(&self) -> u64;
-    /// The time by the machine's clock, in milliseconds since the Unix epoch.
+    /// The time on the machine's clock, in milliseconds since the Unix epoch.
     fn machine_ms(&self) -> u64;
-    /// The clocks were compared: this is the cluster's time.
+    /// Sets the cluster time, as determined by comparing the nodes' clocks.
     fn set_unix_ms(&self, unix_ms: u64);
-    /// Milliseconds since some moment of this process; never goes back.
+    /// Monotonic milliseconds since an arbitrary point in this process.
     fn monotonic_ms(&self) -> u64;
 }
 

@@ -1,7 +1,6 @@
-//! How busy the machine is: measured outside, so that what is decided by it can be tested.
+//! The machine's CPU load. It is behind a port so that decisions based on it can be tested.
 
-/// The processors of the machine.
 pub trait CpuLoad: Send + Sync + 'static {
-    /// The share of all of them that was in use of late, 0 to 1; nothing while it is not known. Cheap: it is asked often.
+    /// The recent utilisation of all processors, from 0 to 1; `None` while it is unknown. Must be cheap, because it is called often.
     fn busy_share(&self) -> Option<f64>;
 }

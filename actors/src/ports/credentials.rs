@@ -10,20 +10,20 @@ use serde::Serialize;
 /// The CAs to trust and the certificates to present.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Trust {
-    /// The exchanged CAs.
+    /// The CAs that the nodes have exchanged.
     pub authorities: Vec<Authority>,
-    /// `Cluster.Crypto.Alias`: the certificate for the other nodes.
+    /// `Cluster.Crypto.Alias`: the certificate presented to other nodes.
     pub alias: String,
     /// The certificate of the admin port.
     pub administration_alias: String,
     /// The certificate of the partners' port.
     pub partners_alias: String,
-    /// Serial numbers that are no longer accepted, in the notation of the certificate store.
+    /// Revoked serial numbers, in the notation of the certificate store.
     pub revoked: Vec<String>,
 }
 
 impl Trust {
-    /// The alias of the certificate that a port is to show.
+    /// The alias of the certificate that a port should present.
     pub fn alias_of(&self, port: TlsPort) -> &str {
         match port {
             TlsPort::Cluster => &self.alias,
@@ -32,16 +32,15 @@ impl Trust {
         }
     }
 
-    /// The ports that show the certificate of an alias.
+    /// The ports that present the certificate with this alias.
     pub fn ports_of(&self, alias: &str) -> Vec<TlsPort> {
         TlsPort::ALL.into_iter().filter(|port| self.alias_of(*port) == alias).collect()
     }
 }
 
-/// The certificate that is in force.
+/// The active certificate.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct CredentialReport {
-    /// Its alias.
     pub alias: String,
     /// SHA-256 in hexadecimal.
     pub fingerprint: String,
@@ -51,14 +50,14 @@ pub struct CredentialReport {
     pub not_after_ms: u64,
 }
 
-/// A certificate of the store.
+/// A certificate in the store.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StoredCertificate {
     /// The record that is reported to the cluster.
     pub record: CertificateRecord,
-    /// When it stops being accepted: its own end, or that of the CA that issued it.
+    /// When the certificate stops being accepted: its own expiry, or that of its CA.
     pub ends_ms: u64,
-    /// Whether this node can issue its successor: it comes from an internal CA, and this node has one.
+    /// Whether this node can renew the certificate: it was issued by an internal CA, and this node has one.
     pub is_renewable: bool,
     /// The certificate names no node, so several nodes may hold it.
     pub is_shared: bool,
@@ -67,7 +66,7 @@ pub struct StoredCertificate {
 /// The internal CA of the node.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct OwnAuthority {
-    /// Its certificate.
+    /// The CA's certificate.
     pub authority: Authority,
     /// The certificate's subject, for display.
     pub subject: String,
@@ -80,65 +79,65 @@ pub struct OwnAuthority {
 /// The contents of the store: certificates with a matching key, and the internal CA.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct StoredCredentials {
-    /// By alias.
+    /// Ordered by alias.
     pub certificates: Vec<StoredCertificate>,
-    /// `None`: this node issues nothing.
+    /// `None` if this node does not issue certificates.
     pub authority: Option<OwnAuthority>,
 }
 
 /// Stores and publishes credentials.
 #[async_trait]
 pub trait CredentialStore: Send + Sync + 'static {
-    /// Validates and publishes. If the certificate of a port is not usable the one in force stays there; the other ports follow, and whom
-    /// to trust and whom to refuse takes effect all the same. Tells the certificate for the other nodes.
+    /// Validates and publishes the credentials, and returns the cluster certificate. If a port's new certificate is unusable, that port
+    /// keeps its current one. The other ports, the trusted CAs and the revocations are still updated.
     async fn publish(&self, trust: Trust) -> Result<CredentialReport, String>;
 
     /// Issues and stores a new certificate for the alias, signed by this node's CA. It takes effect with the next
     /// [`CredentialStore::publish`].
     async fn renew(&self, alias: String) -> Result<(), String>;
 
-    /// Takes the certificate of this alias over from another node, with its key, in place of the one that it succeeds. It takes effect
-    /// with the next [`CredentialStore::publish`].
+    /// Replaces the certificate with this alias by its successor from another node, including the key. It takes effect with the next
+    /// [`CredentialStore::publish`].
     async fn adopt(&self, alias: String, from: NodeId) -> Result<(), String>;
 
-    /// Replaces this node's CA by a new one and keeps the certificate of the old one.
+    /// Replaces this node's CA with a new one and keeps the old CA's certificate.
     async fn renew_authority(&self) -> Result<(), String>;
 
-    /// Reads the store. The CAs of `trust` are those that issuers are looked for among.
+    /// Reads the store. Issuers are looked up among the CAs in `trust`.
     async fn stored(&self, trust: Trust) -> Result<StoredCredentials, String>;
 }
 
-/// An order that came to nothing.
+/// A failed order.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct OrderRefusal {
-    /// In the CA's words, as far as it said something.
+    /// The reason, as given by the CA where available.
     pub reason: String,
-    /// For how long the CA asks to be left alone.
+    /// How long the CA asks clients to wait before retrying.
     pub retry_after_ms: Option<u64>,
 }
 
-/// Orders certificates, and puts them into this node's store.
+/// Orders certificates and installs them in this node's store.
 #[async_trait]
 pub trait CertificateOrders: Send + Sync + 'static {
-    /// Carries out one order. When it returns without a refusal, the log has the certificate.
+    /// Carries out one order. On success, the certificate is in the log.
     async fn order(&self, alias: String, wanted: AcmeCertificate) -> Result<(), OrderRefusal>;
 
-    /// Puts a certificate with its key into this node's store, in place of the former one of this alias.
+    /// Installs a certificate and its key in this node's store, replacing the previous one with this alias.
     async fn install(&self, alias: String, issue: AcmeIssue) -> Result<(), String>;
 }
 
-/// The secrets on disk and in force.
+/// The cluster secrets, on disk and in use.
 #[async_trait]
 pub trait SecretStore: Send + Sync + 'static {
-    /// Fingerprint of the secret for what is made now, and of the one that is accepted besides it.
+    /// The fingerprints of the current secret and of any other secret that is also accepted.
     fn in_force(&self) -> (String, Option<String>);
 
-    /// Opens the new secret, puts it on disk and into force; the old one stays accepted.
+    /// Unseals the new secret, writes it to disk and activates it. The old secret is still accepted.
     async fn adopt(&self, rotation: SecretRotation) -> Result<(), String>;
 
-    /// Stops accepting the former secret.
+    /// Stops accepting the previous secret.
     async fn retire(&self) -> Result<(), String>;
 
-    /// Commands that seal values of the state under the current secret, where they use another one.
+    /// Builds the commands that reseal values in the state which do not use the current secret.
     fn seal_anew(&self, state: &State) -> Result<Vec<Command>, String>;
 }

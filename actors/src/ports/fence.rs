@@ -1,17 +1,17 @@
-//! Self-fencing: a node that hears no majority stops working on events before another node may take them over.
+//! Self-fencing: a node that cannot reach a majority stops working on events before another node may take them over.
 //!
-//! The log fences results: what a lost process reports counts for nothing. Outside effects need more. Two nodes must not call the same
-//! receiver for one event at the same time, nor run the next event of an ordering key while the one before still runs somewhere. So there
-//! are two times, both by monotonic clocks, and the first is shorter:
+//! The log fences results: reports from a lost process are ignored. External effects need more protection. Two nodes must not call the same
+//! receiver for one event at the same time, and must not run the next event of an ordering key while the previous one is still running
+//! somewhere. There are therefore two timeouts, both on monotonic clocks, and the first is shorter:
 //!
-//! - A node may begin steps until [`closes_after_ms`] after it last *asked* something that a primary with its majority answered. Then no
-//!   step begins, and running ones that may be repeated are interrupted. Steps that must not be repeated go on: while nobody knows
-//!   their outcome, nobody takes their event over.
-//! - A primary takes the work of a silent node away [`taken_after_ms`] after it can have heard the node last, and after it became the
-//!   primary, since the one before it may have answered the node until then. See `failover`.
+//! - A node may start steps until [`closes_after_ms`] after it *sent* the last request that a primary with a majority answered. After that
+//!   no step starts, and running steps that may be repeated are interrupted. Steps that must not be repeated continue, because no other
+//!   node takes over an event whose outcome is unknown.
+//! - A primary takes the work of a silent node away [`taken_after_ms`] after their last possible contact. The timeout runs from its own
+//!   promotion at the earliest, since the previous primary may have answered the node until then. See `failover`.
 //!
-//! Asked counts, not answered: the answer may have been on its way for long. A process that was frozen finds the fence closed when it wakes,
-//! as its clock went on. Evidence that a process is gone needs no waiting: then nobody is left who could go on.
+//! The time of the request counts, because the response may have been delayed for a long time. A frozen process finds the fence closed when
+//! it resumes, since its clock kept running. If there is evidence that a process is gone, no wait is needed, because it cannot continue.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -21,22 +21,23 @@ use tokio::sync::Notify;
 
 use super::clock::Clock;
 
-/// How much longer than `Cluster.connectionTimeout` a node works without a majority. An election after a silent death of the primary fits into it.
+/// How much longer than `Cluster.connectionTimeout` a node works without a majority. This allows for an election after the primary dies
+/// silently.
 const CLOSES_LATER_MS: u64 = 500;
-/// For a thread that was not scheduled in time, and clocks of different speed.
+/// A margin for scheduling delays and clock drift.
 const MARGIN_MS: u64 = 250;
 
-/// How long a node works on after its last contact with a majority.
+/// How long a node keeps working after its last contact with a majority.
 pub fn closes_after_ms(connection_timeout_ms: u64) -> u64 {
     connection_timeout_ms + CLOSES_LATER_MS
 }
 
-/// How long the work of a node is left to it after the last moment in which it can have had contact.
+/// How long a node keeps its leases after its last possible contact.
 pub(crate) fn taken_after_ms(connection_timeout_ms: u64) -> u64 {
     closes_after_ms(connection_timeout_ms) + MARGIN_MS
 }
 
-/// Steps may begin until it closes. Shared by the pool, which sets the time, and all runs.
+/// Steps may start until the fence closes. It is shared by all runs and by the pool, which sets the closing time.
 #[derive(Clone)]
 pub struct Fence {
     clock: Arc<dyn Clock>,
@@ -56,27 +57,27 @@ impl std::fmt::Debug for Fence {
 }
 
 impl Fence {
-    /// Closed until a majority was heard.
+    /// Creates a fence that is closed until the first contact with a majority.
     pub fn new(clock: Arc<dyn Clock>) -> Self {
         Self { clock, inside: Arc::default() }
     }
 
-    /// Whether nothing may begin.
+    /// Whether steps are barred from starting.
     pub fn is_closed(&self) -> bool {
         self.left().is_zero()
     }
 
-    /// How long it stays open if nothing more is heard.
+    /// How long the fence stays open without further contact.
     pub fn left(&self) -> Duration {
         let closes_ms = self.inside.closes_ms.load(Ordering::Relaxed);
         Duration::from_millis(closes_ms.saturating_sub(self.clock.monotonic_ms()))
     }
 
-    /// Waits until something may begin.
+    /// Waits until the fence is open.
     pub async fn opened(&self) {
         while self.is_closed() {
             let mut opens = std::pin::pin!(self.inside.opens.notified());
-            // Before the second look, so that it does not open unseen in between.
+            // Subscribe before the second check, so that an opening in between is not missed.
             opens.as_mut().enable();
             if self.is_closed() {
                 opens.await;
@@ -84,7 +85,7 @@ impl Fence {
         }
     }
 
-    /// By the monotonic clock.
+    /// Sets the closing time, on the monotonic clock.
     pub fn close_at(&self, monotonic_ms: u64) {
         let was_closed = self.is_closed();
         self.inside.closes_ms.store(monotonic_ms, Ordering::Relaxed);
@@ -96,5 +97,5 @@ impl Fence {
 
 /// Other nodes may be working on the event: the step must not start, and the event must return to the queue.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("other nodes may work on the event")]
+#[error("other nodes may be working on the event")]
 pub struct Fenced;

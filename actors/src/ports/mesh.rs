@@ -1,4 +1,4 @@
-//! The mesh as actors see it: levels of links, heartbeats, and whom to dial.
+//! The actors' interface to the mesh: link levels, heartbeats, and the peers to dial.
 
 use async_trait::async_trait;
 use flotilla_log::Changes;
@@ -10,42 +10,35 @@ use super::raft::Checkpoint;
 /// A node to keep a connection with.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Peer {
-    /// The peer's node id.
     pub node: NodeId,
-    /// Its name.
     pub name: String,
-    /// `host:port` of its cluster listener.
+    /// The `host:port` of the peer's cluster listener.
     pub address: String,
 }
 
-/// How a peer stands, by the liveness lane. `since_ms` is when it came to stand so, in milliseconds since the Unix epoch;
-/// decisions measure by their own clock.
+/// The state of a peer's liveness lane. `since_ms` is when the link entered this state, in milliseconds since the Unix epoch. Decisions use
+/// their own clock instead.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(tag = "level", rename_all = "snake_case")]
 pub enum LinkLevel {
-    /// Not reached yet.
+    /// The peer has not been reached yet.
     Connecting {
-        /// Since when.
         since_ms: u64,
     },
-    /// Signs of life come in time.
+    /// The peer responds in time.
     Connected {
-        /// Since when.
         since_ms: u64,
     },
-    /// The connection was reset and dialling again was refused: the process is gone.
+    /// The connection was reset and the redial was refused, so the process is gone.
     Gone {
-        /// Since when.
         since_ms: u64,
     },
     /// The peer announced its shutdown.
     Left {
-        /// Since when.
         since_ms: u64,
     },
-    /// No signs of life, and nobody says why: cut off, or paused.
+    /// The peer does not respond, for an unknown reason: it may be cut off or paused.
     Silent {
-        /// Since when.
         since_ms: u64,
     },
 }
@@ -61,7 +54,6 @@ impl LinkLevel {
         }
     }
 
-    /// Whether signs of life come in time.
     pub fn is_connected(self) -> bool {
         matches!(self, Self::Connected { .. })
     }
@@ -70,35 +62,32 @@ impl LinkLevel {
 /// The link to one peer.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct LinkView {
-    /// The peer.
     pub node: NodeId,
-    /// How it stands.
     pub level: LinkLevel,
     /// Round-trip time of the liveness lane.
     pub round_trip_us: Option<u64>,
     /// Connections made so far.
     pub connects: u64,
-    /// Why the last connection or dialling failed.
+    /// Why the last connection or dial failed.
     pub last_error: Option<String>,
 }
 
-/// Whether a node can do a primary's duty.
+/// The measures that determine whether a node is fit to be the primary.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Fitness {
-    /// For how long the oldest write of the log has been waiting for the disk.
+    /// How long the oldest pending log write has been waiting for the disk.
     pub disk_stalled_ms: u64,
     /// Committed entries that are not applied yet.
     pub apply_lag: u64,
-    /// An operator drains this node.
+    /// An operator is draining this node.
     pub draining: bool,
-    /// For how long the pool of workers has shown no sign of life. Sent behind the fields without `skip`.
+    /// How long the worker pool has been unresponsive. Encoded after the fields without `skip`.
     #[serde(skip)]
     pub work_stalled_ms: u64,
 }
 
-/// Where the node's own fitness is read.
+/// Provides this node's fitness.
 pub trait FitnessSource: Send + Sync + 'static {
-    /// Now.
     fn fitness(&self) -> Fitness;
 }
 
@@ -107,54 +96,51 @@ pub trait FitnessSource: Send + Sync + 'static {
 pub struct Heartbeat {
     /// The sender.
     pub node: NodeId,
-    /// Its process.
+    /// The sender's process.
     pub session: SessionId,
-    /// Its term.
+    /// The sender's Raft term.
     pub term: u64,
-    /// The primary it hears, that is, whose link is up.
+    /// The primary, if the sender's link to it is up.
     pub hears_primary: Option<NodeId>,
-    /// Last index in its log.
     pub last_log_index: u64,
-    /// Last index it has applied.
     pub applied_index: u64,
-    /// Its fitness.
     pub fitness: Fitness,
-    /// Its latest checkpoint.
+    /// The sender's latest checkpoint.
     pub checkpoint: Option<Checkpoint>,
-    /// Log index up to which its components run with the parameters.
+    /// The log index up to which the sender's components have applied the parameters.
     pub parameters_index: u64,
-    /// Round trip to its nearest majority of the voters, in microseconds. Sent behind the fields without `skip`.
+    /// The round-trip time to the sender's nearest majority of voters, in microseconds. Encoded after the fields without `skip`.
     #[serde(skip)]
     pub majority_round_trip_us: Option<u64>,
-    /// Its clock. Sent behind the fields without `skip`.
+    /// The sender's clock. Encoded after the fields without `skip`.
     #[serde(skip)]
     pub unix_ms: Option<u64>,
-    /// Its state as it is now. Sent behind the fields without `skip`.
+    /// A checkpoint of the sender's current state. Encoded after the fields without `skip`.
     #[serde(skip)]
     pub current: Option<Checkpoint>,
 }
 
-/// The mesh's connections. It dials and listens by itself; actors say with whom and look at the result.
+/// The mesh's connections. The mesh dials and listens by itself; actors choose the peers and observe the links.
 pub trait MeshLinks: Send + Sync + 'static {
-    /// The peers to keep connections with.
+    /// Sets the peers to keep connections with.
     fn set_peers(&self, peers: Vec<Peer>);
 
-    /// Nodes that are refused whatever they show: former members.
+    /// Sets the former members, which are refused regardless of their credentials.
     fn set_barred(&self, nodes: Vec<NodeId>);
 
-    /// All links as they stand.
+    /// The current state of all links.
     fn links(&self) -> Vec<LinkView>;
 
-    /// Tells of changed levels.
+    /// Signals changes of link levels.
     fn changes(&self) -> Changes;
 
-    /// Sends a heartbeat to every connected peer, without waiting; a peer that does not take it misses it.
+    /// Sends a heartbeat to every connected peer without waiting. A peer that is not ready to receive it misses it.
     fn send_heartbeat(&self, heartbeat: &Heartbeat);
 }
 
-/// The mesh's listener as a thing that can be run again.
+/// The mesh's listener, in a form that can be restarted.
 #[async_trait]
 pub trait MeshListener: Send + Sync + 'static {
-    /// Listens until it is cancelled or dies; the error says of what.
+    /// Listens until the future is cancelled or the listener fails.
     async fn listen(&self) -> Result<(), String>;
 }

@@ -1,11 +1,11 @@
 //! The actors' interfaces to the rest of the node: traits and plain data, wired to the real implementations in `crates/node`
-//! and with fakes in tests.
+//! and to fakes in tests.
 //!
 //! | file | subject |
 //! |---|---|
 //! | `raft`, `mesh`, `changes` | consensus, links to other nodes, and wake-ups by the log |
 //! | `credentials` | certificates and cluster secrets |
-//! | `work`, `fence` | runs of steps, and their stop without a majority |
+//! | `work`, `fence` | running steps, and stopping them when there is no majority |
 //! | `clock`, `cpu` | time, and the load of the machine |
 
 mod changes;

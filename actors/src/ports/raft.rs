@@ -8,12 +8,11 @@ use flotilla_model::NodeId;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
-/// A digest of the state at a log index that all nodes use alike.
+/// A digest of the state at a log index that all nodes have in common.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Checkpoint {
-    /// The index.
     pub index: u64,
-    /// `State::digest` there.
+    /// `State::digest` at that index.
     pub digest: u64,
 }
 
@@ -26,7 +25,7 @@ pub struct RaftStatus {
     pub primary: Option<NodeId>,
     /// Whether this node is the primary and has confirmed it in this term.
     pub is_primary: bool,
-    /// Last index in the log of this node.
+    /// The last index in this node's log.
     pub last_log_index: u64,
     /// Last committed index that this node knows of.
     pub committed_index: u64,
@@ -34,50 +33,49 @@ pub struct RaftStatus {
     pub applied_index: u64,
     /// Nodes that vote.
     pub voters: Vec<NodeId>,
-    /// Nodes that follow without a vote.
+    /// Nodes that replicate the log but do not vote.
     pub learners: Vec<NodeId>,
-    /// The voters at the end of a change that is under way.
+    /// The target voters of a change in progress.
     pub next_voters: Option<Vec<NodeId>>,
-    /// On the primary: up to which index each other node has the log.
+    /// On the primary: the last index replicated to each other node.
     pub replicated_index: BTreeMap<NodeId, u64>,
     /// The latest checkpoint of this node.
     pub checkpoint: Option<Checkpoint>,
-    /// Its state as it is now: nodes that have nothing to do are at the same index.
+    /// A checkpoint of the current state. Idle nodes are all at the same index.
     pub current: Option<Checkpoint>,
 }
 
-/// Raft did not do what it was asked for.
+/// A request to Raft failed.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 #[error("{0}")]
 pub struct RaftFailure(pub String);
 
-/// Raft's levers.
+/// The Raft operations that actors may use.
 #[async_trait]
 pub trait RaftControl: Send + Sync + 'static {
-    /// The status now.
     fn status(&self) -> RaftStatus;
 
-    /// Tells of changes of term, primary and membership (replication progress need not be told).
+    /// Signals changes of term, primary and membership. Replication progress need not be signalled.
     fn changes(&self) -> Changes;
 
-    /// Starts replicating to a node that has no vote. Returns when the change is committed, not when it has caught up.
+    /// Starts replicating to a node without a vote. Returns when the change is committed, without waiting for the node to catch up.
     async fn add_learner(&self, node: NodeId, name: String, address: String) -> Result<(), RaftFailure>;
 
     /// Sets the voters. Former voters stay as learners.
     async fn change_voters(&self, voters: Vec<NodeId>) -> Result<(), RaftFailure>;
 
-    /// Takes a learner out.
+    /// Removes a learner.
     async fn remove_node(&self, node: NodeId) -> Result<(), RaftFailure>;
 
-    /// The promotion order, which sets election delays by rank.
+    /// Sets the promotion order, which determines each node's election delay.
     fn set_promotion_order(&self, order: Vec<NodeId>);
 
-    /// The primary is dead: this node's vote is free, and the order of promotion counts from now.
+    /// Reports the primary as dead. This frees this node's vote and starts the election delays of the promotion order.
     fn suspect_primary(&self, primary: NodeId);
 
-    /// Stands for election at once; pre-vote and quorum decide.
+    /// Stands for election immediately. Pre-vote and quorum still apply.
     async fn campaign(&self) -> Result<(), RaftFailure>;
 
-    /// Hands the lead over.
+    /// Hands over the primary role.
     async fn transfer_leadership(&self, to: NodeId) -> Result<(), RaftFailure>;
 }

@@ -1,4 +1,4 @@
-//! The work of a GMP worker: who runs an event's steps, and how far a run has come.
+//! The work of a GMP worker: the runner of an event's steps, and the progress of a run.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -9,27 +9,26 @@ use parking_lot::Mutex;
 
 use super::fence::{Fence, Fenced};
 
-/// A run that is in no step for this long hangs as well. Between steps there are only proposals to the log, and these
-/// wait for a quorum at most this long.
+/// A run also counts as hung if it spends this long between steps. Only proposals to the log happen between steps, and they wait for a
+/// quorum no longer than this.
 const BETWEEN_STEPS: Duration = Duration::from_secs(60);
 
 /// How a run ended.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct WorkOutcome {
-    /// Runs of steps, in order.
+    /// The reports of the steps that ran, in order.
     pub steps: Vec<StepReport>,
-    /// The end.
     pub end: WorkEnd,
 }
 
 /// Runs the steps of events. Panics, hangs and leaks are dealt with by the caller.
 #[async_trait]
 pub trait StepRunner: Send + Sync + 'static {
-    /// Runs the event's steps from `next_step` on. Notes in `progress` each step before it begins and after it ended, so
-    /// that a run that never returns is reported honestly. Runs on the shared runtime; cancelled by being dropped.
+    /// Runs the event's steps, starting at `next_step`. The start and end of each step are recorded in `progress`, so that a run that never
+    /// returns is reported accurately. Runs on the shared runtime, and is cancelled when dropped.
     async fn run(&self, work: Arc<WorkItem>, worker: WorkerId, progress: Progress) -> WorkOutcome;
 
-    /// Lets go of what steps hold back to hand it on together. Called before their results are proposed.
+    /// Flushes output that steps have buffered. Called before their results are proposed.
     fn flush(&self) {}
 }
 
@@ -47,11 +46,11 @@ struct Noted {
     overdue_at: Instant,
     ended: Vec<StepReport>,
     leaked: Option<String>,
-    /// The event is not this run's any more.
+    /// The event no longer belongs to this run.
     is_stopped: bool,
 }
 
-/// How far a run has come. Shared by the runner and the pool that watches it.
+/// The progress of a run. Shared by the runner and the pool that monitors it.
 #[derive(Debug, Clone)]
 pub struct Progress {
     noted: Arc<Mutex<Noted>>,
@@ -73,17 +72,17 @@ impl Progress {
         Self { noted: Arc::new(Mutex::new(noted)), fence }
     }
 
-    /// Waits until this node may begin a step. A run that waits is not taken for hung: when others have the event, it is stopped.
+    /// Waits until this node may start a step. A waiting run does not count as hung; it is stopped if another node takes over the event.
     pub async fn may_begin(&self) {
         while self.fence.is_closed() && tokio::time::timeout(BETWEEN_STEPS / 4, self.fence.opened()).await.is_err() {
             self.advanced();
         }
     }
 
-    /// A step is about to begin, unless others may have the event by now; it is taken for hung, cancelled and reported when it runs
-    /// longer than `timeout`.
+    /// Records the start of a step, or fails if other nodes may have the event by now. A step that exceeds `timeout` counts as hung, and is
+    /// cancelled and reported.
     pub fn begin(&self, step: u32, is_idempotent: bool, timeout: Duration) -> Result<(), Fenced> {
-        // Under the lock: if the fence closes now, the pool finds a step to interrupt.
+        // Check under the lock, so that the pool finds a step to interrupt if the fence closes now.
         let mut noted = self.noted.lock();
         if noted.is_stopped || self.fence.is_closed() {
             return Err(Fenced);
@@ -94,7 +93,7 @@ impl Progress {
         Ok(())
     }
 
-    /// Nothing begins any more. The run itself may notice its end a moment later.
+    /// Prevents further steps from starting. The run itself may notice a moment later.
     pub(crate) fn stop(&self) {
         self.noted.lock().is_stopped = true;
     }
@@ -104,13 +103,13 @@ impl Progress {
         &self.fence
     }
 
-    /// The step has come on: its time begins anew.
+    /// Records that the step has made progress, which restarts its timeout.
     pub fn advanced(&self) {
         let mut noted = self.noted.lock();
         noted.overdue_at = Instant::now() + noted.timeout;
     }
 
-    /// The step has ended.
+    /// Records the end of the step.
     pub fn end(&self, report: StepReport) {
         let mut noted = self.noted.lock();
         noted.running = None;
@@ -119,13 +118,12 @@ impl Progress {
         noted.ended.push(report);
     }
 
-    /// A step has ended and left something running that it had started. What came of the step stands; the worker is
-    /// replaced when its event has ended.
+    /// Records that a finished step left something running. The step's result remains valid, and the worker is replaced after its event.
     pub fn leaked(&self, what: String) {
         self.noted.lock().leaked.get_or_insert(what);
     }
 
-    /// Steps that have ended.
+    /// The reports of the finished steps.
     pub fn ended(&self) -> Vec<StepReport> {
         self.noted.lock().ended.clone()
     }
@@ -138,7 +136,7 @@ impl Progress {
         self.noted.lock().leaked.clone()
     }
 
-    /// Whether a step runs longer than it may, or none has begun for too long.
+    /// Whether the current step has exceeded its timeout, or no step has started for too long.
     pub(crate) fn is_overdue(&self, now: Instant) -> bool {
         now >= self.noted.lock().overdue_at
     }
@@ -150,7 +148,7 @@ mod tests {
     use crate::ports::SystemClock;
 
     #[test]
-    fn a_step_that_comes_on_is_not_taken_for_hung() {
+    fn a_step_that_makes_progress_does_not_count_as_hung() {
         let timeout = Duration::from_secs(3600);
         let fence = Fence::new(Arc::new(SystemClock::default()));
         let progress = Progress::behind(fence.clone());

@@ -1,4 +1,4 @@
-//! The shell of the rotation.
+//! The shell of the secret rotation actor.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,19 +10,17 @@ use super::status::RotationStatus;
 use crate::ports::{Changes, Clock, RaftControl, ReplicatedLog, SecretStore, settings_changes};
 use crate::supervision::{ActorHandle, Cause, Ctx, Policy, SpawnError, Supervised, Supervisor};
 
-/// For what came to nothing; changes wake it at once.
+/// The tick retries failed steps; changes wake the actor immediately.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 
 /// The dependencies of the secret rotation actor.
 #[derive(Clone)]
 pub struct RotationPorts {
-    /// The log.
     pub log: Arc<dyn ReplicatedLog>,
-    /// Whether this node leads.
+    /// Shows whether this node is the primary.
     pub raft: Arc<dyn RaftControl>,
     /// The secrets of this node.
     pub secrets: Arc<dyn SecretStore>,
-    /// Time.
     pub clock: Arc<dyn Clock>,
 }
 
@@ -35,7 +33,7 @@ impl RotationPorts {
                 self.propose(Command::SecretAdopted { node, fingerprint: fingerprint.clone() }).await
             }
             Effect::Finish(fingerprint) => {
-                // Values first: when the rotation has ended, nothing of the state needs the former secret.
+                // Reseal the values first, so that nothing in the state needs the previous secret once the rotation has ended.
                 for command in self.secrets.seal_anew(&self.log.view().state)? {
                     self.seal(&command).await?;
                 }
@@ -46,16 +44,16 @@ impl RotationPorts {
         }
     }
 
-    /// One value under the new secret. What is refused, such as a route that publishes to an account which is gone, is for a person to mend. The
-    /// change must not wait for that: the old secret would be good for ever.
+    /// Reseals one value with the new secret. If the command is rejected, as for a route that publishes to a deleted account, an operator
+    /// has to fix the value. The rotation does not wait for that, because the old secret would then stay valid indefinitely.
     async fn seal(&self, command: &Command) -> Result<(), String> {
         let applied = self.log.propose_many(std::slice::from_ref(command)).await.map_err(|error| error.to_string())?;
         for rejection in applied.answers.into_iter().filter_map(Result::err) {
             if let Rejection::VersionConflict { .. } = rejection {
-                // Changed meanwhile: it is looked at again.
+                // The value changed in the meantime, so it is retried.
                 return Err(rejection.to_string());
             }
-            tracing::warn!(value = value(command), %rejection, "a value stays under the former secret: set it again");
+            tracing::warn!(value = value(command), %rejection, "a value is still sealed with the previous secret: set it again");
         }
         Ok(())
     }
@@ -72,13 +70,13 @@ struct RotationActor {
     core: RotationCore,
 }
 
-/// The value that a command seals again.
+/// Describes the value that a command reseals.
 fn value(command: &Command) -> String {
     match command {
         Command::PutKindRoute { account, kind, .. } => format!("route of {account} for {kind}"),
         Command::SealSecondFactor { name, .. } => format!("second factor of {name}"),
         Command::ChangeAcmeCertificate { alias, .. } => format!("keys of the certificate {alias}"),
-        Command::ChangeSshHostKeys { .. } => "a host key of SFTP".to_owned(),
+        Command::ChangeSshHostKeys { .. } => "an SFTP host key".to_owned(),
         Command::ChangeSshAccess { account, .. } => format!("second factor of the partner {account}"),
         _ => String::new(),
     }
@@ -103,8 +101,8 @@ impl Supervised for RotationActor {
         let (ports, node, job) = (self.ports.clone(), self.node, effect.clone());
         ctx.offload(async move { ports.carry_out(node, &job).await }, move |rotation, outcome, _| {
             match &outcome {
-                Ok(()) => tracing::info!(step = name(&effect), "change of the cluster secret"),
-                Err(error) => tracing::warn!(step = name(&effect), error, "change of the cluster secret is held up"),
+                Ok(()) => tracing::info!(step = name(&effect), "rotating the cluster secret"),
+                Err(error) => tracing::warn!(step = name(&effect), error, "the rotation of the cluster secret is blocked"),
             }
             rotation.core.on_done(&effect, outcome, rotation.ports.clock.now());
         });
@@ -119,7 +117,7 @@ impl Supervised for RotationActor {
     }
 }
 
-/// Starts the rotation of a node. Ordinary: without it the node keeps using the secrets in force.
+/// Starts the secret rotation actor. It is not critical: without it, the node keeps using its current secrets.
 pub fn start(
     supervisor: &Supervisor,
     ports: RotationPorts,

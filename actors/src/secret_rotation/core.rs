@@ -5,23 +5,23 @@ use flotilla_model::{NodeId, SecretRotation, State};
 use super::status::RotationStatus;
 use crate::ports::Now;
 
-/// After a step that came to nothing.
+/// The pause after a failed step.
 const RETRY_MS: u64 = 1_000;
 
 /// An action that the core asks the shell to perform; the result goes to [`RotationCore::on_done`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Effect {
-    /// Take the new secret in.
+    /// Adopt the new secret.
     Adopt(SecretRotation),
-    /// Tell the others that this node has it.
+    /// Announce that this node has the new secret.
     Announce(String),
-    /// All have it: seal values anew and end the rotation.
+    /// All nodes have the new secret: reseal the values and end the rotation.
     Finish(String),
-    /// Let go of the former secret.
+    /// Discard the previous secret.
     Retire,
 }
 
-/// The decisions. One step at a time.
+/// The decision logic. It runs one step at a time.
 #[derive(Debug)]
 pub struct RotationCore {
     node: NodeId,
@@ -31,12 +31,12 @@ pub struct RotationCore {
 }
 
 impl RotationCore {
-    /// Knows nothing yet.
     pub fn new(node: NodeId) -> Self {
         Self { node, is_busy: false, not_before_ms: 0, status: RotationStatus::default() }
     }
 
-    /// Compares what is with what should be. `in_force`: the current secret's fingerprint, and the one accepted besides.
+    /// Compares the desired state with the actual state. `in_force` holds the fingerprints of the current secret and of any other accepted
+    /// secret.
     pub fn decide(
         &mut self,
         state: &State,
@@ -57,7 +57,7 @@ impl RotationCore {
         let rotation = state.secret_rotations.values().next_back()?;
         let has_new = self.status.fingerprint == rotation.fingerprint;
         if rotation.finished_ms.is_some() {
-            // Only what the rotation replaced: a secret that a person put beside the current one is none of its business.
+            // Retire only the secret that the rotation replaced, not one that an operator has added.
             let is_former = self.status.previous.as_deref() == Some(rotation.previous.as_str());
             return (has_new && is_former).then_some(Effect::Retire);
         }
@@ -71,7 +71,7 @@ impl RotationCore {
         (is_primary && all).then(|| Effect::Finish(rotation.fingerprint.clone()))
     }
 
-    /// A step ended.
+    /// Handles the result of a step.
     pub fn on_done(&mut self, effect: &Effect, outcome: Result<(), String>, now: Now) {
         self.is_busy = false;
         match outcome {

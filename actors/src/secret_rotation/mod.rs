@@ -1,6 +1,7 @@
-//! The change of the cluster secret while the cluster runs: each node takes the new one in and says so; when all have it,
-//! the primary has the values of the state sealed anew and ends the rotation; then each node lets go of the old one.
-//! No connection is dropped: a secret is proved once, when a connection is made, and meanwhile either is good.
+//! Rotates the cluster secret while the cluster is running. Each node adopts the new secret and announces that. When all nodes have it, the
+//! primary reseals the values in the state and ends the rotation. Each node then discards the old secret.
+//!
+//! No connection is dropped: the secret is only checked when a connection is made, and both secrets are valid during the rotation.
 
 mod actor;
 mod core;

@@ -7,10 +7,10 @@ use serde::Serialize;
 pub struct RotationStatus {
     /// Fingerprint of the current secret.
     pub fingerprint: String,
-    /// Fingerprint of the one that is accepted besides it.
+    /// Fingerprint of the other accepted secret, if any.
     pub previous: Option<String>,
-    /// Secrets taken in since the process started.
+    /// Secrets adopted since the process started.
     pub adopted: u64,
-    /// Why the last step came to nothing.
+    /// Why the last step failed.
     pub last_failure: Option<String>,
 }

@@ -1,4 +1,4 @@
-//! Cases of the core, and the shell that carries a rotation through.
+//! Tests of the pure core, and of the shell performing a full rotation.
 
 use std::sync::Arc;
 
@@ -61,7 +61,7 @@ fn each_step_follows_from_the_state() {
 }
 
 #[test]
-fn one_step_at_a_time_and_a_pause_after_a_failure() {
+fn steps_run_one_at_a_time_with_a_pause_after_a_failure() {
     let mut cluster = Cluster::new(1);
     cluster.apply(rotate("new")).unwrap();
     let mut core = RotationCore::new(NodeId(1));
@@ -73,7 +73,7 @@ fn one_step_at_a_time_and_a_pause_after_a_failure() {
     assert_eq!(core.decide(&cluster.view.state, false, old(), at(1_010)), Some(effect));
 }
 
-/// Keeps names instead of secrets.
+/// Stores names instead of secrets.
 struct FakeSecrets(Mutex<(String, Option<String>)>);
 
 #[async_trait]
@@ -93,7 +93,7 @@ impl SecretStore for FakeSecrets {
     }
 
     fn seal_anew(&self, _state: &State) -> Result<Vec<Command>, String> {
-        // Refused each time, as is a route that publishes to an account which is gone.
+        // This command is always rejected, like a route that publishes to a deleted account.
         let account = AccountName::parse("gone").unwrap();
         let refused = Command::PutRoute { account, steps: Vec::new(), expected_version: None };
         Ok(vec![refused, Command::Tick { now_ms: 9_999 }])
@@ -101,7 +101,7 @@ impl SecretStore for FakeSecrets {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_shell_carries_a_rotation_through() {
+async fn the_shell_completes_a_rotation() {
     let supervisor = Supervisor::new(tokio::runtime::Handle::current());
     let log = Arc::new(MemoryLog::new(Cluster::new(1).view));
     log.trouble_next(&[Trouble::Refused]);

@@ -1,5 +1,8 @@
-//! The trait of a supervised actor. An actor has no messages: it reads the desired and the actual state again at each turn. It never
-//! sees actix's context, so that it cannot start a timer that a flooded mailbox would starve.
+//! The trait of a supervised actor.
+//!
+//! Actors on different nodes exchange heartbeats and commands over the TLS mesh. A message updates state and wakes the receiving actor,
+//! which reads the desired and the actual state again at each turn, so a restarted actor misses nothing. An actor has no access to the
+//! actix context, so it cannot start a timer that a flooded mailbox would starve.
 
 use serde::Serialize;
 
@@ -9,11 +12,11 @@ use crate::ports::Changes;
 /// Why an actor has a turn.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Cause {
-    /// The incarnation starts. Jobs and changes of an earlier one are gone.
+    /// The incarnation is starting. The jobs and pending changes of the previous one are gone.
     Start,
-    /// The timer fired that the policy asks for. At most one tick is outstanding.
+    /// The policy's timer fired. At most one tick is outstanding.
     Tick,
-    /// Something that the actor reads has changed, or a job that it spawned has ended. One turn may stand for many changes.
+    /// Something that the actor reads has changed, or a job that it spawned has ended. One turn may cover many changes.
     Change,
 }
 
@@ -22,11 +25,11 @@ pub enum Cause {
 pub enum Drain {
     /// Nothing is left to do: stop now.
     Done,
-    /// The actor still gets turns, and calls [`Ctx::finish`] when it is done, or the deadline of the stop ends it.
+    /// The actor keeps getting turns until it calls [`Ctx::finish`] or the stop deadline passes.
     Later,
 }
 
-/// An actor under supervision. All methods run on the actor's Arbiter and must not block; a panic costs one incarnation.
+/// An actor under supervision. All methods run on the actor's Arbiter and must not block. A panic ends only the current incarnation.
 pub trait Supervised: Sized + 'static {
     /// The actor's public status, published after each turn.
     type Status: Clone + Default + PartialEq + Serialize + Send + Sync + 'static;
@@ -34,7 +37,7 @@ pub trait Supervised: Sized + 'static {
     /// Compares the desired state with the actual one, and acts.
     fn turn(&mut self, cause: Cause, ctx: &mut Ctx<'_, Self>);
 
-    /// The status as it is now.
+    /// The current status.
     fn status(&self) -> Self::Status;
 
     /// The changes that wake the actor. Each incarnation subscribes before its first turn, so that it misses none.
@@ -42,7 +45,7 @@ pub trait Supervised: Sized + 'static {
         Vec::new()
     }
 
-    /// An ordered stop was asked for.
+    /// Called when a graceful stop is requested.
     fn stopping(&mut self) -> Drain {
         Drain::Done
     }

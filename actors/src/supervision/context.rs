@@ -18,7 +18,7 @@ use super::shell::{Delivery, End, Shell};
 use super::status::{Failure, FailureKind};
 use crate::ports::Changes;
 
-/// Deliveries of which at most one of each kind is outstanding, however often they are sent.
+/// Coalesced deliveries: at most one of each kind is outstanding, however often it is sent.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Signal {
     Tick,
@@ -30,7 +30,7 @@ pub(super) enum Signal {
 pub(super) struct Link {
     outstanding: [AtomicBool; 3],
     runtime: Handle,
-    /// Cancelled when the incarnation ends: its futures end with it.
+    /// Cancelled when the incarnation ends, which also ends its futures.
     pub(super) over: CancellationToken,
 }
 
@@ -49,7 +49,7 @@ impl Link {
         self.outstanding[signal as usize].load(Ordering::Acquire)
     }
 
-    /// To be called before the turn: a change during it must lead to another one.
+    /// Call this before the turn, so that a change during the turn triggers another one.
     pub(super) fn receive(&self, signal: Signal) {
         self.outstanding[signal as usize].store(false, Ordering::Release);
     }
@@ -63,8 +63,8 @@ pub struct Ctx<'a, A: Supervised> {
 }
 
 impl<A: Supervised> Ctx<'_, A> {
-    /// Runs a light future on the actor's thread and hands its result to `then`; after that the actor has a turn. The future ends with the
-    /// incarnation, and its panic is the actor's panic.
+    /// Runs a lightweight future on the actor's thread, passes its result to `then`, and gives the actor a turn. The future is dropped when
+    /// the incarnation ends, and a panic in it counts as a panic of the actor.
     pub fn spawn<F, T>(&mut self, future: F, then: impl FnOnce(&mut A, T, &mut Ctx<'_, A>) + Send + 'static)
     where
         F: Future<Output = T> + 'static,
@@ -87,7 +87,7 @@ impl<A: Supervised> Ctx<'_, A> {
         actix_rt::spawn(task);
     }
 
-    /// As [`Ctx::spawn`], for futures that do real work: they run on the shared runtime.
+    /// Like [`Ctx::spawn`], but runs the future on the shared runtime. Use this for heavy work.
     pub fn offload<F, T>(&mut self, future: F, then: impl FnOnce(&mut A, T, &mut Ctx<'_, A>) + Send + 'static)
     where
         F: Future<Output = T> + Send + 'static,
@@ -99,7 +99,7 @@ impl<A: Supervised> Ctx<'_, A> {
                 match task.await {
                     Ok(value) => value,
                     Err(error) if error.is_panic() => std::panic::resume_unwind(error.into_panic()),
-                    // Only the runtime's shutdown cancels it; the incarnation has nothing left to wait for.
+                    // Only the runtime's shutdown cancels the task, and then the incarnation has nothing left to wait for.
                     Err(_cancelled) => std::future::pending().await,
                 }
             },
@@ -123,7 +123,7 @@ impl<A: Supervised> Ctx<'_, A> {
         *self.end = Some(End::Failed(Failure::new(FailureKind::Error, reason.into())));
     }
 
-    /// The actor has done all that it was for: it stops and is not restarted.
+    /// Stops the actor without a restart, because its work is done.
     pub fn finish(&mut self) {
         *self.end = Some(End::Finished);
     }

@@ -1,25 +1,25 @@
-//! Supervision on actix: what an actor needs that actix 0.13.5 does not give.
+//! Supervision on top of actix, adding what actix 0.13.5 lacks.
 //!
 //! An actor is woken by a tick, a change or the end of its own job, compares the desired state with the actual one, and acts
-//! ([`Supervised::turn`]). Each point below is proven by a test in `actors/tests/supervision/`:
-//! - actix's own `Supervisor` does not survive a panic. This one builds a new instance from a factory, with back-off, jitter
-//!   and a budget, and the [`ActorHandle`] stays valid.
-//! - A flooded mailbox starves timers on the actor. Ticks come from outside here, at most one outstanding.
+//! ([`Supervised::turn`]). Each point below has a test in `actors/tests/supervision/`:
+//! - actix's own `Supervisor` does not survive a panic. This supervisor builds a new instance from a factory, with back-off, jitter and a
+//!   budget, and the [`ActorHandle`] stays valid.
+//! - A flooded mailbox starves the actor's timers. Here ticks are sent from outside, and at most one is outstanding.
 //!
-//! An actor that needs a message owns a bounded channel, and is woken by it as by any other change. Heavy futures run on the shared
+//! Messages reach an actor through shared state or a bounded channel, and wake it like any other change. Heavy futures run on the shared
 //! runtime ([`Ctx::offload`]), never on an actor's own thread.
 //!
 //! | file | what it holds |
 //! |---|---|
 //! | `actor` | the trait that actors implement |
 //! | `context` | what an actor can do during a turn: spawn jobs, fail, finish |
-//! | `shell` | the actix actor around it: turns, published status, caught panics |
+//! | `shell` | the wrapping actix actor: turns, published status, caught panics |
 //! | `supervise` | the task that restarts one actor, sends its ticks and stops it |
-//! | `restart` | when a failed actor comes back: back-off and budget |
+//! | `restart` | when a failed actor restarts: back-off and budget |
 //! | `supervisor` | all actors of a process, and the handle of each |
-//! | `policy` | what is fixed about an actor when it is spawned |
+//! | `policy` | the settings that are fixed when an actor is spawned |
 //! | `placement` | threads |
-//! | `observer`, `status` | published values, and the life of an actor |
+//! | `observer`, `status` | published values, and the lifecycle of an actor |
 
 mod actor;
 mod context;

@@ -1,4 +1,4 @@
-//! A value that is published: the status of an actor, read by console and metrics, and awaited by tests.
+//! A published value, such as an actor's status. The console and the metrics read it, and tests wait for it.
 
 use tokio::sync::watch;
 
@@ -17,7 +17,7 @@ impl<T: Clone + PartialEq> Observer<T> {
         Self(watch::Sender::new(first))
     }
 
-    /// Publishes; an equal value wakes no reader.
+    /// Publishes a value. An unchanged value does not wake readers.
     pub(super) fn set(&self, value: T) {
         self.0.send_if_modified(|current| {
             let changed = *current != value;
@@ -37,7 +37,7 @@ impl<T: Clone + PartialEq> Observer<T> {
         self.0.borrow().clone()
     }
 
-    /// Waits until a value fulfils the predicate, and returns it.
+    /// Waits until a value satisfies the predicate, and returns it.
     pub async fn wait_for(&self, predicate: impl FnMut(&T) -> bool) -> T {
         match self.0.subscribe().wait_for(predicate).await {
             Ok(value) => value.clone(),

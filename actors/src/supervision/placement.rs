@@ -1,5 +1,5 @@
-//! Named Arbiters: one thread with a single-threaded tokio runtime each, called after its group so that a profile or
-//! `top -H` shows which actors burn the time. (actix names its own Arbiter threads by number and cannot be told.)
+//! Named Arbiters. Each is a thread with a single-threaded tokio runtime, named after its group so that a profile or `top -H` shows which
+//! actors use the CPU. (actix numbers its own Arbiter threads and offers no way to name them.)
 
 use std::collections::BTreeMap;
 use std::io;
@@ -9,21 +9,18 @@ use actix_rt::{ArbiterHandle, System};
 use parking_lot::Mutex;
 use thiserror::Error;
 
-/// An Arbiter could not be had.
+/// An Arbiter could not be started.
 #[derive(Debug, Error)]
 pub(super) enum PlacementError {
-    /// The operating system gave no thread.
+    /// The operating system could not create the thread.
     #[error("cannot start the thread of actor group {group}")]
     Thread {
-        /// The group.
         group: String,
-        /// The system's error.
         source: io::Error,
     },
     /// The thread ended before it was ready.
     #[error("the thread of actor group {group} ended before it was ready")]
     NotReady {
-        /// The group.
         group: String,
     },
 }
@@ -41,7 +38,7 @@ pub(super) struct Placement {
 }
 
 impl Placement {
-    /// The Arbiter of a group; started on first use, and again if it has ended.
+    /// Returns the Arbiter of a group. It is started on first use, and restarted if it has ended.
     pub(super) fn arbiter(&self, group: &str) -> Result<ArbiterHandle, PlacementError> {
         let mut groups = self.groups.lock();
         if let Some(running) = groups.get(group)
@@ -56,7 +53,7 @@ impl Placement {
         Ok(arbiter)
     }
 
-    /// Ends all threads and, if `wait`, joins them. Blocks: not for an async context.
+    /// Stops all threads, and joins them if `wait` is set. This blocks, so do not call it from async code.
     pub(super) fn end_all(&self, wait: bool) {
         let groups = std::mem::take(&mut *self.groups.lock());
         let threads: Vec<_> = groups
@@ -68,7 +65,7 @@ impl Placement {
             .collect();
         if wait {
             for thread in threads {
-                // A thread that panicked is gone as well.
+                // A thread that panicked has ended too.
                 let _ = thread.join();
             }
         }

@@ -1,4 +1,4 @@
-//! Everything that is fixed about an actor when it is spawned.
+//! The settings that are fixed when an actor is spawned.
 
 use std::time::Duration;
 
@@ -7,7 +7,7 @@ use super::restart::RestartPolicy;
 /// The consequence when an actor exhausts its restart budget.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Weight {
-    /// The node cannot do its duty without it: the process ends with a clear reason and the cluster takes over.
+    /// The node cannot work without the actor: the process exits with a clear reason, and the other nodes take over.
     Critical,
     /// The actor is shown as failed, and is started again after a pause.
     Ordinary,
@@ -25,20 +25,20 @@ pub struct Liveness {
 /// The policy of one actor.
 #[derive(Debug, Clone)]
 pub struct Policy {
-    /// The named Arbiter (one thread) it runs on; created on first use.
+    /// The named Arbiter (one thread) that the actor runs on; created on first use.
     pub group: String,
     /// Back-off and budget of restarts.
     pub restart: RestartPolicy,
     /// The consequence of an exhausted restart budget.
     pub weight: Weight,
-    /// Period of the outside timer, if it needs one.
+    /// The tick period, if the actor needs ticks.
     pub tick: Option<Duration>,
     /// The watchdog.
     pub liveness: Liveness,
 }
 
 impl Policy {
-    /// An ordinary actor of a group, watched each second.
+    /// The policy of an ordinary actor in `group`, pinged every second.
     pub fn ordinary(group: &str) -> Self {
         Self {
             group: group.to_owned(),
@@ -49,24 +49,22 @@ impl Policy {
         }
     }
 
-    /// As [`Policy::ordinary`], but its end is the end of the process.
+    /// Like [`Policy::ordinary`], but the process exits when the actor runs out of restarts.
     pub fn critical(group: &str) -> Self {
         Self { weight: Weight::Critical, ..Self::ordinary(group) }
     }
 
-    /// With an outside timer.
+    /// Sets the tick period.
     pub fn with_tick(mut self, period: Duration) -> Self {
         self.tick = Some(period);
         self
     }
 
-    /// With another restart policy.
     pub fn with_restart(mut self, restart: RestartPolicy) -> Self {
         self.restart = restart;
         self
     }
 
-    /// With another watchdog.
     pub fn with_liveness(mut self, liveness: Liveness) -> Self {
         self.liveness = liveness;
         self

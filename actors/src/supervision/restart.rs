@@ -1,4 +1,4 @@
-//! When a failed actor comes back: the pure core of restarting. No clock, no randomness: both are arguments.
+//! Decides when a failed actor restarts. Pure: time and randomness are passed as arguments.
 
 use std::{collections::VecDeque, time::Duration};
 
@@ -7,7 +7,7 @@ use std::{collections::VecDeque, time::Duration};
 pub struct RestartPolicy {
     /// Restarts allowed in one window; the next failure in it exhausts the budget.
     pub restarts_in_window: u32,
-    /// The window that slides over the failures.
+    /// The sliding window in which failures are counted.
     pub window: Duration,
     /// Delay before the first restart; doubles with each failure in the window.
     pub first_backoff: Duration,
@@ -16,8 +16,8 @@ pub struct RestartPolicy {
 }
 
 impl Default for RestartPolicy {
-    /// Ten restarts a minute from 10 ms up to 5 s: a fault that needs a moment to pass is outlived, a broken
-    /// actor is given up within seconds so that the cluster can take over.
+    /// Ten restarts a minute, with delays from 10 ms to 5 s. The actor survives a transient fault, while a broken actor is given up within
+    /// seconds so that the other nodes can take over.
     fn default() -> Self {
         Self {
             restarts_in_window: 10,
@@ -45,12 +45,12 @@ pub(super) struct Budget {
 }
 
 impl Budget {
-    /// A fresh budget.
     pub(super) fn new(policy: RestartPolicy) -> Self {
         Self { policy, failures_ms: VecDeque::new() }
     }
 
-    /// Judges a failure at `now_ms`; `jitter` in 0..1 spreads restarts that failed together over half of the delay.
+    /// Decides how to respond to a failure at `now_ms`. `jitter`, in 0..1, spreads the restarts of actors that failed together over half of
+    /// the delay.
     pub(super) fn on_failure(&mut self, now_ms: u64, jitter: f64) -> Decision {
         let window_ms = u64::try_from(self.policy.window.as_millis()).unwrap_or(u64::MAX);
         while self.failures_ms.front().is_some_and(|at_ms| now_ms.saturating_sub(*at_ms) >= window_ms) {
@@ -81,7 +81,7 @@ mod tests {
     }
 
     #[test]
-    fn delays_double_up_to_the_longest() {
+    fn delays_double_up_to_the_maximum() {
         let mut budget = Budget::new(policy());
         let delays: Vec<_> = (0..3).map(|at_ms| budget.on_failure(at_ms, 1.0)).collect();
         let expected = [100, 200, 300].map(|ms| Decision::RestartAfter(Duration::from_millis(ms)));
@@ -89,13 +89,13 @@ mod tests {
     }
 
     #[test]
-    fn jitter_takes_away_at_most_half() {
+    fn jitter_shortens_a_delay_by_at_most_half() {
         let mut budget = Budget::new(policy());
         assert_eq!(budget.on_failure(0, 0.0), Decision::RestartAfter(Duration::from_millis(50)));
     }
 
     #[test]
-    fn the_budget_is_used_up_and_the_window_slides() {
+    fn the_budget_runs_out_and_recovers_as_the_window_slides() {
         let mut budget = Budget::new(policy());
         for at_ms in [0, 10, 20] {
             assert!(matches!(budget.on_failure(at_ms, 1.0), Decision::RestartAfter(_)));

@@ -1,4 +1,5 @@
-//! The actix actor around a supervised one: it gives turns, publishes the status, catches panics, and reports how the incarnation ended.
+//! The actix actor that wraps a supervised actor. It runs turns, publishes the status, catches panics, and reports how the incarnation
+//! ended.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
@@ -12,14 +13,14 @@ use super::context::{Ctx, Link, Signal};
 use super::observer::Observer;
 use super::status::{Failure, FailureKind};
 
-/// After so many deliveries in a row the thread is given to its other tasks: actix itself polls a mailbox until it is
-/// empty, so that one flooded actor would starve all others of its Arbiter. 64 costs nothing measurable and keeps a
-/// row far below a millisecond.
+/// The shell yields to the thread's other tasks after this many consecutive deliveries. actix polls a mailbox until it is empty, so one
+/// flooded actor would otherwise starve all others on its Arbiter. A limit of 64 has no measurable cost and keeps a batch well below a
+/// millisecond.
 const DELIVERIES_IN_A_ROW: u32 = 64;
 
 /// How an incarnation ended.
 pub(super) enum End {
-    /// In order: it is not restarted.
+    /// The incarnation ended normally and is not restarted.
     Finished,
     Failed(Failure),
     /// The incarnation missed the deadline for stopping.
@@ -36,7 +37,7 @@ pub(super) enum Delivery<A: Supervised> {
     Signal(Signal),
     /// A future that the actor spawned has ended.
     Resume(Resume<A>),
-    /// An ordered stop.
+    /// A graceful stop.
     Drain,
     /// The incarnation ends immediately.
     End(End),
@@ -56,7 +57,7 @@ pub(super) struct Shell<A: Supervised> {
 }
 
 impl<A: Supervised> Shell<A> {
-    /// Calls the actor. A panic ends the incarnation, and so does the actor's own wish.
+    /// Calls the actor. The incarnation ends if the actor panics or asks to end.
     fn call<R>(&mut self, context: &mut Context<Self>, call: impl FnOnce(&mut A, &mut Ctx<'_, A>) -> R) -> Option<R> {
         let actor = self.actor.as_deref_mut()?;
         let mut end = None;
@@ -90,7 +91,7 @@ impl<A: Supervised> Shell<A> {
         let Some(ended) = self.ended.take() else { return };
         self.link.over.cancel();
         let actor = self.actor.take();
-        // A half-destroyed actor may panic again when it is dropped; its end is reported already.
+        // A half-destroyed actor may panic again when it is dropped; its end has already been reported.
         let _ = catch_unwind(AssertUnwindSafe(|| drop(actor)));
         let _ = ended.send(end);
     }
@@ -122,7 +123,7 @@ impl<A: Supervised> Handler<Delivery<A>> for Shell<A> {
                 }
             }
             Delivery::Resume(resume) => {
-                // A signal, so that many results that come together lead to one turn.
+                // Use a signal, so that results that arrive together trigger only one turn.
                 if self.call(context, resume).is_some() {
                     self.link.send(Signal::Change, &context.address());
                 }
@@ -145,9 +146,9 @@ impl<A: Supervised> Handler<Delivery<A>> for Shell<A> {
 impl<A: Supervised> Drop for Shell<A> {
     fn drop(&mut self) {
         let (kind, message) = if std::thread::panicking() {
-            (FailureKind::Panic, "a panic outside of the actor's own code")
+            (FailureKind::Panic, "a panic outside the actor's own code")
         } else {
-            (FailureKind::Stop, "the actor's context ended although nobody asked for it")
+            (FailureKind::Stop, "the actor's context ended unexpectedly")
         };
         self.report(End::Failed(Failure::new(kind, message.to_owned())));
     }

@@ -3,25 +3,25 @@
 use flotilla_clock::now_ms;
 use serde::Serialize;
 
-/// Where an actor is in its life.
+/// The lifecycle state of an actor.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ActorState {
-    /// Its first incarnation is being built.
+    /// The actor's first incarnation is being built.
     Starting,
     /// The actor is running and gets turns.
     Running,
     /// The actor failed, and a new incarnation starts after a pause.
     Restarting,
-    /// Its restarts are used up: the process ends, or the actor rests for a while.
+    /// The actor has run out of restarts: the process exits, or the actor is suspended for a while.
     Failed,
-    /// An ordered stop is in progress.
+    /// A graceful stop is in progress.
     Stopping,
-    /// Gone for good.
+    /// The actor has stopped permanently.
     Stopped,
 }
 
-/// Kinds of failure, counted apart.
+/// The kinds of failure, which are counted separately.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum FailureKind {
@@ -36,11 +36,10 @@ pub enum FailureKind {
 /// Why an incarnation ended.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Failure {
-    /// The kind of failure.
     pub kind: FailureKind,
     /// The panic's or the error's message.
     pub message: String,
-    /// When, in milliseconds since the Unix epoch.
+    /// The time of the failure, in milliseconds since the Unix epoch.
     pub at_ms: u64,
 }
 
@@ -50,28 +49,26 @@ impl Failure {
     }
 }
 
-/// The life of one actor.
+/// The lifecycle state and failure counts of one actor.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct ActorStatus {
-    /// Its unique name.
+    /// The actor's unique name.
     pub name: String,
-    /// The Arbiter it runs on.
+    /// The Arbiter that the actor runs on.
     pub group: String,
-    /// Whether its end is the end of the process.
+    /// Whether the process exits when the actor runs out of restarts.
     pub critical: bool,
-    /// Where it is in its life.
     pub state: ActorState,
     /// A ping has not been handled in time.
     pub unresponsive: bool,
     /// Incarnations after the first.
     pub restarts: u64,
-    /// Failures by panic.
+    /// Failures caused by a panic.
     pub panics: u64,
-    /// Failures by error.
+    /// Failures caused by an error.
     pub errors: u64,
-    /// Ends that nobody asked for.
+    /// Unexpected stops.
     pub stops: u64,
-    /// The last failure.
     pub last_failure: Option<Failure>,
 }
 

@@ -1,4 +1,4 @@
-//! The task that keeps one actor alive: it starts incarnations, sends ticks and pings from outside, and carries out the ordered stop.
+//! The task that keeps one actor alive: it starts incarnations, sends ticks and pings from outside, and carries out a graceful stop.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Arc, OnceLock};
@@ -18,7 +18,7 @@ use super::shell::{Delivery, End, Shell};
 use super::status::{ActorState, ActorStatus, Failure, FailureKind};
 use super::supervisor::{Inside, StopError};
 
-/// The order to stop.
+/// A request to stop.
 pub(super) struct Stop {
     pub(super) until: Instant,
     pub(super) deadline: Duration,
@@ -39,7 +39,7 @@ struct Incarnation<A: Supervised> {
     link: Arc<Link>,
     started: oneshot::Receiver<Addr<Shell<A>>>,
     ended: oneshot::Receiver<End>,
-    /// Known once its first turn is over.
+    /// Set after the incarnation's first turn.
     address: Option<Addr<Shell<A>>>,
 }
 
@@ -93,7 +93,7 @@ impl<A: Supervised> Supervision<A> {
         self.life.change(|life| life.state = state);
     }
 
-    /// The budget of restarts is used up. An ordinary actor rests for a window, and is then tried again.
+    /// Handles an exhausted restart budget. An ordinary actor is suspended for one window and then started again.
     fn give_up(&self, name: &str, failure: &Failure) {
         self.set_state(ActorState::Failed);
         let (restarts, window) = (self.policy.restart.restarts_in_window, self.policy.restart.window);
@@ -101,10 +101,10 @@ impl<A: Supervised> Supervision<A> {
         let reason = format!("more than {restarts} restarts within {window:?}; last failure ({kind:?}): {message}");
         match self.policy.weight {
             Weight::Critical => {
-                tracing::error!(actor = name, reason, "critical actor out of restarts, the process must end");
+                tracing::error!(actor = name, reason, "a critical actor is out of restarts; the process must exit");
                 self.inside.end_process(format!("actor {name}: {reason}"));
             }
-            Weight::Ordinary => tracing::error!(actor = name, reason, "actor given up for a while"),
+            Weight::Ordinary => tracing::error!(actor = name, reason, "an actor is out of restarts and is suspended for a while"),
         }
     }
 
@@ -115,7 +115,7 @@ impl<A: Supervised> Supervision<A> {
         match self.inside.placement.arbiter(&self.policy.group) {
             Ok(arbiter) => {
                 let (factory, link, status) = (Arc::clone(&self.factory), Arc::clone(&link), self.status.clone());
-                // A dead Arbiter drops the closure and with it `ended_sender`, which reads as an end that nobody asked for.
+                // A dead Arbiter drops the closure, and `ended_sender` with it, which is treated as an unexpected stop.
                 arbiter.spawn_fn(move || match catch_unwind(AssertUnwindSafe(|| factory())) {
                     Ok(actor) => {
                         let (started, ended) = (Some(started_sender), Some(ended_sender));
@@ -134,7 +134,7 @@ impl<A: Supervised> Supervision<A> {
         Incarnation { link, started, ended, address: None }
     }
 
-    /// One incarnation, until it ends by itself or by an ordered stop, which `stop` then holds.
+    /// Runs one incarnation until it ends by itself or is stopped. In the latter case, `stop` holds the request.
     async fn live(&mut self, stop: &mut Option<Stop>) -> End {
         let mut incarnation = self.start();
         let mut tick = timer(self.policy.tick.unwrap_or(Duration::from_secs(3600)));
@@ -203,7 +203,7 @@ fn lost() -> End {
     End::Failed(Failure::new(FailureKind::Stop, "the actor's Arbiter ended".to_owned()))
 }
 
-/// Timers of one period, or of multiples of it, fire at the same moments: a node that has nothing to do wakes up less often.
+/// Timers with the same period, or multiples of it, fire at the same moments, so that an idle node wakes up less often.
 fn timer(period: Duration) -> tokio::time::Interval {
     static BEGINNING: OnceLock<Instant> = OnceLock::new();
     let now = Instant::now();
@@ -219,7 +219,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn timers_fire_together_whenever_they_began() {
+    async fn timers_fire_together_regardless_of_their_start_time() {
         let period = Duration::from_millis(100);
         let mut often = timer(period);
         tokio::time::advance(Duration::from_millis(30)).await;

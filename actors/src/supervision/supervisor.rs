@@ -28,21 +28,18 @@ pub enum SpawnError {
     ShutDown,
 }
 
-/// The actor did not stop in time. What it was doing was cancelled.
+/// The actor did not stop in time, and its work was cancelled.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
-#[error("actor {name} was not done within {deadline:?} and was cut off")]
+#[error("actor {name} did not stop within {deadline:?} and was cut off")]
 pub struct StopError {
-    /// The actor.
     pub name: String,
-    /// The time it had.
     pub deadline: Duration,
 }
 
-/// Actors were still there at the end.
+/// Some actors were still running at shutdown.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 #[error("actors were never stopped: {}", names.join(", "))]
 pub struct Leaked {
-    /// Their names.
     pub names: Vec<String>,
 }
 
@@ -55,9 +52,9 @@ pub struct Supervisor {
 pub(super) struct Inside {
     pub(super) runtime: Handle,
     pub(super) placement: Placement,
-    /// By name; nothing after the shutdown.
+    /// The actors by name; `None` after shutdown.
     actors: Mutex<Option<BTreeMap<String, Observer<ActorStatus>>>>,
-    /// Why the process must end.
+    /// Why the process must exit.
     fatal: Observer<Option<String>>,
 }
 
@@ -68,7 +65,7 @@ impl Inside {
         }
     }
 
-    /// The first reason counts.
+    /// Only the first reason is kept.
     pub(super) fn end_process(&self, reason: String) {
         self.fatal.change(|first| _ = first.get_or_insert(reason));
     }
@@ -81,8 +78,8 @@ impl Supervisor {
         Self { inside: Arc::new(Inside { runtime, placement, actors, fatal: Observer::new(None) }) }
     }
 
-    /// Puts an actor under supervision. `factory` runs on the actor's Arbiter for each incarnation; its panic counts as a
-    /// failed start. Ends when the actor finishes or is stopped.
+    /// Puts an actor under supervision until it finishes or is stopped. `factory` runs on the actor's Arbiter for each incarnation; a panic
+    /// in it counts as a failed start.
     pub fn spawn<A: Supervised>(
         &self,
         name: &str,
@@ -106,7 +103,7 @@ impl Supervisor {
             Some(actors) if actors.contains_key(name) => return Err(SpawnError::NameTaken(name.to_owned())),
             Some(actors) => actors.insert(name.to_owned(), life.clone()),
         };
-        // A second order to stop waits for the first.
+        // A second stop request waits for the first.
         let (sender, stops) = mpsc::channel(1);
         let handle = ActorHandle { life: life.clone(), status: Observer::new(A::Status::default()), stops: sender };
         let (inside, status) = (Arc::clone(&self.inside), handle.status.clone());
@@ -115,12 +112,12 @@ impl Supervisor {
         Ok(handle)
     }
 
-    /// The life of every actor that has not been stopped, ordered by name.
+    /// The status of every actor that has not been stopped, ordered by name.
     pub fn statuses(&self) -> Vec<ActorStatus> {
         self.inside.actors.lock().iter().flat_map(BTreeMap::values).map(Observer::get).collect()
     }
 
-    /// Waits until a critical actor is out of restarts, and returns why the process must end.
+    /// Waits until a critical actor is out of restarts, and returns why the process must exit.
     pub async fn fatal(&self) -> String {
         self.inside.fatal.wait_for(Option::is_some).await.unwrap_or_default()
     }
@@ -130,8 +127,7 @@ impl Supervisor {
         &self.inside.runtime
     }
 
-    /// Ends all Arbiter threads. Every actor must have been stopped before; the names of those that were not are the
-    /// error.
+    /// Stops all Arbiter threads. All actors must have been stopped first; the error names any that were not.
     pub async fn shutdown(&self) -> Result<(), Leaked> {
         let names: Vec<_> = self.inside.actors.lock().take().into_iter().flat_map(BTreeMap::into_keys).collect();
         let inside = Arc::clone(&self.inside);
@@ -145,7 +141,7 @@ impl Supervisor {
     }
 }
 
-/// Reaches one actor, whichever incarnation of it is running. `S` is the status that the actor publishes.
+/// A handle to one actor that stays valid across restarts. `S` is the status that the actor publishes.
 #[derive(Debug)]
 pub struct ActorHandle<S> {
     life: Observer<ActorStatus>,
@@ -170,19 +166,19 @@ impl<S> ActorHandle<S> {
         &self.life
     }
 
-    /// Waits until the actor is gone for good.
+    /// Waits until the actor has stopped permanently.
     pub async fn stopped(&self) {
         self.life.wait_for(|life| life.state == ActorState::Stopped).await;
     }
 
-    /// Stops the actor in order. After `deadline` it is cut off. Stopping a stopped actor is fine.
+    /// Stops the actor gracefully, and cuts it off after `deadline`. Stopping a stopped actor has no effect.
     pub async fn stop(&self, deadline: Duration) -> Result<(), StopError> {
         let (done, is_done) = oneshot::channel();
         let stop = Stop { until: Instant::now() + deadline, deadline, done };
         if self.stops.send(stop).await.is_err() {
             return Ok(());
         }
-        // No answer: the actor ended by itself before it read the order.
+        // No response means that the actor ended by itself before it read the request.
         is_done.await.unwrap_or(Ok(()))
     }
 }

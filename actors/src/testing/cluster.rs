@@ -14,7 +14,7 @@ pub(crate) struct Cluster {
     pub(crate) view: View,
 }
 
-/// Changes of a log as if other nodes had proposed them.
+/// Changes a log as if other nodes had proposed the changes.
 pub(crate) trait ChangeCluster {
     fn change_cluster<R>(&self, change: impl FnOnce(&mut Cluster) -> R) -> R;
 }
@@ -35,7 +35,7 @@ pub(crate) fn session(node: u64) -> SessionId {
 }
 
 impl Cluster {
-    /// `members` full members, all running, in order of their ids; an account `acme` with one step.
+    /// Creates `members` running full members, ordered by id, and an account `acme` with one step.
     pub(crate) fn new(members: u64) -> Self {
         let mut cluster = Self::default();
         let create = Command::CreateCluster { id: 7, name: "test".to_owned(), parameters: Vec::new(), now_ms: 1 };
@@ -57,7 +57,7 @@ impl Cluster {
         flotilla_log::apply(&mut self.view, &command)
     }
 
-    /// The log's time becomes this machine's, for pools whose clock is real: it would stand still.
+    /// Sets the log's time to this machine's, for pools with a real clock. Otherwise the log's time would not advance.
     pub(crate) fn set_clock(&mut self) {
         self.apply(Command::Tick { now_ms: SystemClock::default().unix_ms() }).unwrap();
     }
@@ -143,7 +143,7 @@ impl Cluster {
         self.apply(Command::PutRoute { account, steps, expected_version: None }).unwrap();
     }
 
-    /// A file comes in through `node`; its event is ready.
+    /// Uploads a file through `node`, which makes its event ready.
     pub(crate) fn upload(&mut self, node: u64, now_ms: u64) -> EventId {
         let number = u128::from(self.view.index);
         let stored = Command::FileStored(FileStored {

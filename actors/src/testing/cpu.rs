@@ -1,4 +1,4 @@
-//! A machine that is as busy as the test says.
+//! A CPU load that the test controls.
 
 use parking_lot::Mutex;
 

@@ -1,4 +1,4 @@
-//! A mesh that stands as the test says.
+//! A mesh whose links the test controls.
 
 use std::collections::BTreeMap;
 

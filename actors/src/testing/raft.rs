@@ -1,4 +1,4 @@
-//! A Raft that does as it is told and remembers it.
+//! A fake Raft that carries out and records all requests.
 
 use async_trait::async_trait;
 use flotilla_model::NodeId;
@@ -23,7 +23,7 @@ impl FakeRaft {
         self.asked_count.send_modify(|count| *count += 1);
     }
 
-    /// Waits until this was asked.
+    /// Waits until this request has been made.
     pub(crate) async fn was_asked(&self, what: &str) {
         let mut count = self.asked_count.subscribe();
         count.wait_for(|_| self.asked.lock().iter().any(|asked| asked == what)).await.unwrap();

@@ -14,13 +14,11 @@ use crate::supervision::{ActorHandle, Cause, Ctx, Policy, SpawnError, Supervised
 /// The dependencies of the ticker.
 #[derive(Clone)]
 pub struct TickerPorts {
-    /// The log.
     pub log: Arc<dyn ReplicatedLog>,
-    /// Raft, which says who is primary.
+    /// Shows whether this node is the primary.
     pub raft: Arc<dyn RaftControl>,
-    /// Time.
     pub clock: Arc<dyn Clock>,
-    /// Heartbeats of the peers, which tell their clocks.
+    /// The peers' heartbeats, which carry their clocks.
     pub beats: Beats,
 }
 
@@ -49,7 +47,7 @@ impl Supervised for TickerActor {
             Some(ahead_ms) if !was_wrong => {
                 tracing::error!(
                     ahead_ms,
-                    "this node's clock is wrong, most others' differ from it: set it, best by NTP"
+                    "this node's clock is wrong, it differs from most other nodes: set it, preferably with NTP"
                 );
             }
             None if was_wrong => tracing::info!("this node's clock is in sync again"),
@@ -61,7 +59,7 @@ impl Supervised for TickerActor {
             ctx.offload(async move { log.propose_many(&tick).await }, |ticker, answer, _| {
                 let answer = answer.map(drop).map_err(|error| error.to_string());
                 if let Err(error) = &answer {
-                    tracing::warn!(error, "the log's time was not moved; the next tick tries again");
+                    tracing::warn!(error, "the log's time could not be advanced; the next tick will retry");
                 }
                 ticker.core.on_answer(answer, ticker.ports.clock.now());
             });
@@ -78,8 +76,8 @@ impl Supervised for TickerActor {
     }
 }
 
-/// Starts the ticker of a node; it ticks while the node is primary. Critical: on a primary without time no lease ends and no retry
-/// starts.
+/// Starts the ticker, which ticks while the node is the primary. It is critical: if the primary does not advance the time, no lease expires
+/// and no retry starts.
 pub fn start(supervisor: &Supervisor, ports: TickerPorts) -> Result<ActorHandle<TickerStatus>, SpawnError> {
     let policy = Policy::critical("control").with_tick(Duration::from_millis(LOOK_EVERY_MS));
     supervisor.spawn("ticker", policy, move || TickerActor { ports: ports.clone(), core: TickerCore::default() })

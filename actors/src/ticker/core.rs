@@ -1,7 +1,7 @@
-//! When to tick. Pure.
+//! Decides when to tick. Pure.
 //!
-//! A tick is a log entry, so an idle cluster should tick seldom; but what waits for a time (retries, leases) should not
-//! wait noticeably longer. The state knows its next deadline, so it is met exactly and nothing is written before.
+//! A tick is a log entry, so an idle cluster should tick rarely, but retries and lease expiries should not be noticeably delayed. The state
+//! provides its next deadline, so the ticker can meet it exactly without writing anything earlier.
 
 use flotilla_model::CLOCK_TOLERANCE_MS;
 
@@ -9,13 +9,13 @@ use super::status::TickerStatus;
 use super::time::{ClusterTime, clock_error_ms, time_for_log};
 use crate::ports::Now;
 
-/// Between two looks; bounds how late a deadline is met, and gathers what is due into one tick.
+/// The interval between checks. It bounds how late a deadline is met, and batches everything that is due into one tick.
 pub(crate) const LOOK_EVERY_MS: u64 = 250;
-/// Without any deadline the log's time still moves on: ages are shown by it.
+/// The log's time advances even without deadlines, because displayed ages are based on it.
 const IDLE_EVERY_MS: u64 = 10_000;
-/// Other commands move the log's time, too, but only a tick sweeps out what has expired: sessions, tokens, remembered requests.
+/// Other commands also advance the log's time, but only a tick removes expired sessions, tokens and remembered requests.
 const SWEEP_EVERY_MS: u64 = 60_000;
-/// Pause after a tick that was not recorded; doubles up to the longest.
+/// The pause after a tick that was not recorded. It doubles up to a maximum.
 const FIRST_PAUSE_MS: u64 = 500;
 const LONGEST_PAUSE_MS: u64 = 5_000;
 
@@ -34,17 +34,16 @@ pub struct Observed {
     pub voters: usize,
 }
 
-/// A log whose time a wrong clock has set far ahead goes on at half the pace until the clocks have caught up: what waits is late then, and does not
-/// stand still. `since_last_ms` is long or unknown after another primary's ticks.
+/// If a wrong clock has set the log's time far ahead, it advances at half speed until the clocks catch up. Deadlines are then met late, but
+/// they are still met. `since_last_ms` is long or unknown if another primary wrote the last ticks.
 fn slowed(log_clock_ms: u64, since_last_ms: u64) -> u64 {
     log_clock_ms + if since_last_ms <= 2 * IDLE_EVERY_MS { since_last_ms / 2 } else { 0 }
 }
 
-/// The decision.
 #[derive(Debug, Default)]
 pub struct TickerCore {
     is_proposing: bool,
-    /// Pauses are measured by the clock that never goes back.
+    /// Pauses are measured with the monotonic clock.
     last_monotonic_ms: Option<u64>,
     /// When this node last swept, or became primary.
     swept_monotonic_ms: Option<u64>,
@@ -55,7 +54,7 @@ pub struct TickerCore {
 }
 
 impl TickerCore {
-    /// The time to propose now in a tick, if one is needed. `now` is what this machine's clock says.
+    /// The time to propose in a tick now, if a tick is needed. `now` comes from this machine's clock.
     pub fn on_look(&mut self, observed: &Observed, now: Now) -> Option<u64> {
         let heard_ms = time_for_log(now.unix_ms, &observed.others_ms, observed.voters, observed.log_clock_ms);
         self.time.look(heard_ms, observed.log_clock_ms, now.monotonic_ms);
@@ -75,12 +74,12 @@ impl TickerCore {
         let clock_ms = heard_ms?;
         let is_ahead = observed.log_clock_ms >= clock_ms.saturating_add(IDLE_EVERY_MS);
         let clock_ms = if is_ahead { slowed(observed.log_clock_ms, since_last_ms) } else { clock_ms };
-        // An earlier primary's clock may have been ahead: what is due is due by the log's time.
+        // An earlier primary's clock may have been ahead, so deadlines are also checked against the log's time.
         let time_ms = clock_ms.max(observed.log_clock_ms);
         let is_due = observed.next_deadline_ms.is_some_and(|deadline_ms| deadline_ms <= time_ms);
         let is_old = is_ahead || clock_ms.saturating_sub(observed.log_clock_ms) >= IDLE_EVERY_MS;
         let is_unswept = now.monotonic_ms.saturating_sub(swept_ms) >= SWEEP_EVERY_MS;
-        // After a rest of the cluster, or of its machines, everybody waits to know what time it is.
+        // After the cluster was stopped or its machines were suspended, all nodes are waiting for the current time.
         let is_far = clock_ms > observed.log_clock_ms.saturating_add(CLOCK_TOLERANCE_MS);
         self.is_proposing = ((is_due || is_far) && since_last_ms >= LOOK_EVERY_MS)
             || (is_old && since_last_ms >= IDLE_EVERY_MS)
@@ -92,7 +91,7 @@ impl TickerCore {
         self.is_proposing.then_some(clock_ms)
     }
 
-    /// The proposal has ended. A tick of unknown outcome counts as failed: one more does no harm.
+    /// Handles the result of the proposal. An unknown outcome counts as a failure, since an extra tick is harmless.
     pub fn on_answer(&mut self, answer: Result<(), String>, now: Now) {
         self.is_proposing = false;
         match answer {
@@ -113,7 +112,7 @@ impl TickerCore {
         }
     }
 
-    /// The cluster's time at the last look.
+    /// The cluster time at the last check.
     pub fn cluster_ms(&self) -> u64 {
         self.time.unix_ms()
     }

@@ -1,6 +1,7 @@
-//! Time enters the log as `Tick`, from the primary, who compares the nodes' clocks for it.
+//! Advances the log's time. The primary compares the nodes' clocks and proposes a `Tick`.
 //!
-//! `core` decides, `actor` acts. It runs on every node. On secondaries it ticks not, but says when the node's clock is wrong.
+//! `core` decides and `actor` acts. The ticker runs on every node. On secondaries it does not tick, but it warns when the node's clock is
+//! wrong.
 
 mod actor;
 mod core;

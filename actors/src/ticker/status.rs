@@ -2,21 +2,21 @@
 
 use serde::Serialize;
 
-/// The status of the ticker. Totals are of the running incarnation.
+/// The status of the ticker. Totals cover the current incarnation.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct TickerStatus {
     /// This node is the primary, so it ticks.
     pub is_ticking: bool,
     /// The earliest deadline in the replicated state, such as a retry or the expiry of a lease.
     pub next_deadline_ms: Option<u64>,
-    /// By how much this node's clock is ahead of most others', if it is wrong.
+    /// How far this node's clock is ahead of most other nodes' clocks, if it is wrong.
     pub clock_error_ms: Option<i64>,
     /// Ticks recorded.
     pub ticks: u64,
-    /// When the last one was, in milliseconds since the Unix epoch.
+    /// The time of the last tick, in milliseconds since the Unix epoch.
     pub last_tick_ms: Option<u64>,
     /// Ticks that were not recorded, or whose outcome is unknown.
     pub failures: u64,
-    /// Why the last one was not, until one is.
+    /// Why the last tick failed. Cleared on success.
     pub last_failure: Option<String>,
 }

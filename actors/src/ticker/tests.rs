@@ -1,4 +1,4 @@
-//! Cases of the core, and the shell against a log that refuses at first.
+//! Tests of the pure core, and of the shell against a log that initially rejects proposals.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,7 +21,7 @@ fn primary(next_deadline_ms: Option<u64>, log_clock_ms: u64) -> Observed {
 }
 
 #[test]
-fn a_deadline_is_met_and_idleness_writes_little() {
+fn deadlines_are_met_and_an_idle_cluster_ticks_rarely() {
     let mut core = TickerCore::default();
     let secondary = Observed { is_primary: false, ..primary(Some(0), 0) };
     assert!(core.on_look(&secondary, at(200_000)).is_none(), "a secondary never ticks");
@@ -53,7 +53,7 @@ fn an_idle_minute_costs_five_entries() {
 }
 
 #[test]
-fn a_tick_that_was_not_recorded_is_tried_again_with_growing_pauses() {
+fn a_failed_tick_is_retried_with_growing_pauses() {
     let mut core = TickerCore::default();
     let mut now_ms = 200_000;
     for pause_ms in [500, 1_000, 2_000, 4_000, 5_000, 5_000] {
@@ -72,9 +72,9 @@ fn a_tick_that_was_not_recorded_is_tried_again_with_growing_pauses() {
 }
 
 #[test]
-fn clocks_that_differ_or_jump_hold_nothing_up() {
+fn clocks_that_differ_or_jump_do_not_delay_deadlines() {
     let mut core = TickerCore::default();
-    // The former primary was an hour ahead: by the log's time it is due, by ours it is not.
+    // The previous primary was an hour ahead, so the deadline is due by the log's time but not by this node's clock.
     assert!(core.on_look(&primary(Some(3_700_000), 3_800_000), at(200_000)).is_some());
     core.on_answer(Ok(()), at(200_001));
     // Our clock is set back by a minute after a tick.
@@ -85,7 +85,7 @@ fn clocks_that_differ_or_jump_hold_nothing_up() {
 }
 
 #[test]
-fn a_time_that_is_far_ahead_goes_on_at_half_the_pace() {
+fn a_log_time_that_is_far_ahead_advances_at_half_speed() {
     let mut core = TickerCore::default();
     let (mut log_clock_ms, mut ticks, retry_ms) = (3_800_000, 0, 3_815_000);
     for now_ms in (200_000..260_000).step_by(250) {
@@ -103,11 +103,11 @@ fn a_time_that_is_far_ahead_goes_on_at_half_the_pace() {
 }
 
 #[test]
-fn what_has_expired_is_swept_out_under_steady_traffic_too() {
+fn expired_rows_are_swept_even_under_steady_traffic() {
     let mut core = TickerCore::default();
     let mut ticks = 0;
     for now_ms in (200_000..500_000).step_by(250) {
-        // Other commands move the log's time.
+        // Other commands advance the log's time.
         if core.on_look(&primary(None, now_ms), at(now_ms)).is_some() {
             ticks += 1;
             core.on_answer(Ok(()), at(now_ms));
@@ -128,7 +128,7 @@ fn a_wrong_clock_does_not_get_into_the_log() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_primary_moves_the_time_of_the_log() {
+async fn the_primary_advances_the_log_time() {
     let supervisor = Supervisor::new(tokio::runtime::Handle::current());
     let log = Arc::new(MemoryLog::new(Cluster::new(1).view));
     let raft = Arc::new(FakeRaft::new(RaftStatus::default()));

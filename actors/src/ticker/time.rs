@@ -1,22 +1,23 @@
-//! Which time it is in the cluster, and goes into the log: what most nodes' clocks say. It never goes back there, so a clock that is hours
-//! behind, or once was hours ahead, would stop it for hours: no retry would begin and no lease end.
+//! Determines the cluster time, which is written to the log, from the majority of the nodes' clocks. The log's time never goes back, so a
+//! clock that is hours behind, or once was hours ahead, would otherwise freeze it for hours: no retry would start and no lease would
+//! expire.
 
 use flotilla_model::CLOCK_TOLERANCE_MS;
 
 use super::core::LOOK_EVERY_MS;
 use crate::ports::Now;
 
-/// Clocks that are kept by NTP differ by far less. This is how much too early something may expire on a node whose clock is a little off, and
-/// more than the way of a heartbeat, by which the others' clocks seem late.
+/// Clocks synchronised with NTP differ by far less. This bounds how early something may expire on a node whose clock is slightly off. It
+/// also exceeds the latency of a heartbeat, which makes the peers' clocks appear late.
 const AGREEMENT_MS: u64 = 1_000;
 
-/// The time to tell the log, from this node's clock and those of the others that are heard. `None`: by this node's clock the log has stood still,
-/// and too few are heard to say whether that is so.
+/// The time to write to the log, derived from the clocks of this node and its reachable peers. `None` if this node's clock is far ahead of
+/// the log's time and too few peers are reachable to confirm it.
 pub(crate) fn time_for_log(own_ms: u64, others_ms: &[u64], voters: usize, log_clock_ms: u64) -> Option<u64> {
     if own_ms > log_clock_ms.saturating_add(CLOCK_TOLERANCE_MS) && others_ms.len() < voters / 2 {
         return None;
     }
-    // A clock that is far behind the log's time is wrong. Of two that differ the earlier does no harm.
+    // A clock that is far behind the log's time is wrong. If two clocks differ, the earlier is the safe choice.
     let all = others_ms.iter().copied().chain([own_ms]);
     let mut clocks: Vec<u64> = all.filter(|clock_ms| clock_ms + CLOCK_TOLERANCE_MS >= log_clock_ms).collect();
     clocks.sort_unstable();
@@ -24,14 +25,15 @@ pub(crate) fn time_for_log(own_ms: u64, others_ms: &[u64], voters: usize, log_cl
     Some(if own_ms.abs_diff(middle_ms) <= AGREEMENT_MS { own_ms } else { middle_ms })
 }
 
-/// The cluster's time as this node knows it, for all that it stamps and for all that it lets expire.
+/// This node's estimate of the cluster time, used for all timestamps and expiry checks.
 #[derive(Debug, Default)]
 pub(crate) struct ClusterTime {
     known: Option<Now>,
 }
 
 impl ClusterTime {
-    /// Takes the answer of [`time_for_log`]. While too few clocks are heard, time passes from what was known.
+    /// Updates the estimate with the result of [`time_for_log`]. While too few clocks are available, time advances from the last known
+    /// value.
     pub(crate) fn look(&mut self, heard_ms: Option<u64>, log_clock_ms: u64, monotonic_ms: u64) {
         let passed = |known: Now| known.unix_ms + monotonic_ms.saturating_sub(known.monotonic_ms);
         let heard_ms = heard_ms.or_else(|| self.known.map(passed)).unwrap_or(0);
@@ -41,13 +43,14 @@ impl ClusterTime {
         self.known = Some(Now { unix_ms, monotonic_ms });
     }
 
-    /// At the last look.
+    /// The cluster time at the last check.
     pub(crate) fn unix_ms(&self) -> u64 {
         self.known.map_or(0, |known| known.unix_ms)
     }
 }
 
-/// By how much this node's clock is ahead of most others', if it is wrong. Of two nodes none can tell whose is.
+/// How far this node's clock is ahead of most other nodes' clocks, if it is wrong. With only two nodes, neither can tell which clock is
+/// wrong.
 pub(crate) fn clock_error_ms(own_ms: u64, others_ms: &[u64]) -> Option<i64> {
     let mut clocks = [others_ms, &[own_ms]].concat();
     clocks.sort_unstable();
@@ -63,7 +66,7 @@ mod tests {
     const NOW_MS: u64 = 1_000 * HOUR_MS;
 
     #[test]
-    fn the_time_is_what_most_nodes_say() {
+    fn the_time_follows_the_majority_of_clocks() {
         let (ahead, behind, yesterday) = (NOW_MS + 12 * HOUR_MS, HOUR_MS, NOW_MS - 24 * HOUR_MS);
         for (own, others, voters, log, expected, why) in [
             (NOW_MS, vec![], 3, NOW_MS - 10_000, Some(NOW_MS), "nothing is far"),
@@ -87,7 +90,7 @@ mod tests {
     }
 
     #[test]
-    fn time_passes_while_nobody_is_heard() {
+    fn time_advances_while_no_peer_is_reachable() {
         let mut time = ClusterTime::default();
         for (heard_ms, log_clock_ms, monotonic_ms, expected_ms, why) in [
             (None, NOW_MS, 1_000, NOW_MS - LOOK_EVERY_MS, "this machine's clock is ahead, and the log knows better"),
@@ -107,7 +110,7 @@ mod tests {
     }
 
     #[test]
-    fn a_clock_is_wrong_by_what_most_others_say() {
+    fn a_clock_is_wrong_if_it_differs_from_most_others() {
         let ahead = NOW_MS + HOUR_MS;
         assert_eq!(clock_error_ms(ahead, &[NOW_MS, NOW_MS + 9]), Some((HOUR_MS - 9) as i64));
         assert_eq!(clock_error_ms(NOW_MS, &[ahead, ahead]), Some(-(HOUR_MS as i64)));

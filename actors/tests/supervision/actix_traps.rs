@@ -1,5 +1,5 @@
-//! The behaviour of plain actix 0.13.5. When one of these tests fails after an update of actix, a part of our supervision
-//! may have become unnecessary; until then each names a reason for it.
+//! The behaviour of plain actix 0.13.5. Each test documents a reason for our own supervision. If a test fails after an actix update, part
+//! of that supervision may have become unnecessary.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -70,20 +70,20 @@ impl Handler<Intervals> for Plain {
 }
 
 #[test]
-fn its_supervisor_does_not_survive_a_panic() {
+fn the_actix_supervisor_does_not_survive_a_panic() {
     System::new().block_on(async {
         let address = actix::Supervisor::start(|_| Plain::default());
         assert_eq!(address.send(Count).await, Ok(()));
         assert_eq!(address.send(Boom).await, Err(MailboxError::Closed));
         assert!(!address.connected(), "the mailbox is closed for good");
         assert_eq!(address.send(Count).await, Err(MailboxError::Closed));
-        // The thread and its other actors live on.
+        // The thread and its other actors keep running.
         assert_eq!(Plain::default().start().send(Count).await, Ok(()));
     });
 }
 
 #[test]
-fn a_flooded_mailbox_starves_its_timers() {
+fn a_flooded_mailbox_starves_the_actors_timers() {
     System::new().block_on(async {
         let flood_until = Some(Instant::now() + Duration::from_millis(100));
         let plain = Plain { flood_until, ..Plain::default() };

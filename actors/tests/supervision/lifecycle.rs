@@ -1,4 +1,4 @@
-//! Names, status, ordered stop, and leaks.
+//! Names, status, graceful stop, and leaks.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -9,7 +9,7 @@ use flotilla_actors::supervision::{ActorState, Liveness, SpawnError, StopError};
 use crate::probe::*;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_stop_ends_the_actor_for_good() {
+async fn a_stop_ends_the_actor_permanently() {
     let supervisor = supervisor();
     let (handle, _) = spawn(&supervisor, "probe", policy());
     assert_eq!(stop(&handle).await, Ok(()));
@@ -20,7 +20,7 @@ async fn a_stop_ends_the_actor_for_good() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_actor_that_has_something_to_finish_still_gets_turns() {
+async fn a_draining_actor_still_gets_turns() {
     let supervisor = supervisor();
     let (handle, orders) = spawn(&supervisor, "probe", policy().with_tick(Duration::from_millis(1)));
     orders.drains.store(true, Ordering::SeqCst);

@@ -1,10 +1,10 @@
-//! Proof of supervision, trap by trap: what actix does by itself, and what an actor under our supervisor does instead.
+//! Tests of supervision. They compare the pitfalls of plain actix with the behaviour of an actor under our supervisor.
 //!
 //! | file | subject |
 //! |---|---|
 //! | `probe` | the actor under test |
 //! | `lifecycle`, `panics`, `placement`, `signals` | start and stop, restarts, threads, ticks and changes |
-//! | `actix_traps` | what actix does by itself |
+//! | `actix_traps` | the behaviour of plain actix |
 #![allow(clippy::unwrap_used, reason = "helpers of tests")]
 
 mod actix_traps;

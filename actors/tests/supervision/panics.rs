@@ -1,4 +1,4 @@
-//! An actor's panic costs one incarnation: the handle stays valid, and the next incarnation does the rest.
+//! A panic ends only one incarnation of an actor: the handle stays valid, and the next incarnation continues the work.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -9,7 +9,7 @@ use flotilla_actors::supervision::{ActorState, Ctx, FailureKind, Policy, Restart
 use crate::probe::*;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_panic_in_a_turn_is_survived_by_the_handle() {
+async fn the_handle_survives_a_panic_in_a_turn() {
     let supervisor = supervisor();
     let (handle, orders) = spawn(&supervisor, "probe", policy());
     incarnation(&handle, 1).await;
@@ -35,7 +35,7 @@ async fn a_panic_in_a_spawned_future_restarts_the_actor() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn errors_are_counted_apart_from_panics() {
+async fn errors_are_counted_separately_from_panics() {
     let supervisor = supervisor();
     let (handle, orders) = spawn(&supervisor, "probe", policy());
     orders.ask(Deed::Fail);
@@ -59,7 +59,7 @@ impl Supervised for Stillborn {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn panics_and_errors_of_factory_and_first_turn_are_retried() {
+async fn panics_and_errors_in_the_factory_or_first_turn_are_retried() {
     let supervisor = supervisor();
     let born = Arc::new(AtomicU32::new(0));
     let factory = move || match born.fetch_add(1, Ordering::SeqCst) {
@@ -75,11 +75,11 @@ async fn panics_and_errors_of_factory_and_first_turn_are_retried() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_ordinary_actor_out_of_budget_rests_and_comes_back() {
+async fn an_ordinary_actor_out_of_budget_is_suspended_and_then_restarted() {
     let supervisor = supervisor();
     let restart = RestartPolicy { window: Duration::from_secs(2), ..quick() };
     let (handle, orders) = spawn(&supervisor, "probe", policy().with_restart(restart));
-    // Errors: printing the backtraces of panics may take longer than the window.
+    // Use errors, because printing the backtraces of panics may take longer than the window.
     (0..4).for_each(|_| orders.ask(Deed::Fail));
     let life = within(handle.life().wait_for(|life| life.state == ActorState::Failed)).await;
     assert_eq!((life.restarts, life.errors), (3, 4));

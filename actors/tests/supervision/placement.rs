@@ -1,4 +1,4 @@
-//! Actors run where their policy says.
+//! Actors run on the thread that their policy names.
 
 use flotilla_actors::supervision::Policy;
 

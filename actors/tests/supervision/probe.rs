@@ -1,4 +1,4 @@
-//! The actor under test. It owns a queue of deeds, and does the next ones at each turn.
+//! The actor under test. It has a queue of actions, and performs the pending ones at each turn.
 
 use std::collections::VecDeque;
 use std::future::Future;
@@ -23,9 +23,9 @@ pub(crate) enum Deed {
     },
     Fail,
     Finish,
-    /// Ends the actor's thread with everything on it.
+    /// Ends the actor's thread and everything that runs on it.
     EndThread,
-    /// Blocks the actor's thread until the other end is dropped.
+    /// Blocks the actor's thread until the sender is dropped.
     Block(blocking::Receiver<()>),
 }
 
@@ -35,7 +35,7 @@ pub(crate) struct Orders {
     deeds: Mutex<VecDeque<Deed>>,
     pub(crate) asked: watch::Sender<()>,
     born: AtomicU32,
-    /// A stop waits for [`Deed::Finish`].
+    /// Makes a stop wait for [`Deed::Finish`].
     pub(crate) drains: AtomicBool,
 }
 
@@ -45,14 +45,14 @@ impl Orders {
         self.asked.send_replace(());
     }
 
-    /// Blocks the actor's thread until what is returned is dropped.
+    /// Blocks the actor's thread until the returned sender is dropped.
     pub(crate) fn block(&self) -> blocking::Sender<()> {
         let (unblock, blocked) = blocking::channel();
         self.ask(Deed::Block(blocked));
         unblock
     }
 
-    /// Waits until the probe has begun all that was asked for.
+    /// Waits until the probe has started all requested actions.
     pub(crate) async fn begun(&self) {
         while !self.deeds.lock().is_empty() {
             tokio::task::yield_now().await;
@@ -90,7 +90,7 @@ impl Supervised for Probe {
                     let future = async { panic!("a future of the probe panicked") };
                     if offloaded { ctx.offload(future, |_, (), _| {}) } else { ctx.spawn(future, |_, (), _| {}) }
                 }
-                // The rest is for the next incarnation.
+                // The remaining actions are left for the next incarnation.
                 Deed::Fail => return ctx.fail("the probe reports an error"),
                 Deed::Finish => ctx.finish(),
                 Deed::EndThread => actix_rt::System::current().stop(),
@@ -158,7 +158,7 @@ pub(crate) async fn end(supervisor: Supervisor, handle: Handle) {
     within(supervisor.shutdown()).await.unwrap();
 }
 
-/// No condition of these tests takes long; a hang becomes a failure with a place.
+/// Turns a hang into a failure that names the caller's location. No condition in these tests takes long.
 #[track_caller]
 pub(crate) fn within<F: Future>(future: F) -> impl Future<Output = F::Output> {
     let place = Location::caller();

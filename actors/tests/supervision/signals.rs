@@ -1,4 +1,4 @@
-//! Ticks, changes and the watchdog come from outside and neither starve nor pile up.
+//! Ticks, changes and watchdog pings come from outside the actor, and neither starve nor pile up.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -9,7 +9,7 @@ use flotilla_actors::supervision::{ActorState, Liveness};
 use crate::probe::*;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_flooded_actor_still_ticks_and_leaves_its_thread_to_others() {
+async fn a_flooded_actor_still_ticks_and_shares_its_thread() {
     let supervisor = supervisor();
     let (handle, orders) = spawn(&supervisor, "probe", policy().with_tick(Duration::from_millis(1)));
     let (neighbour, _) = spawn(&supervisor, "neighbour", policy().with_tick(Duration::from_millis(1)));
@@ -43,11 +43,11 @@ async fn ticks_and_changes_do_not_pile_up() {
         orders.asked.send_replace(());
         tokio::task::yield_now().await;
     }
-    // A hundred ticks are due while the actor is blocked: outside time must pass for this one.
+    // A hundred ticks become due while the actor is blocked. This test needs real time to pass.
     tokio::time::timeout(Duration::from_millis(100), std::future::pending::<()>()).await.unwrap_err();
     drop(blocked);
     within(handle.status().wait_for(|status| status.changes > before.changes)).await;
-    // Turns that had piled up would follow now.
+    // Any turns that had piled up would run now.
     tokio::time::timeout(Duration::from_millis(20), std::future::pending::<()>()).await.unwrap_err();
     let after = handle.status().get();
     assert!(after.changes <= before.changes + 3, "a thousand changes became {}", after.changes - before.changes);
@@ -66,7 +66,7 @@ async fn nothing_is_watched_after_the_stop() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_actor_that_hangs_is_reported_and_so_is_its_return() {
+async fn a_hung_actor_is_reported_and_so_is_its_recovery() {
     let supervisor = supervisor();
     let liveness = Liveness { ping_every: Duration::from_millis(5), answer_within: Duration::from_millis(20) };
     let (handle, orders) = spawn(&supervisor, "probe", policy().with_liveness(liveness));

@@ -1,4 +1,4 @@
-//! The errors returned to callers. The variant answers the one question that matters: may the request have had an effect?
+//! The errors returned to callers. The variant shows whether the request may have had an effect.
 
 use std::io;
 
@@ -7,84 +7,80 @@ use flotilla_model::NodeId;
 use crate::handshake::HandshakeError;
 use crate::wire::refusal::{RefusedBody, RefusedClass};
 
-/// A handler's "no". Codes are the application's own.
+/// A handler's refusal of a request. The application defines the codes.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("refused ({code}): {text}")]
 pub struct Refusal {
-    /// The application's code.
     pub code: u16,
-    /// For people; cut at 1 KiB.
+    /// A human-readable reason, truncated to 1 KiB.
     pub text: String,
 }
 
 impl Refusal {
-    /// A refusal.
     pub fn new(code: u16, text: impl Into<String>) -> Self {
         Self { code, text: text.into() }
     }
 }
 
-/// Why a request was certainly not processed. All are safe to retry.
+/// Why a request was definitely not processed. A retry is always safe.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum NotSentReason {
     /// The node is not in the list of peers.
     #[error("node {0:?} is not among the peers")]
     NoSuchPeer(NodeId),
-    /// No connection at this moment.
+    /// There is currently no connection.
     #[error("not connected: {0}")]
     NotConnected(String),
-    /// The body is beyond the lane's limit. A retry does not help.
-    #[error("a body of {length_bytes} bytes is beyond the limit of {limit_bytes}")]
+    /// The body exceeds the lane's limit. A retry does not help.
+    #[error("a body of {length_bytes} bytes exceeds the limit of {limit_bytes}")]
     TooLong {
-        /// Its length.
         length_bytes: usize,
-        /// The lane's limit.
         limit_bytes: usize,
     },
-    /// The deadline passed while it waited for room.
-    #[error("the deadline passed before it was sent")]
+    /// The deadline passed while the request was waiting for capacity.
+    #[error("the deadline passed before the request was sent")]
     Deadline,
-    /// The connection ended before it was sent.
-    #[error("the connection ended before it was sent")]
+    /// The connection ended before the request was sent.
+    #[error("the connection ended before the request was sent")]
     ConnectionEnded,
-    /// The peer had no room and did not look at it.
-    #[error("the peer is too busy and did not process it")]
+    /// The peer had no capacity and did not process the request.
+    #[error("the peer is too busy and did not process the request")]
     PeerBusy,
-    /// The peer shuts down and did not look at it.
-    #[error("the peer shuts down and did not process it")]
+    /// The peer is shutting down and did not process the request.
+    #[error("the peer is shutting down and did not process the request")]
     PeerShutsDown,
-    /// Bulk is for streams; requests go over the other lanes.
+    /// The bulk lane carries only streams; requests use the other lanes.
     #[error("the bulk lane carries streams, not requests")]
     WrongLane,
 }
 
-/// Why it is not known whether a request was processed.
+/// Why the outcome of a request is unknown.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum UnknownReason {
-    /// No answer until the deadline.
-    #[error("no answer until the deadline")]
+    /// No response arrived before the deadline.
+    #[error("no answer before the deadline")]
     Deadline,
-    /// The connection ended first.
+    /// The connection ended before the response arrived.
     #[error("the connection ended before the answer: {0}")]
     ConnectionEnded(String),
-    /// The peer's handler panicked, ran out of time, or its answer was too long to send.
-    #[error("the peer began it and gave no answer: {0}")]
+    /// The peer's handler panicked or timed out, or its response was too long to send.
+    #[error("the peer started the request but did not answer: {0}")]
     PeerFailed(String),
-    /// The answer makes no sense.
-    #[error("the answer cannot be understood")]
+    /// The response could not be decoded.
+    #[error("the answer is malformed")]
     Malformed,
 }
 
-/// Why a call has no answer.
+/// Why a call failed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum CallError {
-    /// Certainly not processed.
+    /// The request was definitely not processed.
     #[error("not processed: {0}")]
     NotSent(NotSentReason),
-    /// Sent; whether it was processed is unknown.
+    /// The request was sent, but its outcome is unknown.
     #[error("outcome unknown: {0}")]
     Unknown(UnknownReason),
-    /// The peer's handler refused it.
+    /// The peer's handler refused the request.
     #[error(transparent)]
     Refused(#[from] Refusal),
 }
@@ -106,29 +102,25 @@ impl From<RefusedBody> for CallError {
     }
 }
 
-/// Why a peer could not be connected to.
+/// Why connecting to a peer failed.
 #[derive(Debug, thiserror::Error)]
 pub enum DialError {
-    /// The transport failed, or did not come about in time.
+    /// The transport connection failed or timed out.
     #[error("{address}: {source}")]
     Connect {
-        /// The address that was dialled.
         address: String,
-        /// The I/O error.
         source: io::Error,
     },
     /// The handshake failed.
     #[error("{address}: {source}")]
     Handshake {
-        /// The address that was dialled.
         address: String,
-        /// The reason the handshake failed.
         source: HandshakeError,
     },
 }
 
 impl DialError {
-    /// The host is there and no process listens: evidence that the peer's process ended.
+    /// Whether the host is up but no process is listening, which is evidence that the peer's process has ended.
     pub fn is_connection_refused(&self) -> bool {
         matches!(self, Self::Connect { source, .. } if source.kind() == io::ErrorKind::ConnectionRefused)
     }
@@ -137,15 +129,13 @@ impl DialError {
 /// Why a mesh could not be started.
 #[derive(Debug, thiserror::Error)]
 pub enum BindError {
-    /// The address cannot be listened on.
-    #[error("cluster listener {address}: {source}; is the port taken, does the address belong to this host?")]
+    /// The listener could not bind to the address.
+    #[error("cluster listener {address}: {source}; check that the port is free and that the address belongs to this host")]
     Listen {
-        /// The address.
         address: String,
-        /// The I/O error.
         source: io::Error,
     },
     /// TLS could not be set up.
-    #[error("TLS of the mesh: {0}")]
+    #[error("cannot set up TLS for the mesh: {0}")]
     Tls(#[from] rustls::Error),
 }

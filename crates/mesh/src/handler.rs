@@ -1,4 +1,4 @@
-//! The port to what answers the peers' requests, and the body of a request.
+//! The trait for handling the peers' requests, and the body of a request.
 
 use async_trait::async_trait;
 use bytes::Bytes;
@@ -11,30 +11,30 @@ use crate::lane::Lane;
 /// The code of the refusals below.
 const CODE_NOT_OFFERED: u16 = 501;
 
-/// Answers requests and streams of admitted peers. Each runs as a task of its own, which is dropped when the peer
-/// cancels, its deadline passes, or its connection ends; a panic costs that one request.
+/// Handles requests and streams from admitted peers. Each runs as its own task, which is dropped when the peer cancels it, its deadline
+/// passes, or its connection ends. A panic fails only that request.
 ///
-/// Up to its first wait a request runs in the task that reads the connection: requests of one connection take that first
-/// step in the order in which they were sent, and a long computation there keeps those behind it waiting.
+/// Until its first await, a request runs in the task that reads the connection. Requests on one connection therefore start in the order in
+/// which they were sent, and a long computation at that point delays the requests behind it.
 #[async_trait]
 pub trait Handler: Send + Sync + 'static {
     /// Answers a request.
     async fn request(&self, from: NodeId, lane: Lane, body: Bytes) -> Result<Bytes, Refusal>;
 
-    /// Takes a stream. `chunks` ends with `None` only when the sender has sent everything; an aborted or cut stream
-    /// ends with an error, after which the result of this function is of no use to anyone.
+    /// Receives a stream. `chunks` yields `None` only when the sender has sent everything. An aborted or cut stream ends with an error, and
+    /// the result of this function is then ignored.
     async fn upload(&self, _from: NodeId, _header: Bytes, _chunks: &mut ChunkReader) -> Result<Bytes, Refusal> {
-        Err(Refusal::new(CODE_NOT_OFFERED, "this node takes no uploads"))
+        Err(Refusal::new(CODE_NOT_OFFERED, "this node does not accept uploads"))
     }
 
-    /// Gives a stream: [`ChunkWriter::start`] once, then chunks. `Ok` ends it as whole; `Err` before the start is a
-    /// refusal, after it an abort that the reader sees as an error.
+    /// Sends a stream: call [`ChunkWriter::start`] once, then send the chunks. `Ok` marks the stream as complete. `Err` is a refusal before
+    /// the start; after the start it is an abort, which the reader sees as an error.
     async fn download(&self, _from: NodeId, _header: Bytes, _sink: &mut ChunkWriter) -> Result<(), Refusal> {
-        Err(Refusal::new(CODE_NOT_OFFERED, "this node gives no downloads"))
+        Err(Refusal::new(CODE_NOT_OFFERED, "this node does not serve downloads"))
     }
 }
 
-/// The body of a request. Pieces follow each other; large ones are not copied on their way.
+/// The body of a request, as a sequence of pieces. Large pieces are sent without being copied.
 #[derive(Clone, Debug)]
 pub struct Body {
     pub(crate) first: Bytes,

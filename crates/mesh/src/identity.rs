@@ -11,9 +11,9 @@ use crate::lane::Lane;
 pub enum PeerRole {
     /// A full member.
     Member,
-    /// Votes, holds no files.
+    /// A member that votes but stores no files.
     Witness,
-    /// Terminates partners' protocols outside.
+    /// A node outside the cluster that terminates partners' protocols.
     Edge,
 }
 
@@ -30,25 +30,21 @@ impl PeerRole {
 /// This node's identity.
 #[derive(Clone, Debug)]
 pub struct Identity {
-    /// Our node id.
     pub node_id: NodeId,
-    /// Our role.
     pub role: PeerRole,
-    /// The cluster's id; both ends must have the same.
+    /// The cluster's id, which must match on both ends.
     pub cluster_id: String,
-    /// Our version, told to peers for their operators.
+    /// This node's version, which peers show to their operators.
     pub software_version: String,
 }
 
 /// The identity of an admitted peer.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct PeerIdentity {
-    /// Its node id, proven by its certificate when that carries one, and by the cluster secret.
+    /// The peer's node id, proven by the cluster secret, and by the certificate if that names a node.
     pub node_id: NodeId,
-    /// Its role.
     pub role: PeerRole,
     /// The lane that the connection carries.
     pub lane: Lane,
-    /// Its version.
     pub software_version: String,
 }

@@ -1,4 +1,4 @@
-//! Lanes: kinds of traffic with a connection and bounds of their own, so that none waits behind another.
+//! Lanes: kinds of traffic that each have their own connection and limits, so that none waits behind another.
 
 use serde::{Deserialize, Serialize};
 
@@ -6,20 +6,20 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Lane {
-    /// Pings and the failure detector's messages; nothing big, ever.
+    /// Pings and the failure detector's messages. Never used for large messages.
     Liveness,
     /// The consensus protocol.
     Raft,
-    /// Everything else that asks and answers.
+    /// All other requests.
     Control,
-    /// Streams of file bytes, each on a connection of its own.
+    /// Streams of file contents, each on its own connection.
     Bulk,
 }
 
 impl Lane {
-    /// All of them, in their order.
+    /// All lanes, in order.
     pub const ALL: [Lane; 4] = [Lane::Liveness, Lane::Raft, Lane::Control, Lane::Bulk];
-    /// The lanes that carry requests over one lasting connection.
+    /// The lanes that carry requests over one persistent connection.
     pub const REQUEST_LANES: [Lane; 3] = [Lane::Liveness, Lane::Raft, Lane::Control];
 
     pub(crate) fn code(self) -> u8 {

@@ -1,22 +1,22 @@
 //! Connections between nodes: mutual TLS with a proof of the cluster secret, lanes, requests and streams.
 //!
-//! Each node dials every peer for its own requests, one lasting connection a lane, and serves the requests that peers
-//! send over the connections that they dialled. So there is no question of who keeps which of two connections, and
-//! each direction's health is known by itself. Bulk streams take a pooled connection each.
+//! Each node dials every peer for its own requests, with one persistent connection per lane, and serves requests on the connections that
+//! its peers dialled. The nodes therefore never have to agree on which of two connections to keep, and the health of each direction is
+//! tracked separately. Each bulk stream uses its own pooled connection.
 //!
-//! Everything is bounded (see [`Limits`]); a peer that does not take its answers is cut off and told why. A caller
-//! always learns whether its request may have had an effect (see [`CallError`]).
+//! Everything is bounded (see [`Limits`]). A peer that does not read its responses is disconnected and receives the reason. A caller always
+//! learns whether its request may have had an effect (see [`CallError`]).
 //!
-//! Deliberately absent: what the requests mean, Raft, actors, and any decision about membership or failover.
+//! Deliberately absent: the meaning of requests, Raft, actors, and any decision about membership or failover.
 //!
 //! | file | subject |
 //! |---|---|
-//! | `mesh`, `handler`, `identity`, `lane`, `limits` | the handle, and what its user gives it |
+//! | `mesh`, `handler`, `identity`, `lane`, `limits` | the handle and its configuration |
 //! | `peers`, `link`, `listener`, `refusals`, `tasks` | connections, dialled and accepted |
-//! | `handshake` | who is admitted |
+//! | `handshake` | authentication and admission of peers |
 //! | `rpc`, `bulk`, `wire` | requests, streams, and their frames |
-//! | `network` | TCP, or memory |
-//! | `stats`, `testing` | counters; parts of tests |
+//! | `network` | TCP and in-memory transports |
+//! | `stats`, `testing` | counters; test support |
 
 mod bulk;
 mod error;

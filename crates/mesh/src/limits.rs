@@ -1,66 +1,66 @@
-//! Every bound and deadline of the mesh, with the reason for its default.
+//! The limits and timeouts of the mesh, with the reasons for their defaults.
 
 use std::time::Duration;
 
 use crate::lane::Lane;
 
-/// Bounds of one lane's connection.
+/// The limits of one lane's connection.
 #[derive(Clone, Copy, Debug)]
 pub struct LaneLimits {
-    /// Longest body of a request, an answer or a chunk; a longer one ends the connection.
+    /// The maximum size of a request, a response or a chunk. A larger one ends the connection.
     pub body_max_bytes: usize,
-    /// Requests waiting for an answer; further callers wait until their deadline.
+    /// The limit on requests waiting for a response. Further callers wait until their deadline.
     pub in_flight_max: usize,
-    /// Bytes of requests in flight, and bytes of answers waiting to be written; further ones wait.
+    /// The limit on the bytes of requests in flight, and on the bytes of unwritten responses. Further ones wait.
     pub queued_max_bytes: usize,
-    /// How often the dialling side asks for a sign of life.
+    /// How often the dialling side sends a ping.
     pub ping_interval: Duration,
-    /// Without a single byte for so long the peer counts as silent and the connection is cut.
+    /// If no byte arrives for this long, the peer counts as silent and the connection is cut.
     pub silence_timeout: Duration,
 }
 
-/// Bounds and deadlines of a mesh.
+/// The limits and timeouts of a mesh.
 #[derive(Clone, Copy, Debug)]
 pub struct Limits {
-    /// Pings find a dead machine within a second, and RTTs below it are normal between sites.
+    /// Pings detect a dead machine within a second. Shorter round trips are normal between sites.
     pub liveness: LaneLimits,
     /// A group-committed append may hold thousands of commands.
     pub raft: LaneLimits,
-    /// Many small questions at once.
+    /// The control lane carries many small concurrent requests.
     pub control: LaneLimits,
-    /// Longest chunk of a bulk stream.
+    /// The maximum size of a chunk in a bulk stream.
     pub chunk_max_bytes: usize,
-    /// Longest header and answer of a bulk stream.
+    /// The maximum size of a bulk stream's header and response.
     pub bulk_header_max_bytes: usize,
-    /// Uploads to one peer at once; further ones wait. Whoever takes bytes in bounds how many there are, and gives a node up that
-    /// makes it wait: so this is the most that any node takes at once, whatever its parameters say.
+    /// The limit on concurrent uploads to one peer; further ones wait. The component that receives files has its own limit, and gives up on
+    /// a node that makes it wait. This value is therefore the most that any node accepts at a time, whatever its parameters are.
     pub bulk_uploads_max: usize,
-    /// Downloads from one peer at once; further ones wait. A reader may take hours for one: they have places of their own.
+    /// The limit on concurrent downloads from one peer; further ones wait. Downloads have a separate limit because one may take hours.
     pub bulk_downloads_max: usize,
-    /// Idle bulk connections kept for one peer.
+    /// The number of idle bulk connections kept per peer.
     pub bulk_idle_max: usize,
-    /// An idle bulk connection is dropped after this; the accepting side waits twice as long.
+    /// An idle bulk connection is dropped after this time; the accepting side waits twice as long.
     pub bulk_idle_timeout: Duration,
-    /// A bulk stream that moves nothing for so long is given up. Generous: the other end may be syncing a disk.
+    /// A bulk stream that makes no progress for this long is aborted. The value is generous, because the peer may be syncing a disk.
     pub bulk_stall_timeout: Duration,
-    /// Establishing the transport with one address of a host. Looking up its name has a time of its own.
+    /// The timeout for connecting to one address of a host. Name resolution has its own timeout.
     pub connect_timeout: Duration,
-    /// Each step of the handshake.
+    /// The timeout for each step of the handshake.
     pub handshake_step_timeout: Duration,
-    /// Handshakes with unknown parties at once; the next waits in the listen queue.
+    /// The limit on concurrent handshakes with unauthenticated peers. Further connections wait in the listen queue.
     pub handshakes_max: usize,
-    /// Admitted connections at once; the next is refused as busy.
+    /// The limit on admitted connections. Further ones are refused as busy.
     pub connections_max: usize,
-    /// A batch must be written within this plus its size at [`Limits::write_rate_min_bytes_per_s`], or the peer is
-    /// slow and cut off.
+    /// A batch must be written within this time plus the time that its size takes at [`Limits::write_rate_min_bytes_per_s`]. Otherwise the
+    /// peer counts as slow and is disconnected.
     pub write_stall_timeout: Duration,
-    /// The slowest peer that is worth keeping.
+    /// The lowest acceptable write rate to a peer.
     pub write_rate_min_bytes_per_s: usize,
-    /// First pause between two attempts to dial; doubles up to `redial_pause_max`.
+    /// The first pause between dial attempts. It doubles up to `redial_pause_max`.
     pub redial_pause_min: Duration,
-    /// Longest pause between two attempts to dial.
+    /// The longest pause between dial attempts.
     pub redial_pause_max: Duration,
-    /// At shutdown, how long running requests may go on.
+    /// How long running requests may continue at shutdown.
     pub drain_timeout: Duration,
 }
 
@@ -111,7 +111,7 @@ impl Default for Limits {
 }
 
 impl Limits {
-    /// The bounds of a request lane. Bulk has none of this kind; what is shared is taken from its own fields.
+    /// The limits of a request lane. The bulk lane has no `LaneLimits` of its own, so they are derived from the bulk fields.
     pub fn lane(&self, lane: Lane) -> LaneLimits {
         match lane {
             Lane::Liveness => self.liveness,

@@ -1,7 +1,7 @@
-//! The accepting side: takes connections in, admits them, and serves them by lane.
+//! The accepting side: accepts connections, admits them, and serves them by lane.
 //!
-//! Bounds: handshakes at once (the next waits in the listen queue), admitted connections (the next is refused as
-//! busy), one connection a peer and request lane (a newer one replaces the older, which may finish what it has begun).
+//! There are three limits. Handshakes beyond the limit wait in the listen queue. Admitted connections beyond the limit are refused as busy.
+//! Each peer has one connection per request lane: a newer connection replaces the older, which may finish its running requests.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -22,11 +22,11 @@ use crate::refusals::Refusals;
 use crate::rpc::{Serving, serve};
 use crate::tasks::Tasks;
 
-/// Out of descriptors or memory: waiting a little lets others close some, spinning does not.
+/// The pause when descriptors or memory run out. Waiting lets other tasks release some; spinning does not.
 const ACCEPT_ERROR_PAUSE: Duration = Duration::from_millis(50);
 
-/// A dialler may take a connection for admitted whose last message has not arrived here yet: at shutdown it gets so
-/// long to arrive, so that this peer too is told goodbye.
+/// A dialler may consider a connection admitted before its last message has arrived here. At shutdown that message has this long to arrive,
+/// so that this peer also receives a goodbye.
 const STOP_GRACE: Duration = Duration::from_millis(200);
 
 pub(crate) struct Acceptor {
@@ -34,27 +34,27 @@ pub(crate) struct Acceptor {
     handler: Arc<dyn Handler>,
     handshakes: Arc<Semaphore>,
     connections: Arc<Semaphore>,
-    /// The connection of each peer and request lane that is in use, to be replaced by a newer one.
+    /// The current connection of each peer and request lane, which a newer one replaces.
     newest: Mutex<HashMap<(NodeId, Lane), Place>>,
     refusals: Refusals,
-    /// Every connection's task; the mesh waits for it at shutdown.
+    /// The tasks of all connections. The mesh waits for them at shutdown.
     tasks: Tasks,
     signals: Signals,
 }
 
-/// The connection in use, and the one before it, which may still answer what it was asked.
+/// The current connection and its predecessor, which may still be finishing requests.
 struct Place {
     superseded: CancellationToken,
     expired: CancellationToken,
     former_expired: Option<CancellationToken>,
 }
 
-/// How a mesh ends.
+/// The signals that end a mesh.
 #[derive(Clone, Default)]
 pub(crate) struct Signals {
-    /// In order: nothing new, finish, say goodbye.
+    /// A graceful stop: accept nothing new, finish running requests, and send a goodbye.
     pub(crate) stop: CancellationToken,
-    /// At once.
+    /// An immediate stop.
     pub(crate) cut: CancellationToken,
 }
 
@@ -79,7 +79,7 @@ impl Acceptor {
         loop {
             let Ok(permit) = self.handshakes.clone().acquire_owned().await else { return };
             let accepted = tokio::select! {
-                // A mesh that stops takes in nothing new, however much waits.
+                // A stopping mesh accepts nothing new, however many connections are waiting.
                 biased;
                 () = self.signals.stop.cancelled() => return,
                 accepted = listener.accept() => accepted,
@@ -87,7 +87,7 @@ impl Acceptor {
             match accepted {
                 Ok((stream, address)) => {
                     let acceptor = self.clone();
-                    // Ends with its connection, or when the mesh stops.
+                    // The task ends with its connection, or when the mesh stops.
                     self.tasks.spawn(async move {
                         tokio::select! {
                             biased;
@@ -97,7 +97,7 @@ impl Acceptor {
                     });
                 }
                 Err(error) => {
-                    tracing::warn!(%error, "cluster listener cannot accept");
+                    tracing::warn!(%error, "the cluster listener cannot accept a connection");
                     tokio::time::sleep(ACCEPT_ERROR_PAUSE).await;
                 }
             }
@@ -112,7 +112,7 @@ impl Acceptor {
             Ok(())
         };
         let admitted = tokio::select! {
-            // A peer that is admitted at the last moment is told goodbye; one that is dropped is not.
+            // Prefer a completed handshake: an admitted peer receives a goodbye, but a dropped one does not.
             biased;
             admitted = self.admission.accept(stream, admit) => admitted,
             () = self.stopped_for(STOP_GRACE) => return,
@@ -120,7 +120,7 @@ impl Acceptor {
         drop(handshake);
         match admitted {
             Ok(admitted) => self.serve(admitted).await,
-            // Port scanners and lost connections are no news; a peer that got as far as a hello is.
+            // Port scans and lost connections are routine, but a peer that got as far as a hello is worth logging.
             Err(error) if error.refusal().is_none() => tracing::debug!(%address, %error, "connection refused"),
             Err(error) => match self.refusals.tell(&address, &error.to_string()) {
                 Some(left_out) => tracing::warn!(%address, %error, left_out, "connection refused"),
@@ -137,7 +137,7 @@ impl Acceptor {
     async fn serve(&self, admitted: Admitted) {
         let PeerIdentity { node_id, lane, .. } = admitted.peer;
         if let Some(reason) = admitted.previous_cut {
-            tracing::warn!(peer = node_id.0, ?lane, %reason, "the peer had cut this node off");
+            tracing::warn!(peer = node_id.0, ?lane, %reason, "the peer had disconnected this node");
         }
         if lane == Lane::Bulk {
             return bulk::serve(admitted, &self.admission, self.handler.clone(), &self.signals.stop).await;
@@ -148,13 +148,13 @@ impl Acceptor {
         let handler = self.handler.clone();
         let serving = Serving { handler, stop: self.signals.stop.clone(), superseded: superseded.clone(), expired };
         let end = serve(admitted, &self.admission, serving).await;
-        tracing::debug!(peer = node_id.0, ?lane, %end, "served connection ended");
+        tracing::debug!(peer = node_id.0, ?lane, %end, "an accepted connection ended");
         if !superseded.is_cancelled() {
             self.newest.lock().remove(&(node_id, lane));
         }
     }
 
-    /// At most two connections of a peer and lane are open: the newest, and the one before it for a while.
+    /// At most two connections per peer and lane are open: the newest and, briefly, its predecessor.
     fn take_place(&self, node: NodeId, lane: Lane, mut place: Place) {
         let mut newest = self.newest.lock();
         if let Some(older) = newest.remove(&(node, lane)) {

@@ -32,20 +32,19 @@ use crate::tasks::Tasks;
 pub struct MeshConfig {
     /// This node's identity.
     pub identity: Identity,
-    /// Where we listen, `host:port`; port 0 takes a free one.
+    /// The `host:port` to listen on. Port 0 picks a free port.
     pub listen: String,
-    /// Bounds and deadlines.
     pub limits: Limits,
     /// The transport.
     pub network: Arc<dyn Network>,
-    /// Fixes the spread of pauses between dials, for simulations; `None` draws one.
+    /// The seed for the jitter of redial pauses, for simulations. `None` uses a random seed.
     pub seed: Option<u64>,
-    /// Where links show that they were started again.
+    /// Restarts the links after a panic and reports the restarts.
     pub loops: Loops,
 }
 
 impl MeshConfig {
-    /// Over TCP, with the default limits.
+    /// A configuration with TCP and the default limits.
     pub fn new(identity: Identity, listen: impl Into<String>) -> Self {
         let network = Arc::new(TcpNetwork::default());
         Self {
@@ -82,7 +81,7 @@ struct Shared {
     local_address: String,
     admission: Arc<Admission>,
     acceptor: Arc<Acceptor>,
-    /// Taken away at the stop, so that the port closes when the last connection was accepted.
+    /// Removed at shutdown, so that the port closes after the last connection has been accepted.
     door: Mutex<Option<Arc<dyn Listener>>>,
     peers: Arc<Peers>,
     tasks: Tasks,
@@ -91,14 +90,14 @@ struct Shared {
 
 impl Drop for Shared {
     fn drop(&mut self) {
-        // Cut first: what sees it does not say goodbye any more.
+        // Cancel `cut` first, so that tasks do not send a goodbye.
         self.signals.cut.cancel();
         self.signals.stop.cancel();
     }
 }
 
 impl Mesh {
-    /// Listens and serves peers; dials nobody before [`Mesh::set_peers`].
+    /// Listens and serves peers. No peer is dialled until [`Mesh::set_peers`] is called.
     pub async fn bind(
         config: MeshConfig,
         credentials: CredentialsHandle,
@@ -106,12 +105,12 @@ impl Mesh {
         handler: Arc<dyn Handler>,
     ) -> Result<Self, BindError> {
         let mesh = Self::open(config, credentials, secrets, handler).await?;
-        // Ends when the mesh stops. It holds no handle of the mesh, whose last one may thus be dropped.
+        // The task ends when the mesh stops. It holds no mesh handle, so the last handle can still be dropped.
         mesh.shared.tasks.spawn(mesh.accepting());
         Ok(mesh)
     }
 
-    /// As [`Mesh::bind`], for an owner that runs [`Mesh::accept`] itself, and again when it dies.
+    /// Like [`Mesh::bind`], but the caller runs [`Mesh::accept`] and restarts it if it fails.
     pub async fn open(
         config: MeshConfig,
         credentials: CredentialsHandle,
@@ -133,7 +132,7 @@ impl Mesh {
         Ok(Self { shared: Arc::new(shared) })
     }
 
-    /// Accepts peers until the mesh stops. One at a time.
+    /// Accepts peers until the mesh stops. Only one call may run at a time.
     pub async fn accept(&self) {
         self.shared.tasks.run(self.accepting()).await;
     }
@@ -147,29 +146,28 @@ impl Mesh {
         }
     }
 
-    /// The address that is listened on, with its real port.
+    /// The listening address, with the actual port.
     pub fn local_address(&self) -> &str {
         &self.shared.local_address
     }
 
-    /// Makes these the peers that are dialled (ourselves are skipped). Unchanged ones keep their connections.
+    /// Sets the peers to dial, skipping this node. Unchanged peers keep their connections.
     pub fn set_peers(&self, peers: BTreeMap<NodeId, String>) {
         self.shared.peers.set(peers);
     }
 
-    /// Makes these the nodes that are refused though their certificate and proof are right: removed members. Connections that
-    /// they have are ended.
+    /// Sets the removed members, which are refused even with a valid certificate and proof. Their existing connections are closed.
     pub fn set_barred(&self, barred: HashSet<NodeId>) {
         self.shared.admission.barred.send_replace(barred);
     }
 
-    /// Refuses programs of earlier releases from now on.
+    /// Refuses nodes with earlier releases from now on.
     pub fn set_oldest_release(&self, oldest: Release) {
         *self.shared.admission.oldest.lock() = oldest;
     }
 
-    /// Asks a peer and waits for its answer. See [`CallError`] for what a failure says about the request. Dropping
-    /// the future cancels the request at the peer.
+    /// Sends a request to a peer and waits for the response. [`CallError`] shows whether a failed request may have been processed. Dropping
+    /// the future cancels the request on the peer.
     pub async fn call(
         &self,
         node: NodeId,
@@ -187,7 +185,7 @@ impl Mesh {
             if answer != Err(CallError::NotSent(NotSentReason::ConnectionEnded)) {
                 return answer;
             }
-            // Another connection may have taken over while this call waited for room. It waits on there.
+            // The connection may have been replaced while this call waited for capacity. If so, continue on the new one.
             match connected() {
                 Ok(next) if !next.is(&client) => client = next,
                 _ => return answer,
@@ -208,7 +206,7 @@ impl Mesh {
         self.shared.peers.get(node)?.pool.upload(header.into()).await
     }
 
-    /// Asks a peer for a stream; returns its header and the reader of its chunks.
+    /// Requests a stream from a peer, and returns its header and a reader for its chunks.
     pub async fn download(&self, node: NodeId, header: impl Into<Bytes>) -> Result<(Bytes, ChunkReader), CallError> {
         self.shared.peers.get(node)?.pool.download(header.into()).await
     }
@@ -229,23 +227,23 @@ impl Mesh {
         self.shared.peers.all().into_iter().map(status).collect()
     }
 
-    /// The bytes of every lane since the start, also with peers that are none any more.
+    /// The bytes transferred on each lane since the start, including those of former peers.
     pub fn traffic(&self) -> Vec<LaneTraffic> {
         self.shared.peers.totals.status()
     }
 
-    /// The health of every peer, as a level that is always current.
+    /// Watches the current reachability of every peer.
     pub fn watch_links(&self) -> watch::Receiver<Arc<Reachability>> {
         self.shared.peers.levels()
     }
 
-    /// Says goodbye to all peers and ends: stops accepting, refuses new requests, finishes running ones for
-    /// [`Limits::drain_timeout`], then cuts what is left. Tells whether everything ended by itself.
+    /// Shuts down gracefully: stops accepting, refuses new requests, gives running ones [`Limits::drain_timeout`] to finish, sends a
+    /// goodbye to all peers, and cuts whatever is left. Returns whether everything finished in time.
     pub async fn shutdown(&self) -> bool {
         self.shared.signals.stop.cancel();
         self.shared.door.lock().take();
         self.shared.peers.close_pools();
-        // Somewhat more than the connections themselves take to drain and say farewell.
+        // Slightly longer than the connections need to drain and send their goodbye.
         let budget = self.shared.admission.limits.drain_timeout + Duration::from_secs(1);
         let in_order = tokio::time::timeout(budget, self.shared.tasks.ended()).await.is_ok();
         self.shared.signals.cut.cancel();
@@ -253,7 +251,7 @@ impl Mesh {
         in_order
     }
 
-    /// Ends at once without a word, as the death of the process would. For tests and simulations.
+    /// Stops immediately without a goodbye, as if the process had died. For tests and simulations.
     pub async fn abort(&self) {
         self.shared.signals.cut.cancel();
         self.shared.signals.stop.cancel();

@@ -1,4 +1,5 @@
-//! The peers that we dial: their links and pools, replaced when an address changes, ended when a peer goes.
+//! The peers that this node dials, with their links and pools. These are replaced when an address changes, and closed when a peer is
+//! removed.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -19,7 +20,7 @@ use crate::network::Network;
 use crate::stats::{LaneTotals, wall_clock_ms};
 use crate::tasks::Tasks;
 
-/// The level of every peer.
+/// The reachability of every peer.
 pub type Reachability = BTreeMap<NodeId, PeerReachability>;
 
 pub(crate) struct Peers {
@@ -30,7 +31,7 @@ pub(crate) struct Peers {
     pub(crate) totals: LaneTotals,
     tasks: Tasks,
     signals: Signals,
-    /// Spreads the pauses of the nodes; fixed in simulations.
+    /// The seed for the jitter of redial pauses; fixed in simulations.
     seed: u64,
     loops: Loops,
 }
@@ -98,7 +99,7 @@ impl Peers {
             keep
         });
         wanted.retain(|node, _| !self.signals.stop.is_cancelled() && !table.contains_key(node));
-        // Published before the links start, so that their first news is not overwritten.
+        // Publish before the links start, so that their first updates are not overwritten.
         self.levels.send_modify(|levels| {
             let levels = Arc::make_mut(levels);
             levels.retain(|node, _| table.contains_key(node));
@@ -120,7 +121,7 @@ impl Peers {
         let peer = Arc::new(Peer { address, links, pool, stop });
         for lane in Lane::REQUEST_LANES {
             let (peers, peer) = (self.clone(), peer.clone());
-            // Ends when the peer is removed or the mesh stops.
+            // The task ends when the peer is removed or the mesh stops.
             self.tasks.spawn(self.loops.keep(&format!("mesh-link-{node}"), move || {
                 let (peers, peer) = (peers.clone(), peer.clone());
                 async move { peers.run_link(node, &peer, lane).await }
@@ -156,7 +157,7 @@ impl Peers {
 
     fn publish(&self, node: NodeId, peer: &Peer, level: PeerReachability) {
         self.levels.send_if_modified(|levels| {
-            // A removed or replaced peer must not come back by its last event.
+            // A late event must not bring back a removed or replaced peer.
             if peer.stop.is_cancelled() || levels.get(&node) == Some(&level) {
                 return false;
             }

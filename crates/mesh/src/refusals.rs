@@ -7,9 +7,9 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-/// After this a refusal that goes on is told again.
+/// A persistent refusal is logged again after this time.
 const REPEAT_AFTER: Duration = Duration::from_secs(60);
-/// Hosts and reasons that are remembered. Beyond it the table begins again: some lines are then written twice.
+/// The limit on remembered hosts and reasons. When it is exceeded, the table is cleared, so some lines are logged twice.
 const KNOWN_MAX: usize = 256;
 
 #[derive(Default)]
@@ -21,8 +21,8 @@ struct Known {
 }
 
 impl Refusals {
-    /// Whether the refusal is to be told, and how many of its kind were left out before it. `address` is that of the connection, whose
-    /// port is another one each time.
+    /// Decides whether to log a refusal. If so, returns how many similar ones were suppressed before it. `address` is the connection's
+    /// remote address, whose port differs each time.
     pub(crate) fn tell(&self, address: &str, reason: &str) -> Option<u32> {
         let host = address.rsplit_once(':').map_or(address, |(host, _)| host);
         let mut table = self.0.lock();
@@ -46,7 +46,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn a_refusal_is_told_once_a_minute() {
+    async fn a_refusal_is_logged_once_a_minute() {
         let refusals = Refusals::default();
         assert_eq!(refusals.tell("10.0.0.1:4001", "barred"), Some(0));
         assert_eq!(refusals.tell("10.0.0.1:4002", "barred"), None);

@@ -1,6 +1,6 @@
 //! Counters of links and lanes, kept across reconnections and written without locks.
 //!
-//! A lane's counts outlive its peers. Whoever added up those of the present ones would see them fall when a member goes or moves.
+//! A lane's totals outlive its peers. A sum over the current peers would drop whenever a member leaves or moves.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -11,8 +11,8 @@ use crate::lane::Lane;
 
 #[derive(Debug)]
 pub(crate) struct Stats {
-    /// The origin of its times. One for each, not one for the process: runtimes with a paused clock, of which a test may
-    /// run several, have no time in common.
+    /// The origin for this instance's times. It is not process-wide, because a test may run several runtimes with paused clocks that are
+    /// unrelated.
     start: Instant,
     own: Traffic,
     /// The traffic of the whole lane, to which this link adds.
@@ -21,7 +21,7 @@ pub(crate) struct Stats {
     last_heard_us: AtomicU64,
 }
 
-/// Milliseconds since the Unix epoch, for what people read.
+/// Milliseconds since the Unix epoch, for display.
 pub(crate) fn wall_clock_ms() -> u64 {
     flotilla_clock::machine_ms()
 }
@@ -127,13 +127,13 @@ impl LaneTotals {
     }
 }
 
-/// Bytes of one lane since the mesh started, over the connections that this node has made. They never become less.
+/// The bytes transferred on one lane since the mesh started, over the connections that this node dialled. The counts never decrease.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LaneTraffic {
     /// The lane.
     pub lane: Lane,
-    /// Bytes sent to all peers, those that have gone included.
+    /// Bytes sent to all peers, including former ones.
     pub sent_bytes: u64,
-    /// Bytes received from them.
+    /// Bytes received from all peers, including former ones.
     pub received_bytes: u64,
 }

@@ -1,7 +1,7 @@
-//! The tasks of a mesh, all on the runtime on which it was opened.
+//! The tasks of a mesh, which all run on the runtime that opened it.
 //!
-//! Who tells it of peers may live on an actor's own thread: links that ran there would share it with that actor, and each
-//! message would wake it.
+//! The peers may be set from an actor's own thread. If links ran there, they would share the thread with that actor, and every message
+//! would wake it.
 
 use std::future::Future;
 
@@ -26,12 +26,12 @@ impl Tasks {
         self.tracker.spawn_on(task.boxed(), &self.runtime);
     }
 
-    /// Runs a task of the caller's as one of these, where it is.
+    /// Runs the caller's future in place, and tracks it as one of these tasks.
     pub(crate) async fn run(&self, task: impl Future<Output = ()>) {
         self.tracker.track_future(task).await;
     }
 
-    /// Waits until all have ended; none is expected to begin any more.
+    /// Waits until all tasks have ended. No new task should start after this call.
     pub(crate) async fn ended(&self) {
         self.tracker.close();
         self.tracker.wait().await;

@@ -81,7 +81,7 @@ pub(crate) fn streams() -> (BoxedStream, BoxedStream) {
     (Box::new(near), Box::new(far))
 }
 
-/// Node 1, which has dialled node 2 for a lane: each node's admission and its end of the connection.
+/// Connects node 1 to node 2 on a lane. Returns each node's admission and its end of the connection.
 pub(crate) async fn admitted_pair(lane: Lane, limits: Limits) -> [(Admission, Admitted); 2] {
     let cluster = Cluster::new();
     let [mut dialler, mut acceptor] = [1, 2].map(|node| cluster.member(node));

@@ -1,4 +1,4 @@
-//! Streams: whole ones arrive whole, everything else is an error, memory stays bounded.
+//! Streams: complete streams arrive intact, all others end with an error, and memory use stays bounded.
 
 #![allow(clippy::unwrap_used, reason = "test code")]
 
@@ -69,7 +69,7 @@ async fn two_hundred_mib_go_both_ways_with_bounded_memory() {
 }
 
 #[tokio::test]
-async fn a_connection_is_reused_after_a_stream_that_ended_in_order() {
+async fn a_connection_is_reused_after_a_stream_ends_cleanly() {
     let cluster = Cluster::in_memory();
     let (first, second) = cluster.pair().await;
     upload(&first.mesh, "one", 1).await.unwrap();
@@ -83,7 +83,7 @@ async fn a_connection_is_reused_after_a_stream_that_ended_in_order() {
     let (_, mut chunks) = first.mesh.download(PEER, "1").await.unwrap();
     while chunks.next().await.unwrap().is_some() {}
     upload(&first.mesh, "three", 1).await.unwrap();
-    // A stream that was broken off takes its connection with it.
+    // An interrupted stream closes its connection.
     drop(first.mesh.upload(PEER, "four").await.unwrap());
     let refused = upload(&first.mesh, "five", 1).await.unwrap_err();
     assert!(matches!(refused, CallError::NotSent(NotSentReason::NotConnected(_))), "{refused}");
@@ -101,13 +101,13 @@ async fn an_upload_that_is_dropped_or_aborted_is_an_error_to_its_reader() {
     stream.abort(Refusal::new(499, "client went away")).await;
     wait_until("the reader sees it", || second.service.ends.lock().len() == 2).await;
     let ends = second.service.ends.lock().clone();
-    assert!(ends[0].contains("cut off before its end"), "{ends:?}");
+    assert!(ends[0].contains("cut off before the end"), "{ends:?}");
     assert!(ends[1].contains("client went away"), "{ends:?}");
     wait_until("no handler is left", || second.service.running() == 0).await;
 }
 
 #[tokio::test]
-async fn a_receiver_that_fails_is_heard_in_the_middle() {
+async fn the_sender_learns_of_a_receiver_failure_mid_stream() {
     let (first, second) = Cluster::over_tcp().pair().await;
     let refused = within("refused", upload(&first.mesh, "refuse at once", 300)).await.unwrap_err();
     assert_eq!(refused, CallError::Refused(Refusal::new(507, "full")));
@@ -120,7 +120,7 @@ async fn a_receiver_that_fails_is_heard_in_the_middle() {
 }
 
 #[tokio::test]
-async fn a_download_that_fails_is_never_a_short_success() {
+async fn a_failed_download_never_looks_like_a_shorter_successful_one() {
     let (first, second) = Cluster::over_tcp().pair().await;
     let missing = first.mesh.download(PEER, "missing").await.unwrap_err();
     assert_eq!(missing, CallError::Refused(Refusal::new(404, "no such blob")));
@@ -162,7 +162,7 @@ async fn a_reader_that_goes_away_stops_the_sender() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_receiver_that_does_not_read_holds_the_sender_and_stalls_in_the_end() {
+async fn a_receiver_that_does_not_read_blocks_the_sender_until_the_stall_timeout() {
     let cluster = Cluster::in_memory();
     let (first, _second) = cluster.pair().await;
     let mut stream = first.mesh.upload(PEER, "hang").await.unwrap();
@@ -178,7 +178,7 @@ async fn a_receiver_that_does_not_read_holds_the_sender_and_stalls_in_the_end() 
 }
 
 #[tokio::test]
-async fn as_many_uploads_as_a_gateway_takes_find_their_place() {
+async fn the_mesh_carries_as_many_concurrent_uploads_as_a_gateway_accepts() {
     let mut cluster = Cluster::in_memory();
     cluster.limits.bulk_stall_timeout = Duration::from_secs(2);
     let (first, _second) = cluster.pair().await;
@@ -191,7 +191,7 @@ async fn as_many_uploads_as_a_gateway_takes_find_their_place() {
 }
 
 #[tokio::test]
-async fn streams_at_once_are_bounded() {
+async fn concurrent_streams_are_limited() {
     let mut cluster = Cluster::in_memory();
     cluster.limits.bulk_uploads_max = 2;
     cluster.limits.bulk_downloads_max = 1;

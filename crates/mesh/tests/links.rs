@@ -1,4 +1,4 @@
-//! Links: what is seen of a peer's death, silence, farewell and return; live changes of credentials and secrets.
+//! Links: detection of a peer's death, silence, farewell and return, and live changes of credentials and secrets.
 
 #![allow(clippy::unwrap_used, reason = "test code")]
 
@@ -32,7 +32,7 @@ async fn a_killed_process_is_seen_as_gone_within_milliseconds() {
     for cluster in [Cluster::in_memory(), Cluster::over_tcp()] {
         let (first, second) = cluster.pair().await;
         wait_for_level(&first, "connected", PeerReachability::is_connected).await;
-        // A connection must have lasted for the redial to be immediate; a flapping one is dialled with pauses.
+        // The redial is immediate only if the connection lasted for a while; a flapping one is redialled with pauses.
         let address = second.mesh.local_address().to_owned();
         let killed = Instant::now();
         second.mesh.abort().await;
@@ -48,9 +48,8 @@ async fn a_killed_process_is_seen_as_gone_within_milliseconds() {
     }
 }
 
-/// One loop for each lane.
 #[tokio::test]
-async fn links_that_panic_are_made_again() {
+async fn links_are_restarted_after_a_panic() {
     let (first, _second) = Cluster::over_tcp().pair().await;
     let restarts = || first.loops.statuses().iter().map(|status| status.restarts).sum::<u64>();
     for lane in 1..=3 {
@@ -65,7 +64,7 @@ async fn links_that_panic_are_made_again() {
 }
 
 #[tokio::test]
-async fn an_orderly_end_is_a_farewell() {
+async fn a_graceful_shutdown_is_seen_as_a_farewell() {
     let (first, second) = Cluster::over_tcp().pair().await;
     assert!(second.mesh.shutdown().await);
     wait_for_level(&first, "farewell", |level| matches!(level, PeerReachability::Farewell { .. })).await;
@@ -75,7 +74,7 @@ async fn an_orderly_end_is_a_farewell() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn silence_without_a_reset_is_a_suspicion_and_heals() {
+async fn silence_without_a_reset_is_only_a_suspicion_and_can_clear() {
     let cluster = Cluster::in_memory();
     let (first, _second) = cluster.pair().await;
     wait_for_level(&first, "connected", PeerReachability::is_connected).await;
@@ -91,7 +90,7 @@ async fn silence_without_a_reset_is_a_suspicion_and_heals() {
 }
 
 #[tokio::test]
-async fn links_do_not_live_on_the_thread_that_names_the_peers() {
+async fn links_do_not_run_on_the_thread_that_sets_the_peers() {
     let cluster = Cluster::over_tcp();
     let (first, second) = (cluster.node(1).await, cluster.node(2).await);
     let (mesh, address) = (first.mesh.clone(), second.mesh.local_address().to_owned());
@@ -119,7 +118,7 @@ async fn round_trips_are_measured_and_the_status_can_be_shown() {
 }
 
 #[tokio::test]
-async fn a_changed_or_removed_peer_is_dialled_anew_or_no_more() {
+async fn a_changed_peer_is_redialled_and_a_removed_peer_is_not() {
     let cluster = Cluster::in_memory();
     let (first, second) = cluster.pair().await;
     first.mesh.set_peers(BTreeMap::from([(PEER, second.mesh.local_address().to_owned())]));
@@ -134,7 +133,7 @@ async fn a_changed_or_removed_peer_is_dialled_anew_or_no_more() {
 }
 
 #[tokio::test]
-async fn the_bytes_of_a_lane_never_become_less() {
+async fn the_byte_counts_of_a_lane_never_decrease() {
     let (first, _second) = Cluster::in_memory().pair().await;
     assert_eq!(first.mesh.call(PEER, Lane::Control, "echo", TIMEOUT).await.unwrap(), "echo");
     let mut upload = first.mesh.upload(PEER, "goes on").await.unwrap();
@@ -174,7 +173,7 @@ async fn credentials_and_secrets_change_live_and_no_request_fails() {
         })
     };
     let next_secret = ClusterSecret::generate().unwrap();
-    // A rotation: first everybody accepts the new secret, then proves it, then forgets the old one.
+    // A rotation: all nodes first accept the new secret, then use it, and then forget the old one.
     for (current, other) in
         [(&cluster.secret, Some(&next_secret)), (&next_secret, Some(&cluster.secret)), (&next_secret, None)]
     {
@@ -185,7 +184,7 @@ async fn credentials_and_secrets_change_live_and_no_request_fails() {
                 None => set,
             });
             node.credentials.publish(cluster.credentials(id));
-            // A new connection, under whatever is in force on both sides now.
+            // Open a new connection with the current credentials and secrets of both sides.
             let digest = first.mesh.upload(PEER, "new").await.unwrap().finish(Bytes::new()).await.unwrap();
             assert_eq!(digest.len(), 32);
         }
@@ -211,7 +210,7 @@ async fn asked(node: &Node) -> Vec<u64> {
 }
 
 #[tokio::test]
-async fn connections_move_to_a_new_certificate_and_answer_what_was_asked_before() {
+async fn connections_move_to_a_new_certificate_and_finish_their_pending_calls() {
     let cluster = Cluster::over_tcp();
     let (first, second) = cluster.pair().await;
     let held = {
@@ -226,24 +225,24 @@ async fn connections_move_to_a_new_certificate_and_answer_what_was_asked_before(
     second.service.gate.add_permits(1);
     within("the answer over the old connection", held).await.unwrap().unwrap();
     assert_eq!(asked(&first).await, [1, 1, 1]);
-    // The old certificate is of no use any more, and nobody misses it.
+    // The old certificate is no longer used, so revoking it has no effect.
     let mut parts = second.credentials.current().parts().clone();
     parts.revoked = RevokedSerials::from_iter([old.info().serial.clone()]);
     second.credentials.publish(Credentials::new(parts).unwrap());
     assert_eq!(asked(&first).await, [1, 1, 1]);
     assert!(first.mesh.links().iter().all(|link| link.connections == 1 && link.state == LinkState::Connected));
-    // A publication with the same certificate moves nothing.
+    // Publishing the same certificate again replaces no connection.
     let again = first.credentials.current().parts().clone();
     first.credentials.publish(Credentials::new(again).unwrap());
     assert_eq!(asked(&first).await, [1, 1, 1]);
 }
 
 #[tokio::test]
-async fn a_peer_that_was_renewed_before_its_old_certificate_was_revoked_is_not_lost() {
+async fn a_peer_that_renews_before_its_old_certificate_is_revoked_stays_connected() {
     let cluster = Cluster::over_tcp();
     let (first, second) = cluster.pair().await;
     let old = second.credentials.current();
-    // Node 2 dials nobody here: it tells node 1 that it has a new certificate.
+    // Node 2 dials no peers here; it notifies node 1 of its new certificate.
     second.credentials.publish(cluster.credentials(2));
     wait_until("all links have moved", || first.mesh.links().iter().all(|link| link.successions == 1)).await;
     let mut parts = first.credentials.current().parts().clone();
@@ -255,7 +254,7 @@ async fn a_peer_that_was_renewed_before_its_old_certificate_was_revoked_is_not_l
 }
 
 #[tokio::test]
-async fn connections_follow_a_peers_certificate_before_it_ends() {
+async fn connections_are_replaced_before_a_peers_certificate_expires() {
     let cluster = Cluster::over_tcp();
     let (first, second) = (cluster.node(1).await, cluster.node(2).await);
     second.credentials.publish(cluster.credentials_for(2, Duration::from_secs(6)));
@@ -267,7 +266,7 @@ async fn connections_follow_a_peers_certificate_before_it_ends() {
 }
 
 #[tokio::test]
-async fn a_certificate_that_the_peer_refuses_costs_no_connection() {
+async fn a_new_certificate_that_the_peer_refuses_does_not_break_connections() {
     let cluster = Cluster::over_tcp();
     let (first, _second) = cluster.pair().await;
     let stranger = Cluster::over_tcp();
@@ -275,7 +274,7 @@ async fn a_certificate_that_the_peer_refuses_costs_no_connection() {
     parts.trust.add(cluster.authority.certificate().clone()).unwrap();
     first.credentials.publish(Credentials::new(parts).unwrap());
     // Node 1 dials with the new certificate, is refused, and keeps its existing connections.
-    let is_told = |link: &LinkStatus| link.last_error.as_ref().is_some_and(|text| text.contains("take over"));
+    let is_told = |link: &LinkStatus| link.last_error.as_ref().is_some_and(|text| text.contains("cannot replace this connection"));
     wait_until("a link tells of the refusal", || first.mesh.links().iter().any(is_told)).await;
     assert_eq!(asked(&first).await, [0, 0, 0]);
     first.credentials.publish(cluster.credentials(1));
@@ -284,7 +283,7 @@ async fn a_certificate_that_the_peer_refuses_costs_no_connection() {
 }
 
 #[tokio::test]
-async fn a_revocation_cuts_links_that_are_up() {
+async fn a_revocation_cuts_established_links() {
     let (first, second) = Cluster::in_memory().pair().await;
     let mut parts = second.credentials.current().parts().clone();
     parts.revoked = RevokedSerials::from_iter([first.credentials.current().info().serial.clone()]);
@@ -295,12 +294,12 @@ async fn a_revocation_cuts_links_that_are_up() {
 }
 
 #[tokio::test]
-async fn a_removed_member_keeps_no_connection_and_learns_why() {
+async fn a_removed_member_is_disconnected_and_learns_why() {
     let (first, second) = Cluster::in_memory().pair().await;
     let mut stream = first.mesh.upload(PEER, "in the middle").await.unwrap();
     stream.send(Bytes::from(vec![1; 3 << 20])).await.unwrap();
     wait_until("the upload has begun", || second.service.running() == 1).await;
-    // Its certificate is as good as before: another member may show the same.
+    // Its certificate remains valid, since another member may present the same one.
     second.mesh.set_barred([NodeId(1)].into());
     wait_until("the upload is cut off", || second.service.running() == 0).await;
     wait_for_level(&first, "barred", |level| matches!(level, PeerReachability::Barred { .. })).await;
@@ -309,7 +308,7 @@ async fn a_removed_member_keeps_no_connection_and_learns_why() {
 }
 
 #[tokio::test]
-async fn strangers_on_the_port_do_no_harm() {
+async fn unauthenticated_connections_do_not_block_members() {
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
     let cluster = Cluster::over_tcp();
     let (first, second) = cluster.pair().await;
@@ -321,7 +320,7 @@ async fn strangers_on_the_port_do_no_harm() {
         }
         strangers.push(stranger);
     }
-    // Half of them say nothing and hold a handshake each; members still get in.
+    // Half of the connections stay silent and each occupies a handshake slot, but members can still connect.
     let third = cluster.node(3).await;
     third.dials(&[(2, &second)]).await;
     assert_eq!(first.mesh.call(PEER, Lane::Control, "echo", TIMEOUT).await.unwrap(), "echo");

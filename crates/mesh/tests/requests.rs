@@ -1,4 +1,4 @@
-//! Requests: many at once, deadlines, cancellation, bounds, and what a caller is told when things break.
+//! Requests: concurrency, deadlines, cancellation, limits, and the errors that callers see.
 
 #![allow(clippy::unwrap_used, reason = "test code")]
 
@@ -13,12 +13,12 @@ use flotilla_model::NodeId;
 use futures::future::join_all;
 
 const PEER: NodeId = NodeId(2);
-/// Longer than any test waits: what ends earlier was ended by something else than its deadline.
+/// Longer than any test waits, so a call that ends earlier did not end because of its deadline.
 const NEVER: Duration = Duration::from_secs(3600);
 const SHORT: Duration = Duration::from_millis(50);
 
 #[tokio::test]
-async fn every_lane_carries_requests_and_says_who_asks() {
+async fn every_lane_carries_requests_and_identifies_the_caller() {
     for cluster in [Cluster::in_memory(), Cluster::over_tcp()] {
         let (first, _second) = cluster.pair().await;
         for lane in Lane::REQUEST_LANES {
@@ -50,7 +50,7 @@ async fn ten_thousand_concurrent_calls_get_their_own_answers() {
 }
 
 #[tokio::test]
-async fn answers_come_in_any_order() {
+async fn responses_may_arrive_in_any_order() {
     let (first, second) = Cluster::in_memory().pair().await;
     let mesh = first.mesh.clone();
     let slow = tokio::spawn(async move { mesh.call(PEER, Lane::Control, "hang", NEVER).await });
@@ -61,12 +61,12 @@ async fn answers_come_in_any_order() {
 }
 
 #[tokio::test]
-async fn refusals_panics_and_long_answers_are_told_apart() {
+async fn refusals_panics_and_oversized_responses_have_distinct_errors() {
     let (first, _second) = Cluster::in_memory().pair().await;
     let call = |body: &'static str| first.mesh.call(PEER, Lane::Liveness, body, TIMEOUT);
     assert_eq!(call("refuse").await, Err(CallError::Refused(Refusal::new(409, "as asked"))));
     assert!(matches!(call("panic").await, Err(CallError::Unknown(UnknownReason::PeerFailed(_)))));
-    // The liveness lane carries 64 KiB.
+    // The liveness lane carries bodies of up to 64 KiB.
     assert_eq!(call("b64").await.unwrap().len(), 64 * 1024);
     assert!(matches!(call("b65").await, Err(CallError::Unknown(UnknownReason::PeerFailed(_)))));
     let long = first.mesh.call(PEER, Lane::Liveness, vec![b'e'; 64 * 1024 + 1], TIMEOUT).await.unwrap_err();
@@ -75,7 +75,7 @@ async fn refusals_panics_and_long_answers_are_told_apart() {
 }
 
 #[tokio::test]
-async fn a_deadline_frees_the_slot_and_stops_the_peer() {
+async fn a_deadline_frees_the_slot_and_cancels_the_request_on_the_peer() {
     let mut cluster = Cluster::in_memory();
     cluster.limits.control.in_flight_max = 1;
     let (first, second) = cluster.pair().await;
@@ -100,7 +100,7 @@ async fn a_dropped_call_is_cancelled_at_the_peer() {
 }
 
 #[tokio::test]
-async fn callers_beyond_the_limit_wait_and_are_certainly_not_sent_when_time_is_up() {
+async fn calls_beyond_the_limit_wait_and_fail_as_not_sent_at_their_deadline() {
     let mut cluster = Cluster::in_memory();
     cluster.limits.control.in_flight_max = 2;
     let (first, second) = cluster.pair().await;
@@ -151,7 +151,7 @@ async fn a_killed_peer_leaves_sent_requests_unknown_and_later_ones_not_sent() {
 }
 
 #[tokio::test]
-async fn an_orderly_shutdown_finishes_what_runs_and_refuses_what_comes() {
+async fn a_graceful_shutdown_finishes_running_requests_and_refuses_new_ones() {
     let (first, second) = Cluster::in_memory().pair().await;
     let mesh = first.mesh.clone();
     let running = tokio::spawn(async move { mesh.call(PEER, Lane::Control, "hang", NEVER).await });

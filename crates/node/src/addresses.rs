@@ -1,5 +1,5 @@
-//! Where the other nodes were reached last, on disk: a node that starts while no name server answers still finds them, and commands on
-//! this host find them while the node is down.
+//! Stores the last known addresses of the other nodes on disk. A node can then find its peers when it starts during a DNS outage, and
+//! commands on this host can find them while the node is down.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -15,36 +15,36 @@ use tokio::sync::watch;
 
 use crate::data_dir::{DataDir, Identity};
 
-/// `addresses.json`. It can be removed at any time: it is written again.
+/// The contents of `addresses.json`. The file can be removed at any time and is then rewritten.
 #[derive(Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 struct Addresses {
     format_version: u32,
     hosts: BTreeMap<String, IpAddr>,
-    /// Admin URLs of the other members, in order of their ids.
+    /// The admin URLs of the other members, ordered by id.
     #[serde(default)]
     admin_urls: Vec<String>,
 }
 
 const FORMAT_VERSION: u32 = 1;
 
-/// A dialler that knows what an earlier process has learnt.
+/// A dialler preloaded with the addresses that an earlier process saved.
 pub(crate) fn dialler(dir: &DataDir) -> Dialler {
     let dialler = Dialler::default();
     match dir.read_json::<Addresses>(&dir.addresses_file()) {
         Ok(Some(known)) => known.hosts.iter().for_each(|(host, address)| dialler.remember(host, *address)),
         Ok(None) => {}
-        Err(error) => tracing::warn!(%error, "the last addresses of the other nodes are not known"),
+        Err(error) => tracing::warn!(%error, "the saved addresses of the other nodes cannot be read"),
     }
     dialler
 }
 
-/// Where commands on this host reach the other members.
+/// The addresses at which commands on this host reach the other members.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OtherMembers {
-    /// The node whose folder it is.
+    /// The node that owns the folder.
     pub own: NodeId,
     pub admin_urls: Vec<String>,
-    /// Where their hosts were last, for when no name server answers.
+    /// The last known address of each host, for use when DNS is unavailable.
     pub hosts: BTreeMap<String, IpAddr>,
 }
 
@@ -61,10 +61,10 @@ impl OtherMembers {
 /// Views change thousands of times a second.
 const LOOK_EVERY: Duration = Duration::from_millis(100);
 
-/// The state as it changes.
+/// A receiver of the changing view.
 pub(crate) type Views = watch::Receiver<Arc<View>>;
 
-/// Writes each change. Ends with the dialler.
+/// Writes every change to disk. Ends when the dialler is dropped.
 pub(crate) async fn keep(dir: &DataDir, dialler: &Dialler, node: NodeId, mut views: Views) {
     let mut changes = dialler.changes();
     loop {
@@ -77,7 +77,7 @@ pub(crate) async fn keep(dir: &DataDir, dialler: &Dialler, node: NodeId, mut vie
         let is_written =
             matches!(dir.read_json::<Addresses>(&dir.addresses_file()), Ok(Some(written)) if written == known);
         if !is_written && let Err(error) = dir.write_json(&dir.addresses_file(), &known) {
-            tracing::warn!(%error, "the addresses of the other nodes are not kept");
+            tracing::warn!(%error, "the addresses of the other nodes could not be saved");
         }
         tokio::select! {
             changed = changes.changed() => if changed.is_err() { return },
@@ -102,7 +102,7 @@ mod tests {
     use crate::testing::wait_until;
 
     #[tokio::test]
-    async fn what_was_learnt_is_known_to_the_next_process() {
+    async fn learnt_addresses_are_available_to_the_next_process() {
         let folder = tempfile::tempdir().unwrap();
         let dir = DataDir::new(folder.path());
         let first = dialler(&dir);

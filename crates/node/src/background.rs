@@ -1,4 +1,4 @@
-//! The loops of a node that are no actors. Each runs as long as the node, as a task of its own, and again after a panic.
+//! The background loops of a node that are not actors. Each runs as its own task for the lifetime of the node, and restarts after a panic.
 
 use std::sync::Arc;
 
@@ -31,11 +31,11 @@ type Run = fn(Arc<Background>) -> BoxFuture<'static, ()>;
 
 const LOOPS: [(&str, Run); 7] = [
     ("replica-repair", |of| async move { of.replication.keep_copies().await }.boxed()),
-    // By itself: the disk must get free also while copies are made for hours.
+    // A separate loop, so that disk space is freed even while copying takes hours.
     ("contents-sweep", |of| async move { of.replication.keep_house().await }.boxed()),
-    // By itself: a lost copy is not to wait for a large content that is re-read.
+    // A separate loop, so that replacing a lost copy does not wait while a large file is verified.
     ("contents-check", |of| async move { of.replication.keep_reading().await }.boxed()),
-    // In a loop of its own: the fewer contents the state carries, the shorter are snapshots.
+    // A separate loop, because snapshots are smaller when the state carries fewer contents.
     ("carried-contents", |of| async move { of.replication.keep_writing().await }.boxed()),
     ("disk-probe", |of| async move { of.health.probe(&of.disk).await }.boxed()),
     ("history", |of| async move { of.history.keep(&of.facts).await }.boxed()),

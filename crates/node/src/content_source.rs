@@ -14,7 +14,7 @@ pub(crate) struct ContentReader {
     files: Files,
     log: Arc<dyn ReplicatedLog>,
     blob: BlobId,
-    /// The progress of the step that reads.
+    /// The progress of the step that reads the contents.
     progress: Option<Progress>,
 }
 

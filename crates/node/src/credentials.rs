@@ -1,4 +1,4 @@
-//! The certificate with which a node starts, before the log tells which one is the cluster's.
+//! The certificate that a node starts with, before it can read the configured one from the log.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -12,45 +12,45 @@ use flotilla_pki::{Alias, Credentials, CredentialsParts, RevokedSerials, Store};
 use crate::tls_ports::PortCredentials;
 use crate::wiring::{assemble, issue_usable};
 
-/// So long a node whose clock has been set may go on showing what the others refuse.
+/// After its clock is corrected, a node may keep presenting a certificate that its peers refuse for this long.
 const LOOK_EVERY: Duration = Duration::from_secs(3);
 
-/// The alias may have changed while this node was away; any certificate that is there serves until the view tells. If none is
-/// valid any more, or not yet by this node's clock, its CA, whom the others trust, makes one good.
+/// Picks a certificate to start with. The alias may have changed while this node was down, so any available certificate is used until the
+/// view is current. If none is valid according to this node's clock, the node issues one with its own CA, which its peers trust.
 pub(crate) fn own_credentials(pki: &Store) -> Result<Credentials> {
     let aliases = pki.list_local()?;
     let (trust, revoked) = (pki.load_trust()?, pki.load_revoked()?);
-    // With one that all refuse the node would not even hear of a better one.
+    // With a certificate that all peers refuse, the node could never learn of a better one.
     if let Some(good) = aliases.iter().find_map(|alias| assemble(pki, alias, trust.clone(), revoked.clone()).ok()) {
         return Ok(good);
     }
-    // Without another, whether it is revoked still is for the others to say: they know the newest.
+    // If there is no alternative, let the peers decide whether the certificate is still revoked, since they have the latest list.
     let assembled = |alias: &Alias| assemble(pki, alias, trust.clone(), RevokedSerials::default());
     let found = aliases.iter().map(assembled).reduce(|best, next| best.or(next));
-    let found = found.context("this node has no local certificate; make one with 'flotilla cert generate --dir'")?;
+    let found = found.context("this node has no local certificate; create one with 'flotilla cert generate --dir'")?;
     let own = found.or_else(|reason| {
-        tracing::warn!(reason, "no certificate of this node is usable; one is issued");
-        let issued = issue_usable(pki).map_err(|error| anyhow!("{reason}; nor can one be issued: {error}"))?;
+        tracing::warn!(reason, "this node has no usable certificate; issuing a new one");
+        let issued = issue_usable(pki).map_err(|error| anyhow!("{reason}; a new one cannot be issued either: {error}"))?;
         assembled(&issued).map_err(|reason| anyhow!(reason))
     })?;
     Ok(Credentials::new_unproven(CredentialsParts { local: own.parts().local.clone(), trust, revoked })?)
 }
 
-/// A node that starts with a wrong clock may issue itself a certificate that is of no use once the clock is in sync. The others refuse
-/// it then, and renewals wait until the log says that the node is there: so while it starts, this looks after its certificate.
+/// Keeps the certificate valid while the node is starting. A node that starts with a wrong clock may issue itself a certificate that its
+/// peers refuse once the clock is corrected. Regular renewal cannot help, because it waits until the log records this process.
 pub(crate) async fn follow_clock(pki: &Store, ports: &PortCredentials) -> Infallible {
     loop {
         tokio::time::sleep(LOOK_EVERY).await;
         let (pki, ports) = (pki.clone(), ports.clone());
-        // Off the threads of the runtime: files are read, keys are made.
+        // Reading files and generating keys would block the runtime's threads.
         let replaced = tokio::task::spawn_blocking(move || replace_untimely(&pki, &ports)).await;
         if let Err(error) = replaced.map_err(anyhow::Error::from).flatten() {
-            tracing::warn!(%error, "by this node's clock its certificate is not valid, and there is no other");
+            tracing::warn!(%error, "this node's certificate is not valid according to its clock, and no other is available");
         }
     }
 }
 
-/// Puts another certificate in force if the one that is has ended by now, or has not begun: on each port that shows it.
+/// Replaces an active certificate that has expired or is not yet valid, on each port that presents it.
 fn replace_untimely(pki: &Store, ports: &PortCredentials) -> Result<()> {
     let change = ports.change();
     let current = ports.cluster.current();
@@ -94,7 +94,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_node_whose_certificates_have_all_ended_issues_itself_another() {
+    async fn a_node_whose_certificates_have_all_expired_issues_itself_a_new_one() {
         let folder = tempfile::tempdir().unwrap();
         let store = Store::open(folder.path()).unwrap();
         let own = store.create_authority(&authority("ca")).unwrap();
@@ -112,7 +112,7 @@ mod tests {
         assert_eq!((credentials.alias(), credentials.info().node_id), (&alias, Some(1)));
         assert_ne!(credentials.parts().local.chain, before);
 
-        // As when the clock is set while a node starts.
+        // This simulates the clock being corrected while a node starts.
         assert_eq!(ports.cluster.current().parts().local.chain, before);
         replace_untimely(&store, &ports).unwrap();
         let now = ports.cluster.current();
@@ -123,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn a_certificate_that_is_valid_by_the_clock_stays() {
+    fn a_currently_valid_certificate_is_kept() {
         let folder = tempfile::tempdir().unwrap();
         let store = Store::open(folder.path()).unwrap();
         let own = store.create_authority(&authority("ca")).unwrap();
@@ -136,12 +136,12 @@ mod tests {
     }
 
     #[test]
-    fn certificates_of_other_cas_are_left_as_they_are() {
+    fn certificates_from_other_cas_are_not_changed() {
         let folder = tempfile::tempdir().unwrap();
         let store = Store::open(folder.path()).unwrap();
         store.create_authority(&authority("ca")).unwrap();
         let company = Authority::generate(&authority("company")).unwrap();
-        // Nobody trusts their CA: they are as unusable as with a wrong clock.
+        // Their CA is not trusted, so they are as unusable as they would be with a wrong clock.
         let aliases = ["company", "flotilla-cluster"].map(|alias| issued(&store, &company, alias, 3600));
         let chains = || aliases.each_ref().map(|alias| store.require_local(alias).unwrap().chain);
         let before = chains();
@@ -151,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_revoked_is_known_before_the_cluster_tells() {
+    fn revocations_apply_before_the_node_has_contacted_the_cluster() {
         let folder = tempfile::tempdir().unwrap();
         let store = Store::open(folder.path()).unwrap();
         let own = store.create_authority(&authority("ca")).unwrap();
@@ -162,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn a_revoked_certificate_is_shown_only_for_want_of_another() {
+    fn a_revoked_certificate_is_presented_only_if_there_is_no_other() {
         let folder = tempfile::tempdir().unwrap();
         let store = Store::open(folder.path()).unwrap();
         let own = store.create_authority(&authority("ca")).unwrap();

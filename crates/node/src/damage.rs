@@ -1,4 +1,4 @@
-//! Tells damaged data from what passes: a service manager need not start a node again whose data are damaged.
+//! Distinguishes damaged data from temporary errors, because a service manager should not restart a node whose data is damaged.
 
 use std::io;
 
@@ -9,12 +9,12 @@ use flotilla_pki::{SecretFileError, StoreError};
 
 use crate::data_dir::DataDirError;
 
-/// Files of the node are damaged or missing.
+/// Some of the node's files are damaged or missing.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}; restore the data directory from a backup, or remove it and let the node join again")]
 pub(crate) struct Damaged(pub(crate) String);
 
-/// Whether the node did not start since its data are damaged.
+/// Whether the node failed to start because its data is damaged.
 pub(crate) fn is_damage(error: &anyhow::Error) -> bool {
     error.is::<Damaged>() || error.chain().any(is_cause)
 }
@@ -52,7 +52,7 @@ mod tests {
     }
 
     #[test]
-    fn damage_is_told_from_what_passes_whatever_context_it_has() {
+    fn damage_is_distinguished_from_temporary_errors_in_any_context() {
         let json = serde_json::from_str::<u8>("{").unwrap_err();
         let open = |kind| OpenError::Io { step: "read", source: io_error(kind) };
         let cases: [(anyhow::Error, bool); 8] = [

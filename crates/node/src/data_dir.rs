@@ -1,16 +1,16 @@
-//! The folder of a node: where everything that it keeps is, and its identity.
+//! The data folder of a node: the location of each file, and the node's identity.
 //!
 //! ```text
 //! flotilla.toml   the node file        pki/    secret, CA, certificates
-//! identity.json   who this node is     raft/   log and snapshots
+//! identity.json   this node's identity raft/   log and snapshots
 //! bootstrap.json  a new cluster's      blobs/  contents of files
-//!                 first commands       admin.token  lets who can read it in
-//! removed         the node is a member no more
+//!                 first commands       admin.token  grants its readers admin access
+//! removed         the node is no longer a member
 //! restoring       a restore or recovery is not finished
 //! recovery.json   what a recovery found
 //! raft.diverged/  a log that contradicted the cluster's
-//! addresses.json  where the other nodes
-//!                 were reached last
+//! addresses.json  the last known addresses
+//!                 of the other nodes
 //! ```
 
 use std::fs::{self, File};
@@ -23,7 +23,7 @@ use flotilla_pki::{give_to_owner, write_private};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-/// An error in the node's data folder, with the path concerned.
+/// An error in the node's data folder, with the affected path.
 #[derive(Debug, thiserror::Error)]
 pub enum DataDirError {
     #[error("{path:?} cannot be read: {source}")]
@@ -32,13 +32,13 @@ pub enum DataDirError {
     Write { path: PathBuf, source: io::Error },
     #[error("{path:?} is damaged: {source}")]
     Damaged { path: PathBuf, source: serde_json::Error },
-    #[error("{path:?} is the folder of a node already: choose another --dir, or remove it")]
+    #[error("{path:?} is already the folder of a node: choose another --dir, or remove it")]
     InUse { path: PathBuf },
-    #[error("another process runs on {path:?}: stop it first")]
+    #[error("another process is using {path:?}: stop it first")]
     Locked { path: PathBuf },
 }
 
-/// Paths of a node's folder, and the small files in it.
+/// The paths in a node's folder, and access to its small files.
 #[derive(Clone, Debug)]
 pub struct DataDir {
     root: PathBuf,
@@ -49,8 +49,8 @@ impl DataDir {
         Self { root: root.into() }
     }
 
-    /// Makes the folder, for the owner alone; refuses one that a node has. The node file is written last and the log is of a node that has
-    /// run: without either, somebody was cut off who may begin again.
+    /// Creates the folder, accessible only to its owner. Fails if the folder already belongs to a node. The node file is written last, and
+    /// a log exists only once a node has run. If neither exists, an earlier attempt was interrupted and may be repeated.
     pub fn create(root: &Path) -> Result<Self, DataDirError> {
         let this = Self::new(root);
         if this.config_file().exists() || this.raft().exists() {
@@ -59,7 +59,7 @@ impl DataDir {
         this.make()
     }
 
-    /// Opens the folder, and makes one that is missing.
+    /// Opens the folder, creating it if necessary.
     pub fn open_or_create(root: &Path) -> Result<Self, DataDirError> {
         let this = Self::new(root);
         if this.identity_file().exists() { Ok(this) } else { this.make() }
@@ -87,7 +87,7 @@ impl DataDir {
         self.root.join("raft")
     }
 
-    /// Puts log and snapshots out of the way, in the place of any that were put there before: the next start finds none.
+    /// Moves the log and snapshots aside, replacing any that were moved aside before, so that the next start finds none.
     pub fn set_log_aside(&self) -> Result<PathBuf, DataDirError> {
         let aside = self.root.join("raft.diverged");
         let moved = match fs::remove_dir_all(&aside) {
@@ -102,10 +102,10 @@ impl DataDir {
         self.root.join("blobs")
     }
 
-    /// The folder for files that programs return, without what a killed process has left there.
+    /// The folder for the output files of programs, cleared of anything that a killed process left behind.
     pub(crate) fn fresh_scratch(&self) -> PathBuf {
         let folder = self.root().join("scratch");
-        // Usually there is none; leftovers only take space.
+        // The folder usually does not exist, and leftovers only take up space.
         let _ = std::fs::remove_dir_all(&folder);
         folder
     }
@@ -114,17 +114,17 @@ impl DataDir {
         self.root.join("identity.json")
     }
 
-    /// Says that the node was taken out of its cluster.
+    /// Marks a node that was removed from its cluster.
     pub fn removed_file(&self) -> PathBuf {
         self.root.join("removed")
     }
 
-    /// Serves while no name server answers.
+    /// The saved addresses, used while DNS is unavailable.
     pub fn addresses_file(&self) -> PathBuf {
         self.root.join("addresses.json")
     }
 
-    /// How the node fared in the last 30 days.
+    /// The node's measurements from the last 30 days.
     pub fn history_file(&self) -> PathBuf {
         self.root.join("history.json")
     }
@@ -133,12 +133,12 @@ impl DataDir {
         self.root.join("bootstrap.json")
     }
 
-    /// The findings of the recovery that made this folder.
+    /// The findings of the recovery that created this folder.
     pub(crate) fn recovery_file(&self) -> PathBuf {
         self.root.join("recovery.json")
     }
 
-    /// Keeps a node from starting while the file is open, without writing anything. `None`: the folder has no lock file.
+    /// Prevents a node from starting while the returned file is open, without writing anything. `None` if the folder has no lock file.
     pub(crate) fn lock_for_reading(&self) -> Result<Option<File>, DataDirError> {
         let path = self.root.join("lock");
         let file = match File::open(&path) {
@@ -152,7 +152,7 @@ impl DataDir {
         }
     }
 
-    /// Keeps a second process off the folder for as long as the file is open.
+    /// Locks the folder against other processes for as long as the returned file is open.
     pub fn lock(&self) -> Result<File, DataDirError> {
         let path = self.root.join("lock");
         let wrong = |source| DataDirError::Write { path: path.clone(), source };
@@ -172,7 +172,7 @@ impl DataDir {
         }
     }
 
-    /// Writes a small file whole or not at all. Readable by the owner alone.
+    /// Writes a small file atomically. Only the owner can read it.
     pub fn write(&self, path: &Path, bytes: &[u8]) -> Result<(), DataDirError> {
         write_private(path, bytes).map_err(|source| DataDirError::Write { path: path.to_owned(), source })
     }
@@ -207,7 +207,7 @@ impl DataDir {
     }
 }
 
-/// A node of a cluster that it knows already, to begin with: later the replicated members tell.
+/// A member that a node contacts initially, until the replicated member list is available.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Seed {
@@ -224,7 +224,7 @@ pub struct Identity {
     pub cluster_id: String,
     pub cluster_name: String,
     pub node: NodeId,
-    /// The members as they were when this node came in.
+    /// The members at the time when this node joined.
     pub seeds: Vec<Seed>,
 }
 

@@ -1,8 +1,8 @@
-//! A line in the log for each event that becomes a dead letter, whatever the cause: a step that failed for good, too many tries, workers
-//! that died of it.
+//! Logs a line for each event that becomes a dead letter, whatever the cause: a permanent step failure, too many attempts, or crashed
+//! workers.
 //!
-//! Every node follows the state, and the primary writes: so there is one line in the cluster. A primary that dies within a moment of an
-//! event may leave its line out; the queue and the metrics tell of it all the same.
+//! Every node follows the state but only the primary logs, so there is one line per cluster. The line may be missing if the primary dies
+//! right after the event. The queue and the metrics still show the dead letter.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -33,10 +33,10 @@ pub(crate) async fn report(consensus: Consensus, node: NodeId) {
 fn write(state: &State, event: &EventRecord) {
     let EventState::Dead { reason, .. } = &event.state else { return };
     let step = last_run(state, event).map_or(event.next_step, |run| run.step);
-    tracing::warn!(event = %event.id, account = %event.account, step, attempt = event.attempt, reason, "an event is a dead letter");
+    tracing::warn!(event = %event.id, account = %event.account, step, attempt = event.attempt, reason, "an event became a dead letter");
 }
 
-/// Runs of a file's event stand in its transfer, those of others in their own row.
+/// The step reports of a file's event are stored in its transfer; those of other events are in the event's own row.
 fn last_run<'a>(state: &'a State, event: &'a EventRecord) -> Option<&'a StepReport> {
     match event.file() {
         Some(file) => state.transfers.get(&file.transfer)?.steps.last(),
@@ -44,18 +44,18 @@ fn last_run<'a>(state: &'a State, event: &'a EventRecord) -> Option<&'a StepRepo
     }
 }
 
-/// Which dead letters are new.
+/// Tracks which dead letters are new.
 struct News {
     /// Dead letters before this time are not new. Measured by the log's clock, which never goes back.
     since_ms: u64,
-    /// Those of that very millisecond that were told already.
+    /// The dead letters at exactly `since_ms` that have already been logged.
     told: BTreeSet<EventId>,
-    /// As long as it stays there is nothing new.
+    /// While this total is unchanged, there are no new dead letters.
     total: Option<u64>,
 }
 
 impl News {
-    /// From the entry on with which this process joined in: it may itself have given up events that killed the process before.
+    /// Starts at the entry that announced this process, because that entry may have dead-lettered events that crashed the previous process.
     fn since_start_of(node: NodeId, state: &State) -> Self {
         let since_ms = state.members.get(&node).map_or_else(|| state.clock_ms(), |member| member.changed_ms);
         Self { since_ms, told: BTreeSet::new(), total: None }

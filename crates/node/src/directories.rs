@@ -1,4 +1,5 @@
-//! Care for the company's directories and providers: whether they answer this node, and, on the primary, whom a directory still lets in.
+//! Monitors the company's directories and identity providers. Every node checks that they respond, and the primary also checks which users
+//! still have access.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -9,11 +10,11 @@ use flotilla_directory::Directories;
 use flotilla_model::NodeId;
 use flotilla_sign_on::SignOns;
 
-/// Each look costs a login at every server.
+/// Each probe costs a login at every server.
 const PROBE_EVERY: Duration = Duration::from_secs(60);
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 
-/// Never ends.
+/// Never returns.
 pub(crate) async fn keep(directories: Arc<Directories>, sign_ons: Arc<SignOns>, consensus: Consensus, node: NodeId) {
     let (mut probed, mut compared): (Option<Instant>, Option<Instant>) = (None, None);
     let is_due = |last: Option<Instant>, every: Duration| last.is_none_or(|at| at.elapsed() >= every);
@@ -30,7 +31,7 @@ pub(crate) async fn keep(directories: Arc<Directories>, sign_ons: Arc<SignOns>, 
         }
         let every = Parameters(|name: &str| state.parameter(name, Some(node)).map(|row| row.value.clone()));
         if consensus.status().leader != Some(node) {
-            // A new primary compares them soon: the former one may have been about to.
+            // A new primary compares the users promptly, because a comparison may have been due on the previous one.
             compared = None;
         } else if is_due(compared, every.directories_refresh()) {
             directories.refresh_all().await;

@@ -34,7 +34,7 @@ use crate::standby::partners_elsewhere;
 use crate::tls_ports::PortCredentials;
 use crate::usage::process_usage;
 
-/// Everything that is looked at.
+/// The sources of the node's status.
 pub(crate) struct Facts {
     pub(crate) node: NodeId,
     pub(crate) session: SessionId,
@@ -81,7 +81,7 @@ impl Facts {
             quorum_heard_ms_ago: status.quorum_silence_ms,
             last_log_index: status.last_log_index.unwrap_or(0),
             committed_index: status.committed_index.unwrap_or(0),
-            // Index and digest of one view: they belong together.
+            // The index and the digest must come from the same view.
             applied_index: view.index,
             snapshot_index: status.snapshot_index.unwrap_or(0),
             snapshot_failure: self.consensus.snapshot_failure(),
@@ -138,7 +138,7 @@ impl Facts {
         let load = |counter: &std::sync::atomic::AtomicU64| counter.load(Ordering::Relaxed);
         let succeeded = |method: &str| {
             let index = flotilla_gateway::METHODS.iter().position(|name| *name == method).unwrap_or_default();
-            // Class 2xx.
+            // The 2xx status class.
             load(&self.gateway.requests[index][1])
         };
         let uploads = load(&self.gateway.shared.uploads_in_flight);
@@ -194,7 +194,7 @@ impl Facts {
         }
     }
 
-    /// The status of each actor and of each other loop that runs as long as the node.
+    /// The status of each actor and each long-running loop.
     fn actor_statuses(&self) -> Vec<ActorStatus> {
         let convert = |status: flotilla_actors::supervision::ActorStatus| ActorStatus {
             name: status.name,
@@ -209,7 +209,7 @@ impl Facts {
             }
             .to_owned(),
             restarts: status.restarts,
-            // Actors have no messages.
+            // Wake-ups are coalesced, so an actor has no backlog of messages to report.
             waiting: 0,
             last_failure: status.last_failure.map(|failure| failure.message),
         };
@@ -236,7 +236,7 @@ impl Facts {
         };
         LinkStatus {
             is_connected,
-            // The last one of a link that is down says nothing of now.
+            // The last measurement of a link that is down is stale.
             round_trip_us: view.round_trip_us.filter(|_| is_connected),
             heard_ms_ago: Some(if is_connected { 0 } else { machine_ms().saturating_sub(since_ms) }),
             reconnects: view.connects.saturating_sub(1),
@@ -284,7 +284,7 @@ impl NodeFacts for Facts {
         let facts = |view: LinkView| PeerFacts {
             node: view.node,
             role: role_of(view.node),
-            // Members of one log share its term as far as they are heard.
+            // Reachable members share this node's term.
             term: heard(view.node).map(|_| status.term),
             applied_index: heard(view.node).and_then(|peer| peer.applied_index),
             link: Self::link(&view),
@@ -295,7 +295,7 @@ impl NodeFacts for Facts {
     fn sync(&self) -> SyncFacts {
         let known = self.config_sync.get();
         SyncFacts {
-            // Each part reads the parameters from the view at every use.
+            // Each component reads its parameters from the view at every use.
             parameters_index: self.consensus.view().index,
             pending_parameters: Vec::new(),
             agreed: known.agreed.into_iter().map(|(node, one)| (node, (one.index, one.at_ms))).collect(),

@@ -1,4 +1,4 @@
-//! Whether this node could do a primary's duty: looked at here, judged by the failover actor.
+//! Measures whether this node is fit to be the primary. The failover actor evaluates the measurements.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
@@ -11,20 +11,20 @@ use flotilla_consensus::Consensus;
 use flotilla_files::DiskProbe;
 use parking_lot::Mutex;
 
-/// How often the disk is tried: a small write with a sync, which an idle node hardly feels.
+/// How often the disk is probed with a small synced write, which is negligible even on an idle node.
 const PROBE_INTERVAL: Duration = Duration::from_secs(2);
 
-/// The pool gives a sign of life several times a second.
+/// A healthy pool signals progress several times a second.
 const WORK_STALL_MS: u64 = 10_000;
 /// Longer than a healthy disk takes for a probe under load.
 const DISK_STALL_MS: u64 = 5_000;
 
-/// Since when the disk has taken no write: the time at which the first probe began that did not succeed; 0: none.
+/// The start time of the first unsuccessful disk probe since the last success, or 0 if there is none.
 #[derive(Default)]
 struct Stall(AtomicU64);
 
 impl Stall {
-    /// A probe that was refused stays as begun: a disk that refuses writes is as bad as one that does not answer.
+    /// Marks a probe as started. A failed probe stays marked, because a disk that rejects writes is as bad as one that hangs.
     fn begin(&self, now_ms: u64) {
         // A stall that is already in progress keeps its start time.
         let _ = self.0.compare_exchange(0, now_ms.max(1), Ordering::Relaxed, Ordering::Relaxed);
@@ -48,7 +48,7 @@ pub(crate) struct Health {
     start: Instant,
     disk_stall: Stall,
     draining: AtomicBool,
-    /// The pool of workers, once it is there; the beat that was seen last, and when.
+    /// The worker pool, once it has started, followed by the last beat seen and its time.
     pool: OnceLock<Observer<PoolStatus>>,
     pool_seen: Mutex<(u64, Instant)>,
 }
@@ -66,7 +66,7 @@ impl Health {
         })
     }
 
-    /// From now on the pool's signs of life are watched.
+    /// Starts monitoring the pool's progress.
     pub(crate) fn watch(&self, pool: Observer<PoolStatus>) {
         *self.pool_seen.lock() = (0, Instant::now());
         // The pool is built only once, so the cell is still empty.
@@ -83,14 +83,14 @@ impl Health {
         seen.1.elapsed().as_millis() as u64
     }
 
-    /// Returns once the runtime, the log and the pool of workers have answered: what a watchdog hears rests on it.
+    /// Returns once the runtime, the log and the worker pool have responded. Watchdog notifications depend on this.
     ///
-    /// Parts that wait for the disk count as alive: another process would wait for the same disk.
+    /// Components that are waiting for the disk count as alive, because a restarted process would wait for the same disk.
     pub(crate) async fn answers(&self) {
-        // A task of its own needs a thread of the runtime that takes new work.
+        // Spawning a task proves that the runtime has a thread that accepts new work.
         let _ = tokio::spawn(async {}).await;
         let parts = async {
-            // A log that has ended is an answer, too: the node ends then.
+            // An error from a stopped log also counts as a response, since the node then exits.
             let _ = self.consensus.is_initialized().await;
             while self.work_stalled_ms() > WORK_STALL_MS {
                 tokio::time::sleep(PROBE_INTERVAL).await;
@@ -111,7 +111,7 @@ impl Health {
         self.start.elapsed().as_millis() as u64
     }
 
-    /// From now on the node is on its way out.
+    /// Marks the node as shutting down.
     pub(crate) fn drain(&self) {
         self.draining.store(true, Ordering::Relaxed);
     }
@@ -120,7 +120,7 @@ impl Health {
         self.draining.load(Ordering::Relaxed)
     }
 
-    /// Tries the disk again and again. Ends with the runtime.
+    /// Probes the disk periodically until the runtime shuts down.
     pub(crate) async fn probe(&self, disk: &DiskProbe) {
         let mut interval = tokio::time::interval(PROBE_INTERVAL);
         interval.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
@@ -129,7 +129,7 @@ impl Health {
             self.disk_stall.begin(self.elapsed_ms());
             match disk.measure().await {
                 Ok(_) => self.disk_stall.end(),
-                Err(error) => tracing::error!(%error, "the disk does not take a write"),
+                Err(error) => tracing::error!(%error, "the disk rejected a write"),
             }
         }
     }
@@ -153,7 +153,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_disk_that_refuses_each_probe_stalls_since_the_first() {
+    fn a_disk_that_fails_every_probe_counts_as_stalled_since_the_first() {
         let stall = Stall::default();
         assert_eq!(stall.lasts_ms(5_000), 0);
         for now_ms in [5_000, 7_000, 9_000] {

@@ -1,15 +1,15 @@
-//! The composition root: builds every part of a node, joins them, runs them, and stops them in order.
+//! The composition root: builds the parts of a node, wires them together, runs them, and stops them in order.
 //!
 //! | file | subject |
 //! |---|---|
 //! | `setup`, `bootstrap` | `init`, `join`, `restore` and `recover` |
-//! | `run`, `assembly`, `shutdown`, `signals`, `service_manager` | a node's life |
-//! | `data_dir`, `addresses`, `damage` | its folder |
+//! | `run`, `assembly`, `shutdown`, `signals`, `service_manager` | a node's lifecycle |
+//! | `data_dir`, `addresses`, `damage` | its data folder |
 //! | `wiring`, `credentials`, `tls_ports` | ports between crates, and the certificates that they use |
 //! | `steps`, `content_source`, `automation` | steps of routes, and work that starts by itself |
-//! | `background`, `replication`, `rescue`, `directories`, `dead_letters` | loops beside the actors |
+//! | `background`, `replication`, `rescue`, `directories`, `dead_letters` | background loops other than actors |
 //! | `operations`, `removal`, `upgrade`, `standby` | its part in the cluster |
-//! | `facts`, `metrics`, `history`, `fitness`, `usage`, `memory_limit` | what it reports of itself |
+//! | `facts`, `metrics`, `history`, `fitness`, `usage`, `memory_limit` | its status and measurements |
 //! | `testing` | a cluster in one process |
 
 mod addresses;

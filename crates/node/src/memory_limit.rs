@@ -14,7 +14,7 @@ fn lowest_limit(read: impl Fn(&Path) -> Option<String>) -> Option<u64> {
             continue;
         };
         let (root, files): (_, &[_]) = match controllers {
-            // Above `memory.high` the kernel slows the process down until it is of no use.
+            // Above `memory.high`, the kernel throttles the process so much that it becomes unusable.
             "" => ("/sys/fs/cgroup", &["memory.max", "memory.high"]),
             _ if controllers.split(',').any(|name| name == "memory") => {
                 ("/sys/fs/cgroup/memory", &["memory.limit_in_bytes"])
@@ -40,7 +40,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_lowest_limit_counts() {
+    fn the_lowest_limit_applies() {
         let (unified, legacy) = ("0::/system.slice/flotilla.service\n", "5:cpu:/a\n4:memory:/docker/1f\n0::/\n");
         for (groups, file, limit, expected) in [
             (unified, "system.slice/flotilla.service/memory.max", "max\n", 8192),

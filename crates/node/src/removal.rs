@@ -1,7 +1,7 @@
-//! A node that was taken out of the cluster: it ends, and does not come back by itself.
+//! Detects that this node was removed from the cluster. The node then exits and does not rejoin by itself.
 //!
-//! It learns of its removal from the log, if that still reaches it. It may not: the others let it in no longer from the
-//! moment on at which they know. So it is told before, and what the others' refusals mean is clear then.
+//! The node may learn of its removal from the log, but the other nodes refuse its connections as soon as they have applied the removal. It
+//! is therefore notified in advance, so that it can interpret their refusals.
 
 use std::time::{Duration, Instant};
 
@@ -10,10 +10,10 @@ use flotilla_mesh::{Mesh, PeerReachability, Reachability};
 use flotilla_model::NodeId;
 use parking_lot::Mutex;
 
-/// For so long refusals are taken for the removal that was told of.
+/// How long after the advance notice refusals are interpreted as the removal.
 const EXPECTED_FOR: Duration = Duration::from_secs(60);
 const LOOK_EVERY: Duration = Duration::from_secs(1);
-/// Refused by all for so long, a node that was told of no removal says what may have happened.
+/// A node that is refused by all peers for this long, without notice of a removal, logs the possible causes.
 const WARN_AFTER: Duration = Duration::from_secs(10);
 
 /// Watches for the removal of this node.
@@ -29,7 +29,7 @@ impl Removal {
         Self { node, consensus, mesh, expected_until: Mutex::default() }
     }
 
-    /// The node is about to be removed, or is not after all.
+    /// Sets whether the node is about to be removed.
     pub(crate) fn expect(&self, is_expected: bool) {
         *self.expected_until.lock() = is_expected.then(|| Instant::now() + EXPECTED_FOR);
     }
@@ -38,7 +38,7 @@ impl Removal {
         self.consensus.view().state.former_members().any(|node| node == self.node)
     }
 
-    /// Waits until the node is a member no more.
+    /// Waits until the node is no longer a member.
     pub(crate) async fn happened(&self) {
         let mut looked = tokio::time::interval(LOOK_EVERY);
         let mut levels = self.mesh.watch_links();
@@ -46,7 +46,7 @@ impl Removal {
         loop {
             let is_round = tokio::select! {
                 _ = looked.tick() => true,
-                // A node that is refused dials again and again: it ends as soon as it can know why.
+                // A refused node keeps redialling, so react to link changes to exit as early as possible.
                 Ok(()) = levels.changed() => false,
             };
             let links = levels.borrow_and_update().clone();
@@ -61,7 +61,7 @@ impl Removal {
             if LOOK_EVERY * refused_rounds == WARN_AFTER {
                 tracing::error!(
                     "every other node refuses this one: if it was removed from the cluster, it has to join again with an \
-                     empty folder; else compare secret and CAs ('flotilla doctor')"
+                     empty folder; otherwise compare the secret and the CAs ('flotilla doctor')"
                 );
             }
         }
@@ -72,14 +72,14 @@ fn is_refusal(level: &PeerReachability) -> bool {
     matches!(level, PeerReachability::Rejected { .. } | PeerReachability::Barred { .. })
 }
 
-/// Nobody lets this node in.
+/// Whether all peers refuse this node.
 fn is_refused_by_all(links: &Reachability) -> bool {
     !links.is_empty() && links.values().all(is_refusal)
 }
 
-/// Whether the removal that this node was told of has happened, by what the others say. Some may be down and say nothing. One that knows this node
-/// as a former member has that from the log. With a CA of its own the node does not get so far as to be told; as other things can be
-/// wrong with a certificate, too, most have to refuse it. While one lets it in, that one may know nothing yet, or there is nothing to know.
+/// Whether the peers' responses confirm the announced removal. Some peers may be down. A single peer that refuses this node as a former
+/// member is enough, because it has read that from the log. A node with its own CA fails earlier, at TLS. Since a certificate can also be
+/// rejected for other reasons, most peers must reject it. As long as one peer still admits the node, the removal may not have happened.
 fn confirm_removal(links: &Reachability) -> bool {
     let is_barred = links.values().any(|level| matches!(level, PeerReachability::Barred { .. }));
     let refusals = links.values().filter(|level| is_refusal(level)).count();
@@ -98,7 +98,7 @@ mod tests {
     const BARRED: PeerReachability = PeerReachability::Barred { since_ms: 1 };
 
     #[test]
-    fn a_removal_is_confirmed_by_those_who_can_know() {
+    fn a_removal_is_confirmed_only_by_conclusive_refusals() {
         for (levels, is_confirmed, is_refused) in [
             (&[][..], false, false),
             (&[CONNECTED, CONNECTED], false, false),
@@ -107,7 +107,7 @@ mod tests {
             (&[REJECTED, BARRED], true, true),
             (&[BARRED, SILENT, SILENT], true, false),
             (&[REJECTED, REJECTED, SILENT], true, false),
-            // One of several may have a trust of its own.
+            // A single peer may simply have different trust settings.
             (&[REJECTED, SILENT], false, false),
             (&[REJECTED, REJECTED, CONNECTED], false, false),
             (&[BARRED, CONNECTED], false, false),

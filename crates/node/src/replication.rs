@@ -1,13 +1,14 @@
-//! Replication of contents: this node makes copies that are too few, re-reads those that it has, and sweeps what nothing names any more.
+//! Replication of file contents: this node creates missing copies, verifies its own copies, and sweeps unreferenced ones.
 //!
-//! When a node is lost, each content that has too few copies on running nodes is copied by one of the others, chosen by rank
-//! so that two do not do the same work, at the bounded background rate. Checksums are verified before a copy counts.
+//! When a node is lost, each blob with too few copies on running nodes is copied by one of the remaining nodes, at a limited background
+//! rate. That node is chosen by rank, so that no two nodes do the same work. Checksums are verified before a copy counts.
 //!
-//! What the state says is here and is not, or is damaged, is struck from the state, so that nobody relies on it: after a restore from
-//! backups of different moments, a repair of the file system, or a bad sector. Then copies are made as for a node that is lost.
+//! A copy that the state lists on this node may be missing or damaged after a restore from backups of different times, a file system
+//! repair, or a bad sector. Such a copy is removed from the state so that nothing relies on it, and is then replaced like the copy of a
+//! lost node.
 //!
-//! A damaged copy stays on the disk until there are enough good ones: it may be the last that can be reached, and a person may still save
-//! something of it.
+//! A damaged copy stays on disk until there are enough good ones. It may be the last reachable copy, and an operator may still salvage part
+//! of it.
 
 pub(crate) mod carried;
 #[cfg(test)]
@@ -27,38 +28,39 @@ use tokio::time::{Instant, MissedTickBehavior};
 
 use self::turns::Turns;
 
-/// A node that is only started again comes back sooner than this; its copies are then not made anew.
+/// A restarting node returns within this time, so its copies are not replaced.
 const LOSS_GRACE_MS: u64 = 3_000;
-/// How often the whole is looked at when nothing tells of a change.
+/// The interval between rounds when no change is signalled.
 const ROUND_INTERVAL: Duration = Duration::from_secs(1);
-/// Rounds with a full look after a change of members: a node that comes back learns only by and by of what came in meanwhile.
+/// The number of rounds with a full scan after a membership change. A returning node learns only gradually of the files that arrived in the
+/// meantime.
 const LOOKS_AFTER_CHANGE: u32 = 15;
-/// A full look at all contents without any change of members.
+/// The interval between full scans while the membership is unchanged.
 const FULL_LOOK_INTERVAL: Duration = Duration::from_secs(60);
 const HOUSEKEEPING_INTERVAL: Duration = Duration::from_secs(60);
-/// Bytes re-read in each housekeeping interval: a megabyte a second is felt by nobody and goes through a terabyte in eleven days.
+/// The bytes verified in each housekeeping interval. A megabyte a second is unnoticeable and covers a terabyte in eleven days.
 const SCRUB_BYTES: u64 = 64 << 20;
-/// Contents younger than this may belong to an upload whose command is on its way.
+/// Contents younger than this may belong to an upload whose command is still in flight.
 const SWEEP_GRACE_MS: u64 = 600_000;
-/// How often copies are tried again of which none could be made: what has them is away, or has lost them too.
+/// The retry interval when no copy could be made, because the holders are down or have lost their copies too.
 const RETRY_INTERVAL: Duration = Duration::from_secs(10);
-/// Copies made before the next look: another node may have done the rest meanwhile.
+/// The number of copies made before the next scan, since another node may have made the rest in the meantime.
 const COPIES_A_ROUND: usize = 256;
-/// Lost copies told to the log in one proposal, and between two looks.
+/// The limit on lost copies reported in one proposal, and between two scans.
 const STRUCK_AT_ONCE: usize = 512;
 const STRUCK_A_ROUND: usize = 16_384;
 
 /// Replication counters for the node's status.
 #[derive(Default)]
 pub(crate) struct ReplicationCounters {
-    /// Contents of which the copy on this node is missing or damaged, though the state still counts it.
+    /// Blobs whose copy on this node is missing or damaged although the state still counts it.
     unusable: AtomicU64,
     pub(crate) repaired: AtomicU64,
     pub(crate) failed: AtomicU64,
 }
 
 impl ReplicationCounters {
-    /// Contents with too few copies: what the state counts, and what only this node knows of its own disk.
+    /// The number of blobs with too few copies: those that the state counts, plus those that only this node has found unusable.
     pub(crate) fn under_replicated(&self, state: &State) -> u64 {
         state.contents_short_of_copies() + self.unusable.load(Ordering::Relaxed)
     }
@@ -72,8 +74,8 @@ pub(crate) struct Replication {
     pub(crate) counters: Arc<ReplicationCounters>,
 }
 
-/// Which full members run, or were lost so recently that they may come back. Also by the log's time: a node whose clock is behind would wait
-/// for them until it has caught up.
+/// The full members that are running, or were lost so recently that they may return. The log's time is used as well, because a node whose
+/// clock is behind would otherwise wait for them until its clock catches up.
 fn present(state: &State, now_ms: u64) -> BTreeSet<NodeId> {
     let now_ms = now_ms.max(state.clock_ms());
     let counts = |member: &flotilla_model::Member| {
@@ -87,7 +89,7 @@ fn keepers(state: &State, present: &BTreeSet<NodeId>) -> BTreeSet<NodeId> {
     present.iter().copied().filter(|node| state.keeps_contents(*node)).collect()
 }
 
-/// The nodes that should make copies of a content: as many as are missing, spread by its id.
+/// The nodes that should copy a blob: one per missing copy, chosen by the blob's id.
 fn helpers(blob: BlobId, record: &BlobRecord, keepers: &BTreeSet<NodeId>, needed: usize) -> Vec<NodeId> {
     let copies = record.holders.iter().filter(|node| keepers.contains(node)).count();
     let mut others: Vec<NodeId> = keepers.iter().copied().filter(|node| !record.holders.contains(node)).collect();
@@ -99,15 +101,15 @@ fn helpers(blob: BlobId, record: &BlobRecord, keepers: &BTreeSet<NodeId>, needed
     others
 }
 
-/// A content is re-read as a whole; after a large one the disk has the longer rest.
+/// The pause after verifying a blob. Blobs are read whole, so a large one is followed by a longer pause.
 fn pause_after(read_bytes: u64) -> Duration {
     HOUSEKEEPING_INTERVAL.mul_f64((read_bytes as f64 / SCRUB_BYTES as f64).max(1.0))
 }
 
 impl Replication {
-    /// Makes copies that are too few. Never ends by itself, as the other two.
+    /// Creates missing copies. Like the other two loops, it never returns.
     pub(crate) async fn keep_copies(&self) {
-        // An old view may name contents that were removed since, and swept here: these are not missing.
+        // A stale view may list blobs that have since been removed and swept here. These must not count as missing.
         while self.consensus.linearizable_view().await.is_err() {
             tokio::time::sleep(ROUND_INTERVAL).await;
         }
@@ -124,7 +126,7 @@ impl Replication {
             let due = looked.is_none_or(|at| at.elapsed() >= FULL_LOOK_INTERVAL);
             let rests = is_stuck && looked.is_some_and(|at| at.elapsed() < RETRY_INTERVAL);
             let unfinished = self.counters.under_replicated(&view.state) > 0 && !rests;
-            // How many copies are needed may change while nobody comes or goes: by a parameter, or by who was only started again.
+            // The required number of copies may change without a membership change, through a parameter or a node's restart.
             let now = (keepers(&view.state, &present), view.state.needed_replicas());
             if now != last {
                 last = now;
@@ -144,7 +146,7 @@ impl Replication {
         }
     }
 
-    /// By itself: the disk must get free also while copies are made for hours.
+    /// Runs as a separate loop, so that disk space is freed even while copying takes hours.
     pub(crate) async fn keep_house(&self) {
         loop {
             tokio::time::sleep(HOUSEKEEPING_INTERVAL).await;
@@ -152,7 +154,7 @@ impl Replication {
         }
     }
 
-    /// By itself: a lost copy is not to wait for a large content that is re-read.
+    /// Runs as a separate loop, so that replacing a lost copy does not wait while a large blob is verified.
     pub(crate) async fn keep_reading(&self) {
         let (mut after, mut pause) = (None, HOUSEKEEPING_INTERVAL);
         loop {
@@ -167,24 +169,24 @@ impl Replication {
         for blob in damaged {
             match view.state.blobs.get(blob) {
                 Some(record) if record.holders.iter().any(|node| *node != self.node) => {
-                    tracing::error!(%blob, "a copy on this node is damaged; one from another node takes its place");
+                    tracing::error!(%blob, "a copy on this node is damaged; it will be replaced from another node");
                 }
-                Some(_) => tracing::error!(%blob, "the only copy of a content is damaged"),
+                Some(_) => tracing::error!(%blob, "the only copy of a file's contents is damaged"),
                 None => {}
             }
         }
     }
 
-    /// Says whether it got anywhere.
+    /// Returns whether any progress was made.
     async fn replicate(&self, state: &State, present: &BTreeSet<NodeId>, turns: &mut Turns) -> bool {
         let keepers = keepers(state, present);
         let needed = state.needed_replicas().min(keepers.len());
         let (mut lost, mut surplus, mut is_hopeless) = (Vec::new(), Vec::new(), false);
         let (mut unusable, mut unusable_for_good) = (0, 0);
         for (blob, record) in state.blobs.iter() {
-            // Uploads share this thread, and there may be millions of contents.
+            // Uploads share this thread, and there may be millions of blobs.
             tokio::task::consume_budget().await;
-            // The loop `carried-contents` takes care of the contents that the state carries. Those without holders are in an object store.
+            // The loop `carried-contents` handles the contents that the state carries. Blobs without holders are in an object store.
             if record.holders.is_empty() || state.blobs.carried().contains(blob) {
                 continue;
             }
@@ -199,7 +201,7 @@ impl Replication {
             if is_lacking {
                 let is_uncounted = u64::from(!state.is_short_of_copies(record));
                 unusable += is_uncounted;
-                // The last one that is named stays so.
+                // The last holder is never removed from the state.
                 if record.holders.len() == 1 {
                     is_hopeless = true;
                     unusable_for_good += is_uncounted;
@@ -214,13 +216,13 @@ impl Replication {
         self.counters.unusable.store(unusable, Ordering::Relaxed);
         for blob in surplus {
             if let Err(error) = self.files.store().delete(blob).await {
-                tracing::warn!(%blob, %error, "a damaged copy of which nobody has need cannot be removed");
+                tracing::warn!(%blob, %error, "a damaged copy that is no longer needed cannot be removed");
             }
         }
         let mine = turns.next();
         let has_told = self.strike(&lost).await;
         if has_told {
-            // The state counts the others now.
+            // The state now counts the other unusable copies.
             self.counters.unusable.store(unusable_for_good, Ordering::Relaxed);
         }
         let mut has_advanced = has_told || (mine.is_empty() && !is_hopeless);
@@ -230,7 +232,7 @@ impl Replication {
         has_advanced
     }
 
-    /// Tells the log of copies that are not here. Says whether it has heard of any.
+    /// Reports missing copies to the log. Returns whether any were recorded.
     async fn strike(&self, lost: &[BlobId]) -> bool {
         let mut has_told = false;
         for group in lost.chunks(STRUCK_AT_ONCE) {
@@ -239,28 +241,29 @@ impl Replication {
             let applied = match self.consensus.propose_many(&commands).await {
                 Ok(applied) => applied,
                 Err(error) => {
-                    tracing::warn!(%error, "it is not recorded yet that copies are missing here");
+                    tracing::warn!(%error, "the copies that are missing on this node are not recorded yet");
                     return has_told;
                 }
             };
-            // The command is refused for a content that was just deleted; that copy does not count as missing.
+            // The command is rejected for a blob that was just deleted; that copy does not count as missing.
             let copies = applied.iter().filter(|one| one.outcome.is_ok()).count();
             if copies > 0 {
-                tracing::warn!(copies, "copies that should be here are missing or damaged; others are made");
+                tracing::warn!(copies, "copies that should be here are missing or damaged; replacing them");
             }
             has_told = true;
         }
         has_told
     }
 
-    /// Whether a content has no good copy here, though the state says so. The state names a node only when its copy is on the disk: what
-    /// is coming in right now is not missing.
+    /// Whether the state lists a copy on this node that is missing or damaged. The state lists a node only once its copy is on disk, so a
+    /// copy that is still arriving does not count as missing.
     fn lacks(&self, blob: BlobId, record: &BlobRecord) -> bool {
         let store = self.files.store();
         record.holders.contains(&self.node) && (!store.contains(blob) || store.is_damaged(blob))
     }
 
-    /// Asks again, as the copies before it may have taken long: a node may be back, a file may be deleted.
+    /// Copies a blob if that is still necessary. Earlier copies may have taken a long time, during which a node may have returned or the
+    /// file may have been deleted.
     async fn copy_if_needed(&self, blob: BlobId) -> bool {
         let view = self.consensus.view();
         let present = present(&view.state, now_ms());
@@ -275,14 +278,14 @@ impl Replication {
         let expected = BlobDigest { sha256: record.sha256, length: record.length };
         let store = self.files.store();
         let holders: Vec<NodeId> = record.holders.iter().copied().filter(|node| present.contains(node)).collect();
-        // A copy may be here already: from an earlier try whose command was lost, or from before this node was away.
+        // A copy may already be here, from an earlier attempt whose command was lost or from before this node was down.
         let is_here = !store.is_damaged(blob)
             && store.contains(blob)
             && store.verify(blob).await.is_ok_and(|digest| digest == expected);
         let copied = if is_here { Ok(()) } else { self.files.repair(blob, expected, &holders).await.map(drop) };
         if let Err(error) = copied {
             self.counters.failed.fetch_add(1, Ordering::Relaxed);
-            tracing::warn!(%blob, %error, "a copy could not be made; it is tried again");
+            tracing::warn!(%blob, %error, "a copy could not be made and will be retried");
             return false;
         }
         match self.consensus.propose(Command::ReplicaAdded { blob, node: self.node }).await {
@@ -295,7 +298,7 @@ impl Replication {
     }
 
     async fn sweep(&self) {
-        // Only a view that is known to be current may say that nothing names a content.
+        // Only a view that is known to be current can prove that a blob is unreferenced.
         let Ok(view) = self.consensus.linearizable_view().await else { return };
         let known = |blob: BlobId| view.state.blobs.get(&blob).is_some_and(|row| !row.holders.is_empty());
         match self.files.sweep(known, SWEEP_GRACE_MS, now_ms()).await {
@@ -303,14 +306,14 @@ impl Replication {
                 tracing::info!(
                     blobs = report.removed_blobs,
                     bytes = report.removed_bytes,
-                    "swept contents that nothing names"
+                    "swept contents that are no longer referenced"
                 );
             }
             Ok(_) => {}
-            Err(error) => tracing::warn!(%error, "the sweep was cut short"),
+            Err(error) => tracing::warn!(%error, "the sweep was interrupted"),
         }
         if let Err(error) = self.files.store().compact(COPIES_A_ROUND).await {
-            tracing::warn!(%error, "compaction was cut short");
+            tracing::warn!(%error, "compaction was interrupted");
         }
     }
 }

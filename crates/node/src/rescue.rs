@@ -1,4 +1,4 @@
-//! Copies that broke off, on their way from the mesh to the uploads that partners resume.
+//! Turns interrupted copies from the mesh into partial uploads that partners can resume.
 
 use std::sync::Arc;
 
@@ -8,9 +8,9 @@ use flotilla_partners::partner::rescue;
 use futures::{StreamExt, stream};
 use tokio::sync::{Mutex, mpsc};
 
-/// Each holds an open file. Beyond this, clients send their files again.
+/// Each waiting copy holds an open file. Beyond this limit, clients have to send their files again.
 const WAITING_MAX: usize = 256;
-/// Enough to keep the disk busy, while the surviving nodes also take over the partners.
+/// Enough to keep the disk busy while the surviving nodes also take over the lost node's partners.
 const AT_A_TIME: usize = 4;
 
 #[derive(Clone)]

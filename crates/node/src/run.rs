@@ -1,4 +1,4 @@
-//! A node's life: built, running until a signal or a fatal failure, stopped in order.
+//! A node's lifecycle: it is built, runs until a signal or a fatal failure, and stops gracefully.
 
 use std::sync::Arc;
 
@@ -15,25 +15,25 @@ use crate::service_manager::ServiceManager;
 use crate::shutdown;
 use crate::signals::Signals;
 
-/// How a node's life ended.
+/// Why a node stopped running.
 #[derive(Debug)]
 pub enum RunEnd {
     /// The node stopped on request.
     Stopped,
-    /// A part that it cannot do without has failed; the cluster takes over.
+    /// A critical component has failed, and the other nodes take over.
     Fatal(String),
     /// The node was removed from the cluster; restarting it does not help.
     Removed(String),
-    /// Its data are damaged: to start it again is of no use.
+    /// The node's data is damaged; restarting it does not help.
     Damaged(anyhow::Error),
-    /// Its state was not that of the cluster and is set aside. Started again, it takes the primary's.
+    /// The node's state differed from the cluster's and was set aside. After a restart, the node fetches the primary's state.
     Diverged(String),
 }
 
-/// Runs a node on `runtime` until a signal tells it to stop, or a fatal failure. A second signal ends it immediately. `loops` are those of
-/// the process.
+/// Runs a node on `runtime` until a stop signal or a fatal failure. A second signal ends it immediately. `loops` are the process-wide
+/// loops.
 pub fn run(config: NodeConfig, runtime: Runtime, log: ProcessLog, loops: Loops) -> Result<RunEnd> {
-    // Raft, TLS and bytes run on the shared runtime; the actors get threads of their own.
+    // Raft, TLS and data transfer run on the shared runtime; the actors get their own threads.
     let system = actix_rt::System::with_tokio_rt(|| runtime);
     system.block_on(live(config, log, loops))
 }
@@ -42,7 +42,7 @@ async fn live(config: NodeConfig, log: ProcessLog, loops: Loops) -> Result<RunEn
     let dir = DataDir::new(&config.node.data_dir);
     let end = live_until(config, log, loops).await?;
     if let RunEnd::Removed(reason) = &end {
-        // Started again, it ends at once.
+        // The marker file makes a restarted node exit immediately.
         dir.write(&dir.removed_file(), reason.as_bytes())?;
     }
     if let RunEnd::Diverged(reason) = &end {
@@ -50,7 +50,7 @@ async fn live(config: NodeConfig, log: ProcessLog, loops: Loops) -> Result<RunEn
         tracing::error!(
             reason,
             ?aside,
-            "log and snapshots are set aside; the node starts again and takes the primary's state"
+            "log and snapshots were set aside; the node will restart and fetch the primary's state"
         );
     }
     Ok(end)
@@ -82,17 +82,17 @@ async fn live_until(config: NodeConfig, log: ProcessLog, loops: Loops) -> Result
         never = manager.keep(async || { node.health.answers().await; node.in_short() }) => match never {},
     };
     match &end {
-        // The same process goes on with it.
+        // The node restarts within the same process.
         RunEnd::Diverged(_) => manager.restarting(shutdown::budget(&node)),
         _ => manager.stopping(shutdown::budget(&node)),
     }
     match &end {
         RunEnd::Stopped => {}
-        RunEnd::Removed(reason) => tracing::warn!(reason, "the node ends"),
-        RunEnd::Fatal(reason) | RunEnd::Diverged(reason) => tracing::error!(reason, "the node cannot go on"),
-        RunEnd::Damaged(error) => tracing::error!(%error, "the node cannot go on"),
+        RunEnd::Removed(reason) => tracing::warn!(reason, "the node is exiting"),
+        RunEnd::Fatal(reason) | RunEnd::Diverged(reason) => tracing::error!(reason, "the node cannot continue"),
+        RunEnd::Damaged(error) => tracing::error!(%error, "the node cannot continue"),
     }
-    // After a removal there is no cluster to say goodbye to.
+    // After a removal, there is no cluster to notify.
     let (is_alone, is_removed) = (!matches!(end, RunEnd::Stopped), matches!(end, RunEnd::Removed(_)));
     tokio::select! {
         () = shutdown::stop(node, is_alone, is_removed) => {}

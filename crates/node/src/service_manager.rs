@@ -16,9 +16,9 @@ use tokio::time::MissedTickBehavior;
 /// How often a starting node asks for more time, and how much it asks for.
 const ASK_EVERY: Duration = Duration::from_secs(10);
 const ASKED_TIME: Duration = Duration::from_secs(60);
-/// How often the status is told, unless the watchdog wants to hear more often.
+/// How often the status is sent, unless the watchdog requires a shorter interval.
 const TELL_EVERY: Duration = Duration::from_secs(10);
-/// A manager that does not read must not hold the node up.
+/// A service manager that does not read must not block the node.
 const SEND_TIMEOUT: Duration = Duration::from_millis(500);
 
 #[derive(Clone)]
@@ -28,7 +28,7 @@ pub(crate) struct ServiceManager {
     watchdog: Option<Duration>,
 }
 
-/// Asks for more time until it is dropped.
+/// Keeps requesting more time until it is dropped.
 pub(crate) struct MoreTime {
     _end: Sender<()>,
 }
@@ -38,7 +38,7 @@ impl ServiceManager {
         let socket = env::var_os("NOTIFY_SOCKET").filter(|name| !name.is_empty()).and_then(|name| {
             let connected = connect(&name);
             connected
-                .inspect_err(|error| tracing::warn!(?name, %error, "the service manager cannot be told anything"))
+                .inspect_err(|error| tracing::warn!(?name, %error, "cannot connect to the service manager"))
                 .ok()
         });
         let variable = |name| env::var(name).ok();
@@ -50,18 +50,18 @@ impl ServiceManager {
         if let Some(socket) = &self.socket
             && let Err(error) = socket.send(lines.as_bytes())
         {
-            tracing::debug!(%error, "the service manager was not told");
+            tracing::debug!(%error, "the service manager could not be notified");
         }
     }
 
-    /// A start takes as long as the log is long, and as the cluster has no majority: no reason to end the process.
+    /// Start-up takes longer with a long log, or while the cluster has no majority. Neither is a reason to kill the process.
     pub(crate) fn starting(&self) -> MoreTime {
         let (end, ended) = mpsc::channel();
         let this = self.clone();
         if self.socket.is_some() {
-            // A thread of its own: the runtime may be busy with the log.
+            // Use a separate thread, because the runtime may be busy with the log.
             thread::spawn(move || {
-                let ask = format!("STATUS=starting: reads its log and looks for the cluster\n{}", more(ASKED_TIME));
+                let ask = format!("STATUS=starting: reading the log and looking for the cluster\n{}", more(ASKED_TIME));
                 loop {
                     this.tell(&ask);
                     if ended.recv_timeout(ASK_EVERY) != Err(RecvTimeoutError::Timeout) {
@@ -77,7 +77,7 @@ impl ServiceManager {
         self.tell(&format!("READY=1\nSTATUS={status}"));
     }
 
-    /// Tells that the node is alive each time that it has given its status.
+    /// Sends a keep-alive each time `status` returns.
     pub(crate) async fn keep(&self, status: impl AsyncFn() -> String) -> Infallible {
         if self.socket.is_none() {
             return std::future::pending().await;
@@ -96,7 +96,7 @@ impl ServiceManager {
         self.tell(&format!("STOPPING=1\nSTATUS=stopping\n{}", more(budget)));
     }
 
-    /// The process stops all parts, and becomes a new one without ending.
+    /// Reports that the process is stopping all components and will then restart without exiting.
     pub(crate) fn restarting(&self, budget: Duration) {
         self.tell(&format!("STATUS=starting again with the state of the primary\n{}", more(budget)));
     }
@@ -106,7 +106,7 @@ fn more(time: Duration) -> String {
     format!("EXTEND_TIMEOUT_USEC={}", time.as_micros())
 }
 
-/// `@` stands for the zero byte of a name in the abstract name space.
+/// `@` represents the leading zero byte of a name in the abstract namespace.
 fn connect(name: &OsStr) -> io::Result<UnixDatagram> {
     let address = match name.as_bytes() {
         [b'@', name @ ..] => SocketAddr::from_abstract_name(name)?,
@@ -118,7 +118,7 @@ fn connect(name: &OsStr) -> io::Result<UnixDatagram> {
     Ok(socket)
 }
 
-/// As `sd_watchdog_enabled(3)` has it: the variables may be meant for another process.
+/// As in `sd_watchdog_enabled(3)`, the variables may be meant for another process.
 fn watchdog(usec: Option<String>, process: Option<String>, own: u32) -> Option<Duration> {
     if process.is_some_and(|process| process.parse() != Ok(own)) {
         return None;
@@ -132,7 +132,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_watchdog_of_another_process_is_not_ours() {
+    fn the_watchdog_of_another_process_is_ignored() {
         let text = |text: &str| Some(text.to_owned());
         let second = Some(Duration::from_secs(1));
         for (usec, process, expected) in [

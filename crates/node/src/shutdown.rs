@@ -1,4 +1,4 @@
-//! Stopping a node: phases in order, each with a budget, none of which can keep the process from ending.
+//! Stops a node in ordered phases. Each phase has a time budget, so none can keep the process from exiting.
 
 use std::collections::BTreeMap;
 use std::future::Future;
@@ -12,14 +12,14 @@ use flotilla_model::{Command, NodeId};
 
 use crate::assembly::{Actors, Node};
 
-/// Handing the lead over takes an election; the log may have no quorum any more.
+/// Handing over the primary role takes an election, and the log may no longer have a quorum.
 const LEADERSHIP_BUDGET: Duration = Duration::from_millis(1500);
 const FAREWELL_BUDGET: Duration = Duration::from_millis(1000);
 const ACTOR_BUDGET: Duration = Duration::from_secs(2);
-/// Spans that wait fill a few requests; a receiver that does not take them in this time does not get them.
+/// The pending spans fill a few requests. Spans that the receiver does not accept within this time are lost.
 const TRACES_BUDGET: Duration = Duration::from_secs(3);
 const PART_BUDGET: Duration = Duration::from_secs(5);
-/// More than the budgets of all phases but the first, which parameters set.
+/// More than the sum of the budgets of all phases except the first, whose budget is set by parameters.
 const OTHER_BUDGETS: Duration = Duration::from_secs(60);
 
 async fn phase(name: &str, budget: Duration, work: impl Future<Output = ()>) {
@@ -40,8 +40,8 @@ pub(crate) fn budget(node: &Node) -> Duration {
     parameters.http_shutdown_timeout().max(parameters.transaction_manager_shutdown_timeout()) + OTHER_BUDGETS
 }
 
-/// Stops everything. After a fatal failure nothing is waited for that needs the log. A node that was removed is refused by all others:
-/// it leaves them alone.
+/// Stops everything. After a fatal failure, it does not wait for anything that needs the log. A removed node does not contact the other
+/// nodes, because they would refuse it.
 pub(crate) async fn stop(node: Node, is_fatal: bool, is_removed: bool) {
     let state = node.consensus.view().state.clone();
     let id = node.id;
@@ -49,7 +49,8 @@ pub(crate) async fn stop(node: Node, is_fatal: bool, is_removed: bool) {
     let (http, manager) = (parameters.http_shutdown_timeout(), parameters.transaction_manager_shutdown_timeout());
     node.health.drain();
     if let Some(gateway) = node.partners.gateway.as_ref().filter(|_| !is_fatal) {
-        // Load balancers see that `/readyz` says 503, and send new connections elsewhere; those that come meanwhile are served.
+        // Load balancers see `/readyz` return 503 and send new connections elsewhere. Connections that arrive in the meantime are still
+        // served.
         let delay = parameters.http_shutdown_delay();
         gateway.announce_stop();
         phase("announcement", delay + PART_BUDGET, tokio::time::sleep(delay)).await;
@@ -58,7 +59,7 @@ pub(crate) async fn stop(node: Node, is_fatal: bool, is_removed: bool) {
     let Node { log, mesh, consensus, actors, session, .. } = node;
 
     if !is_fatal {
-        // Partners' transfers and workers' events end side by side.
+        // Partners' transfers and workers' events finish concurrently.
         let transfers = phase("transfers", http + PART_BUDGET, async {
             node.partners.stop(http).await;
             if let Some(answers) = node.http_answers {
@@ -67,7 +68,7 @@ pub(crate) async fn stop(node: Node, is_fatal: bool, is_removed: bool) {
         });
         let workers = phase("workers", manager + PART_BUDGET, async {
             if let Err(error) = actors.gmp.stop(manager).await {
-                tracing::warn!(%error, "the pool did not stop in order; its leases return with the session");
+                tracing::warn!(%error, "the pool did not stop gracefully; its leases are released when the session ends");
             }
         });
         tokio::join!(transfers, workers);
@@ -84,7 +85,7 @@ pub(crate) async fn stop(node: Node, is_fatal: bool, is_removed: bool) {
         phase("farewell", FAREWELL_BUDGET, async {
             let lost = Command::NodeLost { node: id, session, reason: "stopped in order".to_owned(), now_ms: now_ms() };
             if let Err(error) = log.propose_many(&[lost]).await {
-                tracing::info!(%error, "the others find out by themselves that this node has stopped");
+                tracing::info!(%error, "the stop was not recorded; the other nodes will detect it themselves");
             }
         })
         .await;
@@ -102,18 +103,18 @@ pub(crate) async fn stop(node: Node, is_fatal: bool, is_removed: bool) {
     .await;
     phase("supervision", PART_BUDGET, async {
         if let Err(leaked) = node.supervisor.shutdown().await {
-            tracing::warn!(%leaked, "actors were left");
+            tracing::warn!(%leaked, "some actors were still running");
         }
     })
     .await;
 }
 
-/// Stops all actors but the mesh listener. The pool has stopped before, unless the failure is fatal.
+/// Stops all actors except the mesh listener. The pool has already stopped, unless the failure is fatal.
 async fn stop_actors(actors: &Actors, is_fatal: bool) {
     if is_fatal {
         actors.gmp.abandon().await;
     }
-    // The failure detector goes first: a node that leaves must not judge others.
+    // Stop the failure detector first, because a departing node must not declare other nodes lost.
     let stopped = tokio::join!(
         actors.failover.stop(ACTOR_BUDGET),
         actors.membership.stop(ACTOR_BUDGET),
@@ -128,7 +129,7 @@ async fn stop_actors(actors: &Actors, is_fatal: bool) {
     }
 }
 
-/// Hands the lead to the first node in order of promotion that is caught up, and waits until it leads.
+/// Hands the primary role to the first node in promotion order that has caught up, and waits until it is the primary.
 async fn leave_leadership(consensus: &flotilla_consensus::Consensus, id: NodeId) {
     let status = consensus.status();
     if status.role != Role::Primary {
@@ -143,7 +144,7 @@ async fn leave_leadership(consensus: &flotilla_consensus::Consensus, id: NodeId)
     };
     let Some(successor) = view.state.servers().iter().copied().find(is_able) else { return };
     if let Err(error) = consensus.transfer_leadership(successor).await {
-        tracing::info!(%error, "the primary role is not handed over");
+        tracing::info!(%error, "the primary role could not be handed over");
         return;
     }
     let mut changes = consensus.watch_status();

@@ -9,20 +9,20 @@ use std::time::{Duration, Instant};
 
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
-/// `timeout` and some containers' inits send the same order twice, to the process and to its group: that is one order.
+/// `timeout` and some container init processes send a signal twice, to the process and to its group. Signals within this time count as one.
 const SAME_ORDER: Duration = Duration::from_secs(1);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Reaction {
-    /// Stop in order; a second order ends the process immediately.
+    /// Stop gracefully. A second signal ends the process immediately.
     Stop,
-    /// The terminal was closed: stop in order, however often it is sent.
+    /// The terminal was closed. Stop gracefully, however often the signal is sent.
     StopOnce,
-    /// Log it and go on: the default would end the process.
+    /// Log the signal and continue. The default action would kill the process.
     GoOn,
 }
 
-/// `lxc-stop` sends it, as an init does before a power failure.
+/// `lxc-stop` sends this signal, as init does before a power failure.
 const POWER_FAILURE: SignalKind = SignalKind::from_raw(30);
 
 const REACTIONS: [(&str, SignalKind, Reaction); 7] = [
@@ -41,7 +41,7 @@ struct Handled {
     signal: Signal,
 }
 
-/// The signals of this process: from the first one on, none ends it by itself.
+/// The signal handlers of this process. Once they are installed, none of these signals kills the process by default.
 pub(crate) struct Signals {
     handled: Vec<Handled>,
     ordered: Option<Instant>,
@@ -67,7 +67,7 @@ impl Signals {
         .await
     }
 
-    /// Returns with the next order to stop, and logs all other signals.
+    /// Waits for the next stop signal, and logs all other signals.
     async fn next_order(&mut self) -> Reaction {
         loop {
             let (signal, reaction) = self.next().await;
@@ -77,18 +77,18 @@ impl Signals {
             }
             tracing::info!(
                 signal,
-                "nothing to do: parameters take effect without a signal, the node file with a restart"
+                "nothing to do: parameters take effect without a signal, and the node file requires a restart"
             );
         }
     }
 
-    /// Returns when the node is told to stop.
+    /// Returns when the node receives a stop signal.
     pub(crate) async fn stop(&mut self) {
         self.next_order().await;
         self.ordered = Some(Instant::now());
     }
 
-    /// Returns when a node that is stopping is told so once more. One that stops by itself was not told before.
+    /// Returns at the second stop signal. If the node is stopping on its own, the next signal counts as the first.
     pub(crate) async fn end_now(&mut self) {
         loop {
             let reaction = self.next_order().await;
@@ -101,19 +101,19 @@ impl Signals {
     }
 }
 
-/// With a terminal the signal says that it was closed. Without one it is what log rotation and `systemctl kill` send.
+/// With a terminal, SIGHUP means that the terminal was closed. Without one, it comes from log rotation or `systemctl kill`.
 fn on_hang_up() -> Reaction {
     if File::open("/dev/tty").is_ok() { Reaction::StopOnce } else { Reaction::GoOn }
 }
 
-/// Whether the process was started to outlive its terminal, as `nohup` does: a handler would undo that. When it cannot be told, the signal
-/// stays as it is.
+/// Whether the process was started with SIGHUP ignored, as `nohup` does. Installing a handler would undo that. If this cannot be
+/// determined, the signal is left as it is.
 pub fn is_hang_up_ignored() -> bool {
     let status = std::fs::read_to_string("/proc/self/status");
     status.ok().and_then(|status| ignores(&status, SignalKind::hangup())).unwrap_or(true)
 }
 
-/// `SigIgn` has a bit for each signal, in hexadecimal; the lowest is of signal 1.
+/// `SigIgn` is a hexadecimal mask with one bit per signal; the lowest bit is signal 1.
 fn ignores(status: &str, signal: SignalKind) -> Option<bool> {
     let mask = status.lines().find_map(|line| line.strip_prefix("SigIgn:"))?;
     let mask = u64::from_str_radix(mask.trim(), 16).ok()?;
@@ -125,7 +125,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ignored_signals_are_known() {
+    fn ignored_signals_are_detected() {
         // The status of a process under nohup: it ignores SIGHUP and, as Rust programs do by default, SIGPIPE.
         let status =
             "Name:\tflotilla\nSigBlk:\t0000000000000000\nSigIgn:\t0000000000001001\nSigCgt:\t0000000000004002\n";

@@ -1,4 +1,4 @@
-//! Where partners are served while this node only stands by.
+//! Where partners are served while this node is on standby.
 
 use std::sync::Arc;
 
@@ -6,13 +6,13 @@ use flotilla_config::parameters::{ClusterMode, Parameters};
 use flotilla_consensus::{Consensus, Role};
 use flotilla_partners::Standby;
 
-/// The same as the gateway asks for it.
+/// Wraps `partners_elsewhere` in the form that the gateway needs.
 pub(crate) fn standby(consensus: &Consensus) -> Standby {
     let consensus = consensus.clone();
     Arc::new(move || partners_elsewhere(&consensus))
 }
 
-/// The primary's address for partners, on another node of a passive cluster; an empty text while there is no primary.
+/// On a secondary of a passive cluster, returns the primary's address for partners, or an empty string while there is no primary.
 pub(crate) fn partners_elsewhere(consensus: &Consensus) -> Option<String> {
     let view = consensus.view();
     let parameters = Parameters(|name: &str| view.state.parameter(name, None).map(|row| row.value.clone()));

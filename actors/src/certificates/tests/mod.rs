@@ -1,4 +1,4 @@
-//! Cases of the core, and the shell with a credential store that refuses at first.
+//! Tests of the pure core, and of the shell with a credential store that rejects the first publication.
 
 mod renewal;
 
@@ -67,7 +67,7 @@ fn own_authority(fingerprint: &str, from_ms: u64, to_ms: u64) -> OwnAuthority {
     OwnAuthority { authority, subject: "CN=ca".to_owned(), not_before_ms: from_ms, not_after_ms: to_ms }
 }
 
-/// A store with the certificate in force, and the node's CA, which lasts.
+/// A store with the active certificate and a long-lived CA.
 fn store(from_day: u64, until_day: u64) -> StoredCredentials {
     StoredCredentials {
         certificates: vec![certificate(ALIAS, from_day * DAY_MS, until_day * DAY_MS)],
@@ -85,7 +85,7 @@ fn publications(effects: &[Effect]) -> Vec<&Trust> {
     found
 }
 
-/// Carries out what needs no choice: reads of the store give `stored`, reports reach the log. Returns the rest.
+/// Carries out the routine effects: reads of the store return `stored`, and reports reach the log. Returns the other effects.
 fn settle(core: &mut CertificatesCore, cluster: &mut Cluster, stored: &StoredCredentials, now: Now) -> Vec<Effect> {
     let mut rest = Vec::new();
     for _ in 0..10 {
@@ -109,14 +109,14 @@ fn settle(core: &mut CertificatesCore, cluster: &mut Cluster, stored: &StoredCre
     panic!("it does not come to rest: {rest:?}");
 }
 
-/// A core with this store, of which the first certificate is in force, some time ago.
+/// A core that has been running for a while with this store. The first certificate is active.
 fn running(cluster: &mut Cluster, stored: &StoredCredentials, now: Now) -> CertificatesCore {
     let mut core = published(cluster, report(0, 365), now);
     assert_eq!(settle(&mut core, cluster, stored, now), []);
     core
 }
 
-/// A core with this certificate in force.
+/// A core with this certificate active.
 fn published(cluster: &Cluster, report: CredentialReport, now: Now) -> CertificatesCore {
     let mut core = CertificatesCore::new(CONFIG);
     assert_eq!(publications(&core.decide(cluster.state(), now)).len(), 1);
@@ -130,7 +130,7 @@ fn nothing_is_published_before_the_members_are_known() {
 }
 
 #[test]
-fn a_view_without_this_process_is_too_old_to_be_believed() {
+fn a_view_without_this_process_is_ignored_as_stale() {
     let mut cluster = Cluster::new(2);
     cluster.start(1, SessionId(999));
     let mut core = CertificatesCore::new(CONFIG);
@@ -168,7 +168,7 @@ fn trust_alias_and_revocations_follow_the_state() {
 }
 
 #[test]
-fn a_port_follows_its_own_alias_and_else_that_of_the_cluster() {
+fn a_port_uses_its_own_alias_or_falls_back_to_the_cluster_alias() {
     let mut cluster = Cluster::new(1);
     let mut core = running(&mut cluster, &store(0, 365), at_day(0));
     let mut aliases = |cluster: &mut Cluster, name: &str, value: Option<&str>| {
@@ -196,7 +196,7 @@ fn revoke(cluster: &mut Cluster, serial: &str) {
 }
 
 #[test]
-fn refused_credentials_are_tried_again_and_the_old_ones_stay() {
+fn rejected_credentials_are_retried_and_the_old_ones_stay_active() {
     let mut cluster = Cluster::new(1);
     let stored = store(0, 365);
     let mut core = running(&mut cluster, &stored, at_ms(0));
@@ -213,7 +213,7 @@ fn refused_credentials_are_tried_again_and_the_old_ones_stay() {
 }
 
 #[test]
-fn a_changed_wish_does_not_wait_for_the_pause_of_the_one_before() {
+fn changed_settings_skip_the_back_off_of_the_previous_ones() {
     let mut cluster = Cluster::new(1);
     let stored = store(0, 365);
     let mut core = running(&mut cluster, &stored, at_day(0));
@@ -235,7 +235,7 @@ fn a_changed_wish_does_not_wait_for_the_pause_of_the_one_before() {
 }
 
 #[test]
-fn the_wish_before_is_restored_without_a_publication_of_the_failed_one() {
+fn reverting_the_settings_does_not_publish_the_failed_ones() {
     let mut cluster = Cluster::new(1);
     let stored = store(0, 365);
     let mut core = running(&mut cluster, &stored, at_day(0));
@@ -250,7 +250,7 @@ fn the_wish_before_is_restored_without_a_publication_of_the_failed_one() {
 }
 
 #[test]
-fn the_log_is_told_of_the_store_and_of_a_new_authority() {
+fn the_store_and_a_new_authority_are_reported_to_the_log() {
     let mut cluster = Cluster::new(2);
     let mut stored = store(0, 365);
     let mut core = running(&mut cluster, &stored, at_day(0));
@@ -268,7 +268,7 @@ fn the_log_is_told_of_the_store_and_of_a_new_authority() {
     assert_eq!(cluster.state().members.get(&NodeId(1)).unwrap().authority, "ca-1-new");
     assert_eq!(rows(&cluster).len(), 2);
     core.on_published(Ok(report(0, 365)), at_day(1));
-    // A report that does not get through is repeated.
+    // A failed report is retried.
     stored.certificates.pop();
     core.on_store_changed();
     core.decide(cluster.state(), at_day(2));
@@ -286,7 +286,7 @@ fn the_log_is_told_of_the_store_and_of_a_new_authority() {
 }
 
 #[test]
-fn a_revoked_certificate_is_replaced_at_once() {
+fn a_revoked_certificate_is_replaced_immediately() {
     let mut cluster = Cluster::new(1);
     let stored = store(1, 365);
     let mut core = running(&mut cluster, &stored, at_day(1));
@@ -300,7 +300,7 @@ fn a_revoked_certificate_is_replaced_at_once() {
 }
 
 #[test]
-fn nothing_that_takes_long_holds_up_a_revocation() {
+fn slow_jobs_do_not_delay_a_revocation() {
     let mut cluster = Cluster::new(1);
     let mut stored = store(0, 90);
     let mut core = running(&mut cluster, &stored, at_day(0));
@@ -312,13 +312,13 @@ fn nothing_that_takes_long_holds_up_a_revocation() {
     core.on_inspected(Ok(stored), at_day(61));
     let effects = core.decide(cluster.state(), at_day(61));
     assert!(matches!(effects[..2], [Effect::RenewCertificate(_), Effect::Report(_)]), "{effects:?}");
-    // Neither is answered.
+    // Neither job finishes.
     revoke(&mut cluster, "abc");
     assert_eq!(publications(&core.decide(cluster.state(), at_day(61))).len(), 1);
 }
 
 #[test]
-fn people_are_told_once_per_threshold() {
+fn one_warning_is_issued_per_threshold() {
     let mut cluster = Cluster::new(1);
     let mut foreign = store(0, 365);
     foreign.certificates[0].is_renewable = false;
@@ -350,7 +350,7 @@ fn people_are_told_once_per_threshold() {
 }
 
 #[test]
-fn whoever_has_a_route_for_it_gets_an_event() {
+fn accounts_with_a_matching_route_receive_the_expiry_event() {
     let mut cluster = Cluster::new(1);
     cluster.route(vec![Step::Checksum]);
     let (account, kind) = (AccountName::parse("acme").unwrap(), KindPattern::parse(EXPIRING).unwrap());
@@ -377,7 +377,7 @@ fn whoever_has_a_route_for_it_gets_an_event() {
 
 #[derive(Default)]
 struct FakeStore {
-    /// The first one was.
+    /// Whether the first publication has been rejected.
     refused: AtomicBool,
 }
 
@@ -410,7 +410,7 @@ impl CredentialStore for FakeStore {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_shell_publishes_until_it_is_taken() {
+async fn the_shell_retries_a_publication_until_it_is_accepted() {
     let supervisor = Supervisor::new(tokio::runtime::Handle::current());
     let log = Arc::new(MemoryLog::new(Cluster::new(1).view));
     let clock = Arc::new(SystemClock::default());

@@ -1,9 +1,9 @@
-//! Certificates and authorities are renewed in time, and once.
+//! Certificates and CAs are renewed in time, and only once.
 
 use super::*;
 
 #[test]
-fn a_certificate_is_renewed_at_two_thirds_of_its_life() {
+fn a_certificate_is_renewed_at_two_thirds_of_its_lifetime() {
     let mut cluster = Cluster::new(1);
     let mut stored = store(0, 90);
     let mut core = running(&mut cluster, &stored, at_day(0));
@@ -27,7 +27,7 @@ fn a_certificate_is_renewed_at_two_thirds_of_its_life() {
 }
 
 #[test]
-fn a_life_of_seconds_is_renewed_in_its_last_third() {
+fn a_certificate_that_lasts_seconds_is_renewed_in_its_last_third() {
     let mut cluster = Cluster::new(1);
     let mut stored = store(0, 365);
     stored.certificates = vec![certificate(ALIAS, 0, 10_000), certificate("lies in wait", 0, 9_000)];
@@ -39,7 +39,7 @@ fn a_life_of_seconds_is_renewed_in_its_last_third() {
         alias.clone()
     };
     assert_eq!(renewed(&mut core, &mut cluster, 6_700), ALIAS, "the one in force first, though the other is older");
-    // The other one does not wait for the pause of the first, nor the first for the other.
+    // Each certificate has its own back-off, so neither waits for the other.
     core.on_renewed(Err("the disk is full".to_owned()), at_ms(6_700));
     assert_eq!(renewed(&mut core, &mut cluster, 6_700), "lies in wait");
     core.on_renewed(Err("the disk is full".to_owned()), at_ms(6_700));
@@ -55,7 +55,7 @@ fn a_life_of_seconds_is_renewed_in_its_last_third() {
 }
 
 #[test]
-fn what_comes_from_elsewhere_is_not_renewed_here() {
+fn externally_issued_certificates_are_not_renewed() {
     let mut cluster = Cluster::new(1);
     let mut stored = store(0, 90);
     stored.certificates[0].is_renewable = false;
@@ -63,7 +63,7 @@ fn what_comes_from_elsewhere_is_not_renewed_here() {
     let effects = settle(&mut core, &mut cluster, &stored, at_day(80));
     assert!(effects.iter().all(|effect| matches!(effect, Effect::Warn(..))), "{effects:?}");
     assert_eq!(core.status().renewal_due_ms, None);
-    // The credential store looks for another one, and again after a pause.
+    // The credential store looks for another certificate, and retries after a pause.
     let publishes = |core: &mut CertificatesCore, cluster: &mut Cluster, now| {
         publications(&settle(core, cluster, &stored, now)).len()
     };
@@ -74,7 +74,7 @@ fn what_comes_from_elsewhere_is_not_renewed_here() {
 }
 
 #[test]
-fn one_node_renews_a_shared_certificate_and_the_others_take_it_over() {
+fn one_node_renews_a_shared_certificate_and_the_others_adopt_it() {
     let cluster = Cluster::new(3);
     let shared = |from_day: u64, authority: &str| {
         let mut shared = certificate(ALIAS, from_day * DAY_MS, (from_day + 90) * DAY_MS);
@@ -120,7 +120,7 @@ fn one_node_renews_a_shared_certificate_and_the_others_take_it_over() {
 }
 
 #[test]
-fn an_authority_is_renewed_first_and_used_when_all_had_time_to_trust_it() {
+fn an_authority_is_renewed_first_and_used_once_all_nodes_had_time_to_trust_it() {
     let mut cluster = Cluster::new(2);
     let mut stored = store(0, 30);
     stored.authority = Some(own_authority("ca-1", 0, 30 * DAY_MS));
@@ -132,7 +132,7 @@ fn an_authority_is_renewed_first_and_used_when_all_had_time_to_trust_it() {
     core.on_authority_renewed(Ok(()), at_day(20));
     assert_eq!(core.status().authorities_renewed, 1);
     stored.authority = Some(own_authority("ca-1-new", 20 * DAY_MS, 50 * DAY_MS));
-    // Published with what the log lists; then the store is read, and the log is told.
+    // The core publishes the CAs that the log lists, then reads the store and reports it to the log.
     let later = at_day(23);
     for trusted in [2, 3] {
         let effects = settle(&mut core, &mut cluster, &stored, later);
@@ -149,7 +149,7 @@ fn an_authority_is_renewed_first_and_used_when_all_had_time_to_trust_it() {
 }
 
 #[test]
-fn a_renewal_that_changes_nothing_does_not_run_in_a_circle() {
+fn a_renewal_that_changes_nothing_does_not_loop() {
     let mut cluster = Cluster::new(1);
     let stored = store(0, 365);
     let mut core = running(&mut cluster, &stored, at_day(0));
@@ -162,7 +162,7 @@ fn a_renewal_that_changes_nothing_does_not_run_in_a_circle() {
 }
 
 #[test]
-fn nothing_is_renewed_by_a_clock_that_is_known_to_be_wrong() {
+fn nothing_is_renewed_while_the_clock_is_known_to_be_wrong() {
     let mut cluster = Cluster::new(1);
     let mut stored = store(0, 365);
     stored.authority = Some(own_authority("ca-1", 0, 365 * DAY_MS));
@@ -179,7 +179,7 @@ fn nothing_is_renewed_by_a_clock_that_is_known_to_be_wrong() {
 }
 
 #[test]
-fn what_was_renewed_by_a_wrong_clock_is_renewed_again_without_a_pause() {
+fn a_certificate_renewed_with_a_wrong_clock_is_renewed_again_immediately() {
     let now = |unix_day: u64, ms: u64| Now { unix_ms: unix_day * DAY_MS + ms, monotonic_ms: 10 * DAY_MS + ms };
     let renew = [Effect::RenewCertificate(ALIAS.to_owned())];
     for (wrong_day, life_days, why) in [(310, 365, "it is not valid yet"), (1, 7, "it has ended")] {
@@ -210,7 +210,7 @@ fn what_was_renewed_by_a_wrong_clock_is_renewed_again_without_a_pause() {
 }
 
 #[test]
-fn an_authority_is_replaced_for_a_clock_only_if_that_has_made_it() {
+fn a_not_yet_valid_authority_is_replaced_only_if_this_process_created_it() {
     let now = |unix_day: u64, ms: u64| Now { unix_ms: unix_day * DAY_MS + ms, monotonic_ms: 10 * DAY_MS + ms };
     let mut cluster = Cluster::new(1);
     let mut stored = store(0, 100_000);

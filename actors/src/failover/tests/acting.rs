@@ -59,7 +59,7 @@ async fn a_dead_primary_is_suspected_and_the_new_one_declares_it_lost() {
 }
 
 #[test]
-fn a_heartbeat_that_speaks_for_another_is_dropped() {
+fn a_heartbeat_that_names_another_node_is_dropped() {
     let beats = Beats::new(Arc::new(SystemClock::default()));
     let beat = Heartbeat {
         node: NodeId(3),

@@ -1,4 +1,4 @@
-//! Cases of the pure core. Node 2 looks at nodes 1 and 3.
+//! Tests of the pure core. Node 2 observes nodes 1 and 3.
 
 use std::collections::BTreeMap;
 
@@ -27,7 +27,7 @@ struct Scene {
 }
 
 impl Scene {
-    /// Three members in order 1, 2, 3; `primary` leads term 5; everyone hears everyone.
+    /// Three fully connected members in the order 1, 2, 3. `primary` is the primary in term 5.
     fn new(own: u64, primary: u64) -> Self {
         let config = FailoverConfig { node: NodeId(own), session: SessionId(own * 1000) };
         let raft = RaftStatus {
@@ -97,7 +97,7 @@ impl Scene {
         self.core.decide(&observed, patience, now_ms)
     }
 
-    /// Ticks each 100 ms up to `until_ms`, and returns what was decided on the way with the time.
+    /// Ticks every 100 ms until `until_ms`, and returns the effects with their times.
     fn run(&mut self, from_ms: u64, until_ms: u64) -> Vec<(u64, Effect)> {
         let ticks = (from_ms..=until_ms).step_by(100);
         ticks.flat_map(|now_ms| self.at(now_ms).into_iter().map(move |effect| (now_ms, effect))).collect()
@@ -113,7 +113,7 @@ fn lost(node: u64, reason: &'static str) -> Effect {
 }
 
 #[test]
-fn the_next_in_order_stands_at_once_when_the_primary_is_gone() {
+fn the_next_in_order_campaigns_immediately_when_the_primary_is_gone() {
     let mut scene = Scene::new(2, 1);
     scene.links.insert(1, GONE);
     assert_eq!(scene.at(10), [suspect(1, 2), Effect::Campaign]);
@@ -122,14 +122,14 @@ fn the_next_in_order_stands_at_once_when_the_primary_is_gone() {
 }
 
 #[test]
-fn a_later_one_leaves_it_to_the_next() {
+fn a_later_node_defers_to_the_next_in_order() {
     let mut scene = Scene::new(3, 1);
     scene.links.insert(1, GONE);
     assert_eq!(scene.at(10), [suspect(1, 2)]);
 }
 
 #[test]
-fn a_later_one_stands_when_the_next_is_dead_too_or_far_behind() {
+fn a_later_node_campaigns_when_the_next_is_also_dead_or_far_behind() {
     let mut dead = Scene::new(3, 1);
     dead.links.extend([(1, GONE), (2, GONE)]);
     assert_eq!(dead.at(10), [suspect(1, 3), Effect::Campaign]);
@@ -141,7 +141,7 @@ fn a_later_one_stands_when_the_next_is_dead_too_or_far_behind() {
 }
 
 #[test]
-fn a_primary_that_was_started_again_is_not_the_process_that_is_gone() {
+fn a_restarted_primary_is_not_mistaken_for_its_dead_process() {
     let mut scene = Scene::new(3, 2);
     // The link still shows the old process as gone, because it is only redialled after a pause.
     scene.links.insert(2, GONE);
@@ -149,10 +149,10 @@ fn a_primary_that_was_started_again_is_not_the_process_that_is_gone() {
     started.session = SessionId(2001);
     scene.beats.insert(NodeId(2), (started, 500));
     assert_eq!(scene.run(500, 1_400), [], "its heartbeats come in");
-    // Then they end, and what is known of its link still holds.
+    // Then the heartbeats stop, and the link level applies again.
     assert_eq!(scene.at(1_500), [suspect(2, 1)]);
 
-    // A late word of the process that is gone changes nothing.
+    // A late heartbeat from the dead process changes nothing.
     let mut scene = Scene::new(3, 2);
     scene.links.insert(2, GONE);
     scene.beat(2, 100, Some(2), 10);
@@ -160,9 +160,9 @@ fn a_primary_that_was_started_again_is_not_the_process_that_is_gone() {
 }
 
 #[test]
-fn a_node_that_cannot_find_the_primary_but_hears_it_deposes_nobody() {
+fn a_node_that_cannot_resolve_the_primary_but_gets_its_heartbeats_keeps_it() {
     let mut scene = Scene::new(2, 1);
-    // Its process is new, and no name server tells it where the primary is.
+    // The node has just started, and DNS does not resolve the primary's address.
     scene.core = FailoverCore::new(FailoverConfig { node: NodeId(2), session: SessionId(2001) });
     scene.links.insert(1, LinkLevel::Connecting { since_ms: 0 });
     for now_ms in (100..=5_100).step_by(250) {
@@ -174,7 +174,7 @@ fn a_node_that_cannot_find_the_primary_but_hears_it_deposes_nobody() {
 }
 
 #[test]
-fn each_new_link_is_greeted_once() {
+fn each_new_link_triggers_one_heartbeat() {
     let mut scene = Scene::new(3, 2);
     let mut greets_with = |level| {
         scene.links.insert(2, level);
@@ -197,7 +197,7 @@ fn silence_counts_after_the_timeout() {
 }
 
 #[test]
-fn a_primary_that_others_hear_is_not_replaced_for_silence() {
+fn a_silent_primary_is_not_replaced_while_other_nodes_reach_it() {
     let mut scene = Scene::new(2, 1);
     scene.links.insert(1, SILENT);
     scene.at(100);
@@ -208,7 +208,7 @@ fn a_primary_that_others_hear_is_not_replaced_for_silence() {
 }
 
 #[test]
-fn word_from_before_the_silence_does_not_count() {
+fn heartbeats_from_before_the_silence_do_not_count() {
     let mut scene = Scene::new(2, 1);
     scene.beat(3, 100, Some(1), 50);
     scene.links.insert(1, SILENT);
@@ -216,7 +216,7 @@ fn word_from_before_the_silence_does_not_count() {
 }
 
 #[test]
-fn a_node_that_was_paused_trusts_nothing_old() {
+fn a_paused_node_ignores_its_earlier_observations() {
     let mut scene = Scene::new(2, 1);
     scene.at(100);
     scene.links.extend([(1, GONE), (3, SILENT)]);
@@ -229,7 +229,7 @@ fn a_node_that_was_paused_trusts_nothing_old() {
 }
 
 #[test]
-fn a_paused_primary_declares_nobody_lost() {
+fn a_paused_primary_declares_no_node_lost() {
     let mut scene = Scene::new(1, 1);
     scene.at(100);
     scene.links.extend([(2, SILENT), (3, GONE)]);
@@ -240,7 +240,7 @@ fn a_paused_primary_declares_nobody_lost() {
 }
 
 #[test]
-fn evidence_that_lasts_after_a_pause_counts() {
+fn evidence_that_persists_after_a_pause_counts() {
     let mut scene = Scene::new(2, 1);
     scene.at(100);
     scene.links.insert(1, GONE);
@@ -264,11 +264,11 @@ fn the_primary_declares_dead_nodes_lost() {
 }
 
 #[test]
-fn the_work_of_a_silent_node_is_left_to_it_while_it_may_go_on() {
+fn a_silent_node_keeps_its_work_until_it_is_fenced() {
     let mut scene = Scene::new(1, 2);
     scene.links.insert(3, SILENT);
     assert_eq!(scene.run(100, 10_000), [], "this node is not the primary");
-    // Node 2 may have answered it until the very moment of the hand-over.
+    // Node 2 may have been in contact with the silent node right up to the hand-over.
     (scene.raft.primary, scene.raft.is_primary) = (Some(NodeId(1)), true);
     let reason = "it has been silent for too long";
     assert_eq!(scene.run(10_100, 12_000), [(11_900, lost(3, reason))]);
@@ -280,7 +280,7 @@ fn the_work_of_a_silent_node_is_left_to_it_while_it_may_go_on() {
 }
 
 #[test]
-fn a_primary_that_is_cut_off_declares_nobody_lost() {
+fn a_primary_that_is_cut_off_declares_no_node_lost() {
     for (levels, why) in [
         ([SILENT, SILENT], "it is the one that is lost"),
         ([GONE, SILENT], "there is evidence of one, and nobody who would agree"),
@@ -293,7 +293,7 @@ fn a_primary_that_is_cut_off_declares_nobody_lost() {
 }
 
 #[test]
-fn a_node_that_starts_is_heard_before_it_is_reached() {
+fn heartbeats_of_a_starting_node_count_before_it_is_reachable() {
     let mut scene = Scene::new(1, 1);
     // Node 3 has joined but is not running yet: it has sent no heartbeat, and nothing answers at its address.
     scene.links.remove(&3);
@@ -309,7 +309,7 @@ fn a_node_that_starts_is_heard_before_it_is_reached() {
 }
 
 #[test]
-fn a_primary_that_has_never_heard_a_node_declares_it_lost() {
+fn the_primary_declares_a_node_lost_that_never_sent_a_heartbeat() {
     let mut scene = Scene::new(1, 1);
     scene.core = FailoverCore::new(FailoverConfig { node: NodeId(1), session: SessionId(1001) });
     scene.links.insert(3, GONE);
@@ -318,7 +318,7 @@ fn a_primary_that_has_never_heard_a_node_declares_it_lost() {
 }
 
 #[test]
-fn a_secondary_declares_nobody_lost() {
+fn a_secondary_declares_no_node_lost() {
     let mut scene = Scene::new(2, 1);
     scene.links.insert(3, GONE);
     assert_eq!(scene.run(100, 3_000), []);
@@ -329,7 +329,7 @@ fn a_secondary_declares_nobody_lost() {
 fn an_unfit_primary_hands_over_to_the_first_fit_node() {
     let mut scene = Scene::new(1, 1);
     scene.fitness.disk_stalled_ms = 2 * TIMEOUT_MS;
-    let reason = "this node cannot do a primary's duty";
+    let reason = "this node is not fit to be the primary";
     assert_eq!(scene.at(100), [Effect::TransferLeadership { to: NodeId(2), reason }]);
     assert_eq!(scene.run(200, 5_000), []);
     assert_eq!(scene.run(5_100, 5_200).len(), 1, "again after a while");
@@ -344,8 +344,8 @@ fn an_unfit_primary_hands_over_to_the_first_fit_node() {
 }
 
 #[test]
-fn a_primary_whose_workers_hang_or_whom_most_do_not_hear_hands_over() {
-    let reason = "this node cannot do a primary's duty";
+fn a_primary_hands_over_if_its_workers_hang_or_most_peers_receive_nothing_from_it() {
+    let reason = "this node is not fit to be the primary";
     let mut hung = Scene::new(1, 1);
     hung.fitness.work_stalled_ms = 10 * TIMEOUT_MS - 1;
     assert_eq!(hung.at(100), []);
@@ -355,7 +355,7 @@ fn a_primary_whose_workers_hang_or_whom_most_do_not_hear_hands_over() {
     let mut unheard = Scene::new(1, 1);
     let mut handed_over = Vec::new();
     for now_ms in (100..=2_300).step_by(100) {
-        // A single peer that cannot hear the primary may be at fault itself; if two cannot, the primary is.
+        // If one peer receives nothing from the primary, that peer may be at fault. If two receive nothing, the primary is.
         unheard.beat(2, 100, (now_ms < 300).then_some(1), now_ms);
         unheard.beat(3, 100, None, now_ms);
         handed_over.extend(unheard.at(now_ms).into_iter().map(|effect| (now_ms, effect)));
@@ -364,7 +364,7 @@ fn a_primary_whose_workers_hang_or_whom_most_do_not_hear_hands_over() {
 }
 
 #[test]
-fn a_primary_with_slow_links_gives_way_to_one_that_is_near_and_gets_the_lead_back_when_they_are_well() {
+fn a_primary_with_slow_links_hands_over_and_returns_when_they_recover() {
     let near = |scene: &mut Scene, node: u64| {
         let (beat, _) = scene.beats.get_mut(&NodeId(node)).unwrap();
         beat.majority_round_trip_us = Some(2_000);
@@ -373,7 +373,7 @@ fn a_primary_with_slow_links_gives_way_to_one_that_is_near_and_gets_the_lead_bac
     slow.round_trip_us = Some(300_000);
     assert_eq!(slow.run(100, 20_000), [], "nobody is known to be nearer");
     near(&mut slow, 3);
-    let reason = "another node is much nearer to the others";
+    let reason = "another node is much closer to the others";
     let decided = [(30_100, Effect::TransferLeadership { to: NodeId(3), reason })];
     assert_eq!(slow.run(20_100, 31_000), decided);
 
@@ -389,14 +389,14 @@ fn a_primary_with_slow_links_gives_way_to_one_that_is_near_and_gets_the_lead_bac
 }
 
 #[test]
-fn an_unfit_secondary_hands_nothing_over() {
+fn an_unfit_secondary_does_not_hand_over() {
     let mut scene = Scene::new(2, 1);
     scene.fitness.draining = true;
     assert_eq!(scene.run(100, 3_000), []);
 }
 
 #[test]
-fn the_lead_goes_back_only_by_policy_and_when_steady() {
+fn failback_requires_the_policy_and_a_stable_candidate() {
     let mut scene = Scene::new(2, 2);
     assert_eq!(scene.run(100, 20_000), [], "manual");
     scene.fails_back = true;
@@ -406,7 +406,7 @@ fn the_lead_goes_back_only_by_policy_and_when_steady() {
 }
 
 #[test]
-fn heartbeats_say_whether_the_primary_is_heard() {
+fn heartbeats_report_whether_the_primary_is_reachable() {
     let mut scene = Scene::new(2, 1);
     let hears = |scene: &Scene| {
         let observed = Observed {

@@ -24,29 +24,29 @@ pub(super) const SIZING: &str = "Cluster.ThreadPools.ThreadPool.GeneralMessagePr
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Mishap {
     Panic,
-    /// Never returns. Its step has a time-out of 20 ms, where others have a minute.
+    /// The run never returns. Its step has a timeout of 20 ms instead of the usual minute.
     Hang,
-    /// The same, and does not even give its thread back, until the test lets it.
+    /// Like `Hang`, but the run also blocks its thread until the test releases it.
     Block,
     /// Leaves something running.
     Leak,
 }
 
-/// Does what the test says.
+/// A step runner that the test controls.
 pub(super) struct FakeRunner {
-    /// One permit for each run that may go on.
+    /// One permit for each run that may proceed.
     pub(super) gate: Semaphore,
     pub(super) runs: Mutex<Vec<EventId>>,
-    /// How many of the runs have ended and been let go.
+    /// The number of runs that have finished and been flushed.
     pub(super) flushed: AtomicUsize,
     ended: AtomicUsize,
-    /// The next flush panics, and with it the pool.
+    /// Makes the next flush panic, which takes the pool down with it.
     pub(super) flush_panics: AtomicBool,
     pub(super) next: Mutex<Option<Mishap>>,
-    /// A step that keeps its thread does so until the other end is dropped.
+    /// A blocking step blocks until the sender is dropped.
     pub(super) blocked: Mutex<Option<std::sync::mpsc::Receiver<()>>>,
     pub(super) idempotent: AtomicBool,
-    /// One permit for each step that has begun.
+    /// One permit for each step that has started.
     pub(super) begun: Semaphore,
 }
 
@@ -145,12 +145,12 @@ impl Bench {
         within(self.log.wait_for(|view| view.state.totals().events_completed == count)).await;
     }
 
-    /// Waits until an event is in such a state.
+    /// Waits until the event's state satisfies `is_so`.
     pub(super) async fn event_is(&self, event: EventId, is_so: impl Fn(&EventState) -> bool) {
         within(self.log.wait_for(|view| view.state.events.get(&event).is_some_and(|row| is_so(&row.state)))).await;
     }
 
-    /// Failures of workers as the supervisor counts them.
+    /// The number of worker failures that the supervisor has counted.
     pub(super) fn worker_failures(&self) -> u64 {
         let statuses = self.supervisor.statuses();
         let workers = statuses.iter().filter(|actor| actor.name.starts_with("gmp-worker"));

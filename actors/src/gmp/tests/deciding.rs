@@ -1,4 +1,4 @@
-//! Cases of the pure core.
+//! Tests of the pure core.
 
 use std::collections::BTreeSet;
 
@@ -75,7 +75,7 @@ fn claim_all(cluster: &mut Cluster, pool: &mut PoolCore, now: Now) -> Vec<EventI
 }
 
 #[test]
-fn own_events_are_claimed_at_once_in_one_command() {
+fn own_events_are_claimed_immediately_in_one_command() {
     let mut cluster = Cluster::new(2);
     let mut pool = pool(1, 4);
     assert!(pool.decide(&cluster.view, at(10)).is_empty(), "nothing is ready");
@@ -88,7 +88,7 @@ fn own_events_are_claimed_at_once_in_one_command() {
 }
 
 #[test]
-fn others_events_are_left_to_them_for_a_while() {
+fn events_of_other_nodes_are_stolen_only_after_a_delay() {
     let mut cluster = Cluster::new(2);
     let mut pool = pool(2, 4);
     cluster.upload(1, 100);
@@ -99,7 +99,7 @@ fn others_events_are_left_to_them_for_a_while() {
 }
 
 #[test]
-fn events_of_a_lost_node_are_claimed_at_once() {
+fn events_of_a_lost_node_are_claimed_immediately() {
     let mut cluster = Cluster::new(2);
     let mut pool = pool(2, 4);
     cluster.upload(1, 100);
@@ -109,7 +109,7 @@ fn events_of_a_lost_node_are_claimed_at_once() {
 }
 
 #[test]
-fn capacity_bounds_what_is_claimed() {
+fn claims_are_limited_by_capacity() {
     let mut cluster = Cluster::new(2);
     for _ in 0..100 {
         cluster.upload(1, 10);
@@ -124,13 +124,13 @@ fn capacity_bounds_what_is_claimed() {
 }
 
 #[test]
-fn a_claim_that_got_nothing_is_not_repeated_at_once() {
+fn an_empty_claim_is_not_repeated_immediately() {
     let mut cluster = Cluster::new(2);
     let mut pool = pool(2, 4);
     cluster.upload(1, 10);
     for (now_ms, pause_ms) in [(100, 5), (105, 10), (115, 20)] {
         let (id, _) = only_proposal(pool.decide(&cluster.view, at(now_ms)));
-        // Another node was faster: this one's view does not show it yet.
+        // Another node was faster, but this node's view does not show it yet.
         let answers = vec![Ok(Outcome::Claimed { leases: Vec::new(), more: true })];
         pool.on_answer(id, Ok(Applied { index: cluster.view.index, answers }), at(now_ms));
         let effects = pool.decide(&cluster.view, at(now_ms));
@@ -146,7 +146,7 @@ fn a_claim_that_got_nothing_is_not_repeated_at_once() {
 }
 
 #[test]
-fn what_was_granted_is_handed_out_when_the_view_shows_it() {
+fn granted_leases_are_handed_out_when_the_view_shows_them() {
     let mut cluster = Cluster::new(1);
     let mut pool = pool(1, 4);
     let event = cluster.upload(1, 10);
@@ -160,7 +160,7 @@ fn what_was_granted_is_handed_out_when_the_view_shows_it() {
 }
 
 #[test]
-fn leases_whose_answer_was_lost_are_found() {
+fn leases_are_found_even_if_the_response_to_the_claim_was_lost() {
     let mut cluster = Cluster::new(1);
     let mut pool = pool(1, 4);
     let event = cluster.upload(1, 10);
@@ -179,7 +179,7 @@ fn leases_whose_answer_was_lost_are_found() {
 }
 
 #[test]
-fn work_that_ended_behind_the_pools_back_is_revoked_at_the_next_comparison() {
+fn work_that_was_ended_externally_is_revoked_at_the_next_comparison() {
     let mut cluster = Cluster::new(1);
     let mut pool = pool(1, 1);
     let event = cluster.upload(1, 10);
@@ -193,7 +193,7 @@ fn work_that_ended_behind_the_pools_back_is_revoked_at_the_next_comparison() {
 }
 
 #[test]
-fn results_and_the_next_claim_travel_together() {
+fn results_and_the_next_claim_share_one_proposal() {
     let mut cluster = Cluster::new(1);
     let mut pool = pool(1, 1);
     let first = cluster.upload(1, 10);
@@ -209,7 +209,7 @@ fn results_and_the_next_claim_travel_together() {
 }
 
 #[test]
-fn an_entry_takes_as_many_results_as_it_can_hold() {
+fn an_entry_carries_as_many_results_as_fit() {
     let mut cluster = Cluster::new(1);
     let mut pool = pool(1, 400);
     for _ in 0..400 {
@@ -234,7 +234,7 @@ fn an_entry_takes_as_many_results_as_it_can_hold() {
 }
 
 #[test]
-fn a_view_that_lags_behind_the_answer_hands_nothing_out_twice() {
+fn a_lagging_view_does_not_cause_a_lease_to_be_handed_out_twice() {
     let mut cluster = Cluster::new(1);
     let mut pool = pool(1, 1);
     let event = cluster.upload(1, 10);
@@ -303,7 +303,7 @@ fn a_stale_result_is_counted_and_not_repeated() {
 }
 
 #[test]
-fn leases_are_renewed_when_a_third_of_their_time_is_gone() {
+fn leases_are_renewed_after_a_third_of_their_timeout() {
     let mut cluster = Cluster::new(1);
     cluster.set("EventQueue.leaseTimeout", Some("60"));
     let mut pool = pool(1, 1);
@@ -331,7 +331,7 @@ fn the_lease_of_a_worker_that_makes_no_progress_is_not_renewed() {
     pool.on_settings(2, true, 60_000);
     let (hung, running) = (cluster.upload(1, 10), cluster.upload(1, 10));
     claim_all(&mut cluster, &mut pool, at(10));
-    // Leases outlive a jump of the log's time, so it goes on as in a cluster.
+    // Leases survive a jump in the log's time, so advance it in steps as a real cluster does.
     let pass_time = |cluster: &mut Cluster, times_ms: &[u64]| {
         times_ms.iter().for_each(|now_ms| _ = cluster.apply(Command::Tick { now_ms: *now_ms }).unwrap());
     };
@@ -354,7 +354,7 @@ fn the_lease_of_a_worker_that_makes_no_progress_is_not_renewed() {
 }
 
 #[test]
-fn a_stopping_pool_claims_nothing_and_gives_back_what_comes() {
+fn a_stopping_pool_claims_nothing_and_returns_late_grants() {
     let mut cluster = Cluster::new(1);
     let mut pool = pool(1, 4);
     cluster.upload(1, 10);
@@ -396,7 +396,7 @@ fn a_restarted_shell_repeats_reports_and_hand_overs_that_were_lost() {
 }
 
 #[test]
-fn while_two_proposals_are_on_their_way_results_gather() {
+fn results_accumulate_while_two_proposals_are_in_flight() {
     let mut cluster = Cluster::new(1);
     let mut pool = pool(1, 5);
     let events: Vec<_> = (0..5).map(|_| cluster.upload(1, 10)).collect();

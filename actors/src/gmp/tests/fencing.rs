@@ -1,8 +1,8 @@
-//! The two times of [`crate::ports::Fence`] against each other, in a seeded simulation: whatever links break and whoever leads, no primary
-//! takes the work of node 3 away while that may still begin steps.
+//! A seeded simulation that checks the two timeouts of [`crate::ports::Fence`] against each other. Whichever links break and whichever node
+//! is the primary, node 3 must not lose its work while it may still start steps.
 //!
-//! The failure detectors of nodes 1 and 2 and the contact of node 3 are the real ones. Raft and the mesh are as simple as they can be
-//! with the times that matter: who is heard, who votes, when a link counts as silent.
+//! The failure detectors of nodes 1 and 2 and the contact tracking of node 3 are real. Raft and the mesh are minimal models that keep the
+//! relevant timing: which nodes are reachable, which vote, and when a link counts as silent.
 
 use std::collections::BTreeMap;
 
@@ -20,10 +20,10 @@ const SEEDS: u64 = 100;
 const RUN_MS: u64 = 30_000;
 const STEP_MS: u64 = 10;
 const TIMEOUT_MS: u64 = 1_000;
-/// As `flotilla-consensus` has them: how long a vote is kept for a leader that was heard, and after which silence a node stands.
+/// The values from `flotilla-consensus`: how long a vote stays with a reachable leader, and how much silence triggers an election.
 const LEADER_LEASE_MS: u64 = 480;
 const ELECTION_MS: u64 = 500;
-/// As `flotilla-mesh` has them: between two signs of life, and until the lack of them counts.
+/// The values from `flotilla-mesh`: the ping interval, and the time after which a link counts as silent.
 const PING_EVERY_MS: u64 = 500;
 const SILENT_AFTER_MS: u64 = 1_100;
 /// The node whose work is at stake.
@@ -40,14 +40,14 @@ struct Node {
 struct World {
     random: StdRng,
     now_ms: u64,
-    /// Whether anything gets from one node to another.
+    /// Whether messages get from one node to another.
     is_up: [[bool; 3]; 3],
     nodes: [Node; 3],
-    /// The links of nodes 1 and 2: when each peer was last heard, and whether the link is connected.
+    /// The links of nodes 1 and 2: the last contact with each peer, and whether the link is connected.
     links: [[(u64, bool); 3]; 2],
     detectors: [FailoverCore; 2],
     contact: Contact,
-    /// When it was asked, and when the answer is there.
+    /// When the probe was sent, and when its response arrives.
     question: Option<(u64, Option<u64>)>,
     cluster: Cluster,
     taken: u32,
@@ -80,7 +80,7 @@ impl World {
         self.is_up[one][other] && self.is_up[other][one]
     }
 
-    /// Whether the node leads, and a majority answers it now.
+    /// Whether the node is the leader and can currently reach a majority.
     fn has_majority(&self, leader: usize) -> bool {
         let follows = |node: &usize| {
             *node == leader || (self.both_ways(leader, *node) && self.nodes[*node].term == self.nodes[leader].term)
@@ -95,7 +95,7 @@ impl World {
             if self.happens(500) {
                 self.is_up[other][one] = one == other;
             }
-            // A connection that is reset while nobody answers a new dial.
+            // The connection is reset, and redialling gets no response.
             if one < 2 && self.happens(200) {
                 self.links[one][other].1 = one == other;
             }
@@ -134,7 +134,7 @@ impl World {
         }
     }
 
-    /// Node 3 asks who leads, as far as it knows.
+    /// Node 3 probes the node that it believes to be the leader.
     fn ask(&mut self) {
         let now = Now { unix_ms: 0, monotonic_ms: self.now_ms };
         let config = PoolConfig { node: NodeId(3), session: SessionId(3000), steal_after_ms: 0 };
@@ -221,7 +221,7 @@ impl World {
 }
 
 #[test]
-fn no_work_is_taken_from_a_node_that_may_go_on() {
+fn no_work_is_taken_from_a_node_whose_fence_is_still_open() {
     let mut taken = 0;
     for seed in 0..SEEDS {
         let run = std::panic::catch_unwind(|| World::new(seed).run());

@@ -1,4 +1,4 @@
-//! Steps that panic, hang or leak: the worker is replaced, and its event goes on by the rules.
+//! Steps that panic, hang or leak: the worker is replaced, and its event is handled by the usual rules.
 
 use std::sync::atomic::Ordering;
 
@@ -8,7 +8,7 @@ use super::bench::{Bench, Mishap};
 use crate::testing::{ChangeCluster, within};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_panic_of_a_step_is_a_failed_attempt_and_the_event_is_tried_again() {
+async fn a_panic_in_a_step_counts_as_a_failed_attempt_and_the_event_is_retried() {
     let bench = Bench::start(2, |_| {});
     *bench.runner.next.lock() = Some(Mishap::Panic);
     bench.runner.gate.add_permits(1000);
@@ -29,7 +29,7 @@ async fn a_panic_of_a_step_is_a_failed_attempt_and_the_event_is_tried_again() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_mishap_in_a_step_that_must_not_be_repeated_waits_for_a_person() {
+async fn a_fault_in_a_non_repeatable_step_waits_for_an_operator() {
     for mishap in [Mishap::Panic, Mishap::Hang] {
         let bench = Bench::start(2, |cluster| {
             let url = "https://partner.example".to_owned();
@@ -61,7 +61,7 @@ async fn a_step_that_hangs_is_cancelled_and_the_worker_is_replaced() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 3)]
-async fn a_step_that_keeps_its_thread_is_left_behind_and_what_it_does_later_counts_for_nothing() {
+async fn a_step_that_blocks_its_thread_is_abandoned_and_its_late_result_is_ignored() {
     let bench = Bench::start(1, |_| {});
     *bench.runner.next.lock() = Some(Mishap::Block);
     let (let_go, blocked) = std::sync::mpsc::channel();
@@ -80,7 +80,7 @@ async fn a_step_that_keeps_its_thread_is_left_behind_and_what_it_does_later_coun
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_step_that_leaks_counts_as_it_ended_and_the_worker_is_replaced() {
+async fn a_step_that_leaks_keeps_its_result_and_the_worker_is_replaced() {
     let bench = Bench::start(1, |_| {});
     *bench.runner.next.lock() = Some(Mishap::Leak);
     bench.runner.gate.add_permits(1000);

@@ -1,9 +1,9 @@
-//! The pool's decisions as cases, and the pool with its workers against a fake log.
+//! Tests of the pool's decisions, and of the pool and its workers against a fake log.
 //!
 //! | file | subject |
 //! |---|---|
-//! | `deciding`, `fencing` | the pure core; the times of the fence in a seeded simulation |
-//! | `bench` | a pool with real actors, a log in memory and fake steps |
+//! | `deciding`, `fencing` | the pure core; the fence's timeouts in a seeded simulation |
+//! | `bench` | a pool with real actors, an in-memory log and fake steps |
 //! | `running`, `mishaps`, `resizing`, `speed` | that pool at work, with failing steps, with a changing size, under load |
 
 mod bench;

@@ -1,4 +1,4 @@
-//! The size of the pool, changed while it works.
+//! Resizing the pool while it is working.
 
 use std::sync::Arc;
 use std::time::Instant;
@@ -24,7 +24,7 @@ async fn the_pool_grows_and_shrinks_live() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_thousand_workers_come_and_go_while_events_flow() {
+async fn a_thousand_workers_start_and_retire_while_events_are_processed() {
     const EVENTS: u64 = 4000;
     let bench = Bench::start(4, |_| ());
     let resize = |size: u32| bench.log.change_cluster(|cluster| cluster.set(THREADS, Some(&size.to_string())));
@@ -64,7 +64,7 @@ async fn a_thousand_workers_come_and_go_while_events_flow() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn workers_that_were_to_leave_stay_when_the_pool_grows_again() {
+async fn retiring_workers_stay_when_the_pool_grows_again() {
     let bench = Bench::start(20, |_| {});
     bench.log.change_cluster(|cluster| (0..60).for_each(|_| _ = cluster.upload(1, 10)));
     within(bench.gmp.status().wait_for(|status| status.busy == 20)).await;
@@ -81,7 +81,7 @@ async fn workers_that_were_to_leave_stay_when_the_pool_grows_again() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_may_have_a_size_of_its_own() {
+async fn a_node_can_override_the_pool_size() {
     let bench = Bench::start(3, |cluster| cluster.set_on(Some(2), THREADS, Some("9")));
     within(bench.gmp.status().wait_for(|status| status.workers == 3)).await;
     bench.log.change_cluster(|cluster| cluster.set_on(Some(1), THREADS, Some("7")));

@@ -48,7 +48,7 @@ async fn thousands_of_events_need_few_proposals() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_steps_hold_back_is_let_go_before_their_results_are_told() {
+async fn buffered_step_output_is_flushed_before_results_are_proposed() {
     let bench = Bench::start(4, |_| {});
     bench.runner.gate.add_permits(1000);
     for event in 1..=100 {
@@ -60,7 +60,7 @@ async fn what_steps_hold_back_is_let_go_before_their_results_are_told() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn results_survive_a_log_that_refuses_and_one_that_loses_answers() {
+async fn results_survive_rejected_proposals_and_lost_responses() {
     let bench = Bench::start(2, |_| {});
     bench.log.change_cluster(|cluster| (0..4).for_each(|_| _ = cluster.upload(1, 10)));
     within(bench.gmp.status().wait_for(|status| status.busy == 2)).await;
@@ -87,7 +87,7 @@ async fn losing_the_session_stops_the_work() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn without_a_majority_only_work_goes_on_that_nobody_else_would_repeat() {
+async fn without_a_majority_only_non_repeatable_steps_continue() {
     let bench = Bench::start(2, |cluster| cluster.set("Cluster.connectionTimeout", Some("500")));
     bench.runner.idempotent.store(false, Ordering::SeqCst);
     let once = bench.log.change_cluster(|cluster| cluster.upload(1, 10));
@@ -110,7 +110,7 @@ async fn without_a_majority_only_work_goes_on_that_nobody_else_would_repeat() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_stop_lets_workers_end_and_gives_the_rest_back() {
+async fn a_stop_lets_workers_finish_and_returns_queued_events() {
     let bench = Bench::start(1, |_| {});
     bench.log.change_cluster(|cluster| (0..3).for_each(|_| _ = cluster.upload(1, 10)));
     within(bench.gmp.status().wait_for(|status| status.busy == 1)).await;
@@ -128,7 +128,7 @@ async fn a_stop_lets_workers_end_and_gives_the_rest_back() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_stopping_pool_renews_the_leases_of_what_still_runs() {
+async fn a_stopping_pool_renews_the_leases_of_running_events() {
     let bench = Bench::start(1, |cluster| cluster.set("EventQueue.leaseTimeout", Some("5")));
     let event = bench.log.change_cluster(|cluster| cluster.upload(1, 10));
     within(bench.gmp.status().wait_for(|status| status.busy == 1)).await;
@@ -150,7 +150,7 @@ async fn a_stopping_pool_renews_the_leases_of_what_still_runs() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_a_stop_cannot_wait_for_is_given_back() {
+async fn events_that_miss_the_stop_deadline_are_returned() {
     let bench = Bench::start(1, |_| {});
     let event = bench.log.change_cluster(|cluster| cluster.upload(1, 10));
     within(bench.gmp.status().wait_for(|status| status.busy == 1)).await;
@@ -162,10 +162,10 @@ async fn what_a_stop_cannot_wait_for_is_given_back() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_waits_behind_long_steps_is_left_to_other_nodes() {
+async fn events_queued_behind_long_steps_are_left_to_other_nodes() {
     let bench = Bench::start(1, |_| {});
     bench.log.change_cluster(|cluster| (0..3).for_each(|_| _ = cluster.upload(1, 10)));
-    // How long the work is was not known when one was claimed in advance.
+    // One event was prefetched before the pool had measured how long the work takes.
     let status = within(bench.gmp.status().wait_for(|status| status.busy == 1 && status.totals.returned > 0)).await;
     within(bench.gmp.status().wait_for(|later| later.beat > status.beat + 2)).await;
     assert_eq!(bench.log.view().state.ready_count(), 2, "none is claimed again");

@@ -1,4 +1,4 @@
-//! How well the pool keeps its workers busy: figures are printed, only what must always hold is asserted.
+//! Measures how well the pool keeps its workers busy. The figures are printed, and only invariants are asserted.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -14,7 +14,7 @@ use crate::ports::{Progress, RaftStatus, StepRunner, SystemClock, WorkOutcome};
 use crate::supervision::Supervisor;
 use crate::testing::{ChangeCluster, Cluster, FakeCpu, FakeRaft, within};
 
-/// A step that waits for something outside.
+/// A step that waits for an external system.
 struct Waiting {
     for_how_long: Duration,
     running: Mutex<(u32, u32)>,
@@ -30,7 +30,7 @@ impl StepRunner for Waiting {
         }
         progress.may_begin().await;
         progress.begin(0, true, Duration::from_secs(60)).unwrap();
-        // Not in place of a condition: the step is nothing but this time.
+        // This sleep is the simulated work, not a substitute for waiting on a condition.
         tokio::time::sleep(self.for_how_long).await;
         self.running.lock().0 -= 1;
         WorkOutcome { steps: Vec::new(), end: WorkEnd::Done }
@@ -74,13 +74,13 @@ async fn measure(workers: u32, events: u64, step: Duration, log_latency: Duratio
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn workers_that_wait_for_something_outside_are_kept_busy() {
+async fn workers_that_wait_for_external_systems_are_kept_busy() {
     for workers in [4, 32, 128] {
         measure(workers, u64::from(workers) * 20, Duration::from_millis(50), Duration::from_millis(8)).await;
     }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn steps_that_take_no_time_cost_little() {
+async fn instant_steps_have_little_overhead() {
     measure(32, 10_000, Duration::from_micros(1), Duration::from_millis(5)).await;
 }

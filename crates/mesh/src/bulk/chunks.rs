@@ -7,10 +7,10 @@ use crate::bulk::error::StreamError;
 use crate::bulk::pool::Lease;
 use crate::wire::frame::Kind;
 
-/// Reads the chunks of a stream. Holds one chunk at most; the sender waits when nobody reads.
+/// Reads the chunks of a stream. It buffers at most one chunk, so the sender waits while the stream is not being read.
 pub struct ChunkReader {
     connection: Option<BulkConnection>,
-    /// Where the connection goes back to after the end; none on the serving side.
+    /// Returns the connection to its pool when the stream ends; `None` on the serving side.
     lease: Option<Lease>,
     received_bytes: u64,
     trailer: Bytes,
@@ -29,7 +29,7 @@ impl ChunkReader {
         Self { connection: Some(connection), lease, received_bytes: 0, trailer: Bytes::new(), state: State::Open }
     }
 
-    /// The next chunk; `None` when the sender has sent everything. An error is final and repeats.
+    /// The next chunk, or `None` when the sender has sent everything. An error is final, and later calls return it again.
     pub async fn next(&mut self) -> Result<Option<Bytes>, StreamError> {
         match &self.state {
             State::Open => {}
@@ -73,7 +73,7 @@ impl ChunkReader {
         }
     }
 
-    /// Bytes that the sender of an upload has added to its end. Empty before the end.
+    /// The trailer that the sender appended to an upload. Empty until the stream has ended.
     pub fn trailer(&self) -> &[u8] {
         &self.trailer
     }
@@ -83,7 +83,7 @@ impl ChunkReader {
         self.received_bytes
     }
 
-    /// The connection, and whether it is in order for another stream.
+    /// Returns the connection, and whether it can be reused for another stream.
     pub(super) fn into_connection(self) -> Option<(BulkConnection, bool)> {
         let whole = self.state == State::Whole;
         self.connection.map(|connection| (connection, whole))

@@ -16,7 +16,7 @@ use crate::wire::reader::FrameReader;
 use crate::wire::refusal::{RefusedBody, RefusedClass};
 use crate::wire::writer::{WriteEnd, write_frames};
 
-/// The id of a `Refused` frame after which the connection is used on.
+/// The id of a `Refused` frame after which the connection stays in use.
 pub(super) const KEPT: u64 = 1;
 
 type Tls = TlsStream<BoxedStream>;
@@ -47,8 +47,7 @@ impl BulkConnection {
         }
     }
 
-    /// Writes frames together, and takes notice of whatever the other end says meanwhile: a receiver that has failed says so
-    /// before the sender is done.
+    /// Writes a batch of frames while watching for input, because a receiver may report a failure before the sender has finished.
     pub(super) async fn write_watching(&mut self, frames: &[Frame]) -> Result<(), StreamError> {
         let Self { reader, writer, limits, stats } = self;
         tokio::select! {
@@ -72,12 +71,12 @@ impl BulkConnection {
         }
     }
 
-    /// Refuses a stream of which nothing more comes: the connection is in order for the next one.
+    /// Refuses a stream that will send no more frames, so the connection can be reused.
     pub(super) async fn refuse_and_keep(mut self, refused: RefusedBody) -> Option<Self> {
         self.write(&Frame::new(Kind::Refused, KEPT, refused.encode())).await.ok().map(|()| self)
     }
 
-    /// Refuses or aborts; then reads what still comes until the other end has seen it, for a limited time.
+    /// Refuses or aborts a stream, then discards incoming data for a limited time until the peer has seen the refusal.
     pub(super) async fn refuse(mut self, refused: RefusedBody) {
         let told = self.write(&Frame::new(Kind::Refused, 0, refused.encode())).await;
         if told.is_ok() && self.writer.shutdown().await.is_ok() {
@@ -95,7 +94,7 @@ fn early_answer(frame: Frame) -> StreamError {
     }
 }
 
-/// The error that the reader gets for a refusal in the middle of a stream of chunks.
+/// The error that the reader gets when a refusal arrives in the middle of a stream.
 pub(super) fn aborted(body: Bytes) -> StreamError {
     let refused = RefusedBody::decode(body);
     StreamError::Aborted(Refusal::new(refused.code, refused.text))

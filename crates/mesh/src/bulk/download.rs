@@ -6,7 +6,7 @@ use crate::bulk::connection::BulkConnection;
 use crate::bulk::error::StreamError;
 use crate::wire::frame::{Frame, Kind};
 
-/// Sends the header and the chunks of a download. The mesh sends the end when the handler returns `Ok`.
+/// Sends the header and the chunks of a download. The mesh sends the end frame when the handler returns `Ok`.
 pub struct ChunkWriter {
     connection: BulkConnection,
     started: bool,
@@ -19,7 +19,7 @@ impl ChunkWriter {
         Self { connection, started: false, sent_bytes: 0, failed: false }
     }
 
-    /// Sends the header: from here on the download is accepted.
+    /// Sends the header, which accepts the download.
     pub async fn start(&mut self, header: Bytes) -> Result<(), StreamError> {
         if self.started || header.len() > self.connection.limits().bulk_header_max_bytes {
             return Err(StreamError::Header);
@@ -28,7 +28,7 @@ impl ChunkWriter {
         self.write(Frame::new(Kind::Header, 0, header)).await
     }
 
-    /// Sends a piece; one longer than a chunk goes as several. Waits while the reader does not read.
+    /// Sends data, split into chunks if necessary. Waits while the reader is not reading.
     pub async fn send(&mut self, mut piece: Bytes) -> Result<(), StreamError> {
         if !self.started {
             return Err(StreamError::Header);
@@ -52,9 +52,9 @@ impl ChunkWriter {
         self.started
     }
 
-    /// Ends the stream as whole; gives the connection back when it is in order.
+    /// Marks the stream as complete, and returns the connection if it can be reused.
     pub(super) async fn finish(mut self) -> Option<BulkConnection> {
-        // A handler that overlooked a failed write must not make a whole stream of it.
+        // The stream must not be marked as complete if the handler ignored a failed write.
         if self.failed || !self.started {
             return None;
         }

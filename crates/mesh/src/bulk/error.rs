@@ -1,35 +1,34 @@
-//! Why a stream did not come to its end.
+//! Errors of bulk streams.
 
 use crate::error::{CallError, Refusal, UnknownReason};
 
-/// Why a stream failed. Whatever was read of it so far must be thrown away.
+/// Why a stream failed. Any data already read from it must be discarded.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum StreamError {
-    /// The sender gave up and said why.
+    /// The sender aborted the stream with this reason.
     #[error("aborted by the sender: {0}")]
     Aborted(Refusal),
-    /// The receiver refused or failed; the stream is of no use to it.
+    /// The receiver refused the stream or failed.
     #[error("ended by the receiver: {0}")]
     Receiver(CallError),
     /// The connection ended before the end of the stream.
-    #[error("cut off before its end: {0}")]
+    #[error("cut off before the end: {0}")]
     Cut(String),
-    /// Nothing moved for too long.
-    #[error("stalled: nothing moved for too long")]
+    /// No data was transferred for too long.
+    #[error("stalled: no data was transferred for too long")]
     Stalled,
-    /// The end frame announces another length than came.
-    #[error("{received_bytes} bytes came, {announced_bytes} were announced")]
+    /// The length in the end frame differs from the number of bytes received.
+    #[error("received {received_bytes} bytes, but {announced_bytes} were announced")]
     Short {
-        /// The number of bytes received.
         received_bytes: u64,
         /// The number of bytes that the sender claims to have sent.
         announced_bytes: u64,
     },
-    /// A frame that does not belong here.
-    #[error("the peer does not keep to the protocol of streams")]
+    /// An unexpected frame arrived.
+    #[error("the peer violated the stream protocol")]
     Malformed,
-    /// [`crate::ChunkWriter::start`] was not called, or called twice.
-    #[error("the header of a download is sent once, before its chunks")]
+    /// [`crate::ChunkWriter::start`] was not called, or was called twice.
+    #[error("the header of a download must be sent once, before its chunks")]
     Header,
 }
 

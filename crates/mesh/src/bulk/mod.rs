@@ -1,12 +1,12 @@
-//! Streams of bytes between nodes. Each stream has a pooled connection of its own, so the transport gives it
-//! backpressure and no stream waits behind another. A stream ends with an explicit frame that carries its length: a
-//! cut, aborted or short one is an error to its reader, never a short success.
+//! Byte streams between nodes. Each stream has its own pooled connection, so the transport provides backpressure and no stream waits behind
+//! another. A stream ends with an explicit frame that carries its length, so the reader sees a cut, aborted or short stream as an error and
+//! never as a success.
 //!
 //! | file | subject |
 //! |---|---|
 //! | `pool`, `connection` | connections to a peer, one stream at a time on each |
 //! | `serve` | the serving side |
-//! | `upload`, `download`, `chunks` | the ends of streams |
+//! | `upload`, `download`, `chunks` | the sending and receiving ends of streams |
 
 mod chunks;
 mod connection;

@@ -1,4 +1,4 @@
-//! The bulk connections to one peer: as many as streams at once, up to a bound for each direction; idle ones are reused.
+//! The bulk connections to one peer: one per concurrent stream, up to a limit for each direction. Idle connections are reused.
 
 use std::sync::Arc;
 
@@ -31,22 +31,22 @@ struct Shared {
     network: Arc<dyn Network>,
     admission: Arc<Admission>,
     stats: Arc<Stats>,
-    /// One permit a stream.
+    /// One permit per stream.
     uploads: Arc<Semaphore>,
     downloads: Arc<Semaphore>,
     idle: Mutex<Vec<Idle>>,
-    /// The peer was removed: nothing is kept any more.
+    /// Cancelled when the peer is removed. No connections are kept after that.
     stop: CancellationToken,
 }
 
 struct Idle {
     connection: BulkConnection,
     since: Instant,
-    /// The generation of the credentials that the connection was made with; after a change, a new connection is made instead.
+    /// The generation of the credentials that the connection was made with. The connection is not reused once they change.
     generation: u64,
 }
 
-/// The right to one stream; gives the connection back when the stream ended in order.
+/// The permit for one stream. It returns the connection to the pool if the stream ends cleanly.
 pub(super) struct Lease {
     shared: Arc<Shared>,
     generation: u64,
@@ -63,7 +63,7 @@ impl Lease {
 }
 
 impl Pool {
-    /// `traffic` is that of the whole lane.
+    /// `traffic` counts the bytes of the whole lane.
     pub(crate) fn new(
         peer: NodeId,
         address: String,
@@ -124,9 +124,9 @@ impl Pool {
         Ok(Lease { shared: shared.clone(), generation, _permit: permit })
     }
 
-    /// A connection on which the question is written.
+    /// Writes the opening frame to a connection, and returns that connection.
     async fn ask(&self, lease: &Lease, question: &Frame) -> Result<BulkConnection, CallError> {
-        // An idle connection may have died unnoticed; then a new one is made.
+        // An idle connection may have died unnoticed, in which case a new one is opened.
         while let Some(mut connection) = self.take_idle(lease.generation) {
             if connection.write(question).await.is_ok() {
                 return Ok(connection);

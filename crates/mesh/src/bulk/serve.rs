@@ -1,4 +1,4 @@
-//! The serving side of a bulk connection: streams one after another until it is idle for too long.
+//! The serving side of a bulk connection. It serves one stream after another until the connection is idle for too long.
 
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
@@ -18,7 +18,7 @@ use crate::stats::Stats;
 use crate::wire::frame::{Frame, Kind};
 use crate::wire::refusal::{CutReason, RefusedBody, RefusedClass};
 
-/// Serves a connection to its end. A stream in flight when the process stops is cut with it: its sender sees an error.
+/// Serves a connection until it ends. A stream that is in flight when the process stops is cut, and its sender sees an error.
 pub(crate) async fn serve(
     admitted: Admitted,
     admission: &Admission,
@@ -27,7 +27,7 @@ pub(crate) async fn serve(
 ) {
     let connection = BulkConnection::new(admitted.stream, &admission.limits, Arc::new(Stats::default()));
     tokio::select! {
-        // A peer that is no longer trusted, or a member no more, gets no further chunk.
+        // A peer that is no longer trusted or no longer a member receives no further chunks.
         biased;
         () = admission.unwelcome(admitted.peer.node_id, &admitted.chain) => {
             tracing::warn!(peer = admitted.peer.node_id.0, "bulk connection cut: {}", CutReason::Distrusted);
@@ -38,10 +38,10 @@ pub(crate) async fn serve(
 
 async fn streams(mut connection: BulkConnection, from: NodeId, handler: Arc<dyn Handler>, stop: &CancellationToken) {
     loop {
-        // Longer than the dialling side keeps it, so that the dialler is the one to drop it.
+        // Wait longer than the dialling side does, so that the dialler drops the connection first.
         let idle_timeout = connection.limits().bulk_idle_timeout * 2;
         let opening = tokio::select! {
-            // A stream that has not begun when the process stops does not begin.
+            // No new stream starts once the process is stopping.
             biased;
             () = stop.cancelled() => return,
             opening = tokio::time::timeout(idle_timeout, connection.reader.next()) => opening,
@@ -62,7 +62,7 @@ async fn streams(mut connection: BulkConnection, from: NodeId, handler: Arc<dyn 
     }
 }
 
-/// Serves an upload; returns the connection if it is in order for the next stream.
+/// Serves an upload, and returns the connection if it can be reused.
 async fn upload(
     connection: BulkConnection,
     from: NodeId,
@@ -79,7 +79,7 @@ async fn upload(
             Some(connection)
         }
         Ok(Ok(_)) => {
-            let text = if whole { "its answer is too long" } else { "it did not read the stream to its end" };
+            let text = if whole { "its response is too long" } else { "it did not read the whole stream" };
             connection.refuse(RefusedBody::new(RefusedClass::Unknown, CODE_ANSWER_TOO_LONG, text)).await;
             None
         }

@@ -1,4 +1,4 @@
-//! Streams whose sender does not keep to the rules, by hand over an admitted connection.
+//! Streams that violate the protocol, sent frame by frame over an admitted connection.
 
 #![allow(clippy::unwrap_used, reason = "test code")]
 
@@ -21,7 +21,7 @@ use crate::limits::Limits;
 use crate::testing::admitted_pair;
 use crate::wire::frame::{Frame, Kind};
 
-/// Records how the upload ended, and claims success whatever happened.
+/// Records how the upload ended, and always reports success.
 #[derive(Default)]
 struct Credulous(Mutex<Vec<Result<u64, StreamError>>>);
 
@@ -44,7 +44,7 @@ impl Handler for Credulous {
     }
 }
 
-/// Sends frames as an upload; returns how the reader saw its end, and the answer if there was one.
+/// Sends frames as an upload. Returns the result that the reader saw, and the response if there was one.
 async fn upload(frames: Vec<Frame>) -> (Option<Result<u64, StreamError>>, Option<Frame>) {
     let limits = Limits::default();
     let [(_, near), (admission, far)] = admitted_pair(Lane::Bulk, limits).await;
@@ -73,14 +73,14 @@ fn chunk() -> Frame {
 }
 
 #[tokio::test]
-async fn a_whole_stream_is_whole() {
+async fn a_complete_stream_is_accepted() {
     let (end, answer) = upload(vec![open(), chunk(), chunk(), Frame::bare(Kind::End, 10)]).await;
     assert_eq!(end, Some(Ok(10)));
     assert_eq!(answer, Some(Frame::new(Kind::Response, 0, Bytes::from_static(b"stored"))));
 }
 
 #[tokio::test]
-async fn a_length_that_is_not_what_came_is_an_error_and_no_success_is_reported() {
+async fn a_wrong_length_is_an_error_and_no_success_is_reported() {
     for announced_bytes in [0, 5, 11, u64::MAX] {
         let (end, answer) = upload(vec![open(), chunk(), chunk(), Frame::bare(Kind::End, announced_bytes)]).await;
         assert_eq!(end, Some(Err(StreamError::Short { received_bytes: 10, announced_bytes })));
@@ -89,7 +89,7 @@ async fn a_length_that_is_not_what_came_is_an_error_and_no_success_is_reported()
 }
 
 #[tokio::test]
-async fn frames_that_have_no_place_in_a_stream_end_it() {
+async fn unexpected_frames_end_a_stream() {
     for stray in [Kind::Request, Kind::Ping, Kind::Header, Kind::Upload, Kind::Goodbye] {
         let (end, answer) = upload(vec![open(), chunk(), Frame::bare(stray, 0)]).await;
         assert_eq!(end, Some(Err(StreamError::Malformed)), "{stray:?}");

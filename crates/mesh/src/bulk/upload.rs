@@ -1,4 +1,4 @@
-//! The sending end of an upload. A small one goes out whole with one write, and wakes the receiver once.
+//! The sending end of an upload. A small upload is sent in a single write, so it wakes the receiver only once.
 
 use bytes::Bytes;
 
@@ -9,7 +9,7 @@ use crate::error::{CallError, UnknownReason};
 use crate::wire::frame::{Frame, Kind};
 use crate::wire::refusal::RefusedBody;
 
-/// Sent together: less than this waits for what comes next.
+/// Data is buffered until this much can be sent in one write.
 const TOGETHER_BYTES: usize = 128 << 10;
 
 /// Sends the chunks of an upload. Dropping it before [`UploadStream::finish`] cuts the stream, which its reader sees
@@ -17,7 +17,7 @@ const TOGETHER_BYTES: usize = 128 << 10;
 pub struct UploadStream {
     connection: BulkConnection,
     lease: Lease,
-    /// Not written yet, the header first.
+    /// Frames that are not written yet, starting with the header.
     waiting: Vec<Frame>,
     waiting_bytes: usize,
     sent_bytes: u64,
@@ -28,8 +28,8 @@ impl UploadStream {
         Self { connection, lease, waiting_bytes: header.body.len(), waiting: vec![header], sent_bytes: 0 }
     }
 
-    /// Sends a piece; one longer than a chunk goes as several. A short one waits for what follows. Waits while the receiver
-    /// does not read. An error is final; it carries the receiver's refusal when that is the cause.
+    /// Sends data, split into chunks if necessary. Small amounts are buffered. Waits while the receiver is not reading. An error is final,
+    /// and carries the receiver's refusal if that was the cause.
     pub async fn send(&mut self, mut piece: Bytes) -> Result<(), StreamError> {
         while !piece.is_empty() {
             let chunk = piece.split_to(piece.len().min(self.connection.limits().chunk_max_bytes));
@@ -44,7 +44,7 @@ impl UploadStream {
         Ok(())
     }
 
-    /// Writes what waits: for whoever does not know when more comes.
+    /// Writes the buffered data. Call this if it is unknown when more data will follow.
     pub async fn flush(&mut self) -> Result<(), StreamError> {
         self.connection.write_watching(&self.waiting).await?;
         self.waiting.clear();
@@ -52,7 +52,7 @@ impl UploadStream {
         Ok(())
     }
 
-    /// Ends the stream and waits for the receiver's answer. The receiver can read `trailer` after the last chunk.
+    /// Ends the stream and waits for the receiver's response. The receiver can read `trailer` after the last chunk.
     pub async fn finish(mut self, trailer: Bytes) -> Result<Bytes, CallError> {
         self.waiting.push(Frame::new(Kind::End, self.sent_bytes, trailer));
         self.flush().await?;
@@ -72,16 +72,16 @@ impl UploadStream {
         }
     }
 
-    /// Gives up, with a reason for the receiver.
+    /// Aborts the upload and sends the reason to the receiver.
     pub async fn abort(mut self, refusal: crate::Refusal) {
-        // A refusal must follow on an opening, or it makes no sense to the receiver.
+        // The receiver can only interpret a refusal after the opening frame.
         if self.flush().await.is_err() {
             return;
         }
         self.connection.refuse(application(refusal)).await;
     }
 
-    /// Bytes taken so far.
+    /// The number of bytes accepted so far.
     pub fn sent_bytes(&self) -> u64 {
         self.sent_bytes
     }

@@ -1,5 +1,4 @@
-//! The accepting side of the handshake. Nothing that happens here, before the peer is known, costs more than a few
-//! kilobytes and some seconds.
+//! The accepting side of the handshake. An unauthenticated peer can use up at most a few kilobytes and a few seconds.
 
 use std::time::Duration;
 
@@ -15,13 +14,13 @@ use crate::handshake::message::{Message, receive, send};
 use crate::identity::PeerIdentity;
 use crate::network::BoxedStream;
 
-/// A refused peer gets so long to read why, before the socket is closed.
+/// How long a refused peer has to read the reason before the socket is closed.
 const LINGER_TIMEOUT: Duration = Duration::from_millis(500);
-/// And may send so much meanwhile.
+/// How much a refused peer may send in that time.
 const LINGER_MAX_BYTES: u64 = 64 * 1024;
 
 impl Admission {
-    /// Makes an accepted transport connection into an admitted one. `admit` has the last word, with the peer known.
+    /// Performs the handshake on an accepted transport connection. `admit` makes the final decision once the peer is authenticated.
     pub(crate) async fn accept(
         &self,
         stream: BoxedStream,
@@ -44,7 +43,7 @@ impl Admission {
             Ok(judged) => judged,
             Err(error) => {
                 if let Some(refusal) = self.refusal(&error) {
-                    // The refusal is the answer; that it cannot be told changes nothing.
+                    // The peer is refused even if the refusal cannot be sent.
                     let _ = send(&mut stream, &refusal, HandshakeStep::Decision, timeout).await;
                     linger(&mut stream).await;
                 }
@@ -76,12 +75,12 @@ impl Admission {
     }
 }
 
-/// Lets the peer read the last word: a socket that is closed with unread bytes resets, and the word is lost.
+/// Lets the peer read the last message. Closing a socket with unread bytes resets the connection, which would lose that message.
 async fn linger<S: AsyncRead + AsyncWrite + Unpin>(stream: &mut S) {
     let lingering = async {
         stream.shutdown().await?;
         tokio::io::copy(&mut stream.take(LINGER_MAX_BYTES), &mut tokio::io::sink()).await
     };
-    // However it ends, the connection is over.
+    // The connection ends regardless of the result.
     let _ = tokio::time::timeout(LINGER_TIMEOUT, lingering).await;
 }

@@ -22,7 +22,7 @@ use crate::network::BoxedStream;
 use crate::stats::wall_clock_ms;
 use crate::wire::refusal::CutReason;
 
-/// A member that was removed by an order of its own gets so long to hear the answer.
+/// How long a member that requested its own removal has to receive the response.
 const BARRED_GRACE: Duration = Duration::from_millis(300);
 
 pub(crate) struct Admission {
@@ -31,17 +31,17 @@ pub(crate) struct Admission {
     pub(crate) secrets: SecretHandle,
     pub(crate) limits: Limits,
     pub(crate) barred: watch::Sender<HashSet<NodeId>>,
-    /// Programs of earlier releases are refused: they cannot read what the cluster stores and sends.
+    /// Nodes with earlier releases are refused, because they cannot read what the cluster stores and sends.
     pub(crate) oldest: Mutex<Release>,
     /// A single permit, so that this node replaces only one connection at a time.
     pub(crate) succession: Semaphore,
-    /// Reasons that could not be told over the connection that they ended; bounded by nodes times lanes.
+    /// The reasons for cuts that could not be sent over the affected connection. Bounded by nodes times lanes.
     untold_cuts: Mutex<HashMap<(NodeId, Lane), CutReason>>,
     pub(super) connector: TlsConnector,
     pub(super) acceptor: TlsAcceptor,
 }
 
-/// A connection whose other end is known.
+/// A connection whose peer is authenticated.
 pub(crate) struct Admitted {
     pub(crate) stream: TlsStream<BoxedStream>,
     pub(crate) peer: PeerIdentity,
@@ -50,7 +50,8 @@ pub(crate) struct Admitted {
     pub(crate) previous_cut: Option<CutReason>,
 }
 
-/// The certificates that an admitted peer presented, to be judged again when the trust changes, and the one that it was shown.
+/// The certificates that an admitted peer presented, which are verified again when the trust changes, and the certificate that this node
+/// presented.
 #[derive(Clone)]
 pub(crate) struct PeerChain {
     certificates: Arc<[CertificateDer<'static>]>,
@@ -60,13 +61,13 @@ pub(crate) struct PeerChain {
 }
 
 impl PeerChain {
-    /// The certificate that this node has shown to the peer.
+    /// The certificate that this node presented to the peer.
     pub(crate) fn own(&self) -> Fingerprint {
         self.own
     }
 
-    /// How long until the peer should have a new certificate: nodes renew at two thirds of a lifetime, and have until five
-    /// sixths of it. After that, half of what is left, again and again.
+    /// How long until the peer should have a new certificate. Nodes renew between two thirds and five sixths of the lifetime. After that
+    /// point, this returns half of the remaining lifetime.
     pub(crate) fn time_until_aged(&self) -> Duration {
         let (from_ms, to_ms) = self.validity_ms;
         let now_ms = wall_clock_ms();
@@ -111,7 +112,7 @@ impl Admission {
         self.untold_cuts.lock().remove(&(peer, lane))
     }
 
-    /// Our hello; the proofs are made for this channel.
+    /// Builds this node's hello, with proofs bound to this channel.
     pub(super) fn hello(&self, peer: NodeId, lane: Lane, binding: &ChannelBinding, direction: Direction) -> Hello {
         let mut hello = Hello {
             node_id: self.identity.node_id,
@@ -138,7 +139,7 @@ impl Admission {
         Some(Message::Refusal(code, fingerprint))
     }
 
-    /// Judges the peer's hello, and turns it into who the peer is.
+    /// Verifies the peer's hello and returns the peer's identity.
     pub(super) fn judge(
         &self,
         hello: Hello,
@@ -155,7 +156,7 @@ impl Admission {
         };
         judge(&evidence, &self.identity, &self.secrets.current(), &self.barred.borrow())?;
         let oldest = *self.oldest.lock();
-        // Tests and tools may name no release.
+        // Tests and tools may send a version that is not a release.
         if Release::parse(&hello.software_version).is_some_and(|release| release < oldest) {
             let (claimed, version) = (hello.node_id, hello.software_version);
             return Err(HandshakeError::OldRelease { claimed, version, oldest });
@@ -166,8 +167,8 @@ impl Admission {
 
     /// Extracts the channel binding and the peer's certificates from a completed TLS handshake.
     ///
-    /// `own` was in force before the handshake began: if another one has been shown since, the connection is followed by a
-    /// new one once too often, and never once too seldom.
+    /// `own` is the certificate that was active before the handshake started. If it has changed since, the connection may be replaced
+    /// unnecessarily, but a needed replacement is never missed.
     pub(super) fn examine(
         &self,
         stream: &TlsStream<BoxedStream>,
@@ -199,12 +200,12 @@ pub(super) struct Channel {
 }
 
 impl Admission {
-    /// The certificate that is shown at this moment.
+    /// The certificate that this node currently presents.
     pub(super) fn shown(&self) -> Fingerprint {
         self.credentials.current().info().fingerprint
     }
 
-    /// Returns when another certificate is shown than this one.
+    /// Returns when this node starts presenting a different certificate.
     pub(crate) async fn shows_another(&self, certificate: Fingerprint) {
         let mut published = self.credentials.subscribe();
         while self.shown() == certificate {
@@ -214,8 +215,8 @@ impl Admission {
         }
     }
 
-    /// Returns when a peer that was admitted would be refused now: its certificate is no longer trusted, or it is no longer a
-    /// member. Ends with the connection that it guards.
+    /// Returns when an admitted peer would now be refused, because its certificate is no longer trusted or it is no longer a member. The
+    /// future is dropped with the connection that it guards.
     pub(crate) async fn unwelcome(&self, peer: NodeId, chain: &PeerChain) {
         tokio::select! {
             biased;
@@ -225,16 +226,16 @@ impl Admission {
     }
 
     async fn barred(&self, peer: NodeId) {
-        // The sender is a field of this, so it cannot be gone.
+        // `self` owns the sender, so this never fails.
         let _ = self.barred.subscribe().wait_for(|barred| barred.contains(&peer)).await;
         tokio::time::sleep(BARRED_GRACE).await;
     }
 
-    /// Returns when the peer's certificate is no longer trusted. Ends with the connection that it guards.
+    /// Returns when the peer's certificate is no longer trusted. The future is dropped with the connection that it guards.
     pub(crate) async fn distrusted(&self, chain: &PeerChain) {
         let mut published = self.credentials.subscribe();
         loop {
-            // Judged first: a publication between the handshake and this subscription must not be missed.
+            // Verify before waiting, so that a publication between the handshake and this subscription is not missed.
             let credentials = self.credentials.current();
             if credentials.examine_peer(&chain.certificates, chain.side, UnixTime::now()).is_err() {
                 return;

@@ -13,11 +13,11 @@ use crate::handshake::message::{Message, receive, send};
 use crate::lane::Lane;
 use crate::network::BoxedStream;
 
-/// Neither sent (no SNI) nor compared; rustls wants a name.
+/// rustls requires a server name. It is neither sent (no SNI) nor compared.
 const SERVER_NAME: &str = "mesh.invalid";
 
 impl Admission {
-    /// Makes a transport connection into an admitted one to `expected` for `lane`.
+    /// Performs the handshake with the node `expected` on a transport connection for `lane`.
     pub(crate) async fn dial(
         &self,
         stream: BoxedStream,
@@ -55,7 +55,7 @@ impl Admission {
             Err(error) => self.refusal(error),
         };
         if let (Err(_), Some(cut)) = (&judged, cut) {
-            // Told only when it arrived.
+            // The hello may not have arrived, so keep the reason for the next attempt.
             self.remember_cut(expected, lane, cut);
         }
         if let Some(answer) = answer {

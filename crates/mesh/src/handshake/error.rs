@@ -1,4 +1,4 @@
-//! Every way in which a handshake fails, and the codes told to the other end.
+//! Handshake errors, and the refusal codes that are sent to the peer.
 
 use std::fmt;
 use std::io;
@@ -16,7 +16,7 @@ pub enum HandshakeStep {
     SendHello,
     /// Waiting for the peer's hello.
     ReceiveHello,
-    /// Waiting for the peer's decision about us.
+    /// Waiting for the peer to accept or refuse this node.
     Decision,
 }
 
@@ -35,13 +35,13 @@ impl fmt::Display for HandshakeStep {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum RefusalCode {
-    /// No protocol version in common.
+    /// The nodes have no protocol version in common.
     Version,
     /// The proof of the cluster secret is wrong.
     Proof,
-    /// Another cluster.
+    /// The node belongs to another cluster.
     Cluster,
-    /// The node id is not the one of the certificate, or not the one that was dialled.
+    /// The node id does not match the certificate or the node that was dialled.
     NodeId,
     /// The certificate is missing or not acceptable.
     Certificate,
@@ -51,7 +51,7 @@ pub enum RefusalCode {
     Malformed,
     /// The node is no longer a member.
     Barred,
-    /// A code of a newer version.
+    /// A code from a newer version.
     Other(u16),
 }
 
@@ -88,15 +88,15 @@ impl RefusalCode {
 impl fmt::Display for RefusalCode {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let text = match self {
-            Self::Version => "no protocol version in common; bring both nodes to neighbouring versions",
-            Self::Proof => "our cluster secret is not theirs; compare `flotilla taeh show-fingerprint` on both nodes",
+            Self::Version => "no protocol version in common; the two nodes must run adjacent versions",
+            Self::Proof => "the cluster secrets differ; compare `flotilla taeh show-fingerprint` on both nodes",
             Self::Cluster => "it belongs to another cluster",
-            Self::NodeId => "it takes us for another node; check the servers list and the certificate",
+            Self::NodeId => "it expects a different node; check the servers list and the certificate",
             Self::Certificate => "it does not accept our certificate; exchange the CA certificates",
             Self::Busy => "it has too many connections",
             Self::Malformed => "it did not understand our hello",
-            Self::Barred => "it was told that we are no longer a member",
-            Self::Other(code) => return write!(formatter, "code {code}, which this version does not know"),
+            Self::Barred => "its records show that we are no longer a member",
+            Self::Other(code) => return write!(formatter, "code {code}, which is unknown to this version"),
         };
         formatter.write_str(text)
     }
@@ -106,76 +106,72 @@ impl fmt::Display for RefusalCode {
 #[derive(Debug, thiserror::Error)]
 pub enum HandshakeError {
     /// A step took too long.
-    #[error("deadline passed in step: {step}")]
+    #[error("timed out in step: {step}")]
     Deadline {
-        /// The step.
         step: HandshakeStep,
     },
     /// The connection broke.
     #[error("connection lost in step: {step}: {source}")]
     Lost {
-        /// The step.
         step: HandshakeStep,
-        /// The transport's error.
         source: io::Error,
     },
-    /// TLS failed for another reason than certificates, such as bytes that are no TLS.
-    #[error("not TLS 1.3 as the mesh speaks it: {0}")]
+    /// TLS failed for a reason other than certificates, for example because the bytes are not TLS.
+    #[error("the peer does not use TLS 1.3 as the mesh requires: {0}")]
     Tls(rustls::Error),
     /// The peer has no certificate, or one that we refuse.
     #[error(transparent)]
     Certificate(#[from] PeerCertificateError),
     /// The peer refused our certificate.
-    #[error("the peer refuses our certificate ({0:?}); exchange the CA certificates, check expiry and revocation")]
+    #[error("the peer refuses our certificate ({0:?}); exchange the CA certificates, and check expiry and revocation")]
     OurCertificate(rustls::AlertDescription),
     /// The peer refused us after TLS.
     #[error("the peer refuses us: {0}")]
     RefusedByPeer(RefusalCode),
     /// The bytes received are not the mesh protocol.
-    #[error("the peer does not speak the protocol of the mesh")]
+    #[error("the peer does not speak the mesh protocol")]
     NotMesh,
-    /// A message beyond its limit.
-    #[error("a handshake message of {length_bytes} bytes is beyond the limit of {limit_bytes}")]
+    /// A message exceeds its size limit.
+    #[error("a handshake message of {length_bytes} bytes exceeds the limit of {limit_bytes}")]
     TooLong {
-        /// Its announced length.
+        /// The announced length.
         length_bytes: usize,
-        /// The limit.
         limit_bytes: usize,
     },
-    /// A message that cannot be decoded or is out of order.
+    /// A message cannot be decoded or is out of order.
     #[error("a handshake message is malformed")]
     Malformed,
-    /// No protocol version in common.
+    /// The nodes have no protocol version in common.
     #[error("the peer speaks protocol versions {minimum} to {maximum}, we speak {ours}")]
     Version {
-        /// Lowest version of the peer.
+        /// The peer's lowest version.
         minimum: u16,
-        /// Highest version of the peer.
+        /// The peer's highest version.
         maximum: u16,
         /// Our version.
         ours: u16,
     },
     /// The proof of the cluster secret is wrong.
     #[error(
-        "node {claimed:?} did not prove that it knows the cluster secret: {}; run `flotilla taeh import` on the one \
-         that is wrong, with what `flotilla taeh export` prints on a good one",
+        "node {claimed:?} did not prove that it knows the cluster secret: {}; run `flotilla taeh import` on the node \
+         with the wrong secret, using the output of `flotilla taeh export` on a working node",
         mismatch(.theirs, .ours)
     )]
     WrongSecret {
         /// The node id that the peer claims.
         claimed: NodeId,
-        /// Fingerprint of its secret, if it says it.
+        /// The fingerprint of the peer's secret, if the peer sent it.
         theirs: String,
-        /// Fingerprint of ours.
+        /// The fingerprint of this node's secret.
         ours: String,
     },
-    /// The peer has another cluster secret than we have.
+    /// The peer has a different cluster secret.
     #[error(
         "the peer refuses us: our cluster secret is not theirs, which has the fingerprint {theirs}; run \
-         `flotilla taeh import` on the node that is wrong, with what `flotilla taeh export` prints on a good one"
+         `flotilla taeh import` on the node with the wrong secret, using the output of `flotilla taeh export` on a working node"
     )]
     OurSecret {
-        /// Fingerprint of its secret.
+        /// The fingerprint of the peer's secret.
         theirs: String,
     },
     /// The peer belongs to another cluster.
@@ -184,23 +180,21 @@ pub enum HandshakeError {
         /// The node id that the peer claims.
         claimed: NodeId,
     },
-    /// The certificate is for another node than the one it says it is.
-    #[error("a peer with the certificate of node {certificate:?} says it is node {claimed:?}")]
+    /// The peer's certificate does not match the node id that it claims.
+    #[error("a peer with the certificate of node {certificate:?} claims to be node {claimed:?}")]
     CertificateOfAnotherNode {
-        /// The node of the certificate.
+        /// The node that the certificate names.
         certificate: NodeId,
         /// The node id that the peer claims.
         claimed: NodeId,
     },
-    /// Another node answered than the one dialled.
-    #[error("node {dialled:?} was dialled, node {answered:?} answered; check the address in the servers list")]
+    /// A node other than the dialled one answered.
+    #[error("node {dialled:?} was dialled, but node {answered:?} answered; check the address in the servers list")]
     AnotherNodeAnswered {
-        /// The node that we dialled.
         dialled: NodeId,
-        /// The node that answered.
         answered: NodeId,
     },
-    /// The dialling peer meant another node than us.
+    /// The dialling peer meant to reach a different node.
     #[error("node {claimed:?} meant to reach node {meant:?}; check its servers list")]
     MeantForAnotherNode {
         /// The node that dialled us.
@@ -209,7 +203,7 @@ pub enum HandshakeError {
         meant: NodeId,
     },
     /// The peer's hello does not fit this connection.
-    #[error("node {claimed:?} answered for another lane than asked, or has the id of this node")]
+    #[error("node {claimed:?} answered for the wrong lane, or has the same id as this node")]
     OutOfPlace {
         /// The node id that the peer claims.
         claimed: NodeId,
@@ -221,7 +215,6 @@ pub enum HandshakeError {
     OldRelease {
         /// The peer's node id.
         claimed: NodeId,
-        /// Its version.
         version: String,
         /// The oldest release that can take part.
         oldest: Release,
@@ -232,7 +225,7 @@ pub enum HandshakeError {
         /// The peer's node id.
         claimed: NodeId,
     },
-    /// We have no room.
+    /// This node has reached its connection limit.
     #[error("too many connections; node {claimed:?} may try again later")]
     Busy {
         /// The peer's node id.
@@ -261,7 +254,7 @@ impl HandshakeError {
         }
     }
 
-    /// The peer's word; with the fingerprint of its secret, if that is the matter.
+    /// Builds the error for a refusal by the peer. `theirs` is the fingerprint of the peer's secret, if the secret is the cause.
     pub(crate) fn refused_by_peer(code: RefusalCode, theirs: String) -> Self {
         if code == RefusalCode::Proof && !theirs.is_empty() {
             Self::OurSecret { theirs }
@@ -270,7 +263,7 @@ impl HandshakeError {
         }
     }
 
-    /// Sorts an error of the TLS stream: certificates, ours and theirs, are told apart from a lost connection.
+    /// Classifies an error of the TLS stream as a problem with either side's certificate or as a lost connection.
     pub(crate) fn from_stream(step: HandshakeStep, source: io::Error) -> Self {
         let Some(tls) = source.get_ref().and_then(|inner| inner.downcast_ref::<rustls::Error>()) else {
             return Self::Lost { step, source };
@@ -290,7 +283,7 @@ impl HandshakeError {
 fn mismatch(theirs: &str, ours: &str) -> String {
     match theirs {
         "" => format!("ours has the fingerprint {ours}"),
-        theirs if theirs == ours => format!("it names the same fingerprint {ours} as ours, and is not to be believed"),
+        theirs if theirs == ours => format!("it claims the same fingerprint as ours, {ours}, and cannot be trusted"),
         theirs => format!("its fingerprint is {theirs}, ours is {ours}"),
     }
 }

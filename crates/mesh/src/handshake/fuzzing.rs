@@ -12,7 +12,7 @@ use crate::wire::frame::Kind;
 use crate::wire::reader::FrameReader;
 use crate::wire::refusal::RefusedBody;
 
-/// Receives a message of the handshake and sends it again. For tests.
+/// Receives a handshake message and encodes it again. For tests.
 pub async fn repeat_handshake_message(mut stream: impl AsyncRead + Unpin, timeout: Duration) -> Option<Vec<u8>> {
     let message = receive(&mut stream, HandshakeStep::ReceiveHello, timeout).await.ok()?;
     let mut sent = Vec::new();

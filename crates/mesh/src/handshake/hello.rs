@@ -1,11 +1,11 @@
-//! The hello: who I am, what the connection is for, and the proofs.
+//! The hello message: the sender's identity, the purpose of the connection, and the proofs.
 //!
-//! `minimum u16, maximum u16` (protocol versions, big-endian), then the fields in postcard. Newer programs append
-//! fields, and readers ignore what they do not know.
+//! The encoding is `minimum u16, maximum u16` (protocol versions, big-endian), followed by the fields in postcard. Newer versions append
+//! fields, and readers ignore unknown ones.
 //!
-//! The proof that a side knows the cluster secret: a MAC under the secret's mesh key over what identifies this TLS
-//! channel (its exporter, RFC 8446 section 7.5), the direction, and the claims of the hello. A proof seen on one
-//! channel is worthless on another, and one side's proof is worthless as the other's.
+//! Each side proves that it knows the cluster secret with a MAC under the secret's mesh key. The MAC covers the TLS channel's exporter
+//! value (RFC 8446 section 7.5), the direction, and the claims in the hello. A proof therefore cannot be replayed on another channel or
+//! reflected back to its sender.
 
 use flotilla_model::NodeId;
 use flotilla_pki::{Key, Purpose, SecretSet};
@@ -16,11 +16,11 @@ use crate::identity::PeerRole;
 use crate::lane::Lane;
 use crate::wire::refusal::CutReason;
 
-/// The lowest and highest protocol version that we speak.
+/// The lowest and highest supported protocol versions.
 pub(crate) const VERSION_MIN: u16 = 1;
 pub(crate) const VERSION_MAX: u16 = 1;
 
-/// A set of secrets has three; leave room for a longer one in a later version.
+/// A set has up to three secrets. This leaves room for more in a later version.
 const PROOFS_MAX: usize = 8;
 /// A fingerprint is 16 hexadecimal digits.
 pub(super) const FINGERPRINT_MAX_BYTES: usize = 64;
@@ -32,11 +32,11 @@ pub(crate) struct Hello {
     pub(crate) lane: Lane,
     pub(crate) cluster_id: String,
     pub(crate) software_version: String,
-    /// The dialler says whom it means; the acceptor repeats its own id.
+    /// The node that the dialler wants to reach. The acceptor repeats its own id here.
     pub(crate) meant_for: NodeId,
-    /// Why the sender cut the previous connection of this lane, when it could not say so then.
+    /// Why the sender cut the previous connection of this lane, if it could not send the reason at the time.
     pub(crate) previous_cut: Option<CutReason>,
-    /// One for each secret that the sender has in force.
+    /// One proof for each of the sender's active secrets.
     pub(crate) proofs: Vec<Proof>,
     /// The fingerprint of the sender's current secret, so that an error can name both secrets if they differ.
     pub(crate) secret_fingerprint: String,
@@ -62,7 +62,7 @@ impl Hello {
         if hello.proofs.len() > PROOFS_MAX {
             return Err(HandshakeError::Malformed);
         }
-        // The fingerprint is shown to people: digits only.
+        // The fingerprint is displayed to operators, so accept only hexadecimal digits.
         let text = &hello.secret_fingerprint;
         if text.len() > FINGERPRINT_MAX_BYTES || !text.bytes().all(|byte| byte.is_ascii_hexdigit()) {
             hello.secret_fingerprint.clear();
@@ -73,7 +73,7 @@ impl Hello {
 
 pub(crate) type Proof = [u8; 32];
 
-/// The exporter's label; private use, as RFC 5705 asks.
+/// The exporter's label, in the private-use form that RFC 5705 requires.
 pub(crate) const EXPORTER_LABEL: &[u8] = b"EXPORTER-flotilla-mesh-proof-v1";
 
 /// The side that sends the hello.
@@ -87,7 +87,7 @@ pub(crate) enum Direction {
 #[derive(Clone)]
 pub(crate) struct ChannelBinding(pub(crate) [u8; 32]);
 
-/// One proof for each secret in force.
+/// Creates one proof for each active secret.
 pub(crate) fn make(secrets: &SecretSet, binding: &ChannelBinding, direction: Direction, hello: &Hello) -> Vec<Proof> {
     secrets.keys(Purpose::MeshProof).iter().map(|key| mac(key, binding, direction, hello)).collect()
 }
@@ -95,7 +95,7 @@ pub(crate) fn make(secrets: &SecretSet, binding: &ChannelBinding, direction: Dir
 /// Whether one of the hello's proofs was made under one of our secrets for this channel.
 pub(crate) fn verify(secrets: &SecretSet, binding: &ChannelBinding, direction: Direction, hello: &Hello) -> bool {
     let expected = make(secrets, binding, direction, hello);
-    // Every pair is compared: how long it takes tells nothing.
+    // Compare every pair, so that the timing reveals nothing.
     let mut matches = 0;
     for ours in &expected {
         for theirs in &hello.proofs {
@@ -141,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn version_1_stays_as_it_is_and_newer_fields_are_ignored() {
+    fn version_1_is_stable_and_newer_fields_are_ignored() {
         let mut golden = b"\0\x01\0\x01\x03\0\x01\x02c1\x050.1.0\xac\x02\x01\x01\x01".to_vec();
         golden.extend_from_slice(&[7; 32]);
         golden.extend_from_slice(b"\x02a7");
@@ -155,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn versions_without_overlap_are_refused() {
+    fn non_overlapping_version_ranges_are_refused() {
         let mut newer = sample().encode().unwrap();
         newer[1] = 9;
         newer[3] = 9;
@@ -164,7 +164,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn random_bytes_never_panic(mut bytes in proptest::collection::vec(any::<u8>(), 0..300)) {
+        fn random_bytes_never_cause_a_panic(mut bytes in proptest::collection::vec(any::<u8>(), 0..300)) {
             let _ = Hello::decode(&bytes);
             if bytes.len() >= 4 {
                 bytes[..4].copy_from_slice(b"\0\x01\0\x01");

@@ -1,4 +1,4 @@
-//! The decision whether a hello is admitted. Pure: what was seen goes in, a verdict comes out.
+//! Decides whether to accept a hello. Pure.
 
 use std::collections::HashSet;
 
@@ -10,7 +10,7 @@ use crate::handshake::hello::{self, ChannelBinding, Direction, Hello};
 use crate::identity::Identity;
 use crate::lane::Lane;
 
-/// All that the decision depends on.
+/// The inputs to the decision.
 pub(crate) struct Evidence<'a> {
     pub(crate) hello: &'a Hello,
     pub(crate) direction: Direction,
@@ -29,7 +29,7 @@ pub(crate) fn judge(
 ) -> Result<(), HandshakeError> {
     let hello = evidence.hello;
     let claimed = hello.node_id;
-    // First, so that who does not know the secret learns nothing about the rest.
+    // Check the proof first, so that a peer without the secret learns nothing about the other checks.
     if !hello::verify(secrets, evidence.binding, evidence.direction, hello) {
         let (theirs, ours) = (hello.secret_fingerprint.clone(), secrets.current().fingerprint());
         return Err(HandshakeError::WrongSecret { claimed, theirs, ours });
@@ -108,7 +108,7 @@ mod tests {
     }
 
     #[test]
-    fn each_claim_is_compared() {
+    fn each_claim_is_checked() {
         let secrets = SecretSet::new(ClusterSecret::generate().unwrap());
         let good = hello(&secrets, |_| {});
         assert!(verdict(&good, &secrets, |_| {}).is_ok());
@@ -134,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn a_proof_holds_for_its_channel_direction_and_claims_only() {
+    fn a_proof_is_valid_only_for_its_channel_direction_and_claims() {
         let secrets = SecretSet::new(ClusterSecret::generate().unwrap());
         let good = hello(&secrets, |_| {});
         let other_channel = ChannelBinding([8; 32]);

@@ -1,5 +1,5 @@
-//! Handshake messages on the wire: `"FLTM", kind u8, length u32, body`. Small, and limited before anything is known
-//! about the peer.
+//! Handshake messages on the wire: `"FLTM", kind u8, length u32, body`. Their size is tightly limited, because the peer is not
+//! authenticated yet.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use crate::handshake::hello::{FINGERPRINT_MAX_BYTES, Hello};
 
 const MAGIC: &[u8; 4] = b"FLTM";
 const HEAD_BYTES: usize = 9;
-/// A hello is some 200 bytes; leaves room for newer fields.
+/// A hello is about 200 bytes. The limit leaves room for new fields.
 const BODY_MAX_BYTES: usize = 4096;
 
 const KIND_HELLO: u8 = 1;
@@ -21,7 +21,7 @@ const KIND_REFUSAL: u8 = 3;
 pub(crate) enum Message {
     Hello(Box<Hello>),
     Accept,
-    /// With the fingerprint of the refusing side's secret, if that is the matter; else empty.
+    /// The string is the fingerprint of the refusing side's secret if the secret is the cause, and empty otherwise.
     Refusal(RefusalCode, String),
 }
 

@@ -1,4 +1,4 @@
-//! Peer authentication. After mutual TLS, both sides prove that they know the cluster secret, bound to this very TLS
+//! Peer authentication. After mutual TLS, both sides prove that they know the cluster secret, bound to this TLS
 //! channel. Each side is then checked against the identity that it claims and the node that the dialler meant to reach.
 //!
 //! ```text
@@ -8,14 +8,14 @@
 //!    | <- Hello (id, proofs) -------- |   or Refusal(code)
 //!    | -- Accept -------------------> |   or Refusal(code)
 //! ```
-//! A certificate without the secret fails at the proof, the secret without a certificate fails at TLS. A refusal tells
-//! a code and nothing of the values compared.
+//! A peer without the secret fails at the proof, and a peer without a certificate fails at TLS. A refusal carries
+//! a code, but not the values that were compared.
 //!
 //! | file | subject |
 //! |---|---|
 //! | `dial`, `accept` | the two sides |
-//! | `hello`, `message` | what they send |
-//! | `admission`, `judge` | what they trust, and the decision |
+//! | `hello`, `message` | their messages |
+//! | `admission`, `judge` | their credentials, and the decision |
 //! | `fuzzing` | entry points for the fuzz targets |
 
 mod accept;
@@ -29,7 +29,7 @@ mod message;
 #[cfg(test)]
 mod tests;
 
-/// The encrypted bytes that TLS buffers before it waits for the connection: enough to send a batch of frames in one write.
+/// How many encrypted bytes TLS buffers before it waits for the connection. This is enough to send a batch of frames in one write.
 const SEND_BYTES: usize = 256 << 10;
 
 pub(crate) use admission::{Admission, Admitted, PeerChain};

@@ -1,4 +1,4 @@
-//! Each refusal, over a pair of connected streams.
+//! Tests of each kind of refusal, over a pair of connected streams.
 #![allow(clippy::unwrap_used, reason = "test code")]
 
 use std::future::Future;
@@ -31,7 +31,7 @@ fn refusal(outcome: Outcome) -> HandshakeError {
     outcome.err().expect("refused")
 }
 
-/// Accepts on one side while `stranger` talks on the other.
+/// Accepts on one end while `stranger` drives the other.
 async fn accept_while<F: Future<Output = ()>>(
     acceptor: &Admission,
     stranger: impl FnOnce(DuplexStream) -> F,
@@ -41,7 +41,7 @@ async fn accept_while<F: Future<Output = ()>>(
     outcome
 }
 
-/// The TLS part of a dial, to go on from by hand.
+/// Performs only the TLS part of a dial, so that the test can continue manually.
 async fn tls(dialler: &Admission, stream: DuplexStream) -> TlsStream<BoxedStream> {
     let stream: BoxedStream = Box::new(stream);
     let name = ServerName::try_from("mesh.invalid").unwrap();
@@ -49,7 +49,7 @@ async fn tls(dialler: &Admission, stream: DuplexStream) -> TlsStream<BoxedStream
 }
 
 #[tokio::test]
-async fn members_admit_each_other_and_learn_who_they_are() {
+async fn members_admit_and_identify_each_other() {
     let cluster = Cluster::new();
     let (first, second) = (cluster.member(1), cluster.member(2));
     let (dialled, accepted) = meet(&first, &second, 2).await;
@@ -89,7 +89,7 @@ async fn a_shared_certificate_without_a_node_id_is_enough_with_the_secret() {
 }
 
 #[tokio::test]
-async fn no_certificate_is_refused_and_the_peer_is_told() {
+async fn a_peer_without_a_certificate_is_refused_and_notified() {
     let cluster = Cluster::new();
     let acceptor = cluster.member(2);
     let mut config = rustls::ClientConfig::builder_with_provider(flotilla_pki::crypto_provider())
@@ -135,7 +135,7 @@ async fn an_expired_certificate_is_refused() {
     let issuer = rcgen::Issuer::from_ca_cert_der(cluster.authority.certificate(), key).unwrap();
     let own = rcgen::KeyPair::generate().unwrap();
     let mut parameters = rcgen::CertificateParams::new(vec!["localhost".to_owned()]).unwrap();
-    // The CA is valid from an hour ago; the certificate ended half an hour ago.
+    // The CA has been valid for an hour; the certificate expired half an hour ago.
     let now = UnixTime::now().as_secs();
     let at = |seconds: u64| rcgen::date_time_ymd(1970, 1, 1) + Duration::from_secs(seconds);
     (parameters.not_before, parameters.not_after) = (at(now - 3500), at(now - 1800));
@@ -153,7 +153,7 @@ async fn an_expired_certificate_is_refused() {
 }
 
 #[tokio::test]
-async fn a_revoked_certificate_is_refused_from_the_next_handshake_on() {
+async fn a_revoked_certificate_is_refused_at_the_next_handshake() {
     let cluster = Cluster::new();
     let (first, second) = (cluster.member(1), cluster.member(2));
     let admitted = meet(&first, &second, 2).await.1.unwrap();
@@ -165,7 +165,7 @@ async fn a_revoked_certificate_is_refused_from_the_next_handshake_on() {
     let (told, refused) = (refusal(told), refusal(refused));
     assert!(matches!(refused, HandshakeError::Certificate(PeerCertificateError::Revoked { .. })), "{refused}");
     assert!(matches!(told, HandshakeError::OurCertificate(rustls::AlertDescription::CertificateRevoked)), "{told}");
-    // And the connection that was admitted before is found to be no longer trusted.
+    // The previously admitted connection is also detected as no longer trusted.
     tokio::time::timeout(STEP, second.distrusted(&admitted.chain)).await.expect("distrusted");
 }
 
@@ -195,7 +195,7 @@ async fn a_dialler_refuses_an_acceptor_that_does_not_know_the_secret() {
         let mut stream = TlsStream::Server(certificate_thief.accept_tls_for_test(far).await);
         let channel = certificate_thief.examine(&stream, PeerSide::Client, certificate_thief.shown()).unwrap();
         let mut hello = certificate_thief.hello(NodeId(1), LANE, &channel.binding, Direction::FromAcceptor);
-        // The best it can do without the secret: give the dialler's own proofs back.
+        // Without the secret, the acceptor can only reflect the dialler's own proofs.
         let Message::Hello(received) = receive(&mut stream, HandshakeStep::ReceiveHello, STEP).await.unwrap() else {
             panic!("a hello was expected");
         };
@@ -210,7 +210,7 @@ async fn a_dialler_refuses_an_acceptor_that_does_not_know_the_secret() {
 }
 
 #[tokio::test]
-async fn a_recorded_proof_is_worthless_on_another_connection() {
+async fn a_recorded_proof_cannot_be_replayed_on_another_connection() {
     let cluster = Cluster::new();
     let (dialler, acceptor) = (cluster.member(1), cluster.member(2));
     let mut recorded = None;
@@ -250,7 +250,7 @@ async fn a_certificate_of_another_node_is_refused() {
 }
 
 #[tokio::test]
-async fn another_node_than_the_dialled_one_is_refused() {
+async fn a_node_other_than_the_dialled_one_is_refused() {
     let cluster = Cluster::new();
     let (told, refused) = meet(&cluster.member(1), &cluster.member(2), 3).await;
     let (told, refused) = (refusal(told), refusal(refused));
@@ -287,7 +287,7 @@ async fn garbage_instead_of_tls_is_refused() {
 }
 
 #[tokio::test]
-async fn garbage_instead_of_a_hello_is_refused_and_told() {
+async fn garbage_instead_of_a_hello_gets_a_refusal() {
     let cluster = Cluster::new();
     let (dialler, acceptor) = (cluster.member(1), cluster.member(2));
     for (bytes, expected) in [
@@ -311,7 +311,7 @@ async fn garbage_instead_of_a_hello_is_refused_and_told() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_stalled_peer_meets_the_deadline_of_its_step() {
+async fn a_stalled_peer_times_out_in_its_handshake_step() {
     let cluster = Cluster::new();
     let (dialler, acceptor) = (cluster.member(1), cluster.member(2));
     let (near, far) = tokio::io::duplex(1024);
@@ -338,7 +338,7 @@ async fn a_stalled_peer_meets_the_deadline_of_its_step() {
 }
 
 #[tokio::test]
-async fn a_lost_connection_is_told_apart() {
+async fn a_lost_connection_has_its_own_error() {
     let cluster = Cluster::new();
     let acceptor = cluster.member(2);
     let outcome = accept_while(&acceptor, async |near| drop(near));
@@ -347,7 +347,7 @@ async fn a_lost_connection_is_told_apart() {
 }
 
 #[tokio::test]
-async fn the_acceptor_has_the_last_word_when_it_is_busy() {
+async fn a_busy_acceptor_refuses_an_authenticated_peer() {
     let cluster = Cluster::new();
     let (dialler, acceptor) = (cluster.member(1), cluster.member(2));
     let (near, far) = streams();
@@ -358,7 +358,7 @@ async fn the_acceptor_has_the_last_word_when_it_is_busy() {
 }
 
 #[tokio::test]
-async fn why_a_stuck_connection_was_cut_is_told_in_the_next_hello() {
+async fn the_next_hello_reports_why_a_stuck_connection_was_cut() {
     let cluster = Cluster::new();
     let (first, second) = (cluster.member(1), cluster.member(2));
     second.remember_cut(NodeId(1), LANE, crate::CutReason::SlowPeer);

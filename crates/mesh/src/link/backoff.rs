@@ -1,8 +1,8 @@
-//! How long to wait before dialling again. Pure but for its seed.
+//! Computes the pause before dialling again. Deterministic for a given seed.
 
 use std::time::Duration;
 
-/// A connection that lasted so long counts as having worked.
+/// A connection that lasted this long counts as successful.
 const STABLE_AFTER: Duration = Duration::from_secs(1);
 
 #[derive(Debug)]
@@ -18,7 +18,7 @@ impl Backoff {
         Self { minimum, maximum, failures: 0, random: seed | 1 }
     }
 
-    /// The pause after a connection ended: none if it had worked, since a redial that is refused at once is the
+    /// The pause after a connection has ended. There is no pause after a successful connection, because a promptly refused redial is the
     /// evidence that failover acts on.
     pub(crate) fn after_connection(&mut self, lasted: Duration) -> Duration {
         if lasted >= STABLE_AFTER {
@@ -28,12 +28,12 @@ impl Backoff {
         self.after_failure()
     }
 
-    /// The pause after a failed attempt: doubles up to the maximum; between half and all of it, so that the nodes of
-    /// a cluster do not dial in step.
+    /// The pause after a failed attempt. It doubles up to the maximum, and is jittered down by up to half so that the nodes do not dial in
+    /// lockstep.
     pub(crate) fn after_failure(&mut self) -> Duration {
         let doubled = self.minimum.saturating_mul(1 << self.failures.min(16)).min(self.maximum);
         self.failures = self.failures.saturating_add(1);
-        // xorshift64: spreads, nothing more is needed.
+        // xorshift64 is good enough for jitter.
         self.random ^= self.random << 13;
         self.random ^= self.random >> 7;
         self.random ^= self.random << 17;
@@ -41,7 +41,7 @@ impl Backoff {
         doubled.mul_f64(0.5 + fraction / 2.0)
     }
 
-    /// Another lane has just reached the peer.
+    /// Resets the pause, because another lane has just reached the peer.
     pub(crate) fn reset(&mut self) {
         self.failures = 0;
     }

@@ -1,4 +1,4 @@
-//! One link: dials, runs the connection, dials again. It is the only one that dials this peer for this lane.
+//! One link, which dials, runs the connection, and redials. Nothing else dials this peer for this lane.
 
 use std::future::Future;
 use std::pin::{Pin, pin};
@@ -40,7 +40,7 @@ pub(crate) struct Link {
     /// The connection in use; `None` between connections.
     current: watch::Sender<Option<RequestClient>>,
     progress: Mutex<Progress>,
-    /// Ends a pause early.
+    /// Ends the redial pause early.
     pub(crate) redial: Notify,
 }
 
@@ -53,7 +53,7 @@ struct Progress {
     software_version: Option<String>,
 }
 
-/// A connection that runs: its client, the way to end it, and its end.
+/// A running connection: its client, its stop token, and the future that reports how it ended.
 struct Running<'a> {
     client: RequestClient,
     stop: CancellationToken,
@@ -61,7 +61,7 @@ struct Running<'a> {
 }
 
 impl Link {
-    /// `traffic` is that of the whole lane.
+    /// `traffic` counts the bytes of the whole lane.
     pub(crate) fn new(peer: NodeId, address: String, lane: Lane, traffic: Arc<Traffic>) -> Self {
         let progress = Progress {
             state: LinkState::Connecting,
@@ -90,7 +90,7 @@ impl Link {
 
     /// Waits for a connection.
     pub(crate) async fn connected(&self) {
-        // The sender is a field of this link, so it cannot be gone.
+        // The link owns the sender, so this never fails.
         let _ = self.current.subscribe().wait_for(Option::is_some).await;
     }
 
@@ -113,7 +113,7 @@ impl Link {
         }
     }
 
-    /// Keeps the link up until `stop`. Owner: the peer entry that holds the token.
+    /// Keeps the link up until `stop` is cancelled. The peer entry that holds the token owns this task.
     pub(crate) async fn run(
         &self,
         network: &dyn Network,
@@ -122,7 +122,7 @@ impl Link {
         seed: u64,
         mut on_event: impl FnMut(LinkEvent<'_>),
     ) {
-        // A run that panicked has left its connection behind.
+        // Clear any connection that a panicked run has left behind.
         self.current.send_replace(None);
         let limits = &admission.limits;
         let mut backoff = Backoff::new(limits.redial_pause_min, limits.redial_pause_max, seed);
@@ -154,7 +154,7 @@ impl Link {
         }
     }
 
-    /// Runs a connection, and the ones that take over from it, until one of them ends by itself.
+    /// Runs a connection and its replacements until one of them ends without being replaced.
     async fn connection(
         &self,
         network: &dyn Network,
@@ -164,7 +164,7 @@ impl Link {
         on_event: &mut impl FnMut(LinkEvent<'_>),
     ) -> ConnectionEnd {
         if let Some(reason) = admitted.previous_cut {
-            tracing::warn!(peer = self.peer.0, lane = ?self.lane, %reason, "the peer had cut this node off");
+            tracing::warn!(peer = self.peer.0, lane = ?self.lane, %reason, "the peer had disconnected this node");
         }
         self.enter(LinkState::Connected, Some(&admitted));
         let mut terms = Terms::of(&admitted.chain);
@@ -190,7 +190,7 @@ impl Link {
             let next = self.start(admitted, admission, stop);
             self.current.send_replace(Some(next.client.clone()));
             self.succeeded();
-            tracing::debug!(peer = self.peer.0, lane = ?self.lane, "a new connection has taken over");
+            tracing::debug!(peer = self.peer.0, lane = ?self.lane, "switched to a new connection");
             // An earlier connection that is still draining is dropped; its pending calls get an error.
             retiring =
                 Some(retire(std::mem::replace(&mut running, next), admission.limits.drain_timeout).boxed()).into();
@@ -205,7 +205,7 @@ impl Link {
         Running { client, stop, end }
     }
 
-    /// Waits until the terms of a connection are over, and makes the one that takes over.
+    /// Waits until a connection is due for replacement, and opens the new one.
     async fn successor(
         &self,
         network: &dyn Network,
@@ -226,9 +226,9 @@ impl Link {
                 Ok(admitted) => return admitted,
                 Err(error) => {
                     drop(turn);
-                    tracing::warn!(peer = self.peer.0, lane = ?self.lane, %error, "no connection can take over from this one yet");
+                    tracing::warn!(peer = self.peer.0, lane = ?self.lane, %error, "cannot replace this connection yet");
                     self.progress.lock().last_error =
-                        Some(format!("no connection can take over from this one: {error}"));
+                        Some(format!("cannot replace this connection: {error}"));
                     tokio::time::sleep(pause).await;
                     pause = (pause * 2).min(PAUSE_MAX);
                 }
@@ -248,7 +248,7 @@ impl Link {
         }
         self.enter(LinkState::Waiting, None);
         tokio::select! {
-            // News of the peer counts also when it comes with the end of the pause.
+            // A redial signal takes priority even if it arrives just as the pause ends.
             biased;
             () = stop.cancelled() => {}
             () = self.redial.notified() => backoff.reset(),
@@ -270,7 +270,7 @@ impl Link {
     }
 }
 
-/// Lets a connection answer what it was asked, and ends it.
+/// Lets a connection finish its pending calls, then closes it.
 async fn retire(mut running: Running<'_>, timeout: Duration) {
     running.client.retire();
     tokio::select! {

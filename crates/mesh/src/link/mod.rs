@@ -1,4 +1,4 @@
-//! The lasting connections to one peer: who dials, when again, and what is known of the peer's health.
+//! The persistent connections to one peer: dialling, redialling, and the peer's health.
 
 mod backoff;
 mod dialler;

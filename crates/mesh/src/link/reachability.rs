@@ -1,25 +1,25 @@
-//! A peer's reachability, derived from the liveness lane. Pure: events in, a level out.
+//! Derives a peer's reachability from the events of the liveness lane. Pure.
 //!
-//! A reset followed by a refused re-dial is evidence that the process is gone; silence is only a suspicion (a stopped
-//! process, a lost network). Both are told apart for the failure detector.
+//! A reset followed by a refused redial is evidence that the process is gone. Silence only raises a suspicion, since the process may be
+//! paused or the network down. The failure detector needs this distinction.
 
 use serde::Serialize;
 
 use crate::rpc::ConnectionEnd;
 use crate::wire::refusal::CutReason;
 
-/// The level of one peer. Times are milliseconds since the Unix epoch, at which the level was entered.
+/// The reachability of one peer. `since_ms` is when this level was entered, in milliseconds since the Unix epoch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(tag = "level", rename_all = "snake_case")]
 pub enum PeerReachability {
-    /// Not reached yet since we know it.
+    /// The peer has not been reached since it was added.
     Connecting {
         /// Since when.
         since_ms: u64,
-        /// The last attempt was refused by its host: no process listens.
+        /// The host refused the last attempt, so no process is listening.
         refused: bool,
     },
-    /// Signs of life come in time.
+    /// The peer responds in time.
     Connected {
         /// Since when.
         since_ms: u64,
@@ -28,10 +28,10 @@ pub enum PeerReachability {
     Reset {
         /// Since when.
         since_ms: u64,
-        /// A dial after it was refused by its host: the process is gone.
+        /// The host refused a later redial, so the process is gone.
         refused_redial: bool,
     },
-    /// No signs of life, or it cannot be dialled in time: perhaps stopped, perhaps cut off.
+    /// The peer does not respond, or dialling timed out. It may be paused or cut off.
     Silent {
         /// Since when.
         since_ms: u64,
@@ -65,16 +65,16 @@ impl PeerReachability {
     }
 }
 
-/// How an attempt to dial failed, as far as it matters here.
+/// The kinds of dial failure that affect reachability.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum DialFailure {
-    /// The host refused: no process.
+    /// The host refused the connection, so no process is listening.
     Refused,
-    /// No answer in time, or the transport failed otherwise.
+    /// The attempt timed out, or the transport failed in another way.
     NoAnswer,
     /// The handshake was refused by either side.
     Rejected,
-    /// The peer knows that we are no longer a member.
+    /// The peer reports that we are no longer a member.
     Barred,
 }
 
@@ -117,12 +117,12 @@ impl Tracker {
             (Level::Connecting { since_ms, .. }, failure) => {
                 Level::Connecting { since_ms, refused: failure == DialFailure::Refused }
             }
-            // In order or not, it is gone; the first thing known of it stays.
+            // The process is gone either way, so keep the original cause.
             (farewell @ Level::Farewell { .. }, DialFailure::Refused) => farewell,
             (Level::Reset { since_ms, .. }, DialFailure::Refused) => Level::Reset { since_ms, refused_redial: true },
             (_, DialFailure::Refused) => Level::Reset { since_ms: now_ms, refused_redial: true },
-            // A host that no longer answers takes back nothing of what was known; a process that was reset and now
-            // neither answers nor is refused may be stopped.
+            // A timeout does not override earlier evidence. However, a peer that times out after a reset, with no refused redial, may only
+            // be paused.
             (reset @ Level::Reset { refused_redial: true, .. }, DialFailure::NoAnswer) => reset,
             (farewell @ Level::Farewell { .. }, DialFailure::NoAnswer) => farewell,
             (silent @ Level::Silent { .. }, DialFailure::NoAnswer) => silent,
@@ -160,7 +160,7 @@ mod tests {
     }
 
     #[test]
-    fn silence_is_not_gone_and_a_refusal_after_it_is() {
+    fn silence_means_gone_only_after_a_refused_redial() {
         let mut tracker = Tracker::new(1);
         tracker.on_connected(1);
         tracker.on_ended(&ConnectionEnd::Cut(CutReason::Silent), 2);
@@ -171,7 +171,7 @@ mod tests {
     }
 
     #[test]
-    fn a_farewell_and_a_rejection_are_told_apart_from_a_crash() {
+    fn a_farewell_and_a_rejection_are_distinguished_from_a_crash() {
         let mut tracker = Tracker::new(1);
         tracker.on_connected(1);
         tracker.on_ended(&ConnectionEnd::CutByPeer(CutReason::ShuttingDown), 2);

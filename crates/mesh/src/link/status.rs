@@ -11,9 +11,9 @@ use crate::lane::Lane;
 pub enum LinkState {
     /// Dialling or in the handshake.
     Connecting,
-    /// Carries requests.
+    /// Ready to carry requests.
     Connected,
-    /// Waits before it dials again.
+    /// Waiting to redial.
     Waiting,
 }
 
@@ -22,23 +22,21 @@ pub enum LinkState {
 pub struct LinkStatus {
     /// The peer.
     pub peer: NodeId,
-    /// Its address.
     pub address: String,
     /// The lane.
     pub lane: Lane,
-    /// The link's connection state.
     pub state: LinkState,
-    /// When it came into this state, milliseconds since the Unix epoch.
+    /// When the link entered this state, in milliseconds since the Unix epoch.
     pub since_ms: u64,
     /// The last measured time from a ping to its pong, in microseconds.
     pub round_trip_us: Option<u64>,
-    /// Why the last connection ended or was not made.
+    /// Why the last connection ended or could not be made.
     pub last_error: Option<String>,
-    /// Connections made so far, those not counted that took over from a working one.
+    /// Connections made so far, excluding replacements of a working connection.
     pub connections: u64,
-    /// Connections that took over from a working one, for another certificate.
+    /// Connections that replaced a working one because of a certificate change.
     pub successions: u64,
-    /// Requests that wait for an answer.
+    /// Requests waiting for a response.
     pub in_flight: usize,
     /// Bytes sent so far.
     pub sent_bytes: u64,

@@ -1,8 +1,9 @@
-//! When a connection is to be followed by a new one to the same peer, while it works.
+//! Decides when to replace a working connection with a new one to the same peer.
 //!
-//! A certificate that was renewed or chosen anew is shown by new connections only, on both sides: of its own this node knows, of
-//! the peer's it is told. And the one that the peer has shown ends one day, or is revoked. So a new connection is made beside the old one, calls move
-//! over, the old one answers what it was asked, and nobody notices. One connection of a node moves at a time.
+//! A renewed or newly selected certificate is only presented on new connections. This node detects changes to its own certificate and is
+//! notified of changes to the peer's. The peer's certificate may also expire or be revoked. In each case a new connection is opened
+//! alongside the old one, new calls move over, and the old connection finishes its pending calls, so callers are not affected. A node
+//! replaces one connection at a time.
 
 use std::time::Duration;
 
@@ -10,10 +11,10 @@ use flotilla_pki::Fingerprint;
 
 use crate::handshake::{Admission, PeerChain};
 
-/// First pause after a failed attempt; doubles up to [`PAUSE_MAX`]. The old connection works on meanwhile.
+/// The first pause after a failed attempt. It doubles up to [`PAUSE_MAX`]. The old connection keeps working in the meantime.
 pub(super) const PAUSE_MIN: Duration = Duration::from_millis(500);
 pub(super) const PAUSE_MAX: Duration = Duration::from_secs(30);
-/// However short a peer's certificate still lives, connections are not made more often for it.
+/// The minimum time between replacements, however soon the peer's certificate expires.
 const AGE_PAUSE_MIN: Duration = Duration::from_millis(500);
 
 /// The certificates under which a connection was made.
@@ -22,7 +23,7 @@ pub(super) struct Terms {
     own: Fingerprint,
     /// The certificates that the peer presented.
     chain: PeerChain,
-    /// When the peer's certificate has become so old that it should have a new one by now.
+    /// When the peer should have renewed its certificate.
     aged: tokio::time::Instant,
 }
 
@@ -32,7 +33,7 @@ impl Terms {
         Self { own: chain.own(), chain: chain.clone(), aged: tokio::time::Instant::now() + pause }
     }
 
-    /// Returns when the connection should be followed by another one.
+    /// Returns when the connection should be replaced.
     pub(super) async fn over(&self, admission: &Admission) {
         tokio::select! {
             biased;

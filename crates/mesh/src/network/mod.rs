@@ -1,4 +1,4 @@
-//! The transport under the mesh, as a parameter: TCP in a process, memory in tests and in the simulation.
+//! The mesh's pluggable transport: TCP in production, and memory in tests and the simulation.
 
 mod memory;
 mod tcp;
@@ -12,7 +12,7 @@ use tokio::io::{AsyncRead, AsyncWrite};
 pub use memory::{MemoryFaults, MemoryNetwork};
 pub use tcp::TcpNetwork;
 
-/// A connection as bytes in and bytes out.
+/// A bidirectional byte stream.
 pub trait Stream: AsyncRead + AsyncWrite + Send + Unpin + 'static {}
 
 impl<T: AsyncRead + AsyncWrite + Send + Unpin + 'static> Stream for T {}
@@ -23,20 +23,20 @@ pub type BoxedStream = Box<dyn Stream>;
 /// Dials and listens.
 #[async_trait]
 pub trait Network: Send + Sync + 'static {
-    /// Connects to an address of the form `host:port`. `limit` is the time that each address of the host has; finding them has its
-    /// own. `ConnectionRefused` must mean that the host is there and the process is not: failover acts on it.
+    /// Connects to `host:port`. `limit` applies to each address of the host; name resolution has its own timeout. `ConnectionRefused` must
+    /// mean that the host is up and the process is not, because failover acts on it.
     async fn dial(&self, address: &str, limit: Duration) -> io::Result<BoxedStream>;
 
-    /// Listens on an address; port 0 takes a free one.
+    /// Listens on an address. Port 0 picks a free port.
     async fn bind(&self, address: &str) -> io::Result<Box<dyn Listener>>;
 }
 
-/// Accepts connections; dropping it closes the address.
+/// Accepts connections. Dropping the listener releases the address.
 #[async_trait]
 pub trait Listener: Send + Sync + 'static {
-    /// The next connection and where it comes from.
+    /// The next connection and its remote address.
     async fn accept(&self) -> io::Result<(BoxedStream, String)>;
 
-    /// The address that is listened on, with its real port.
+    /// The listening address, with the actual port.
     fn local_address(&self) -> String;
 }

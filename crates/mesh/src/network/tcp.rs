@@ -1,4 +1,4 @@
-//! The mesh over TCP: no Nagle delay, keep-alive against half-open connections, a deep listen queue.
+//! The mesh over TCP, with Nagle's algorithm disabled, keep-alive to detect half-open connections, and a long listen queue.
 
 use std::io;
 use std::time::Duration;
@@ -11,23 +11,23 @@ use tokio::net::{TcpListener, TcpStream};
 
 use crate::network::{BoxedStream, Listener, Network};
 
-/// rustls asks for at most 4 KiB at a time; so what has come is taken from the system with one call, and handed out.
+/// rustls reads at most 4 KiB at a time, so the available data is fetched with one system call and buffered.
 const READ_BYTES: usize = 64 << 10;
-/// All nodes of a large cluster may dial at once after an outage.
+/// All nodes of a large cluster may dial at the same time after an outage.
 const LISTEN_QUEUE_LENGTH: i32 = 1024;
-/// A vanished host is found by the kernel at the latest after 10 + 3 * 5 s.
+/// The kernel detects a vanished host within 10 + 3 * 5 s.
 const KEEP_ALIVE_IDLE: Duration = Duration::from_secs(10);
 const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(5);
 const KEEP_ALIVE_RETRIES: u32 = 3;
 
-/// TCP by the operating system.
+/// The operating system's TCP.
 #[derive(Clone, Debug, Default)]
 pub struct TcpNetwork {
     dialler: Dialler,
 }
 
 impl TcpNetwork {
-    /// Finds the peers as this dialler does.
+    /// Creates a network that resolves and connects to peers with `dialler`.
     pub fn new(dialler: Dialler) -> Self {
         Self { dialler }
     }
@@ -38,7 +38,7 @@ impl Network for TcpNetwork {
     async fn dial(&self, address: &str, limit: Duration) -> io::Result<BoxedStream> {
         let (host, port) = address.rsplit_once(':').ok_or(io::ErrorKind::InvalidInput)?;
         let port = port.parse().map_err(|_| io::ErrorKind::InvalidInput)?;
-        // An IPv6 address stands in brackets.
+        // An IPv6 address is enclosed in brackets.
         prepared(self.dialler.dial(host.trim_matches(['[', ']']), port, limit).await?)
     }
 

@@ -1,4 +1,4 @@
-//! The asking side of a connection: each call, the table of waiting calls, and the loop that reads the answers.
+//! The client side of a connection: calls, the table of pending calls, and the loop that reads the responses.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -27,7 +27,7 @@ use crate::wire::reader::FrameReader;
 use crate::wire::refusal::{CutReason, RefusedBody};
 use crate::wire::writer::write_all;
 
-/// A part of the second in which a revocation takes effect on all nodes; several times what a handshake takes.
+/// This is a fraction of the second within which a revocation takes effect on all nodes, and several times the duration of a handshake.
 const DISTRUSTED_GRACE: Duration = Duration::from_millis(300);
 
 /// A handle to the connection; calls may be made from any task.
@@ -38,14 +38,14 @@ pub(crate) struct RequestClient {
 
 pub(super) struct Shared {
     pub(super) outbox: Outbox,
-    /// One permit a request in flight.
+    /// One permit per request in flight.
     pub(super) slots: Semaphore,
-    /// One permit a byte of requests in flight.
+    /// One permit per byte of the requests in flight.
     pub(super) room: Semaphore,
     pub(super) lane_limits: LaneLimits,
-    /// Every call that is on its way, also before it has room.
+    /// All calls in progress, including those still waiting for capacity.
     pub(super) calls: TaskTracker,
-    /// The peer shows another certificate now.
+    /// Notified when the peer has a new certificate.
     renewal: Notify,
     waiting: Mutex<HashMap<u64, oneshot::Sender<Result<Bytes, CallError>>>>,
     last_id: AtomicU64,
@@ -58,14 +58,15 @@ impl Shared {
         id
     }
 
-    /// Removes an entry; tells whether it was there, that is, whether no answer was delivered.
+    /// Removes an entry. Returns whether it existed, that is, whether no response was delivered.
     pub(super) fn forget(&self, id: u64) -> bool {
         self.waiting.lock().remove(&id).is_some()
     }
 
     fn answer(&self, id: u64, answer: Result<Bytes, CallError>) {
         let sender = self.waiting.lock().remove(&id);
-        // No entry: the caller gave up, and a cancellation is on its way. No receiver: it gives up just now.
+        // Without an entry, the caller has given up and a cancellation is being sent. Without a receiver, the caller is giving up right
+        // now.
         if let Some(sender) = sender {
             let _ = sender.send(answer);
         }
@@ -79,7 +80,7 @@ impl Shared {
         }
         let waiting = std::mem::take(&mut *self.waiting.lock());
         let mut waiting: Vec<_> = waiting.into_iter().collect();
-        // In the order of the calls, so that equal runs stay equal.
+        // Sort by call order, so that simulation runs are deterministic.
         waiting.sort_unstable_by_key(|(id, _)| *id);
         for (_, sender) in waiting {
             let reason = UnknownReason::ConnectionEnded(end.to_string());
@@ -88,7 +89,7 @@ impl Shared {
     }
 }
 
-/// Fails the waiting calls also when the task that runs the connection is aborted.
+/// Fails the pending calls even if the task that runs the connection is aborted.
 struct CloseOnDrop(Arc<Shared>);
 
 impl Drop for CloseOnDrop {
@@ -112,24 +113,24 @@ impl RequestClient {
         Self { shared: Arc::new(shared) }
     }
 
-    /// Requests that have no answer yet.
+    /// The number of requests without a response.
     pub(crate) fn in_flight(&self) -> usize {
         self.shared.waiting.lock().len()
     }
 
-    /// Returns when the peer has another certificate to show, which takes a new connection.
+    /// Returns when the peer has a new certificate, which requires a new connection.
     pub(crate) async fn peer_shows_another(&self) {
         self.shared.renewal.notified().await;
     }
 
-    /// Takes no further calls: those that have no room yet are told that they were not sent.
+    /// Stops accepting calls. Calls that are still waiting for capacity fail as not sent.
     pub(crate) fn retire(&self) {
         self.shared.slots.close();
         self.shared.room.close();
         self.shared.calls.close();
     }
 
-    /// Returns when a retired connection has answered all its calls.
+    /// Returns when all calls on a retired connection have finished.
     pub(crate) async fn answered(&self) {
         self.shared.calls.wait().await;
     }
@@ -139,7 +140,7 @@ impl RequestClient {
         Arc::ptr_eq(&self.shared, &other.shared)
     }
 
-    /// Runs the connection to its end, then fails what still waits.
+    /// Runs the connection until it ends, then fails all pending calls.
     pub(crate) async fn run(
         &self,
         admitted: Admitted,
@@ -183,8 +184,8 @@ impl RequestClient {
     }
 }
 
-/// A peer whose certificate was revoked because it has a new one shows that on a new connection, which takes over; this one
-/// goes on only as long as that takes.
+/// Returns shortly after the peer's certificate is no longer trusted. A peer whose old certificate was revoked presents its new one on a
+/// new connection, and the grace period lets that connection take over.
 async fn outstayed(admission: &Admission, chain: &PeerChain) {
     admission.distrusted(chain).await;
     tokio::time::sleep(DISTRUSTED_GRACE).await;
@@ -203,7 +204,7 @@ async fn read_answers<R: AsyncRead + Unpin>(
         match frame.kind {
             Kind::Response => shared.answer(frame.id, Ok(frame.body)),
             Kind::Refused => shared.answer(frame.id, Err(RefusedBody::decode(frame.body).into())),
-            // The id of a ping is the time when it was made.
+            // The id of a ping is its creation time.
             Kind::Pong => stats.measured(stats.monotonic_us().saturating_sub(frame.id)),
             Kind::Ping => {
                 if shared.outbox.push_control(Frame::bare(Kind::Pong, frame.id)).is_err() {
@@ -217,11 +218,11 @@ async fn read_answers<R: AsyncRead + Unpin>(
     }
 }
 
-/// Time to spare that a request carries when its deadline is further away than it can say.
+/// The largest timeout that a request can encode. Later deadlines are capped to it.
 const DEADLINE_MAX_MS: u128 = u32::MAX as u128;
 
 impl RequestClient {
-    /// Sends a request and waits for its answer until `deadline`. Dropping the future cancels the request.
+    /// Sends a request and waits for its response until `deadline`. Dropping the future cancels the request.
     pub(crate) async fn call(&self, body: Body, deadline: Instant) -> Result<Bytes, CallError> {
         let shared = &self.shared;
         let _on_its_way = shared.calls.token();
@@ -236,7 +237,7 @@ impl RequestClient {
             let room = shared.room.acquire_many(bytes).await;
             slot.and_then(|slot| room.map(|room| (slot, room)))
         };
-        // Held until the answer is there, so that we never ask for more than the peer agreed to hold.
+        // Held until the response arrives, so that we never send more than the peer agreed to buffer.
         let _room = match timeout_at(deadline, room).await {
             Err(_) => return Err(CallError::NotSent(NotSentReason::Deadline)),
             Ok(Err(_closed)) => return Err(CallError::NotSent(NotSentReason::ConnectionEnded)),
@@ -256,7 +257,7 @@ impl RequestClient {
                 pending.queued = false;
                 answer
             }
-            // The reader is gone without a word only if its task was aborted.
+            // The reader only disappears without a result if its task was aborted.
             Ok(Err(_)) => Err(CallError::Unknown(UnknownReason::ConnectionEnded("aborted".to_owned()))),
             Err(_) if shared.outbox.withdraw(pending.id) => {
                 pending.queued = false;
@@ -267,7 +268,7 @@ impl RequestClient {
     }
 }
 
-/// An entry in the table of waiting calls; removes itself, and tells the peer to stop when nobody waits any more.
+/// An entry in the table of pending calls. When dropped, it removes itself and cancels an unanswered request on the peer.
 struct Pending<'a> {
     shared: &'a Shared,
     id: u64,
@@ -285,7 +286,7 @@ impl<'a> Pending<'a> {
 impl Drop for Pending<'_> {
     fn drop(&mut self) {
         if self.shared.forget(self.id) && self.queued && !self.shared.outbox.withdraw(self.id) {
-            // Best effort: if it cannot be queued, the connection is at its end and the peer drops the request anyway.
+            // Best effort: if the frame cannot be queued, the connection is ending and the peer drops the request anyway.
             let _ = self.shared.outbox.push_control(Frame::bare(Kind::Cancel, self.id));
         }
     }

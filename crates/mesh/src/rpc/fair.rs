@@ -1,10 +1,10 @@
-//! Waiting for the first of two, with neither before the other and nothing left to chance.
+//! Waits for the first of two futures, fairly and deterministically.
 //!
-//! An unbiased `select!` draws who is polled first, so two equal runs differ; a biased one lets a reader that is ready at
-//! every poll use up the task's budget, and the writer starves. Here they take turns.
+//! An unbiased `select!` picks the polling order at random, so two identical runs can differ. With a biased one, a reader that is ready at
+//! every poll uses up the task's budget and starves the writer. Here the two futures take turns.
 //!
-//! One that wakes the other, as a reader does whose answer the writer is to send, costs no turn of the scheduler, which
-//! would wake a second thread for it: both are polled once more at once.
+//! When one future wakes the other, as when the reader queues a response for the writer, both are polled again immediately. This avoids a
+//! trip through the scheduler, which would wake a second thread.
 
 use std::future::{Future, poll_fn};
 use std::pin::pin;
@@ -14,10 +14,10 @@ use std::task::{Context, Poll, Wake, Waker};
 
 use futures::task::AtomicWaker;
 
-/// Polled so often at most before others get their turn.
+/// The maximum number of consecutive polls before the task yields.
 const POLLS_MAX: usize = 3;
 
-/// Nobody polls: a ring wakes the task.
+/// The task is not being polled, so a wake-up must be passed on to it.
 const WAITING: u8 = 0;
 const POLLED: u8 = 1;
 /// A wake-up arrived while the task was being polled.
@@ -48,13 +48,13 @@ impl Bell {
         self.phase.store(POLLED, Ordering::Release);
     }
 
-    /// Whether it rang meanwhile. If not, the next ring wakes the task.
+    /// Returns whether a wake-up arrived during the poll. If not, the next one wakes the task.
     fn end_poll(&self) -> bool {
         self.phase.compare_exchange(POLLED, WAITING, Ordering::AcqRel, Ordering::Acquire).is_err()
     }
 }
 
-/// The output of whichever ends first. Which of them is polled first changes with every poll.
+/// Returns the output of whichever future finishes first. The polling order alternates with every poll.
 pub(super) async fn first_of<T>(one: impl Future<Output = T>, other: impl Future<Output = T>) -> T {
     let (mut one, mut other) = (pin!(one), pin!(other));
     let mut turn = false;
@@ -106,9 +106,9 @@ mod tests {
     }
 
     #[test]
-    fn one_that_wakes_the_other_needs_no_other_turn_of_the_task() {
+    fn a_future_that_wakes_the_other_does_not_reschedule_the_task() {
         let (bell, rung) = (RefCell::new(None::<Waker>), Cell::new(false));
-        // Waits for the other, which is polled before it has begun to wait, and after.
+        // This future waits for the other, which is polled both before and after the wait starts.
         let waiting = poll_fn(|context| {
             *bell.borrow_mut() = Some(context.waker().clone());
             if rung.get() { Poll::Ready(()) } else { Poll::Pending }
@@ -125,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn a_ring_between_two_polls_wakes_the_task() {
+    fn a_wake_up_between_two_polls_wakes_the_task() {
         let bell = RefCell::new(None::<Waker>);
         let waiting = poll_fn(|context| {
             *bell.borrow_mut() = Some(context.waker().clone());
@@ -139,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn one_that_is_always_ready_leaves_others_their_turn() {
+    fn a_future_that_is_always_ready_still_yields_to_other_tasks() {
         let polls = Cell::new(0);
         let busy = poll_fn(|context| {
             polls.set(polls.get() + 1);
@@ -152,7 +152,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn each_is_polled_first_every_other_time() {
+    async fn the_polling_order_alternates() {
         let polls = RefCell::new(Vec::new());
         let future = |name, count| {
             let polls = &polls;

@@ -1,4 +1,4 @@
-//! The requests of a peer that are being worked on: bounded, cancellable by id, dropped with the connection.
+//! A peer's requests in progress. They are bounded, can be cancelled by id, and are dropped with the connection.
 
 use std::collections::HashMap;
 use std::panic::AssertUnwindSafe;
@@ -19,11 +19,12 @@ use crate::wire::frame::{Frame, Kind};
 use crate::wire::outbox::Outbox;
 use crate::wire::refusal::{RefusedBody, RefusedClass};
 
-/// The asking side counts a request until it has the answer, we until it is queued; a cancelled one may overlap with
-/// its successor. So an honest peer never meets a limit of twice its own.
+/// The client counts a request until it has the response, and the server until the response is queued. A cancelled request may also overlap
+/// with its successor. A well-behaved peer therefore never reaches twice its own limit.
 const SLACK: usize = 2;
 
-/// The requests in progress. They run in the connection's own task: a task for each would wake another thread for work that mostly waits.
+/// The requests in progress. They run in the connection's own task, because a task per request would wake another thread for work that
+/// mostly waits.
 pub(super) struct Jobs {
     context: Arc<JobContext>,
     running: FuturesUnordered<Abortable<BoxFuture<'static, u64>>>,
@@ -35,12 +36,12 @@ struct JobContext {
     peer: PeerIdentity,
     limits: LaneLimits,
     outbox: Arc<Outbox>,
-    /// One permit a byte of answers that wait to be written.
+    /// One permit per byte of the responses waiting to be written.
     answer_room: Arc<Semaphore>,
     request_bytes: AtomicUsize,
 }
 
-/// Gives the bytes of a request back when its task ends, however it ends.
+/// Releases the bytes of a request when its task ends, however it ends.
 struct RequestBytes {
     context: Arc<JobContext>,
     bytes: usize,
@@ -60,14 +61,13 @@ impl Jobs {
         Self { context: Arc::new(context), running: FuturesUnordered::new(), handles: HashMap::new() }
     }
 
-    /// Begins a request; `false` if there is no room for it. Its handler takes the first step here, in the order in which
-    /// requests came.
+    /// Starts a request, or returns `false` if there is no capacity. The handler is first polled here, in arrival order.
     pub(super) fn begin(&mut self, request: Frame) -> bool {
         let context = &self.context;
         let bytes = request.body.len();
         let held = context.request_bytes.load(Ordering::Relaxed);
         let limits = &context.limits;
-        // Not the handles: requests that share an id share one.
+        // Count the running requests rather than the handles, because requests with the same id share a handle.
         if self.running.len() >= limits.in_flight_max * SLACK || held + bytes > limits.queued_max_bytes * SLACK {
             return false;
         }
@@ -93,19 +93,19 @@ impl Jobs {
         }
     }
 
-    /// Waits until one has ended; pends when there is none. Cancel-safe.
+    /// Waits until a request has finished, or forever if there is none. Cancel-safe.
     pub(super) async fn one_ended(&mut self) {
         match self.running.next().await {
             Some(Ok(id)) => {
                 self.handles.remove(&id);
             }
-            // Cancelled, and taken out of the table then.
+            // The request was cancelled, which already removed it from the table.
             Some(Err(_)) => {}
             None => std::future::pending().await,
         }
     }
 
-    /// Waits until all have ended, at most so long.
+    /// Waits up to `timeout` for all requests to finish.
     pub(super) async fn drain(&mut self, timeout: Duration) {
         let all_ended = async { while self.running.next().await.is_some() {} };
         // Requests still running after the timeout are dropped with the set.
@@ -120,13 +120,13 @@ async fn run(context: &JobContext, request: Frame) {
     let outcome = tokio::time::timeout(timeout, AssertUnwindSafe(asked).catch_unwind()).await;
     let unknown = |code, text: &str| Err(RefusedBody::new(RefusedClass::Unknown, code, text));
     let answer = match outcome {
-        Err(_) => unknown(CODE_DEADLINE, "the deadline passed while it was processed"),
+        Err(_) => unknown(CODE_DEADLINE, "the deadline passed while the request was being processed"),
         Ok(Err(_)) => {
             tracing::error!(peer = context.peer.node_id.0, lane = ?context.peer.lane, "a request handler panicked");
             unknown(CODE_PANIC, "its handler panicked")
         }
         Ok(Ok(Ok(body))) if body.len() > context.limits.body_max_bytes => {
-            unknown(CODE_ANSWER_TOO_LONG, "its answer is beyond the limit of the lane")
+            unknown(CODE_ANSWER_TOO_LONG, "its response exceeds the limit of the lane")
         }
         Ok(Ok(Ok(body))) => Ok(body),
         Ok(Ok(Err(refusal))) => Err(RefusedBody::new(RefusedClass::Application, refusal.code, refusal.text)),
@@ -142,6 +142,6 @@ async fn queue_answer(context: &JobContext, frame: Frame) {
     let bytes = frame.body.len().clamp(1, context.limits.queued_max_bytes);
     let bytes = u32::try_from(bytes).unwrap_or(u32::MAX);
     let Ok(permit) = context.answer_room.clone().acquire_many_owned(bytes).await else { return };
-    // Closed: the connection is over and nobody waits for the answer.
+    // If the outbox is closed, the connection has ended and the response is not needed.
     let _ = context.outbox.push(frame, Some(permit));
 }

@@ -1,10 +1,10 @@
-//! Requests and answers over one admitted connection: many at a time, answered in any order.
+//! Concurrent requests over one admitted connection. Responses may arrive in any order.
 //!
 //! | file | subject |
 //! |---|---|
-//! | `client` | the asking side |
-//! | `server`, `jobs` | the answering side |
-//! | `ping`, `fair` | signs of life; waiting for two things without chance |
+//! | `client` | the client side |
+//! | `server`, `jobs` | the server side |
+//! | `ping`, `fair` | keep-alive pings; fair, deterministic polling of two futures |
 
 mod client;
 mod fair;

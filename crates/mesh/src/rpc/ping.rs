@@ -1,4 +1,4 @@
-//! Signs of life, and the ways in which a connection ends.
+//! Keep-alive pings, and the ways in which a connection ends.
 
 use std::fmt;
 use std::future::Future;
@@ -15,10 +15,10 @@ use crate::wire::reader::{FrameReader, ReadError};
 use crate::wire::refusal::CutReason;
 use crate::wire::writer::WriteEnd;
 
-/// A farewell that is not written in this time is not written at all.
+/// A farewell that cannot be written within this time is dropped.
 const FAREWELL_TIMEOUT: Duration = Duration::from_millis(200);
 
-/// While the peer is heard anyhow, one look and one ping in so many intervals, to measure the round trip.
+/// While the peer is sending other traffic, a check and a ping happen only once in this many intervals, to measure the round trip.
 const INTERVALS_WHILE_HEARD: u32 = 5;
 
 /// How a connection ended.
@@ -26,11 +26,11 @@ const INTERVALS_WHILE_HEARD: u32 = 5;
 pub(crate) enum ConnectionEnd {
     /// The connection broke.
     Lost(String),
-    /// The peer said goodbye.
+    /// The peer sent a goodbye.
     CutByPeer(CutReason),
-    /// We ended it because of the peer.
+    /// This node closed the connection because of the peer.
     Cut(CutReason),
-    /// We stop.
+    /// This node is stopping.
     Stopped,
 }
 
@@ -57,8 +57,8 @@ impl fmt::Display for ConnectionEnd {
         match self {
             Self::Lost(text) => formatter.write_str(text),
             Self::CutByPeer(reason) => write!(formatter, "the peer ended the connection: {reason}"),
-            Self::Cut(reason) => write!(formatter, "we cut the peer off: {reason}"),
-            Self::Stopped => formatter.write_str("this connection was stopped here"),
+            Self::Cut(reason) => write!(formatter, "we disconnected the peer: {reason}"),
+            Self::Stopped => formatter.write_str("this node closed the connection"),
         }
     }
 }
@@ -82,8 +82,8 @@ impl From<WriteEnd> for ConnectionEnd {
     }
 }
 
-/// Asks for signs of life, and ends when there are none. Any byte from the peer is one. Silence counts when two checks
-/// in a row find it: after a pause of this process the first one only proves that we did not listen.
+/// Sends pings, and returns when the peer is silent. Any byte from the peer counts as a response. Silence must show in two consecutive
+/// checks, because after a pause of this process the first check only proves that it was not reading.
 pub(crate) async fn keep_alive(outbox: &Outbox, limits: &LaneLimits, stats: &Stats) -> ConnectionEnd {
     let mut was_silent = false;
     loop {
@@ -93,20 +93,20 @@ pub(crate) async fn keep_alive(outbox: &Outbox, limits: &LaneLimits, stats: &Sta
             return ConnectionEnd::Cut(CutReason::Silent);
         }
         was_silent = is_silent;
-        // Cannot flood: one an interval, and after the silence timeout the connection ends.
+        // Pings cannot flood the queue: there is one per interval, and the connection ends after the silence timeout.
         if outbox.push_control(Frame::bare(Kind::Ping, stats.monotonic_us())).is_err() {
             return std::future::pending().await;
         }
-        // This side only receives answers, so any traffic proves that the peer has heard from this side as well.
+        // This side only receives responses, so any traffic proves that the link works in both directions.
         let half = limits.silence_timeout / 2;
         let is_heard = silent < half;
-        // Two halves are the time in which silence would count: what is silent meanwhile is noticed as early as otherwise.
+        // Sleep for at most half the silence timeout, so that silence is still detected just as early.
         let while_heard = (limits.ping_interval * INTERVALS_WHILE_HEARD).min(half);
         tokio::time::sleep(if is_heard { while_heard } else { limits.ping_interval }).await;
     }
 }
 
-/// Ends when the peer, which asks for signs of life, has not been heard for twice its own limit.
+/// Returns when the peer, which sends the pings, has been silent for twice its own timeout.
 pub(crate) async fn watch_silence(limits: &LaneLimits, stats: &Stats) -> ConnectionEnd {
     let limit = limits.silence_timeout * 2;
     let mut was_silent = false;
@@ -124,13 +124,13 @@ fn silent_for(stats: &Stats) -> Duration {
     Duration::from_micros(stats.silent_for_us())
 }
 
-/// Waits, for a short time, until the writer has written all that is queued, the last word included.
+/// Waits briefly until the writer has written everything in the queue, including the goodbye.
 pub(crate) async fn farewell<F: Future<Output = WriteEnd>>(writing: &mut Pin<&mut F>) {
-    // A peer that does not take it finds the connection closed.
+    // A peer that does not read the goodbye simply finds the connection closed.
     let _ = tokio::time::timeout(FAREWELL_TIMEOUT, writing).await;
 }
 
-/// Reads on until the peer has closed too: a socket that is closed with unread bytes resets, and the last word is lost.
+/// Keeps reading until the peer has closed too. Closing a socket with unread bytes resets the connection, which would lose the goodbye.
 pub(crate) async fn linger<R: AsyncRead + Unpin, W: AsyncWrite + Unpin>(reader: &mut FrameReader<R>, writer: &mut W) {
     let lingering = async {
         if writer.shutdown().await.is_ok() {

@@ -1,5 +1,5 @@
-//! The answering side of a connection. The reader never waits for a handler: what it has no room for is refused at
-//! once as "not processed", so that a busy lane still reads cancellations and pings.
+//! The server side of a connection. The reader never waits for a handler. A request that exceeds the capacity is refused immediately as
+//! "not processed", so that a busy lane still reads cancellations and pings.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -26,24 +26,24 @@ use crate::wire::writer::write_all;
 /// The request handler and the stop signals of a served connection.
 pub(crate) struct Serving {
     pub(crate) handler: Arc<dyn Handler>,
-    /// The process stops: running requests are finished, new ones refused.
+    /// The process is stopping: running requests are finished, and new ones are refused.
     pub(crate) stop: CancellationToken,
-    /// The peer has opened a newer connection for this lane: it asks nothing more on this one, and what it has asked is
+    /// The peer has opened a newer connection for this lane. It sends no more requests on this one, and pending requests are still
     /// answered.
     pub(crate) superseded: CancellationToken,
-    /// And yet another one: this connection has had its time.
+    /// The peer has opened yet another connection, so this one must close.
     pub(crate) expired: CancellationToken,
 }
 
 impl Serving {
-    /// Returns when a connection that was followed by another one is to end.
+    /// Returns when a superseded connection must close.
     async fn over(&self, grace: Duration) {
         self.superseded.cancelled().await;
         let _ = tokio::time::timeout(grace, self.expired.cancelled()).await;
     }
 }
 
-/// Serves a connection to its end.
+/// Serves a connection until it ends.
 pub(crate) async fn serve(admitted: Admitted, admission: &Admission, serving: Serving) -> ConnectionEnd {
     let peer = admitted.peer;
     let lane_limits = admission.limits.lane(peer.lane);
@@ -71,7 +71,7 @@ pub(crate) async fn serve(admitted: Admitted, admission: &Admission, serving: Se
         if end == ConnectionEnd::Stopped {
             let traffic = first_of(refuse_requests(&mut reader, &outbox), writing.as_mut().map(drop));
             tokio::select! {
-                // Once the requests have ended there is nothing to wait for.
+                // Once the requests have finished, there is nothing to wait for.
                 biased;
                 () = jobs.drain(admission.limits.drain_timeout) => {}
                 () = traffic => {}
@@ -92,10 +92,10 @@ pub(crate) async fn serve(admitted: Admitted, admission: &Admission, serving: Se
     end
 }
 
-/// The dialling side cannot know that this node has another certificate; it makes the new connection.
+/// Notifies the dialling side when this node has a new certificate, because that side has to open the new connection.
 async fn tell_of_another_certificate(admission: &Admission, shown: Fingerprint, outbox: &Outbox) -> Infallible {
     admission.shows_another(shown).await;
-    // A queue that takes nothing more belongs to a connection that ends anyway.
+    // If the queue is closed or full, the connection is ending anyway.
     let _ = outbox.push_control(Frame::bare(Kind::Renew, 0));
     std::future::pending().await
 }
@@ -137,7 +137,7 @@ async fn read_requests<R: AsyncRead + Unpin>(
     }
 }
 
-/// While the last requests are finished: everything new is refused as not processed.
+/// Refuses all new requests as not processed while the last ones are finishing.
 async fn refuse_requests<R: AsyncRead + Unpin>(reader: &mut FrameReader<R>, outbox: &Outbox) {
     while let Ok(frame) = reader.next().await {
         if frame.kind == Kind::Request && outbox.push_control(not_processed(frame.id, CODE_SHUTDOWN)).is_err() {

@@ -1,4 +1,4 @@
-//! Peers that do not keep to the rules, by hand over an admitted connection.
+//! Peers that violate the protocol, driven frame by frame over an admitted connection.
 
 #![allow(clippy::unwrap_used, reason = "test code")]
 
@@ -30,7 +30,7 @@ use crate::wire::refusal::{CutReason, RefusedBody, RefusedClass};
 
 const HOUR: Duration = Duration::from_secs(3600);
 
-/// Answers with as many bytes as asked for; without a number it hangs.
+/// Responds with the requested number of bytes, and hangs if the request is not a number.
 struct Sized;
 
 #[async_trait]
@@ -43,7 +43,7 @@ impl Handler for Sized {
     }
 }
 
-/// A peer that speaks by hand.
+/// A peer whose frames the test sends manually.
 struct Raw {
     reader: FrameReader<ReadHalf<TlsStream<BoxedStream>>>,
     writer: WriteHalf<TlsStream<BoxedStream>>,
@@ -71,7 +71,7 @@ impl Raw {
         Frame { deadline_ms: 3_600_000, ..Frame::new(Kind::Request, id, Bytes::from(body)) }
     }
 
-    /// The next frame that is no sign of life.
+    /// The next frame that is not a ping or pong.
     async fn next(&mut self) -> Frame {
         loop {
             let frame = self.reader.next().await.unwrap();
@@ -82,7 +82,7 @@ impl Raw {
     }
 }
 
-/// Notes requests as they come, and lets others run before it answers.
+/// Records requests in arrival order, and yields before it responds.
 #[derive(Default)]
 struct Noting(Mutex<Vec<Bytes>>);
 
@@ -128,16 +128,16 @@ async fn asking(limits: Limits) -> (RequestClient, JoinHandle<ConnectionEnd>, Ra
 }
 
 #[tokio::test]
-async fn a_peer_that_breaks_the_protocol_is_cut_off_and_told_why() {
+async fn a_peer_that_breaks_the_protocol_is_disconnected_with_a_reason() {
     let mut too_long = BytesMut::new();
     too_long.extend_from_slice(&u32::MAX.to_be_bytes());
     for (bytes, reason) in [
         (&too_long[..], CutReason::FrameTooLong),
         (&b"\0\0\0\x03abc"[..], CutReason::Malformed),
         (&b"\0\0\0\x09\xff\0\0\0\0\0\0\0\0"[..], CutReason::Malformed),
-        // A request without room for its deadline.
+        // A request that is too short to hold its deadline.
         (&b"\0\0\0\x0a\x01\0\0\0\0\0\0\0\x01\0"[..], CutReason::Malformed),
-        // A frame of streams has no place here.
+        // A stream frame is not allowed on this lane.
         (&b"\0\0\0\x09\x0b\0\0\0\0\0\0\0\0"[..], CutReason::Malformed),
     ] {
         let (mut raw, task, _) = served(Limits::default()).await;
@@ -151,7 +151,7 @@ async fn a_peer_that_breaks_the_protocol_is_cut_off_and_told_why() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
-async fn handlers_begin_in_the_order_in_which_requests_came() {
+async fn handlers_start_in_the_order_in_which_requests_arrive() {
     const REQUESTS: u64 = 2_000;
     let noting = Arc::new(Noting::default());
     let (raw, task, _admission) = served_by(noting.clone(), Limits::default()).await;
@@ -179,7 +179,7 @@ async fn handlers_begin_in_the_order_in_which_requests_came() {
 }
 
 #[tokio::test]
-async fn an_answering_peer_that_breaks_the_protocol_is_cut_off_and_calls_end() {
+async fn a_server_that_breaks_the_protocol_is_disconnected_and_calls_fail() {
     let (client, task, mut raw) = asking(Limits::default()).await;
     let call = tokio::spawn(async move { client.call("x".into(), Instant::now() + HOUR).await });
     assert_eq!(raw.next().await.kind, Kind::Request);
@@ -204,7 +204,7 @@ async fn requests_beyond_the_limit_are_refused_as_not_processed() {
     assert_eq!((refused.kind, refused.id), (Kind::Refused, 8));
     let body = RefusedBody::decode(refused.body);
     assert_eq!((body.class, body.code), (RefusedClass::NotProcessed, CODE_BUSY));
-    // A cancellation makes room.
+    // A cancellation frees a slot.
     raw.send(Frame::bare(Kind::Cancel, 3)).await;
     raw.send(Raw::request(9, "2")).await;
     let answer = raw.next().await;
@@ -212,7 +212,7 @@ async fn requests_beyond_the_limit_are_refused_as_not_processed() {
 }
 
 #[tokio::test]
-async fn requests_that_share_an_id_count_each_for_itself() {
+async fn requests_that_share_an_id_are_counted_separately() {
     let mut limits = Limits::default();
     limits.control.in_flight_max = 4;
     let (mut raw, _task, _) = served(limits).await;
@@ -225,7 +225,7 @@ async fn requests_that_share_an_id_count_each_for_itself() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_peer_that_does_not_take_its_answers_is_cut_off_and_told_at_the_next_hello() {
+async fn a_peer_that_reads_no_responses_is_cut_off_and_notified_in_the_next_hello() {
     let (mut raw, task, admission) = served(Limits::default()).await;
     let started = Instant::now();
     for id in 0..10 {
@@ -250,7 +250,7 @@ async fn a_peer_that_does_not_take_its_answers_is_cut_off_and_told_at_the_next_h
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_peer_that_does_not_take_requests_is_cut_off_and_unsent_ones_are_known() {
+async fn a_peer_that_reads_no_requests_is_cut_off_and_queued_calls_fail_as_not_sent() {
     let (client, task, raw) = asking(Limits::default()).await;
     let calls: Vec<_> = (0..3)
         .map(|_| {
@@ -264,7 +264,7 @@ async fn a_peer_that_does_not_take_requests_is_cut_off_and_unsent_ones_are_known
     for call in calls {
         outcomes.push(call.await.unwrap().unwrap_err());
     }
-    // The first filled the connection; the last never left the queue.
+    // The first request filled the connection; the last never left the queue.
     assert!(matches!(outcomes[0], CallError::Unknown(UnknownReason::ConnectionEnded(_))), "{outcomes:?}");
     assert_eq!(outcomes[2], CallError::NotSent(NotSentReason::ConnectionEnded));
     drop(raw);
@@ -278,7 +278,7 @@ async fn a_request_that_waits_behind_a_stuck_connection_is_withdrawn_at_its_dead
         let body = Bytes::from(vec![0; 1024 * 1024]);
         tokio::spawn(async move { client.call(body.into(), Instant::now() + HOUR).await })
     };
-    // Let the big one fill the connection; then its successor cannot be sent.
+    // Let the large request fill the connection, so that the next one cannot be sent.
     tokio::time::sleep(Duration::from_millis(10)).await;
     let late = client.call("x".into(), Instant::now() + Duration::from_millis(50)).await;
     assert_eq!(late, Err(CallError::NotSent(NotSentReason::Deadline)));
@@ -288,7 +288,7 @@ async fn a_request_that_waits_behind_a_stuck_connection_is_withdrawn_at_its_dead
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_peer_without_signs_of_life_is_cut_off_by_either_side() {
+async fn a_silent_peer_is_disconnected_by_either_side() {
     let limits = Limits::default();
     let (client, task, raw) = asking(limits).await;
     let started = Instant::now();
@@ -303,13 +303,13 @@ async fn a_peer_without_signs_of_life_is_cut_off_by_either_side() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_peer_that_is_heard_is_asked_rarely_and_its_silence_is_noticed_as_early() {
+async fn an_active_peer_is_pinged_rarely_and_its_silence_is_detected_just_as_early() {
     let limits = Limits::default();
     let (_client, task, mut raw) = asking(limits).await;
     let (interval, timeout) = (limits.control.ping_interval, limits.control.silence_timeout);
     let heard_for = interval * 60;
     let mut pings = 0;
-    // Says something in each interval, asked or not.
+    // Sends a frame in every interval, whether or not it was pinged.
     let talking = async {
         let mut ticks = tokio::time::interval(interval);
         loop {
@@ -332,10 +332,10 @@ async fn a_peer_that_is_heard_is_asked_rarely_and_its_silence_is_noticed_as_earl
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_peer_that_asks_without_end_and_never_reads_is_cut_off() {
+async fn a_peer_that_floods_requests_and_never_reads_is_disconnected() {
     let mut limits = Limits::default();
     limits.control.in_flight_max = 1;
-    // Far away, so that the flood is what ends it.
+    // Use a long timeout, so that only the flood can end the connection.
     limits.write_stall_timeout = HOUR;
     let (mut raw, task, _) = served(limits).await;
     let mut wire = BytesMut::new();

@@ -6,37 +6,37 @@ use bytes::{Buf, BufMut, Bytes, BytesMut};
 const LENGTH_BYTES: usize = 4;
 const KIND_AND_ID_BYTES: usize = 9;
 const DEADLINE_BYTES: usize = 4;
-/// The longest head: a request's.
+/// The size of the longest frame header, which is a request's.
 pub(crate) const HEAD_MAX_BYTES: usize = LENGTH_BYTES + KIND_AND_ID_BYTES + DEADLINE_BYTES;
 
 /// The type of a frame.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Kind {
-    /// Asks; the id names the request, `deadline_ms` is the time left.
+    /// A request. The id identifies it, and `deadline_ms` is the time left.
     Request = 1,
-    /// Answers the request of the id.
+    /// The response to the request with this id.
     Response = 2,
-    /// Answers with a refusal.
+    /// The refusal of the request with this id.
     Refused = 3,
-    /// The asking side no longer waits.
+    /// The client is no longer waiting for the response.
     Cancel = 4,
-    /// Wants a sign of life.
+    /// Requests a pong.
     Ping = 5,
-    /// Gives it.
+    /// The response to a ping.
     Pong = 6,
-    /// The sender ends the connection; the id is the reason.
+    /// The sender is closing the connection; the id is the reason.
     Goodbye = 7,
     /// Opens an upload; the body is its header.
     Upload = 8,
-    /// Asks for a download; the body is its header.
+    /// Requests a download; the body is its header.
     Download = 9,
     /// Precedes the chunks of a download.
     Header = 10,
     /// A piece of a stream.
     Chunk = 11,
-    /// The stream is whole; the id is its length in bytes.
+    /// The stream is complete; the id is its length in bytes.
     End = 12,
-    /// The accepting side shows another certificate now: the dialling side should make a new connection.
+    /// The accepting side has a new certificate, so the dialling side should open a new connection.
     Renew = 13,
 }
 
@@ -61,26 +61,25 @@ impl Kind {
     }
 }
 
-/// One frame.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Frame {
     pub(crate) kind: Kind,
     pub(crate) id: u64,
-    /// Only in requests; else 0.
+    /// Only used in requests; 0 otherwise.
     pub(crate) deadline_ms: u32,
     pub(crate) body: Bytes,
-    /// Further pieces of the body, in requests that go out.
+    /// Additional pieces of the body, in outgoing requests.
     pub(crate) more: Vec<Bytes>,
 }
 
-/// Why bytes are no frame.
+/// Why a frame could not be decoded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum FrameError {
-    #[error("a frame of {length_bytes} bytes is beyond the limit of {limit_bytes}")]
+    #[error("a frame of {length_bytes} bytes exceeds the limit of {limit_bytes}")]
     TooLong { length_bytes: usize, limit_bytes: usize },
     #[error("a frame of {length_bytes} bytes is too short for its kind")]
     TooShort { length_bytes: usize },
-    #[error("unknown kind of frame {code}")]
+    #[error("unknown frame kind {code}")]
     UnknownKind { code: u8 },
 }
 
@@ -93,7 +92,7 @@ impl Frame {
         Self::new(kind, id, Bytes::new())
     }
 
-    /// Bytes on the wire.
+    /// The encoded size.
     pub(crate) fn wire_bytes(&self) -> usize {
         self.head_bytes() + self.body_bytes()
     }
@@ -110,10 +109,10 @@ impl Frame {
         if self.kind == Kind::Request { HEAD_MAX_BYTES } else { HEAD_MAX_BYTES - DEADLINE_BYTES }
     }
 
-    /// Appends all but the body.
+    /// Appends everything except the body.
     pub(crate) fn put_head(&self, buffer: &mut BytesMut) {
         let length = self.head_bytes() - LENGTH_BYTES + self.body_bytes();
-        // Bodies are bounded far below 4 GiB before they come here; a longer one would be refused by the peer.
+        // Bodies are limited to far less than 4 GiB before they get here, and the peer would refuse a longer one.
         buffer.put_u32(u32::try_from(length).unwrap_or(u32::MAX));
         buffer.put_u8(self.kind as u8);
         buffer.put_u64(self.id);
@@ -123,7 +122,7 @@ impl Frame {
     }
 }
 
-/// Takes one frame from the front of `buffer`; `Err(missing)` of the inner result tells how many bytes are needed.
+/// Takes one frame from the front of `buffer`. An inner `Err(missing)` gives the number of bytes still needed.
 pub(crate) fn decode(buffer: &mut BytesMut, body_max_bytes: usize) -> Result<Result<Frame, usize>, FrameError> {
     let Some(length) = buffer.first_chunk::<LENGTH_BYTES>() else {
         return Ok(Err(HEAD_MAX_BYTES - buffer.len()));
@@ -176,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn the_layout_of_version_1_stays() {
+    fn the_layout_of_version_1_is_stable() {
         let request = Frame { deadline_ms: 250, ..Frame::new(Kind::Request, 7, Bytes::from_static(b"ab")) };
         assert_eq!(&encode(&request)[..], b"\0\0\0\x0f\x01\0\0\0\0\0\0\0\x07\0\0\0\xfaab");
         let response = Frame::new(Kind::Response, 7, Bytes::from_static(b"ab"));
@@ -185,7 +184,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn what_is_encoded_is_decoded(frames in proptest::collection::vec(frames(), 1..5)) {
+        fn frames_survive_a_round_trip(frames in proptest::collection::vec(frames(), 1..5)) {
             let mut buffer = BytesMut::new();
             for frame in &frames {
                 let encoded = encode(frame);
@@ -200,7 +199,7 @@ mod tests {
         }
 
         #[test]
-        fn a_cut_frame_asks_for_more_and_takes_nothing(frame in frames(), cut in 0usize..220) {
+        fn a_partial_frame_asks_for_more_and_consumes_nothing(frame in frames(), cut in 0usize..220) {
             let whole = encode(&frame);
             let mut part = BytesMut::from(&whole[..cut % whole.len()]);
             let before = part.clone();
@@ -210,7 +209,7 @@ mod tests {
         }
 
         #[test]
-        fn random_bytes_never_panic_and_never_pass_the_limit(bytes in proptest::collection::vec(any::<u8>(), 0..400)) {
+        fn random_bytes_never_cause_a_panic_or_exceed_the_limit(bytes in proptest::collection::vec(any::<u8>(), 0..400)) {
             let mut buffer = BytesMut::from(&bytes[..]);
             while let Ok(Ok(frame)) = decode(&mut buffer, 64) {
                 prop_assert!(frame.body.len() <= 64 + DEADLINE_BYTES);
@@ -218,7 +217,7 @@ mod tests {
         }
 
         #[test]
-        fn a_length_beyond_the_limit_is_refused_before_the_body_comes(excess in 1u32..1_000_000) {
+        fn an_oversized_length_is_refused_before_the_body_arrives(excess in 1u32..1_000_000) {
             let mut buffer = BytesMut::new();
             buffer.put_u32(64 + 13 + excess);
             let refused = decode(&mut buffer, 64);

@@ -1,8 +1,8 @@
 //! The queue of frames waiting to be written to one connection.
 //!
-//! Bound: requests and answers come with permits for their bytes (the caller waits for them), everything else is
-//! counted, and at `CONTROL_FRAMES_MAX` the peer is cut off for flooding. A pong is answered once however many pings
-//! wait. So the queue never grows beyond the lane's `queued_max_bytes` and this number of small frames.
+//! The queue is bounded. Requests and responses come with permits for their bytes, which the caller waits for. All other frames are
+//! counted, and at `CONTROL_FRAMES_MAX` the peer is disconnected for flooding. One pong answers all pending pings. The queue therefore
+//! never exceeds the lane's `queued_max_bytes` plus that number of small frames.
 
 use std::collections::VecDeque;
 
@@ -11,8 +11,8 @@ use tokio::sync::{Notify, OwnedSemaphorePermit};
 
 use crate::wire::frame::{Frame, Kind};
 
-/// Small frames without permits (cancellations, refusals). Above the in-flight limit of every lane, so that only a
-/// peer that ignores the limits and does not read reaches it.
+/// The limit on small frames without permits (cancellations and refusals). It exceeds the in-flight limit of every lane, so only a peer
+/// that ignores the limits and does not read can reach it.
 const CONTROL_FRAMES_MAX: usize = 16 * 1024;
 
 pub(crate) struct Outgoing {
@@ -41,12 +41,12 @@ struct State {
 enum Phase {
     #[default]
     Open,
-    /// Nothing is taken in any more; what is queued is still written.
+    /// No more frames are accepted, but queued frames are still written.
     Finishing,
     Closed,
 }
 
-/// Why a frame was not taken.
+/// Why a frame was not queued.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum PushError {
     Closed,
@@ -73,7 +73,7 @@ impl Outbox {
         Ok(())
     }
 
-    /// Queues a small frame that nobody accounts for.
+    /// Queues a small frame that has no permit.
     pub(crate) fn push_control(&self, frame: Frame) -> Result<(), PushError> {
         let mut state = self.state.lock();
         if state.phase != Phase::Open {
@@ -92,7 +92,7 @@ impl Outbox {
         Ok(())
     }
 
-    /// Takes a request back if it was not handed to the writer yet: then it is certain that it was not sent.
+    /// Withdraws a request that has not been passed to the writer yet. Such a request was definitely not sent.
     pub(crate) fn withdraw(&self, request_id: u64) -> bool {
         let mut state = self.state.lock();
         let is_it = |outgoing: &Outgoing| outgoing.frame.kind == Kind::Request && outgoing.frame.id == request_id;
@@ -114,7 +114,7 @@ impl Outbox {
     fn try_take(&self, batch_max_bytes: usize) -> Option<Batch> {
         let mut state = self.state.lock();
         let mut frames = Vec::new();
-        // A sign of life goes before everything else.
+        // A pong goes ahead of all other frames.
         if let Some(id) = state.pong.take() {
             frames.push(Outgoing { frame: Frame::bare(Kind::Pong, id), control: false, _permit: None });
         }
@@ -132,8 +132,8 @@ impl Outbox {
         }
     }
 
-    /// Queues a last frame; the writer ends when all is written. Requests that still wait are not sent any more:
-    /// nobody would read the answers. Returns their ids.
+    /// Queues a final frame, after which the writer ends. Queued requests are dropped, because their responses would not be read. Returns
+    /// their ids.
     pub(crate) fn finish(&self, last: Frame) -> Vec<u64> {
         let mut state = self.state.lock();
         if state.phase != Phase::Open {
@@ -150,7 +150,7 @@ impl Outbox {
         unsent.iter().map(|outgoing| outgoing.frame.id).collect()
     }
 
-    /// Ends the queue and returns the ids of the requests that never left it.
+    /// Closes the queue and returns the ids of the requests that never left it.
     pub(crate) fn close(&self) -> Vec<u64> {
         let mut state = self.state.lock();
         state.phase = Phase::Closed;
@@ -196,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_is_still_queued_can_be_withdrawn_or_is_reported_unsent() {
+    fn only_queued_requests_can_be_withdrawn_or_reported_as_unsent() {
         let outbox = Outbox::default();
         outbox.push(Frame::bare(Kind::Request, 1), None).unwrap();
         assert_eq!(taken(&outbox), [(Kind::Request, 1)]);

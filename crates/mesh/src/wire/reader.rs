@@ -20,7 +20,7 @@ pub(crate) struct FrameReader<R> {
     stats: Arc<Stats>,
 }
 
-/// Why no further frame comes.
+/// Why no more frames can be read.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ReadError {
     #[error("the peer closed the connection")]
@@ -32,7 +32,7 @@ pub(crate) enum ReadError {
 }
 
 impl ReadError {
-    /// The reason to give the peer when its bytes are to blame.
+    /// The reason to send to the peer if its data caused the error.
     pub(crate) fn cut_reason(&self) -> Option<CutReason> {
         match self {
             Self::Closed | Self::Io(_) => None,
@@ -47,7 +47,7 @@ impl<R: AsyncRead + Unpin> FrameReader<R> {
         Self { source, buffer: BytesMut::with_capacity(BUFFER_BYTES), body_max_bytes, stats }
     }
 
-    /// The next frame, or why there is none.
+    /// Reads the next frame.
     pub(crate) async fn next(&mut self) -> Result<Frame, ReadError> {
         loop {
             match decode(&mut self.buffer, self.body_max_bytes)? {
@@ -63,13 +63,13 @@ impl<R: AsyncRead + Unpin> FrameReader<R> {
         }
     }
 
-    /// Whether the connection is quiet: nothing buffered, nothing arriving, not ended. For idle ones.
+    /// Whether an idle connection is still open and has no buffered or incoming data.
     pub(crate) fn is_quiet(&mut self) -> bool {
         use futures::FutureExt;
         self.buffer.is_empty() && self.source.read_buf(&mut self.buffer).now_or_never().is_none()
     }
 
-    /// Reads and drops whatever comes, to the end.
+    /// Discards all incoming data until the connection ends.
     pub(crate) async fn drain(&mut self) {
         self.buffer.clear();
         while self.source.read_buf(&mut self.buffer).await.is_ok_and(|length| length > 0) {
@@ -86,7 +86,7 @@ mod tests {
     use tokio::io::AsyncWriteExt;
 
     #[tokio::test]
-    async fn frames_arrive_whole_however_the_bytes_are_cut() {
+    async fn frames_arrive_intact_however_the_bytes_are_split() {
         let (mut near, far) = tokio::io::duplex(7);
         let frames: Vec<Frame> =
             (0..20).map(|id| Frame::new(Kind::Response, id, Bytes::from(vec![id as u8; id as usize * 37]))).collect();

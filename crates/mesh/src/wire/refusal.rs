@@ -1,8 +1,8 @@
-//! Why a connection is ended on purpose. Told to the peer in a farewell frame, or, when the connection is stuck and
-//! can carry nothing, in the hello of the next one.
+//! The reasons for closing a connection deliberately. The reason is sent to the peer in a goodbye frame or, if the connection is stuck, in
+//! the hello of the next connection.
 //!
-//! The body of a `Refused` frame: `class u8, code u16, text`. The class tells the caller whether its request may have
-//! had an effect, which decides whether it may be repeated.
+//! The body of a `Refused` frame is `class u8, code u16, text`. The class shows whether the request may have had an effect, which
+//! determines whether it may be retried.
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use serde::{Deserialize, Serialize};
@@ -11,32 +11,32 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, thiserror::Error)]
 #[serde(rename_all = "snake_case")]
 pub enum CutReason {
-    /// The process ends in order.
-    #[error("the node shuts down")]
+    /// The process is shutting down gracefully.
+    #[error("the node is shutting down")]
     ShuttingDown,
     /// The peer did not read the data sent to it in time.
-    #[error("too slow: it did not take what was sent to it in time")]
+    #[error("too slow: it did not read the data in time")]
     SlowPeer,
-    /// The peer sent no sign of life.
-    #[error("silent: no sign of life in time")]
+    /// The peer was silent for too long.
+    #[error("silent: nothing was received in time")]
     Silent,
-    /// A frame beyond the limit of the lane.
-    #[error("it sent a frame beyond the limit of the lane")]
+    /// A frame exceeded the limit of the lane.
+    #[error("it sent a frame that exceeds the limit of the lane")]
     FrameTooLong,
-    /// A frame that cannot be read or makes no sense here.
-    #[error("it sent a frame that cannot be understood")]
+    /// A frame was malformed or unexpected.
+    #[error("it sent a malformed frame")]
     Malformed,
     /// The peer kept sending requests beyond all limits.
-    #[error("it kept asking beyond its limits")]
+    #[error("it kept sending requests beyond its limits")]
     Flood,
-    /// Its certificate is no longer trusted, or it was removed from the cluster.
-    #[error("its certificate is not trusted any longer, or the node was removed")]
+    /// The peer's certificate is no longer trusted, or the peer was removed from the cluster.
+    #[error("its certificate is no longer trusted, or the node was removed")]
     Distrusted,
     /// The peer opened a newer connection for the same lane.
     #[error("replaced by a newer connection")]
     Superseded,
-    /// A reason that a newer version gave.
-    #[error("for a reason that this version does not know")]
+    /// A reason from a newer version.
+    #[error("for a reason that is unknown to this version")]
     Other,
 }
 
@@ -70,17 +70,17 @@ impl CutReason {
     }
 }
 
-/// Longer texts are cut: they are for people.
+/// Longer texts are truncated, since they are only for display.
 const TEXT_MAX_BYTES: usize = 1024;
 
 /// The class of a refusal: how far the request was processed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum RefusedClass {
-    /// The handler looked at it and said no.
+    /// The handler refused the request.
     Application,
     /// The request was not processed.
     NotProcessed,
-    /// Processing started but produced no answer.
+    /// Processing started but produced no response.
     Unknown,
 }
 
@@ -108,7 +108,7 @@ impl RefusedBody {
         buffer.freeze()
     }
 
-    /// Lenient: whatever a newer peer says is at least an unknown outcome.
+    /// Decodes leniently: anything unrecognised from a newer peer counts as an unknown outcome.
     pub(crate) fn decode(mut body: Bytes) -> Self {
         if body.len() < 3 {
             return Self::new(RefusedClass::Unknown, 0, "");
@@ -129,7 +129,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_refusal_is_read_back_and_its_text_is_bounded() {
+    fn a_refusal_survives_a_round_trip_and_its_text_is_bounded() {
         let refused = RefusedBody::new(RefusedClass::Application, 409, "exists");
         assert_eq!(RefusedBody::decode(refused.encode()), refused);
         let long = RefusedBody::new(RefusedClass::NotProcessed, 1, "ü".repeat(2000));

@@ -1,6 +1,5 @@
-//! Writes frames. All that is queued goes out together: short bodies are gathered into one buffer, long ones are written from
-//! where they are, and each batch is one flush. A batch that does not get through in time ends the connection: the peer is
-//! slow, and its queue must not grow.
+//! Writes queued frames in batches, with one flush per batch. Short bodies are gathered into one buffer, and long ones are written without
+//! copying. If a batch cannot be written in time, the connection is closed, so that the queue of a slow peer cannot grow.
 
 use std::io::{self, IoSlice};
 
@@ -12,24 +11,24 @@ use crate::stats::Stats;
 use crate::wire::frame::Frame;
 use crate::wire::outbox::{Batch, Outbox};
 
-/// One batch; bounds how long a pong waits behind others.
+/// The size limit of a batch, which bounds how long a pong waits behind other frames.
 const BATCH_MAX_BYTES: usize = 256 * 1024;
 /// Room for the short bodies of most batches.
 const GATHER_BYTES: usize = 64 * 1024;
-/// Copying a piece of a body up to this size is cheaper than a slice of its own.
+/// Up to this size, copying a piece of a body is cheaper than writing it as a separate slice.
 const COPY_MAX_BYTES: usize = 16 * 1024;
 
 /// How writing ended.
 #[derive(Debug)]
 pub(crate) enum WriteEnd {
-    /// All that was to be said is written.
+    /// All frames have been written.
     Finished,
-    /// The peer did not take a batch in time.
+    /// The peer did not read a batch in time.
     Stalled,
     Io(io::Error),
 }
 
-/// Writes until the outbox ends. Owner: the connection's task, which drops it with the connection.
+/// Writes until the outbox is closed. The connection's task owns this future and drops it with the connection.
 pub(crate) async fn write_all<W: AsyncWrite + Unpin>(
     writer: &mut W,
     outbox: &Outbox,
@@ -51,7 +50,7 @@ pub(crate) async fn write_all<W: AsyncWrite + Unpin>(
     }
 }
 
-/// Writes these frames and flushes; for streams.
+/// Writes these frames and flushes. Used for streams.
 pub(crate) async fn write_frames<W: AsyncWrite + Unpin>(
     writer: &mut W,
     frames: &[Frame],
@@ -70,10 +69,10 @@ pub(crate) async fn write_frames<W: AsyncWrite + Unpin>(
     }
 }
 
-/// Frames as they go out, in their order.
+/// The encoded frames of a batch, in order.
 struct Pieces {
     closed: Vec<Bytes>,
-    /// Heads and short bodies since the last long one.
+    /// The headers and short bodies since the last long body.
     gathered: BytesMut,
 }
 
@@ -100,7 +99,7 @@ impl Pieces {
         }
     }
 
-    /// Hands all to the connection together, so that it makes few writes of them, and forgets it.
+    /// Passes all pieces to the connection together, to minimise the number of writes, and clears them.
     async fn write<W: AsyncWrite + Unpin>(&mut self, writer: &mut W) -> io::Result<()> {
         self.close();
         let mut slices: Vec<IoSlice<'_>> = self.closed.iter().map(|piece| IoSlice::new(piece)).collect();

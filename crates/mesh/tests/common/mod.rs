@@ -1,4 +1,4 @@
-//! Meshes for tests: members of one cluster over memory or TCP, and a handler that does what a request says.
+//! Meshes for tests: members of one cluster over memory or TCP, and a handler that each request controls.
 
 #![allow(dead_code, reason = "each test file uses a part of it")]
 #![allow(clippy::unwrap_used, reason = "test code")]
@@ -26,7 +26,7 @@ use tokio::sync::Semaphore;
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(20);
 const DAY: Duration = Duration::from_secs(86_400);
 
-/// Waits until `condition` holds, and says what did not come about when it does not.
+/// Waits until `condition` holds, and panics with `what` on timeout.
 pub(crate) async fn wait_until(what: &str, mut condition: impl FnMut() -> bool) {
     let waiting = async {
         while !condition() {
@@ -124,7 +124,7 @@ impl Cluster {
         self.node_at(node, "127.0.0.1:0").await
     }
 
-    /// Node 1, which dials node 2, connected on all lanes.
+    /// Node 1 and node 2, with node 1 connected to node 2 on all lanes.
     pub(crate) async fn pair(&self) -> (Node, Node) {
         let (first, second) = (self.node(1).await, self.node(2).await);
         first.dials(&[(2, &second)]).await;
@@ -148,17 +148,17 @@ impl Node {
     }
 }
 
-/// Does what the first byte of a request says.
+/// A handler whose behaviour is selected by the first byte of the request.
 pub(crate) struct Service {
-    /// Requests begun so far.
+    /// Requests started so far.
     pub(crate) begun: AtomicUsize,
-    /// Requests and streams in work.
+    /// Requests and streams in progress.
     pub(crate) running: AtomicUsize,
-    /// `h` requests wait for a permit of it.
+    /// Each `h` request waits for a permit from this semaphore.
     pub(crate) gate: Semaphore,
     /// Bytes of uploads read so far.
     pub(crate) uploaded: AtomicUsize,
-    /// How uploads ended at the reading side.
+    /// How uploads ended on the receiving side.
     pub(crate) ends: parking_lot::Mutex<Vec<String>>,
 }
 
@@ -174,7 +174,7 @@ impl Default for Service {
     }
 }
 
-/// Counts what runs, also when it is dropped in the middle.
+/// Counts a running request until it finishes or is dropped.
 struct Running<'a>(&'a AtomicUsize);
 
 impl<'a> Running<'a> {
@@ -213,7 +213,7 @@ impl Handler for Service {
             }
             Some(b'p') => panic!("as asked"),
             Some(b'r') => Err(Refusal::new(409, "as asked")),
-            // A big answer, of as many KiB as the rest says.
+            // A large response. The rest of the request gives its size in KiB.
             Some(b'b') => {
                 let kib: usize = String::from_utf8_lossy(&body[1..]).parse().unwrap_or(0);
                 Ok(Bytes::from(vec![b'b'; kib * 1024]))

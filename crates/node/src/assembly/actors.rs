@@ -1,4 +1,4 @@
-//! The actors of a node, joined with their ports.
+//! Starts the actors of a node and wires them to their ports.
 
 use std::sync::Arc;
 
@@ -24,12 +24,11 @@ use crate::steps::{CpuPool, Guard, Steps, Watch};
 use crate::usage::ProcStat;
 use crate::wiring::{AcmeProtocol, NodeCredentials, Secrets};
 
-/// How long other nodes leave events to the node that took the file: a claim takes a few milliseconds.
+/// How long events are reserved for the node that received the file. A claim takes a few milliseconds.
 const STEAL_AFTER_MS: u64 = 200;
-/// Threads that only watch workers; the work itself runs on the shared runtime.
+/// These threads only supervise workers; the work itself runs on the shared runtime.
 const GMP_THREADS: u32 = 2;
 
-/// The node's actors.
 pub(crate) struct Actors {
     pub(crate) gmp: Gmp,
     pub(crate) failover: ActorHandle<FailoverStatus>,
@@ -40,7 +39,7 @@ pub(crate) struct Actors {
     pub(crate) config_sync: ActorHandle<ConfigSyncStatus>,
     pub(crate) secret_rotation: ActorHandle<RotationStatus>,
     pub(crate) mesh_listener: ActorHandle<()>,
-    /// Tells the certificates actor that somebody else has written to the store of certificates.
+    /// Notifies the certificates actor that another component has written to the certificate store.
     pub(crate) store_changed: watch::Sender<()>,
 }
 
@@ -127,7 +126,7 @@ fn steps(ground: &Ground, core: &Core, files: &Files, watch: &Watch) -> Result<S
         http: Arc::clone(&core.http),
         secrets: ground.secrets.clone(),
         watch: watch.clone(),
-        cpu: CpuPool::for_this_machine().context("the threads that compute cannot be started")?,
+        cpu: CpuPool::for_this_machine().context("the compute threads cannot be started")?,
         commands_dir: ground.config.node.commands_dir.clone(),
         guard: Guard::default(),
         scratch_dir: ground.dir.fresh_scratch(),

@@ -1,4 +1,4 @@
-//! The parts on which all others stand: the node's folder, its mesh and its log.
+//! The foundation of a node: its folder, its mesh and its log.
 
 use std::sync::Arc;
 
@@ -53,23 +53,23 @@ impl Ground {
             return Err(Removed(identity.node).into());
         }
         let cluster_id = identity.cluster_number();
-        let cluster_id = cluster_id.ok_or_else(|| Damaged("identity.json holds no cluster id".to_owned()))?;
+        let cluster_id = cluster_id.ok_or_else(|| Damaged("identity.json contains no cluster id".to_owned()))?;
         let pki = Store::open(dir.pki())?;
         let secrets = SecretHandle::new(pki.load_secrets()?);
         let ports = PortCredentials::new(&pki, own_credentials(&pki)?);
-        let session = SessionId(random_number().context("the system gives no random bytes")? as u64);
+        let session = SessionId(random_number().context("the system's random number generator failed")? as u64);
         let receivers = ReceiverTrust::new(ports.cluster.clone());
         Ok(Self { config, dir, identity, cluster_id, session, pki, secrets, ports, receivers, lock })
     }
 }
 
-/// Connections and log.
+/// The node's connections and its log.
 pub(super) struct Core {
     pub(super) handler: Arc<MeshHandler>,
     pub(super) mesh: Mesh,
     pub(super) consensus: Consensus,
     pub(super) log: Arc<dyn ReplicatedLog>,
-    /// To the receivers of webhooks.
+    /// The HTTP clients for webhooks.
     pub(super) http: Arc<HttpClients>,
     pub(super) services: Arc<flotilla_services::Services>,
 }
@@ -95,7 +95,7 @@ impl Core {
         let transport = Arc::new(MeshTransport(mesh.clone()));
         let config = ConsensusConfig { loops: loops.clone(), ..ConsensusConfig::new(ground.identity.node) };
         let consensus = Consensus::start(config, disk, transport).await?;
-        // The handler is new: nobody else can have set it.
+        // The handler was just created, so the cell is still empty.
         let _ = handler.consensus.set(consensus.clone());
         let log = Arc::new(consensus.clone());
         let http = Arc::new(HttpClients::new(ground.receivers.clone()));

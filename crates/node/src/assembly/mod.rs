@@ -1,9 +1,9 @@
-//! Building a node, part by part, from the disk up to the ports.
+//! Builds a node, part by part, from the disk up to the ports.
 //!
 //! | file | subject |
 //! |---|---|
 //! | `ground` | the node's folder, its mesh and its log |
-//! | `actors` | the actors, joined with their ports |
+//! | `actors` | the actors, wired to their ports |
 //! | `parts` | files, integrations and status; the loops and the administration that use them |
 //! | `partner_ports` | HTTPS, SFTP and FTPS |
 
@@ -45,9 +45,9 @@ use crate::removal::Removal;
 use crate::wiring::{http_answers, traces};
 use crate::{addresses, dead_letters};
 
-/// Connections to administration that wait until they are accepted.
+/// The length of the admin port's listen queue.
 const ADMIN_QUEUE: i32 = 1024;
-/// A few small files are read and written for it.
+/// How long to wait for the configured certificate. Activating it reads and writes only a few small files.
 const CERTIFICATE_PATIENCE: Duration = Duration::from_secs(5);
 
 /// A running node.
@@ -64,22 +64,22 @@ pub(crate) struct Node {
     pub(crate) facts: Arc<Facts>,
     pub(crate) admin: AdminServer,
     pub(crate) partners: PartnerServers,
-    /// Only where the node file names a port for it.
+    /// Present only if the node file configures a port for it.
     pub(crate) http_answers: Option<HttpAnswers>,
     pub(crate) telemetry: Telemetry,
     pub(crate) removal: Arc<Removal>,
     pub(crate) background: Vec<JoinHandle<()>>,
-    /// Held as long as the node lives.
+    /// Held for the lifetime of the node.
     _lock: std::fs::File,
 }
 
-/// The node is a member no more.
+/// The node is no longer a member.
 #[derive(Debug, thiserror::Error)]
 #[error("node {0} was removed from the cluster: to use the host again, join it with an empty folder")]
 pub(crate) struct Removed(pub(crate) NodeId);
 
 impl Node {
-    /// Builds a node and waits until it is a member that serves. Administration answers from early on.
+    /// Builds a node and waits until it is a serving member. The admin port is available earlier.
     pub(crate) async fn start(config: NodeConfig, process_log: ProcessLog, loops: Loops) -> Result<Self> {
         let (started, started_ms) = (Instant::now(), now_ms());
         let ground = Ground::read(config)?;
@@ -97,10 +97,10 @@ impl Node {
         let mut background = parts.start_loops();
 
         let admin = parts.administration()?;
-        // Operators get in before the log tells what is in force: by what this node knows of it.
+        // Operators can connect before the log is current, so start with the aliases in this node's own state.
         let alias_of = |port| alias_in_force(&consensus.view().state, id, port);
         for reason in ground.ports.change().follow(&ground.pki, alias_of) {
-            tracing::warn!(reason, "a port starts with another certificate than its own");
+            tracing::warn!(reason, "a port is starting with a fallback certificate");
         }
         let admin = AdminServer::start(admin_listener, ground.config.limits.admin_connections_max, admin)?;
 
@@ -148,23 +148,23 @@ impl Node {
         format!("node {} serves: {role}", self.id)
     }
 
-    /// Waits until a part has failed that the node cannot do without.
+    /// Waits until a critical component has failed.
     pub(crate) async fn failed(&self) -> String {
         failed(&self.consensus, &self.supervisor).await
     }
 }
 
-/// A part has failed that the node cannot do without.
+/// A critical component has failed.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
 pub(crate) struct Failed(pub(crate) String);
 
-/// The state of this node is not that of its cluster.
+/// This node's state differs from the cluster's.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
 pub(crate) struct Diverged(pub(crate) String);
 
-/// Creates the cluster if this node is its first, and waits until the log knows this process.
+/// Creates the cluster if this is its first node, and waits until the log records this process.
 async fn take_part(parts: &Parts) -> Result<()> {
     let (ground, consensus, id) = (&parts.ground, &parts.core.consensus, parts.facts.node);
     let address =
@@ -187,7 +187,7 @@ async fn take_part(parts: &Parts) -> Result<()> {
 
 async fn failed(consensus: &Consensus, supervisor: &Supervisor) -> String {
     let log_failed = async {
-        // Not of the whole status: it changes several times with every entry of the log.
+        // Do not watch the whole status, which changes several times per log entry.
         let mut changes = consensus.watch_standing();
         let mut has_ended = false;
         loop {
@@ -206,14 +206,15 @@ async fn failed(consensus: &Consensus, supervisor: &Supervisor) -> String {
     }
 }
 
-/// Work that waits for the log would wait for ever if that, or an actor that announces this node, has failed.
+/// Runs `work` unless the node fails. Work that waits for the log would otherwise hang if the log, or the actor that announces this node,
+/// has failed.
 async fn unless_failed(
     consensus: &Consensus,
     supervisor: &Supervisor,
     work: impl Future<Output = Result<()>>,
 ) -> Result<()> {
     tokio::select! {
-        // The failure goes first: the work's own error would only be its consequence.
+        // Check for the failure first, because an error from the work would only be a consequence of it.
         biased;
         reason = failed(consensus, supervisor) => Err(Failed(reason).into()),
         done = work => done,
@@ -224,7 +225,7 @@ fn listen(address: SocketAddr, key: &str) -> Result<TcpListener> {
     flotilla_tcp::listen(address, ADMIN_QUEUE).with_context(|| format!("{key}: cannot listen on {address}"))
 }
 
-/// Waits until the log says that this process runs: then it may serve and claim.
+/// Waits until the log records this process as running. Only then may it serve partners and claim events.
 async fn wait_announced(consensus: &Consensus, node: NodeId, session: SessionId) -> Result<()> {
     let mut views = consensus.watch();
     let announced = |view: &Arc<flotilla_consensus::View>| {
@@ -234,12 +235,12 @@ async fn wait_announced(consensus: &Consensus, node: NodeId, session: SessionId)
     Ok(())
 }
 
-/// Waits until the certificate is in force that the parameters name, if this node can show it: partners must not see another one meanwhile.
+/// Waits until the configured certificate is active, if this node can present it, so that partners do not see another one in the meantime.
 async fn wait_certificate(certificates: &Observer<CertificatesStatus>) {
     let is_published = |status: &CertificatesStatus| status.published > 0;
-    // A failure may pass. After a while, partners are better served with another certificate than not at all.
+    // The failure may be temporary. After the timeout, serving partners with another certificate is better than not serving them.
     if tokio::time::timeout(CERTIFICATE_PATIENCE, certificates.wait_for(is_published)).await.is_err() {
-        tracing::warn!("the partners' port opens before the certificate of the cluster is in force");
+        tracing::warn!("opening the partner port before the cluster's certificate is active");
     }
 }
 
@@ -252,13 +253,13 @@ mod tests {
     use crate::testing::Cluster;
 
     #[tokio::test]
-    async fn a_node_whose_log_fails_while_it_starts_does_not_wait_for_it() {
+    async fn a_node_whose_log_fails_during_start_up_does_not_hang() {
         let cluster = Cluster::of(1).await;
         let (consensus, supervisor) = (&cluster.nodes[0], Supervisor::new(Handle::current()));
         cluster.disks[0].set_faults(DiskFaults { fail_syncs: true, ..DiskFaults::default() });
         for is_new in [true, false] {
             let waiting = async {
-                // Nobody waits for its answer here: it is the announcement that never gets there.
+                // The response is not needed: the test is about the announcement, which never reaches the log.
                 let proposal = consensus.propose(Command::Tick { now_ms: 1 });
                 drop(tokio::time::timeout(Duration::from_millis(100), proposal).await);
                 wait_announced(consensus, NodeId(1), SessionId(1)).await

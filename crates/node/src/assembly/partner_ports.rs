@@ -20,7 +20,7 @@ use super::parts::Parts;
 use crate::facts::Facts;
 use crate::wiring::tls_answers;
 
-/// The servers that run. A witness has none.
+/// The running servers. A witness has none.
 #[derive(Default)]
 pub(crate) struct PartnerServers {
     pub(crate) gateway: Option<Gateway>,
@@ -38,7 +38,7 @@ impl PartnerServers {
         Ok(Self { gateway: Some(gateway), sftp: ports.sftp()?, ftps: ports.ftps()? })
     }
 
-    /// Lets the transfers of all protocols end side by side, for at most `patience`.
+    /// Stops all protocols concurrently, and gives their transfers up to `patience` to finish.
     pub(crate) async fn stop(self, patience: Duration) {
         tokio::join!(
             OptionFuture::from(self.gateway.map(|server| server.stop(patience))),
@@ -71,7 +71,7 @@ impl PartnerPorts<'_> {
         Ok(gateway)
     }
 
-    /// A node that was not told which port to use runs without SFTP if another program has the usual one.
+    /// If no port is configured and another program uses the default one, the node runs without SFTP.
     fn sftp(&self) -> Result<Option<Sftp>> {
         let settings = &self.ground.config.sftp;
         let Some(listen) = settings.listen else { return Ok(None) };

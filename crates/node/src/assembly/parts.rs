@@ -1,4 +1,4 @@
-//! The parts between the log and the ports: files, actors, integrations and the status; and the loops and services that use them.
+//! The components between the log and the ports (files, actors, integrations and status), and the loops and services that use them.
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
@@ -42,7 +42,7 @@ use crate::steps::Watch;
 use crate::wiring::{AnyNode, Contents, Replicas};
 use crate::{directories, upgrade};
 
-/// A node that has opened no port yet but that of the mesh.
+/// A node that has opened only its mesh port so far.
 pub(super) struct Parts {
     pub(super) actors: Actors,
     pub(super) facts: Arc<Facts>,
@@ -55,11 +55,11 @@ pub(super) struct Parts {
     recent_lines: RecentLines,
     dialler: Dialler,
     pub(super) core: Core,
-    /// Last, so that the folder stays locked until all other parts are dropped.
+    /// Declared last, so that the folder stays locked until all other parts are dropped.
     pub(super) ground: Ground,
 }
 
-/// The ways in which partners and administrators prove who they are.
+/// The authentication methods for partners and administrators.
 pub(super) struct Logins {
     passwords: Passwords,
     directories: Arc<Directories>,
@@ -72,14 +72,14 @@ impl Logins {
         let directories = Directories::new(Arc::clone(log), secrets.clone(), trust.clone(), dialler.clone());
         Ok(Self {
             passwords: Passwords::new(Limits::default())?,
-            directories: Arc::new(directories.map_err(|_| anyhow!("the system gives no random bytes"))?),
+            directories: Arc::new(directories.map_err(|_| anyhow!("the system's random number generator failed"))?),
             sign_ons: Arc::new(SignOns::new(Arc::clone(log), secrets.clone(), trust.clone())),
         })
     }
 }
 
 impl Parts {
-    /// Opens the store of contents and starts the actors.
+    /// Opens the blob store and starts the actors.
     pub(super) fn new(
         ground: Ground,
         core: Core,
@@ -174,7 +174,7 @@ impl Parts {
         tasks
     }
 
-    /// Builds the administration. From here on this node also answers the administration of other nodes, over the mesh.
+    /// Builds the administration. From then on, this node also handles admin requests from other nodes over the mesh.
     pub(super) fn administration(&self) -> Result<Admin> {
         let Self { ground, core, logins, facts, .. } = self;
         let (sftp, ftps) = (&ground.config.sftp, &ground.config.ftps);
@@ -224,7 +224,7 @@ impl Parts {
         }))
     }
 
-    /// Builds the layer that all protocols for partners share.
+    /// Builds the layer that all partner protocols share.
     pub(super) fn partners(&self, telemetry: &Telemetry) -> Arc<Partners> {
         let services = Services {
             node: self.facts.node,
@@ -240,7 +240,7 @@ impl Parts {
     }
 }
 
-/// Opens the contents on disk, and lets other nodes store and fetch copies.
+/// Opens the blob store, and lets other nodes store and fetch copies.
 fn open_files(ground: &Ground, core: &Core, loops: &Loops) -> Result<(BlobStore, Files, Rescues)> {
     let node = ground.identity.node;
     let store_config = BlobStoreConfig { loops: loops.clone(), ..BlobStoreConfig::new(ground.dir.blobs()) };
@@ -268,7 +268,7 @@ fn edges(ground: &Ground, core: &Core, dialler: &Dialler) -> Edges {
     Edges::new(core.log.clone(), ground.secrets.clone(), dialler.clone(), name, own_ports, Arc::new(is_serving))
 }
 
-/// `Files.repairRate` as it is at each use.
+/// Returns a function that reads the current `Files.repairRate`.
 fn repair_rate(consensus: Consensus, node: NodeId) -> Arc<dyn Fn() -> u64 + Send + Sync> {
     Arc::new(move || {
         let state = &consensus.view().state;
@@ -284,7 +284,7 @@ mod tests {
     use crate::testing::{Cluster, wait_until};
 
     #[tokio::test]
-    async fn a_new_repair_rate_holds_immediately() {
+    async fn a_new_repair_rate_applies_immediately() {
         let cluster = Cluster::of(1).await;
         let rate = repair_rate(cluster.nodes[0].clone(), NodeId(1));
         assert_eq!(rate(), 50 << 20);

@@ -1,4 +1,4 @@
-//! Sends the tracking feed to its readers, each at its own pace. Their positions are in the log, so a new primary continues there.
+//! Sends the tracking feed to its readers, each at its own pace. Their positions are in the log, so a new primary can resume from them.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -11,7 +11,7 @@ use futures::stream::FuturesUnordered;
 
 use super::{Automation, LOOK_EVERY};
 
-/// Entries that come within this time travel together.
+/// Entries that arrive within this time are sent together.
 const PAUSE_MIN: Duration = Duration::from_millis(200);
 const PAUSE_MAX: Duration = Duration::from_secs(30);
 
@@ -53,7 +53,7 @@ impl Automation {
         let (mut pause, mut recorded_at) = (PAUSE_MIN, Instant::now());
         while let Some(recorded) = self.recorded_position(&name) {
             if position > recorded && recorded_at.elapsed() >= LOOK_EVERY {
-                // A position that is not recorded only lets the next primary repeat some entries.
+                // If the position is not recorded, the next primary merely repeats some entries.
                 let _ = self.log.propose(Command::FeedRead { reader: name.clone(), position }).await;
                 recorded_at = Instant::now();
             }

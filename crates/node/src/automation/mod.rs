@@ -1,4 +1,4 @@
-//! Work that the cluster begins by itself. The primary does it; each command is safe if two nodes believe that they are the primary.
+//! Work that the cluster starts on its own. It runs on the primary, and each command is safe even if two nodes act as the primary.
 
 mod feed;
 mod object_store;
@@ -28,7 +28,7 @@ pub(crate) struct Automation {
 }
 
 impl Automation {
-    /// The loops end with the node.
+    /// The loops run until the node stops.
     pub(crate) fn start(self, loops: &Loops) -> [JoinHandle<()>; 4] {
         let (schedules, feed, objects) = (self.clone(), self.clone(), self.clone());
         [
@@ -43,7 +43,7 @@ impl Automation {
         self.consensus.status().leader == Some(self.node)
     }
 
-    /// The clients refuse an isolated copy anyway. The loops pause, so that they report no failures.
+    /// The clients refuse to connect from an isolated copy anyway. The loops pause so that they do not report failures.
     fn is_isolated(&self) -> bool {
         self.log.view().state.is_isolated()
     }

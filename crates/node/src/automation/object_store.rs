@@ -1,6 +1,6 @@
-//! Contents move to object stores by rule, and are read from there when no node has them.
+//! Moves file contents to object stores according to rules, and reads them from there when no node has a copy.
 //!
-//! The nodes give up their copies only after the object was read back and found equal.
+//! The nodes delete their copies only after the object has been read back and verified.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -24,14 +24,14 @@ use super::{Automation, LOOK_EVERY};
 use crate::content_source::ContentReader;
 
 const KEEP_LOCAL_MS: u64 = 3_600_000;
-/// Downloads and backups under way may still read the object of a deleted file.
+/// Running downloads and backups may still be reading the object of a deleted file.
 const DELETION_DELAY_MS: u64 = 600_000;
-/// Most tasks of each kind in one round.
+/// The limit on tasks of each kind in one round.
 const TASKS_MAX: usize = 1000;
-/// A round walks through all files; the pause keeps that to a hundredth of a processor.
+/// A round scans all files. The pause limits its cost to 1 % of a processor.
 const PAUSE_FACTOR: u32 = 100;
 const FAILURE_PAUSE: Duration = Duration::from_secs(10);
-/// Longest version of an object. The store chooses it, and the state keeps it.
+/// The maximum length of an object's version, which the store chooses and the state keeps.
 const VERSION_BYTES_MAX: usize = 1024;
 
 /// Clusters may share a bucket.
@@ -49,7 +49,7 @@ impl ObjectReader {
         let path = &object_path(state, blob);
         let session = self.services.site(site)?.connect().await?;
         let object = session.stat(path).await?.with_context(|| format!("the object {path} is missing"))?;
-        // The reader checks whole contents by their hash. A part can only be judged by the object's version.
+        // The reader verifies whole contents by their hash. A range can only be verified by the object's version.
         let is_whole = state.blobs.get(&blob).is_some_and(|row| range == (0..row.length));
         let verified = state.objects.get(&blob).and_then(|row| row.version.as_ref());
         ensure!(is_whole || verified.is_none_or(|version| *version == object.version), "the object {path} has changed");
@@ -82,13 +82,13 @@ enum Task {
 /// The state of the loop between two rounds.
 #[derive(Default)]
 struct Rounds {
-    /// Since when objects have had no file.
+    /// When each object lost its last file.
     orphans: BTreeMap<BlobId, u64>,
-    /// Contents whose task failed, by store. They wait until the others have had their turn.
+    /// The contents whose task failed, by store. They are retried after the others have had their turn.
     failed: BTreeMap<AccountName, BTreeSet<BlobId>>,
 }
 
-/// All files, without their paths: an earlier release may have left folders of any depth.
+/// All files, without building their paths, because an earlier release may have left folders of any depth.
 fn all_files(state: &State) -> impl Iterator<Item = &FileRecord> {
     let tops = state.accounts.iter().filter_map(|(name, _)| state.folder(name, ""));
     let mut levels: Vec<_> = tops.map(|top| top.entries(None)).collect();
@@ -183,7 +183,7 @@ impl Automation {
                 break;
             }
             let path = object_path(&self.log.view().state, blob);
-            // Fails the round if the store is away. One damaged file does not.
+            // Fail the round if the store is unreachable. A single damaged file does not fail it.
             session.stat(&path).await?;
             let error = match self.change_object(&session, site, (task, blob), path).await {
                 Ok(Some(change)) => {
@@ -223,7 +223,7 @@ impl Automation {
             (Task::Evict, Some(row)) => match intact_version(session, &path, row.sha256.0).await? {
                 Some(version) => ObjectChange::Evicted { version },
                 None => {
-                    tracing::warn!(%blob, site, "the store has lost or changed an object; it is copied again");
+                    tracing::warn!(%blob, site, "the store has lost or changed an object; copying it again");
                     ObjectChange::Gone
                 }
             },

@@ -1,4 +1,4 @@
-//! Fires the schedules that are due. All that it knows is in the state, so a new primary continues where the former one stopped.
+//! Fires the schedules that are due. All progress is in the state, so a new primary continues where the previous one stopped.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -10,10 +10,10 @@ use tokio::task::JoinError;
 
 use super::Automation;
 
-/// Firings of one entry of the log; the others follow a second later.
+/// The limit on firings in one log entry. The rest follow a second later.
 const FIRINGS_MAX: usize = 500;
 
-/// The times of schedules by the version of their route, for one state of routes and calendars.
+/// A cache of schedule times by route version, valid until routes or calendars change.
 #[derive(Default)]
 struct KnownTimes {
     digests: (u64, u64),
@@ -40,7 +40,7 @@ impl KnownTimes {
             let route = state.kind_routes.get(key)?;
             let times = self.times.entry(route.version).or_insert_with(|| Times::of(state, route).ok()).as_ref()?;
             let firing = times.firing(row.settled_ms, now_ms)?;
-            // The nodes take turns at the first go.
+            // The nodes take turns making the first attempt.
             let node = nodes[((route.version + row.runs_total) as usize).checked_rem(nodes.len())?];
             Some(Command::FireSchedule { account: key.0.clone(), kind: key.1.clone(), firing, node, now_ms })
         });
@@ -48,23 +48,23 @@ impl KnownTimes {
     }
 }
 
-/// The command that skips a firing whose refusal would be repeated every second, ahead of other schedules.
+/// The command that skips a permanently rejected firing, which would otherwise be retried every second ahead of other schedules.
 fn skip_of(command: Command, answer: &Result<Outcome, Rejection>) -> Option<Command> {
     let Command::FireSchedule { account, kind, firing: Firing::Due { after_ms, due_ms }, node, now_ms } = command
     else {
         return None;
     };
     match answer.as_ref().err()? {
-        // The state has changed since the firing was planned, and the next plan shows that.
+        // The state has changed since the firing was planned, and the next plan will reflect that.
         Rejection::ConditionFailed
         | Rejection::WrongEventState { .. }
         | Rejection::NoRoute { .. }
         | Rejection::NoSuchAccount { .. }
         | Rejection::AccountDisabled { .. } => None,
-        // A full queue holds up all schedules alike, until it has room.
+        // A full queue delays all schedules equally until it has room again.
         error if error.is_temporary() => None,
         error => {
-            tracing::warn!(%account, %kind, due_ms, %error, "a run of a schedule cannot start and is skipped");
+            tracing::warn!(%account, %kind, due_ms, %error, "a scheduled run cannot start and is skipped");
             Some(Command::FireSchedule { account, kind, firing: Firing::Skipped { after_ms, due_ms }, node, now_ms })
         }
     }
@@ -87,7 +87,7 @@ impl Automation {
                 // The node is stopping.
                 Err(Err(_)) => return,
             };
-            // Ends at the second pass: a skip is never skipped.
+            // The loop ends after the second pass, because a skip command is never skipped itself.
             while !commands.is_empty() {
                 commands = match self.log.propose_as_primary(&commands).await {
                     Ok(applied) => {
@@ -111,7 +111,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_lasting_refusal_skips_a_run() {
+    fn only_a_permanent_rejection_skips_a_run() {
         let (account, kind) = (AccountName::parse("ann").unwrap(), KindPattern::parse("schedule.night").unwrap());
         let fire = |firing| Command::FireSchedule {
             account: account.clone(),

@@ -1,4 +1,4 @@
-//! A whole node in this process, each of whose loops panics.
+//! Runs a whole node in this process and makes each of its loops panic.
 
 use std::net::TcpListener;
 use std::time::Duration;
@@ -14,7 +14,7 @@ use crate::setup::{InitOptions, Place, init};
 use crate::shutdown;
 use crate::testing::wait_until;
 
-/// Those of a node without peers. `memory` is the process's own; traces and links are tested where they are.
+/// The loops of a node without peers. `memory` belongs to the process; traces and links are tested in their own crates.
 const KNOWN: [&str; 22] = [
     "carried-contents",
     "contents-check",
@@ -40,15 +40,15 @@ const KNOWN: [&str; 22] = [
     "tracking",
 ];
 
-/// Threads of the store. They are tested with a disk that makes them panic.
+/// The blob store's threads, which are tested with a disk that makes them panic.
 const THREADS: &str = "blob-";
-/// Ends by itself when it has decided.
+/// This loop ends by itself once it has made its decision.
 const ENDS: &str = "upgrade";
 
 async fn node(loops: &Loops, dir: &std::path::Path) -> Node {
-    // Set by another test of the process, perhaps.
+    // Another test in this process may have installed it already.
     let _ = rustls::crypto::ring::default_provider().install_default();
-    // Held together, so that they differ.
+    // Bind all three at the same time, so that the ports differ.
     let ports = [0; 3].map(|port| TcpListener::bind(("127.0.0.1", port)).unwrap());
     let [cluster_port, admin_port, transfer_port] = ports.map(|port| port.local_addr().unwrap().port());
     let name = "127.0.0.1".to_owned();
@@ -75,7 +75,7 @@ async fn survives_panics() {
     let statuses = || loops.statuses().into_iter().filter(|status| is_tested_here(&status.name));
     let names: Vec<_> = statuses().map(|status| status.name).collect();
     assert_eq!(names, KNOWN, "a new loop belongs into this list, so that it is tested");
-    // A loop is reached where it waits, which it does soon.
+    // The panic is injected at the loop's next wait, which comes soon.
     for name in KNOWN {
         loops.make_panic(name);
     }

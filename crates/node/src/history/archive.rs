@@ -1,4 +1,4 @@
-//! Means over ten minutes for 30 days. They survive a restart in `history.json`, which can be removed at any time.
+//! Ten-minute averages for the last 30 days. They are saved across restarts in `history.json`, which can be removed at any time.
 
 use std::collections::VecDeque;
 
@@ -8,10 +8,10 @@ use serde::{Deserialize, Serialize};
 
 use crate::data_dir::DataDir;
 
-/// One mean.
+/// The period of one average.
 pub(super) const MEAN_MS: u64 = 600_000;
 const MEANS_MAX: usize = (30 * 86_400_000 / MEAN_MS) as usize;
-/// Between two writes of the file, in means: a crash costs an hour.
+/// The number of averages between two writes of the file. A crash loses up to an hour.
 const WRITE_EVERY: usize = 6;
 const FORMAT_VERSION: u32 = 1;
 
@@ -35,11 +35,11 @@ impl Archive {
             Ok(Some(kept)) if kept.format_version == FORMAT_VERSION => kept.means,
             Ok(None) => VecDeque::new(),
             Ok(Some(Kept { format_version, .. })) => {
-                tracing::warn!(format_version, "the node's history is of another version and begins again");
+                tracing::warn!(format_version, "the node's history has a different format version; starting a new one");
                 VecDeque::new()
             }
             Err(error) => {
-                tracing::warn!(%error, "the node's history cannot be read and begins again");
+                tracing::warn!(%error, "the node's history cannot be read; starting a new one");
                 VecDeque::new()
             }
         };
@@ -66,16 +66,16 @@ impl Archive {
         let is_due = slot(&means[means.len() - 1], MEAN_MS).is_multiple_of(WRITE_EVERY as u64);
         let kept = is_due.then(|| Kept { format_version: FORMAT_VERSION, means: means.clone() });
         drop(means);
-        // Numbers and times always become text.
+        // Serialising numbers and times cannot fail.
         let bytes = kept.and_then(|kept| serde_json::to_vec(&kept).ok());
         if let Some(bytes) = bytes
             && let Err(error) = self.dir.write(&self.dir.history_file(), &bytes)
         {
-            tracing::warn!(%error, "the node's history is not kept");
+            tracing::warn!(%error, "the node's history could not be saved");
         }
     }
 
-    /// Means over `every_ms`, oldest first.
+    /// Averages over `every_ms`, oldest first.
     pub(super) fn since(&self, since_ms: u64, every_ms: u64) -> Vec<Sample> {
         let every_ms = every_ms.max(MEAN_MS);
         let mut all: Vec<Sample> = self.means.lock().iter().filter(|one| to_ms(one.at) > since_ms).cloned().collect();
@@ -88,7 +88,7 @@ fn slot(sample: &Sample, every_ms: u64) -> u64 {
     to_ms(sample.at) / every_ms
 }
 
-/// Its time is that of the last sample, and so are totals that only grow or shrink slowly.
+/// Averages the samples. The time and the slowly changing totals are taken from the last sample.
 fn mean(samples: &[Sample]) -> Option<Sample> {
     let last = samples.last()?;
     let count = samples.len() as f64;
@@ -151,23 +151,23 @@ mod tests {
     }
 
     #[test]
-    fn means_outlive_the_process_and_are_told_over_longer_times() {
+    fn averages_survive_a_restart_and_can_be_merged_over_longer_periods() {
         let folder = tempfile::tempdir().unwrap();
         let archive = Archive::open(DataDir::new(folder.path()));
-        // Two samples in each ten minutes, from the beginning of a day.
+        // Two samples per ten minutes, starting at the beginning of a day.
         for number in 1..=13 {
             archive.push(sample(number * MEAN_MS, number as f64));
             archive.push(sample(number * MEAN_MS + 10_000, number as f64 + 2.0));
         }
         assert_eq!(rates(&archive.since(0, MEAN_MS))[..3], [2.0, 3.0, 4.0]);
-        // From 20 minutes on, over half an hour each: the tenths 3 to 5, then 6 to 8.
+        // Half-hour averages starting at 20 minutes: periods 3 to 5, then 6 to 8.
         assert_eq!(rates(&archive.since(3 * MEAN_MS, 3 * MEAN_MS))[..2], [5.0, 8.0]);
         let after = Archive::open(DataDir::new(folder.path()));
         assert_eq!(rates(&after.since(0, MEAN_MS)).len(), 12, "the last write was two hours in");
     }
 
     #[test]
-    fn a_file_that_cannot_be_read_costs_the_history_only() {
+    fn an_unreadable_file_loses_only_the_history() {
         let folder = tempfile::tempdir().unwrap();
         let dir = DataDir::new(folder.path());
         for text in ["", "{", r#"{"format_version": 99, "means": []}"#] {
@@ -177,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn the_first_version_is_read() {
+    fn the_first_format_version_can_be_read() {
         let folder = tempfile::tempdir().unwrap();
         let dir = DataDir::new(folder.path());
         std::fs::write(dir.history_file(), include_str!("history-1.json")).unwrap();

@@ -1,6 +1,7 @@
-//! How this node fared: samples of the last hour in memory, and means of the last 30 days, which outlive the process.
+//! This node's measurement history: samples of the last hour in memory, and averages of the last 30 days on disk.
 //!
-//! Metrics are for those who keep them elsewhere; this is for the console and the command line of a cluster that nobody scrapes.
+//! Metrics are meant to be stored by an external system. This history serves the console and the command line of clusters that are not
+//! scraped.
 
 mod archive;
 mod reading;
@@ -20,7 +21,7 @@ use self::ring::Ring;
 use crate::data_dir::DataDir;
 use crate::facts::Facts;
 
-/// The samples of this node; a cheap handle.
+/// A cheap handle to this node's samples.
 #[derive(Clone)]
 pub(crate) struct History(Arc<Kept>);
 
@@ -34,20 +35,20 @@ impl History {
         Self(Arc::new(Kept { last_hour: Ring::default(), archive: Archive::open(dir) }))
     }
 
-    /// Samples of the last hour behind a time, or all; oldest first.
+    /// The last hour's samples after `since_ms`, or all of them; oldest first.
     pub(crate) fn since(&self, since_ms: Option<u64>) -> Vec<Sample> {
         self.0.last_hour.since(since_ms)
     }
 
-    /// Means over ten minutes or more, oldest first.
+    /// Averages over ten minutes or more, oldest first.
     pub(crate) fn trend(&self, since_ms: u64, every_ms: u64) -> Vec<Sample> {
         self.0.archive.since(since_ms, every_ms)
     }
 
-    /// Takes a sample again and again. Ends with the runtime.
+    /// Takes samples periodically until the runtime shuts down.
     pub(crate) async fn keep(&self, facts: &Facts) {
         let mut ticks = interval(Duration::from_millis(SAMPLE_EVERY_MS));
-        // A process that was frozen takes one sample of all that time, not one for each that it has missed.
+        // A process that was frozen takes one sample for the whole gap instead of one per missed tick.
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let mut last: Option<Reading> = None;
         loop {

@@ -5,11 +5,11 @@ use flotilla_client::api::{
 };
 use flotilla_model::State;
 
-/// Totals count up; only in a state that was rebuilt from another node's may they have gone back.
+/// Totals only increase, unless the state was rebuilt from another node's.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Reading {
     pub(super) at_ms: u64,
-    /// By the clock that never goes back.
+    /// Monotonic time.
     pub(super) uptime_ms: u64,
     pub(super) queue: QueueStatus,
     pub(super) published_total: u64,
@@ -38,7 +38,7 @@ impl Reading {
         }
     }
 
-    /// The sample that this reading gives after an earlier one; nothing, if no time has passed.
+    /// The sample for the interval since an earlier reading; `None` if no time has passed.
     pub(super) fn since(&self, before: &Self) -> Option<Sample> {
         let passed_ms = self.uptime_ms.checked_sub(before.uptime_ms).filter(|ms| *ms > 0)?;
         let per_s = |now: u64, then: u64| now.saturating_sub(then) as f64 * 1000.0 / passed_ms as f64;
@@ -86,7 +86,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_counted_is_told_by_the_second() {
+    fn counters_are_reported_as_rates_per_second() {
         let sample = reading(25_000, 600).since(&reading(5_000, 200)).unwrap();
         assert_eq!(sample.at, from_ms(1_025_000));
         assert_eq!((sample.published_per_s, sample.completed_per_s), (20.0, 10.0));
@@ -95,7 +95,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_told_is_not() {
+    fn values_that_cannot_be_computed_are_not_reported() {
         assert_eq!(reading(5_000, 9).since(&reading(5_000, 9)), None, "no time has passed");
         let back = reading(6_000, 1).since(&reading(5_000, 9)).unwrap();
         assert_eq!((back.published_per_s, back.uploads_per_s), (0.0, 0.0), "totals of another state");

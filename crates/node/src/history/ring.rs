@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use flotilla_client::api::{SAMPLE_EVERY_MS, Sample, to_ms};
 use parking_lot::Mutex;
 
-/// An hour: some 60 KiB in memory, and 150 KiB of JSON in a message between nodes. The oldest goes.
+/// One hour of samples: about 60 KiB in memory, or 150 KiB of JSON between nodes. The oldest sample is dropped first.
 const SAMPLES_MAX: usize = (3_600_000 / SAMPLE_EVERY_MS) as usize;
 
 #[derive(Default)]
@@ -20,7 +20,7 @@ impl Ring {
         samples.push_back(sample);
     }
 
-    /// Those behind a time, oldest first. The clock may have been set back in between: each is looked at.
+    /// The samples after `since_ms`, oldest first. Every sample is checked, because the clock may have been set back.
     pub(super) fn since(&self, since_ms: Option<u64>) -> Vec<Sample> {
         let is_wanted = |sample: &&Sample| since_ms.is_none_or(|since_ms| to_ms(sample.at) > since_ms);
         self.0.lock().iter().filter(is_wanted).cloned().collect()
@@ -51,7 +51,7 @@ mod tests {
     }
 
     #[test]
-    fn an_hour_is_kept_and_told_from_a_time_on() {
+    fn an_hour_is_kept_and_can_be_queried_from_a_given_time() {
         let ring = Ring::default();
         let count = SAMPLES_MAX as u64 + 5;
         (1..=count).for_each(|number| ring.push(sample(number * SAMPLE_EVERY_MS)));

@@ -1,4 +1,4 @@
-//! The gateway's requests by method, how they were answered and how long they took.
+//! The gateway's requests by method, with their status and duration.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -69,7 +69,7 @@ impl GatewayMetrics {
         for (method, classes) in METHODS.into_iter().zip(&self.0.requests) {
             for (status, count) in CLASSES.into_iter().zip(classes) {
                 let count = load(count);
-                // Most pairs never come up.
+                // Most combinations never occur.
                 if count > 0 {
                     family.get_or_create(&RequestLabels { method, status }).inc_by(count);
                 }
@@ -79,7 +79,7 @@ impl GatewayMetrics {
     }
 }
 
-/// The gateway's own histograms, told as they are.
+/// Exports the gateway's own histograms unchanged.
 #[derive(Debug)]
 struct Durations(Arc<Metrics>);
 
@@ -114,7 +114,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn requests_and_their_durations_are_told_by_method() {
+    fn requests_and_their_durations_are_reported_by_method() {
         let metrics = Arc::new(Metrics::default());
         metrics.requests[2][1].store(3, Ordering::Relaxed);
         metrics.requests[2][5].store(2, Ordering::Relaxed);

@@ -1,4 +1,4 @@
-//! Whether the company's services answer this node.
+//! Whether this node can reach the company's services.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! Bytes between the nodes, by lane, over the connections that this node has made.
+//! Bytes transferred between the nodes, by lane, over the connections that this node dialled.
 
 use flotilla_mesh::{Lane, Mesh};
 use prometheus_client::encoding::EncodeLabelSet;

@@ -33,7 +33,7 @@ use sftp::SftpMetrics;
 use traces::TraceMetrics;
 pub(crate) use work::WorkMetrics;
 
-/// All of it.
+/// All of the node's metrics.
 pub(crate) struct Measured {
     work: WorkMetrics,
     gateway: GatewayMetrics,

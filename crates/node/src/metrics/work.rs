@@ -10,25 +10,25 @@ use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::registry::Registry;
 
-/// From a step that is one command in the log to one that reads the largest file from another node, which may take an hour.
+/// The buckets range from a step that is a single log command to one that reads the largest file from another node, which may take an hour.
 const STEP_BOUNDS_S: [f64; 13] = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.5, 1.0, 5.0, 30.0, 300.0, 3600.0];
-/// From an idle worker that claims at once to a backlog of an hour.
+/// The buckets range from an immediate claim by an idle worker to a backlog of an hour.
 const WAIT_BOUNDS_S: [f64; 12] = [0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1.0, 5.0, 30.0, 300.0, 3600.0];
 
-/// Both are words of the program: there are few of them.
+/// Both labels are fixed strings, so their cardinality is low.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
 struct StepLabels {
     kind: &'static str,
     result: &'static str,
 }
 
-/// At most a thousand of them.
+/// There are at most a thousand workers.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
 struct WorkerLabels {
     worker: u32,
 }
 
-/// Shared by its clones.
+/// Clones share the same metrics.
 #[derive(Clone, Debug)]
 pub(crate) struct WorkMetrics {
     steps: Family<StepLabels, Histogram, fn() -> Histogram>,
@@ -57,7 +57,7 @@ impl WorkMetrics {
         self.waits.observe(time.as_secs_f64());
     }
 
-    /// A run has ended, however it did.
+    /// Records a finished run, whatever its outcome.
     pub(crate) fn worked(&self, worker: WorkerId, time: Duration) {
         let labels = WorkerLabels { worker: worker.0 };
         self.worker_runs.get_or_create(&labels).inc();

@@ -1,4 +1,5 @@
-//! Whether a certificate may take the place of one that this node shows: the other nodes must accept it, and operators must get in as before.
+//! Checks whether a certificate may replace one that this node presents. The other nodes must accept it, and operators must keep their
+//! access.
 
 use flotilla_admin::nodes::NodeProblem;
 use flotilla_client::api::RenewAuthority;
@@ -17,7 +18,7 @@ pub(super) struct Shown {
 }
 
 impl Shown {
-    /// Judges a certificate that these ports would show.
+    /// Checks a certificate that these ports would present.
     pub(super) fn approve(&self, local: &LocalCertificate, ports: &[TlsPort]) -> Result<(), NodeProblem> {
         if ports.is_empty() {
             return Ok(());
@@ -27,7 +28,8 @@ impl Shown {
         ports.iter().try_for_each(|port| self.keeps_people(*port, HttpsChain(chain)))
     }
 
-    /// Judges the key of a new CA: it will sign the next certificates that people see, if CAs of nodes (`internal`) have signed those of now.
+    /// Checks the key of a new CA. If the certificates that browsers see were signed by node CAs (`internal`), the new CA will sign their
+    /// successors.
     pub(super) fn approve_authority(
         &self,
         request: &RenewAuthority,
@@ -44,7 +46,7 @@ impl Shown {
         }
         let problem = "browsers do not support Ed25519, and would refuse the certificates that this CA issues next";
         Err(NodeProblem::wrong_state(problem)
-            .mend("take a key of another kind, or give Admin.Crypto.Alias and Gateway.Crypto.Alias certificates of another CA"))
+            .mend("use a different key type, or set Admin.Crypto.Alias and Gateway.Crypto.Alias to certificates from another CA"))
     }
 
     fn credentials(&self, local: &LocalCertificate, ports: &[TlsPort]) -> Result<Credentials, NodeProblem> {
@@ -56,13 +58,13 @@ impl Shown {
             return made.map_err(|error| NodeProblem::with_code(409, "certificate-untrusted", error.to_string()));
         }
         Credentials::new(parts).map_err(|error| {
-            let problem = format!("{error}; node {} would be cut off with it", self.node);
+            let problem = format!("{error}; node {} would be cut off by this certificate", self.node);
             NodeProblem::with_code(409, "certificate-untrusted", problem)
-                .mend("have the cluster trust its CA first: flotilla ca import")
+                .mend("make the cluster trust its CA first: flotilla ca import")
         })
     }
 
-    /// Nobody may lose access by it who has access now.
+    /// Checks that the change would not lock out any user who has access now.
     fn keeps_people(&self, port: TlsPort, next: HttpsChain<'_>) -> Result<(), NodeProblem> {
         if port == TlsPort::Cluster {
             return Ok(());
@@ -75,14 +77,14 @@ impl Shown {
             NodeProblem::with_code(409, "certificate-in-use", problem)
         };
         if now.is_for_browsers() && !next.is_for_browsers() {
-            let reason = "the new one has a key or a signature with Ed25519, which browsers do not support".to_owned();
-            return Err(refused(reason).mend("take a key of another kind, and a CA with such a key"));
+            let reason = "the new one has an Ed25519 key or signature, which browsers do not support".to_owned();
+            return Err(refused(reason).mend("use a different key type, for both the certificate and its CA"));
         }
         let url = Url::parse(&self.admin_url).ok().filter(|_| port == TlsPort::Administration);
         match url.as_ref().and_then(Url::host_str) {
             Some(host) if now.is_for_host(host) && !next.is_for_host(host) => {
-                let reason = format!("the new one does not name {host}, by which operators reach the node");
-                Err(refused(reason).mend(format!("name it too: --san {host}")))
+                let reason = format!("the new one does not name {host}, which operators use to reach the node");
+                Err(refused(reason).mend(format!("add that name: --san {host}")))
             }
             _ => Ok(()),
         }

@@ -1,4 +1,4 @@
-//! The lead, handed over in order.
+//! A graceful hand-over of the primary role.
 
 use std::time::{Duration, Instant};
 
@@ -8,9 +8,9 @@ use flotilla_model::{NodeId, State};
 
 use super::Operations;
 
-/// Entries that the next primary may be behind: they are sent to it before it is told to stand.
+/// How many entries the next primary may lag behind. They are sent to it before it is asked to stand for election.
 const LAG_MAX: u64 = 1_000;
-/// A hand-over takes milliseconds; then the other node did not take the lead.
+/// A hand-over takes milliseconds, so it has failed if it takes this long.
 const DEADLINE: Duration = Duration::from_secs(3);
 
 impl Operations {
@@ -18,7 +18,7 @@ impl Operations {
         let status = self.consensus.status();
         if status.role != Role::Primary {
             return Err(
-                NodeProblem::unavailable(format!("node {} is not the primary any longer", self.node)).mend("try again")
+                NodeProblem::unavailable(format!("node {} is no longer the primary", self.node)).mend("try again")
             );
         }
         let state = self.consensus.view().state.clone();
@@ -27,7 +27,7 @@ impl Operations {
             None => {
                 let able = |node: &&NodeId| may_lead(**node, self.node, &status, &state).is_ok();
                 let first = state.servers().iter().find(able).copied();
-                first.ok_or_else(|| NodeProblem::wrong_state("no other node that votes has caught up"))?
+                first.ok_or_else(|| NodeProblem::wrong_state("no other voter has caught up"))?
             }
         };
         let begun = Instant::now();
@@ -55,16 +55,16 @@ impl Operations {
     }
 }
 
-/// Whether a node can take the lead now.
+/// Whether a node can become the primary now.
 fn may_lead(to: NodeId, own: NodeId, status: &Status, state: &State) -> Result<(), NodeProblem> {
     let Some(member) = state.members.get(&to) else {
         return Err(NodeProblem::not_found(format!("there is no member {to}")).mend("see flotilla servers list"));
     };
     if to == own {
-        return Err(NodeProblem::wrong_state(format!("node {to} is the primary already")));
+        return Err(NodeProblem::wrong_state(format!("node {to} is already the primary")));
     }
     if !status.voters.contains_key(&to) {
-        return Err(NodeProblem::wrong_state(format!("node {to} does not vote, so it cannot lead")));
+        return Err(NodeProblem::wrong_state(format!("node {to} does not vote, so it cannot become the primary")));
     }
     if !member.is_up() {
         return Err(NodeProblem::wrong_state(format!("node {to} is down")));

@@ -32,7 +32,7 @@ use crate::history::History;
 use crate::removal::Removal;
 use crate::steps::HttpClients;
 
-/// The parts that operations are done with.
+/// The components that operations use.
 pub(crate) struct Operations {
     pub(crate) node: NodeId,
     pub(crate) consensus: Consensus,
@@ -43,7 +43,7 @@ pub(crate) struct Operations {
     pub(crate) probe: DiskProbe,
     pub(crate) secrets: SecretHandle,
     pub(crate) keys: Keys,
-    /// Those of the webhooks.
+    /// The HTTP clients for webhooks.
     pub(crate) http: Arc<HttpClients>,
     pub(crate) recent_lines: RecentLines,
     pub(crate) history: History,
@@ -52,12 +52,12 @@ pub(crate) struct Operations {
     pub(crate) sign_ons: Arc<SignOns>,
     pub(crate) edges: Arc<Edges>,
     pub(crate) services: Arc<flotilla_services::Services>,
-    /// Ports of this node for SFTP and FTPS.
+    /// This node's SFTP and FTPS ports.
     pub(crate) partner_ports: Vec<u16>,
 }
 
 impl Operations {
-    /// Does what was asked for.
+    /// Carries out a request.
     pub(crate) async fn carry_out(&self, request: NodeRequest) -> Result<NodeAnswer, NodeProblem> {
         match request {
             NodeRequest::HandOver { to } => self.hand_over(to).await,
@@ -120,7 +120,7 @@ impl Operations {
         NodeAnswer::IntegrationTested { checks }
     }
 
-    /// Those at common indexes, and the one of this moment: in an idle cluster all nodes are at the same.
+    /// The digests at common indexes and at the current one. In an idle cluster, all nodes are at the same index.
     fn digests(&self) -> NodeAnswer {
         let view = self.consensus.view();
         let recent = self.consensus.recent_digests().into_iter().map(|one| (one.index, one.digest));

@@ -1,4 +1,4 @@
-//! Keys and certificates of this node, while it runs.
+//! Operations on the keys and certificates of a running node.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,7 +16,8 @@ use super::approval::Shown;
 use crate::setup::pki::{Surroundings, carry_out};
 use crate::tls_ports::PortCredentials;
 
-/// The log is told within milliseconds. Whoever asked should find in it what was done; without a quorum that comes later.
+/// How long to wait for the log to reflect a change, so that the caller sees it. This normally takes milliseconds, but longer without a
+/// quorum.
 const TOLD_WITHIN: Duration = Duration::from_secs(3);
 
 /// The key store and the node details that PKI operations need.
@@ -25,7 +26,7 @@ pub(crate) struct Keys {
     pub(crate) name: String,
     pub(crate) admin_url: String,
     pub(crate) ports: PortCredentials,
-    /// Tells the certificates actor.
+    /// Notifies the certificates actor.
     pub(crate) store_changed: watch::Sender<()>,
 }
 
@@ -53,12 +54,12 @@ impl Operations {
         Ok(answer)
     }
 
-    /// The ports on which this node is to show the certificate of an alias.
+    /// The ports on which this node should present the certificate with this alias.
     fn ports_of(&self, state: &State, alias: &str) -> Vec<TlsPort> {
         TlsPort::ALL.into_iter().filter(|port| alias_in_force(state, self.node, *port) == alias).collect()
     }
 
-    /// The parameter that names the certificate of a port: its own, or that of the cluster.
+    /// The parameter that selects a port's certificate: the port's own parameter, or the cluster's.
     fn parameter_of(&self, state: &State, port: TlsPort) -> &'static str {
         let is_own = alias_in_force(state, self.node, port) != alias_in_force(state, self.node, TlsPort::Cluster);
         if is_own { port.parameter() } else { TlsPort::Cluster.parameter() }
@@ -91,7 +92,7 @@ impl Operations {
         done.map_err(|error| NodeProblem::internal(error.to_string()))?
     }
 
-    /// Waits until the log shows what was done, and this node trusts what it issues, for a while.
+    /// Waits, for a limited time, until the log reflects the change and this node trusts the certificates that it issues.
     async fn log_is_told(&self, answer: &PkiAnswer, deleted: Option<String>) {
         let deleted = deleted.map(|alias| (self.node, alias));
         let is_shown = |state: &State| match &deleted {
@@ -100,7 +101,7 @@ impl Operations {
         };
         let told = async {
             let mut views = self.consensus.watch();
-            // The log ends when the node does: then nobody is told.
+            // This fails only when the node is stopping, and then the result is not needed.
             let _ = views.wait_for(|view| is_shown(&view.state)).await;
             let PkiAnswer::Authority { fingerprint, .. } = answer else { return };
             let Ok(fingerprint) = fingerprint.parse() else { return };
@@ -110,7 +111,7 @@ impl Operations {
             }
         };
         if tokio::time::timeout(TOLD_WITHIN, told).await.is_err() {
-            tracing::warn!("the log does not show yet what was done to the store of certificates");
+            tracing::warn!("the log does not yet reflect the change to the certificate store");
         }
     }
 }

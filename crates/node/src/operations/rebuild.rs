@@ -1,4 +1,4 @@
-//! The state of this node made anew from another node's: what mends one that differs.
+//! Repairs a diverged state by rebuilding it from another node's state.
 
 use std::io::BufReader;
 
@@ -32,7 +32,7 @@ impl Operations {
 
     async fn fetch(&self, from: NodeId) -> Result<(u64, State), NodeProblem> {
         let failed =
-            |error: String| NodeProblem::unavailable(format!("the state of node {from} cannot be had: {error}"));
+            |error: String| NodeProblem::unavailable(format!("the state of node {from} cannot be fetched: {error}"));
         let download = self.mesh.download(from, state_request()).await;
         let (header, chunks) = download.map_err(|error| failed(error.to_string()))?;
         let header = StateHeader::read(&header).map_err(|refusal| failed(refusal.text))?;
@@ -46,7 +46,7 @@ impl Operations {
         });
         let reader = StreamReader::new(Box::pin(pieces));
         let (runtime, consensus) = (Handle::current(), self.consensus.clone());
-        // Reads as a file is read, off the threads of the runtime.
+        // Decoding uses blocking reads, so keep it off the runtime's threads.
         let decoding = tokio::task::spawn_blocking(move || {
             consensus.read_state(&mut BufReader::new(SyncIoBridge::new_with_handle(reader, runtime)))
         });

@@ -1,4 +1,4 @@
-//! Writes the small files that the log has carried to the disk of this node, many with one sync, and reports them in one command.
+//! Writes small files carried by the log to this node's disk. Many files share one sync and are reported in one command.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -17,16 +17,16 @@ use super::{Replication, helpers, keepers, present};
 const INTERVAL: Duration = Duration::from_millis(250);
 /// Pause after a failure, such as a full disk.
 const PAUSE: Duration = Duration::from_secs(2);
-/// Limits for one round, and for simultaneous writes.
+/// The limits for one round and for concurrent writes.
 const ROUND_MAX: usize = 8192;
 const WRITES_MAX: usize = 1024;
 
-/// Finds the bytes of a carried content in the newest state.
+/// Returns a function that finds the bytes of a carried blob in the latest state.
 pub(crate) fn carried(consensus: Consensus) -> Arc<dyn Fn(BlobId) -> Option<Payload> + Send + Sync> {
     Arc::new(move |blob| consensus.view().state.blobs.carried().get(&blob).map(|content| content.bytes.clone()))
 }
 
-/// Whether this node has to write or report a carried content.
+/// Whether this node has to write or report a carried blob.
 fn is_due(state: &State, node: NodeId, present: &BTreeSet<NodeId>, blob: BlobId, content: &CarriedContent) -> bool {
     let Some(record) = state.blobs.get(&blob) else { return false };
     if content.awaited.contains(&node) {
@@ -34,7 +34,7 @@ fn is_due(state: &State, node: NodeId, present: &BTreeSet<NodeId>, blob: BlobId,
     }
     let has_written = record.holders.contains(&node);
     if state.written_copies(blob) >= state.needed_replicas() {
-        // `Files.replicas` was lowered after the last report: another one lets the content leave the state.
+        // `Files.replicas` was lowered after the last report. Another report lets the contents leave the state.
         return has_written;
     }
     // Other nodes write the copies of holders that are down.
@@ -87,12 +87,12 @@ impl Replication {
         }
         let written = self.consensus.propose(Command::ContentsWritten { node: self.node, contents }).await;
         if let Err(error) = &written {
-            tracing::debug!(%error, "it is not recorded yet that small files are on this disk");
+            tracing::debug!(%error, "the small files on this disk are not recorded yet");
         }
         failed == 0 && written.is_ok()
     }
 
-    /// Returns the id if the content is on the disk now.
+    /// Returns the id if the blob is now on disk.
     async fn try_to_write(&self, state: Arc<State>, blob: BlobId) -> Option<BlobId> {
         let written = self.write(&state, blob).await;
         written
@@ -112,7 +112,7 @@ impl Replication {
         if store.contains(blob) {
             return Ok(());
         }
-        // A holder may have the bytes that cannot be read from the log of this node.
+        // If the bytes cannot be read from this node's log, a holder may have them.
         let request = ReadRequest { blob, digest, range: ByteRange::ALL, holders };
         let download = self.files.read(request).await.map_err(|error| error.to_string())?;
         let bytes = collect(download.chunks, digest.length as usize).await.map_err(|error| error.to_string())?;

@@ -1,4 +1,4 @@
-//! Replication on a node whose log is real, and whose one peer is a folder that can be out of reach.
+//! Replication on a node with a real log. Its only peer is a folder that can be made unreachable.
 
 use std::fs::File;
 use std::os::unix::fs::FileExt;
@@ -130,7 +130,7 @@ fn stored(blob: BlobId, digest: BlobDigest) -> Command {
 }
 
 impl Scene {
-    /// Two members that run.
+    /// Starts with two running members.
     async fn start() -> Self {
         let dir = tempfile::tempdir().unwrap();
         let disk = Arc::new(DirectoryDisk::open(&dir.path().join("raft")).unwrap());
@@ -181,7 +181,7 @@ impl Scene {
         self.propose(&[started(OTHER)]).await;
     }
 
-    /// Flips a bit of the only large content here.
+    /// Flips a bit in the only large blob on this node.
     fn damage(&self) {
         let mut files = std::fs::read_dir(self.dir.path().join("here/large")).unwrap();
         let path = files.next().unwrap().unwrap().path();
@@ -193,7 +193,7 @@ impl Scene {
         self.replication.files.scrub(None, u64::MAX).await;
     }
 
-    /// Looks at all contents: what is not here is struck, then made anew, then counted. Gives how many have too few copies.
+    /// Runs a full scan: missing copies are reported, replaced and counted. Returns the number of blobs with too few copies.
     async fn look(&self) -> u64 {
         let mut turns = Turns::default();
         for _ in 0..3 {
@@ -209,7 +209,7 @@ impl Scene {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_damaged_copy_stays_until_a_good_one_is_here() {
+async fn a_damaged_copy_is_kept_until_a_good_one_arrives() {
     let scene = Scene::start().await;
     let (blob, bytes) = (BlobId(1), vec![3; 400_000]);
     let store = scene.replication.files.store().clone();
@@ -231,7 +231,7 @@ async fn a_damaged_copy_stays_until_a_good_one_is_here() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_copy_that_is_missing_is_made_again() {
+async fn a_missing_copy_is_replaced() {
     let scene = Scene::start().await;
     let store = scene.replication.files.store().clone();
     let mut digests = Vec::new();
@@ -252,7 +252,7 @@ async fn a_copy_that_is_missing_is_made_again() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_damaged_copy_goes_when_there_are_enough_good_ones() {
+async fn a_damaged_copy_is_removed_when_there_are_enough_good_ones() {
     let scene = Scene::start().await;
     let (blob, bytes) = (BlobId(1), vec![3; 400_000]);
     let store = scene.replication.files.store().clone();
@@ -276,7 +276,7 @@ async fn a_damaged_copy_goes_when_there_are_enough_good_ones() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_last_copy_stays_however_damaged() {
+async fn the_last_copy_is_kept_even_if_damaged() {
     let scene = Scene::start().await;
     let (blob, bytes) = (BlobId(1), vec![3; 400_000]);
     let digest = put(scene.replication.files.store(), &bytes, blob).await;
@@ -289,7 +289,7 @@ async fn the_last_copy_stays_however_damaged() {
     scene.replication.consensus.shutdown().await;
 }
 
-/// A file of three bytes that comes with its command.
+/// A three-byte file that is carried in its command.
 fn carried(blob: BlobId, holders: Vec<NodeId>) -> Command {
     let bytes = b"abc";
     let sha256 = ring::digest::digest(&ring::digest::SHA256, bytes);
@@ -304,7 +304,7 @@ fn carried(blob: BlobId, holders: Vec<NodeId>) -> Command {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_the_log_carries_gets_onto_the_disk() {
+async fn contents_carried_by_the_log_are_written_to_disk() {
     let scene = Scene::start().await;
     let state = || Arc::clone(&scene.replication.consensus.view().state);
     scene.propose(&[state().use_formats(Release::newest(), "ada", LONG_AGO_MS)]).await;
@@ -324,7 +324,7 @@ async fn what_the_log_carries_gets_onto_the_disk() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_the_log_carries_does_not_wait_for_a_node_that_is_gone() {
+async fn carried_contents_do_not_wait_for_a_lost_node() {
     let scene = Scene::start().await;
     let state = || Arc::clone(&scene.replication.consensus.view().state);
     let replicas = |value: &str| Command::SetParameter {
@@ -344,7 +344,7 @@ async fn what_the_log_carries_does_not_wait_for_a_node_that_is_gone() {
     assert!(scene.replication.files.store().contains(BlobId(1)));
     assert_eq!((state().blobs.carried().len(), scene.holders(BlobId(1))), (0, vec![HERE]));
 
-    // Two copies were wanted, one is there, and then one is enough.
+    // Two copies are required and one exists; then the requirement drops to one.
     scene.other_comes_back().await;
     scene.propose(&[replicas("2"), carried(BlobId(2), vec![HERE, OTHER])]).await;
     assert!(scene.replication.write_carried().await);
@@ -356,7 +356,7 @@ async fn what_the_log_carries_does_not_wait_for_a_node_that_is_gone() {
 }
 
 #[test]
-fn as_many_helpers_as_copies_are_missing() {
+fn one_node_is_chosen_for_each_missing_copy() {
     let nodes = |ids: &[u64]| ids.iter().copied().map(NodeId).collect::<Vec<_>>();
     let present: BTreeSet<NodeId> = nodes(&[1, 2, 3]).into_iter().collect();
     for (holders, needed, count) in [(&[1, 2][..], 2, 0), (&[1], 2, 1), (&[4, 5], 2, 2), (&[1, 4], 3, 2), (&[], 0, 0)] {
@@ -368,12 +368,12 @@ fn as_many_helpers_as_copies_are_missing() {
 }
 
 #[test]
-fn a_large_content_is_followed_by_a_longer_rest() {
+fn verifying_a_large_blob_is_followed_by_a_longer_pause() {
     assert_eq!([0, SCRUB_BYTES, 16 * SCRUB_BYTES].map(|bytes| pause_after(bytes).as_secs()), [60, 60, 960]);
 }
 
 #[test]
-fn work_is_spread() {
+fn copy_work_is_spread_across_nodes() {
     let present: BTreeSet<NodeId> = [NodeId(2), NodeId(3)].into();
     let record = BlobRecord { length: 1, sha256: Sha256([0; 32]), holders: vec![NodeId(1)], references: 1 };
     let chosen: BTreeSet<NodeId> = (0..8).flat_map(|blob| helpers(BlobId(blob), &record, &present, 1)).collect();

@@ -9,14 +9,14 @@ use super::COPIES_A_ROUND;
 
 #[derive(Default)]
 pub(super) struct Turns {
-    /// The last that had its turn.
+    /// The last blob that was selected.
     last: Option<BlobId>,
     after_last: Vec<BlobId>,
     from_start: Vec<BlobId>,
 }
 
 impl Turns {
-    /// In the order of ids.
+    /// Blobs must be offered in id order.
     pub(super) fn offer(&mut self, blob: BlobId) {
         let is_after = self.last.is_none_or(|last| blob > last);
         let list = if is_after { &mut self.after_last } else { &mut self.from_start };
@@ -39,7 +39,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn everything_has_its_turn() {
+    fn every_blob_gets_a_turn() {
         let mut turns = Turns::default();
         let mut round = |count: u128| {
             (1..=count).for_each(|blob| turns.offer(BlobId(blob)));

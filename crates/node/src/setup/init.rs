@@ -1,4 +1,4 @@
-//! The first node of a cluster: secret, CA, certificate, first administrator, first commands of the log.
+//! Creates the first node of a cluster: its secret, CA, certificate, first administrator and initial log commands.
 
 use flotilla_client::{LocalToken, LocalTokenError};
 use flotilla_clock::now_ms;
@@ -57,16 +57,16 @@ pub enum InitError {
     Password(#[from] CredentialError),
     #[error(transparent)]
     LocalToken(#[from] LocalTokenError),
-    #[error("the system gives no random bytes")]
+    #[error("the system's random number generator failed")]
     Random,
 }
 
-/// 128 random bits that are not 0.
+/// A non-zero random 128-bit number.
 pub(crate) fn random_number() -> Option<u128> {
     random_bytes().ok().map(u128::from_le_bytes).filter(|number| *number != 0)
 }
 
-/// Makes the first node, with the secret and the CA that the folder may have: brought by hand, or left by an `init` that was cut off.
+/// Creates the first node. It reuses any secret and CA already in the folder, whether imported manually or left by an interrupted `init`.
 pub async fn init(options: &InitOptions) -> Result<InitReport, InitError> {
     options.place.check().map_err(InitError::Name)?;
     let administrator = AccountName::parse(&options.administrator)?;
@@ -106,7 +106,7 @@ pub async fn init(options: &InitOptions) -> Result<InitReport, InitError> {
         seeds: Vec::new(),
     };
     dir.write_json(&dir.identity_file(), &identity)?;
-    // The node file last: with it the node is whole.
+    // Write the node file last, because it marks the node as complete.
     dir.write(&dir.config_file(), place.node_file().as_bytes())?;
     Ok(InitReport {
         node: NodeId(1),

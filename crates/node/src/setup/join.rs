@@ -1,4 +1,5 @@
-//! A further node: shows its token and its CA to a member, gets its id, the cluster secret and the CAs of the others.
+//! Adds a node to a cluster. The node presents its token and its CA to a member, and receives its id, the cluster secret and the other
+//! nodes' CAs.
 
 use flotilla_admin::join::{JoinToken, OpenError, TokenError, TokenSecret, open_secret};
 use flotilla_client::api::JoinRequest;
@@ -21,12 +22,12 @@ pub struct JoinOptions {
     pub role: MemberRole,
 }
 
-/// By what a node is let in.
+/// How a joining node is authorised.
 #[derive(Clone, Debug)]
 pub enum Permission {
-    /// As `flotilla token create` printed it.
+    /// A token as printed by `flotilla token create`.
     Token(String),
-    /// The folder has the cluster secret and the CAs of the others, and `flotilla servers add` has named this host.
+    /// The folder already has the cluster secret and the other nodes' CAs, and this host was added with `flotilla servers add`.
     ByHand,
 }
 
@@ -42,7 +43,7 @@ pub struct JoinReport {
     pub transfer_url: String,
 }
 
-/// Why `join` failed. It can be repeated with the same token and folder once the cause is mended.
+/// Why `join` failed. It can be repeated with the same token and folder once the cause is fixed.
 #[derive(Debug, thiserror::Error)]
 pub enum JoinError {
     #[error("--name: {0}")]
@@ -72,7 +73,7 @@ pub enum JoinError {
     LocalToken(#[from] LocalTokenError),
 }
 
-/// Makes a further node.
+/// Creates a node and joins it to the cluster.
 pub async fn join(options: &JoinOptions) -> Result<JoinReport, JoinError> {
     let place = &options.place;
     place.check().map_err(JoinError::Name)?;
@@ -114,7 +115,7 @@ pub async fn join(options: &JoinOptions) -> Result<JoinReport, JoinError> {
         seeds: others.map(|member| Seed { node: member.node, mesh_address: member.mesh_address.clone() }).collect(),
     };
     dir.write_json(&dir.identity_file(), &identity)?;
-    // The node file last: with it the node is whole.
+    // Write the node file last, because it marks the node as complete.
     dir.write(&dir.config_file(), place.node_file().as_bytes())?;
     Ok(JoinReport {
         node,
@@ -127,7 +128,7 @@ pub async fn join(options: &JoinOptions) -> Result<JoinReport, JoinError> {
     })
 }
 
-/// The permit, TLS configuration and secret fingerprint for joining from a host that was given the secret and the CAs by hand.
+/// The permit, TLS configuration and secret fingerprint for a host whose secret and CAs were imported manually.
 fn by_hand(place: &Place) -> Result<(TokenSecret, rustls::ClientConfig, Option<String>), JoinError> {
     let store = Store::open(DataDir::new(&place.dir).pki())?;
     let secrets = store.load_secrets().map_err(|error| JoinError::Unprepared(error.to_string()))?;

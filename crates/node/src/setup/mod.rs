@@ -1,9 +1,9 @@
-//! Making a node: the first one of a cluster (`init`) or a further one (`join`).
+//! Creating a node: the first of a cluster (`init`) or an additional one (`join`).
 //!
 //! | file | subject |
 //! |---|---|
-//! | `init`, `join`, `restore`, `recover` | the four ways to make a node |
-//! | `place`, `preflight` | its folder and ports, and checks before anything is made |
+//! | `init`, `join`, `restore`, `recover` | the four ways to create a node |
+//! | `place`, `preflight` | its folder and ports, and checks before anything is created |
 //! | `secret`, `trust`, `pki` | its cluster secret, CA and certificate |
 
 mod init;

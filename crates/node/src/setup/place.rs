@@ -1,11 +1,11 @@
-//! Where a node lives: its folder, its name, its three ports.
+//! The location of a node: its folder, its name and its three ports.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::PathBuf;
 
 use flotilla_config::{HostPort, Mismatch, NodeFile, check_host};
 
-/// Folder, name and ports of a node to be made.
+/// The folder, name and ports of a new node.
 #[derive(Clone, Debug)]
 pub struct Place {
     pub dir: PathBuf,
@@ -16,7 +16,7 @@ pub struct Place {
     pub cluster_port: u16,
     pub admin_port: u16,
     pub transfer_port: u16,
-    /// Without one, the node listens on the usual port if that is free.
+    /// If unset, the node listens on the default port if that is free.
     pub sftp_port: Option<u16>,
     pub ftps_port: Option<u16>,
 }
@@ -26,10 +26,10 @@ impl Place {
         check_host(&self.name).map(|_| ())
     }
 
-    /// Listens on the families by which others find the host, unless it was told where.
+    /// Chooses the address families to listen on from the host's resolved addresses, unless a bind address was given.
     ///
-    /// IPv4 alone is enough if the name has nothing else. But many systems give their own name an address of the loopback interface
-    /// (`127.0.1.1` in `/etc/hosts`), which says nothing of what others find.
+    /// IPv4 alone is enough if the name has no IPv6 address. However, many systems resolve their own name to a loopback address
+    /// (`127.0.1.1` in `/etc/hosts`), which does not show how other hosts resolve it.
     pub(super) fn listen_where_found(&mut self, addresses: &[IpAddr]) {
         let is_own = |address: &IpAddr| address.is_loopback() && self.name.parse::<IpAddr>().is_err();
         let is_only_v4 = addresses.iter().all(|address| address.is_ipv4() && !is_own(address));
@@ -57,7 +57,7 @@ impl Place {
         format!("https://{}", self.host_port(self.transfer_port))
     }
 
-    /// The node file: everything that differs from the defaults is written out.
+    /// The contents of the node file, with every setting that differs from its default.
     pub fn node_file(&self) -> String {
         let file = NodeFile::new(&self.name)
             .data_dir(".")
@@ -77,13 +77,13 @@ impl Place {
         }
     }
 
-    /// Names that the node's certificate stands for.
+    /// The names that the node's certificate covers.
     pub fn certificate_names(&self) -> Vec<String> {
         certificate_names(&self.name)
     }
 }
 
-/// Names that the certificate of a host stands for.
+/// The names that a host's certificate covers.
 pub(super) fn certificate_names(name: &str) -> Vec<String> {
     let mut names = vec![name.to_owned()];
     names.extend(["localhost", "127.0.0.1", "::1"].into_iter().filter(|local| *local != name).map(str::to_owned));
@@ -95,7 +95,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_node_listens_on_the_families_that_its_name_has() {
+    fn a_node_listens_on_the_address_families_that_its_name_resolves_to() {
         for (name, addresses, chosen, expected) in [
             ("n1.test", &["10.0.0.1"][..], None, "0.0.0.0"),
             ("n1.test", &["10.0.0.1", "10.0.1.1"], None, "0.0.0.0"),
@@ -104,7 +104,7 @@ mod tests {
             ("10.0.0.1", &["10.0.0.1"], None, "0.0.0.0"),
             ("127.0.0.1", &["127.0.0.1"], None, "0.0.0.0"),
             ("::1", &["::1"], None, "::"),
-            // As Debian's installer writes it.
+            // Debian's installer writes such an entry.
             ("n1.test", &["127.0.1.1"], None, "::"),
             ("n1.test", &["2001:db8::1"], Some("0.0.0.0"), "0.0.0.0"),
             ("n1.test", &["10.0.0.1"], Some("10.0.0.1"), "10.0.0.1"),

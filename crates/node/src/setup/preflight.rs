@@ -12,28 +12,28 @@ use reqwest::Url;
 use super::Place;
 use crate::steps::refused_certificate;
 
-/// For each address of the primary.
+/// The timeout for each address of the primary.
 const CONNECT_DEADLINE: Duration = Duration::from_secs(5);
 const ANSWER_DEADLINE: Duration = Duration::from_secs(10);
-/// Certificates, leases and retry times are told by clocks. The time in an answer's head has whole seconds.
+/// Certificates, leases and retry times depend on the clocks. The time in a response header has a resolution of one second.
 const SKEW_MAX_S: u64 = 60;
-/// Log, snapshots and the first files.
+/// Room for the log, snapshots and the first files.
 const FREE_MIN_BYTES: u64 = 256 << 20;
 
-/// One thing that is in the way.
+/// A problem that prevents the node from being created.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Obstacle {
     pub what: String,
     pub mend: &'static str,
 }
 
-/// Everything that is in the way.
+/// All problems that were found.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub struct Obstacles(pub Vec<Obstacle>);
 
 impl fmt::Display for Obstacles {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(formatter, "nothing was made, since")?;
+        write!(formatter, "nothing was created, because")?;
         for Obstacle { what, mend } in &self.0 {
             write!(formatter, "\n  {what}\n    fix: {mend}")?;
         }
@@ -41,14 +41,14 @@ impl fmt::Display for Obstacles {
     }
 }
 
-/// Looks at name and ports as such, for the first node of a cluster. Gives the place with the address that it listens on.
+/// Checks the name and ports of a cluster's first node. Returns the place with its listen address filled in.
 pub(super) async fn look_at_place(place: &Place) -> Result<Place, Obstacles> {
     let (place, unresolved) = look_up_name(place).await;
     let found: Vec<Obstacle> = same_ports(&place).into_iter().chain(unresolved).collect();
     if found.is_empty() { Ok(place) } else { Err(Obstacles(found)) }
 }
 
-/// Looks at everything; `tls` is what the primary is trusted by. Gives the same.
+/// Like `look_at_place`, but also checks the primary, which is verified with `tls`.
 pub(super) async fn look(place: &Place, primary: &str, tls: &rustls::ClientConfig) -> Result<Place, Obstacles> {
     let ((place, own_name), at_primary) = tokio::join!(look_up_name(place), primary_answers(primary, tls));
     let mut found: Vec<Obstacle> = same_ports(&place).into_iter().chain(ports(&place)).collect();
@@ -58,7 +58,7 @@ pub(super) async fn look(place: &Place, primary: &str, tls: &rustls::ClientConfi
     if found.is_empty() { Ok(place) } else { Err(Obstacles(found)) }
 }
 
-/// The others will reach the node by this name.
+/// The other nodes will reach this node by this name.
 async fn look_up_name(place: &Place) -> (Place, Option<Obstacle>) {
     let mut place = place.clone();
     let found = look_up(&place.name).await;
@@ -81,7 +81,7 @@ fn options(place: &Place) -> Vec<(u16, &'static str)> {
     others.into_iter().chain(sftp).chain(ftps).collect()
 }
 
-/// Two options with one port; the system draws a free one for each 0.
+/// Finds options that use the same port. Port 0 is exempt, because the system picks a free port each time.
 fn same_ports(place: &Place) -> Vec<Obstacle> {
     let options = options(place);
     let pairs =
@@ -99,11 +99,11 @@ fn ports(place: &Place) -> Vec<Obstacle> {
     for (port, option) in options(place) {
         let address = place.listen(port);
         let Err(error) = listen(address, 1) else { continue };
-        // The service that runs the node may have a right that this user lacks.
+        // The service that runs the node may have a permission that this user lacks.
         if error.kind() != ErrorKind::PermissionDenied {
             found.push(Obstacle {
                 what: format!("{option}: {address} cannot be listened on: {error}"),
-                mend: "end the program that listens there, or choose another port or --bind address",
+                mend: "stop the program that listens there, or choose another port or --bind address",
             });
         }
     }
@@ -113,18 +113,18 @@ fn ports(place: &Place) -> Vec<Obstacle> {
 async fn primary_answers(primary: &str, tls: &rustls::ClientConfig) -> Option<Obstacle> {
     let unreached = |reason: String| {
         Some(Obstacle {
-            what: format!("the primary {primary} is not reached: {reason}"),
+            what: format!("the primary {primary} cannot be reached: {reason}"),
             mend: "give the admin URL that the token's command printed, and open port 8444 to this host in the firewall",
         })
     };
     let Some((host, port)) = place_of(primary) else { return unreached("this is not a URL".to_owned()) };
-    // Dialled by itself first, so that a name, a port and a certificate are told apart.
+    // Connect separately first, to distinguish name, port and certificate problems.
     let address = match Dialler::default().dial(&host, port, CONNECT_DEADLINE).await.and_then(|one| one.peer_addr()) {
         Ok(address) => address,
         Err(error) => return unreached(error.to_string()),
     };
     let client = reqwest::Client::builder().tls_backend_preconfigured(tls.clone()).no_proxy().timeout(ANSWER_DEADLINE);
-    // Found once, it need not be looked up again.
+    // Reuse the resolved address instead of looking it up again.
     let client = client.resolve(&host, SocketAddr::new(address.ip(), 0));
     let asked = async { client.build()?.get(format!("{}/livez", primary.trim_end_matches('/'))).send().await };
     let answer = match asked.await {
@@ -132,18 +132,18 @@ async fn primary_answers(primary: &str, tls: &rustls::ClientConfig) -> Option<Ob
         Err(error) if refused_certificate(&error) == Some(&rustls::CertificateError::UnknownIssuer) => {
             return Some(Obstacle {
                 what: format!(
-                    "{primary} shows a certificate of another CA than the one that this host was told to trust"
+                    "{primary} presents a certificate from a CA other than the one that this host was told to trust"
                 ),
-                mend: "a token is good at the member that made it: give the admin URL that 'flotilla token create' printed with it; to join \
-                       by hand, import the CA of that member first",
+                mend: "a token is valid only at the member that created it: use the admin URL that 'flotilla token create' printed with it; to \
+                       join by hand, import that member's CA first",
             });
         }
-        // The join itself says more of it.
+        // The join itself reports this error in more detail.
         Err(_) => return None,
     };
-    // Administration tells everybody that it lives.
+    // The admin port answers `/livez` without authentication.
     if answer.status().is_client_error() {
-        return unreached("another service answers there, such as that for partners".to_owned());
+        return unreached("another service answers there, such as the one for partners".to_owned());
     }
     let theirs = answer.headers().get(reqwest::header::DATE)?.to_str().ok()?;
     skew(httpdate::parse_http_date(theirs).ok()?, flotilla_clock::machine_time())
@@ -171,7 +171,7 @@ fn space(dir: &Path) -> Option<Obstacle> {
     let free = disk.f_bavail * disk.f_frsize;
     (free < FREE_MIN_BYTES).then(|| Obstacle {
         what: format!("only {} MiB are free for {}", free >> 20, dir.display()),
-        mend: "free space, or choose another --dir: log and snapshots alone need 256 MiB",
+        mend: "free up space, or choose another --dir: log and snapshots alone need 256 MiB",
     })
 }
 
@@ -199,7 +199,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn everything_in_the_way_is_told_at_once() {
+    async fn all_problems_are_reported_together() {
         let taken = TcpListener::bind(("127.0.0.1", 0)).unwrap();
         let mut place = place(taken.local_addr().unwrap().port());
         place.name = "no-such-name.invalid".to_owned();
@@ -213,7 +213,7 @@ mod tests {
     }
 
     #[test]
-    fn each_port_is_given_once() {
+    fn no_port_may_be_used_twice() {
         let mut place = place(44431);
         assert_eq!(same_ports(&place), []);
         (place.admin_port, place.transfer_port) = (8443, 8443);
@@ -231,7 +231,7 @@ mod tests {
     }
 
     #[test]
-    fn a_folder_is_measured_where_it_would_be() {
+    fn free_space_of_a_missing_folder_is_measured_at_its_ancestor() {
         assert_eq!(space(Path::new("/tmp/not/there/yet")), None);
     }
 }

@@ -1,5 +1,5 @@
-//! The cluster secret in the folder of a node that does not run: the step by hand before `join`, and the mend of a node
-//! that missed a change of the secret.
+//! Reads and imports the cluster secret in the folder of a stopped node. This is the manual step before `join`, and the fix for a node that
+//! missed a secret rotation.
 
 use std::path::Path;
 
@@ -8,7 +8,7 @@ use zeroize::Zeroizing;
 
 use crate::data_dir::{DataDir, DataDirError};
 
-/// Why the secret of a folder was not read or changed.
+/// Why a folder's secret could not be read or changed.
 #[derive(Debug, thiserror::Error)]
 pub enum FolderSecretError {
     #[error(transparent)]
@@ -17,7 +17,7 @@ pub enum FolderSecretError {
     Store(#[from] StoreError),
     #[error("the secret to import: {0}")]
     Text(SecretFileError),
-    #[error("{folder:?} has no secret that could be replaced: look at --dir, or leave --replace out")]
+    #[error("{folder:?} has no secret that could be replaced: check --dir, or omit --replace")]
     NothingToReplace { folder: std::path::PathBuf },
     #[error(
         "{folder:?} has the secret {theirs} already, and this one is {new}: add --replace if the other nodes have this one"
@@ -31,13 +31,13 @@ pub fn folder_secret(folder: &Path) -> Result<ClusterSecret, FolderSecretError> 
     Ok(store.load_secrets()?.current().clone())
 }
 
-/// The text of its file.
+/// The contents of the secret's file.
 pub fn export_secret(folder: &Path) -> Result<Zeroizing<String>, FolderSecretError> {
     Ok(folder_secret(folder)?.to_text())
 }
 
-/// Puts a secret into the folder, which is created if it is missing; gives its fingerprint. Another one in its place is
-/// kept for what is sealed under it. Whoever replaces one means a folder that is there already.
+/// Stores a secret in the folder and returns its fingerprint. A replaced secret is kept for the values that are sealed with it. A missing
+/// folder is created, unless `replace` is set, which implies that the folder exists.
 pub fn import_secret(folder: &Path, text: &str, replace: bool) -> Result<String, FolderSecretError> {
     let new = ClusterSecret::from_text(text).map_err(FolderSecretError::Text)?;
     if replace && !DataDir::new(folder).pki().exists() {
@@ -57,7 +57,7 @@ pub fn import_secret(folder: &Path, text: &str, replace: bool) -> Result<String,
             store.retire_secret()?;
         }
         None => {
-            // Keys that are here already, of a CA made before the secret came, are sealed from now on.
+            // Seal any existing keys, such as those of a CA that was created before the secret was imported.
             store.save_secrets(&new, None)?;
             store.adopt_secret(&new)?;
         }
@@ -70,7 +70,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_folder_takes_a_secret_and_another_only_if_told_so() {
+    fn an_existing_secret_is_replaced_only_on_request() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("node");
         let [first, second] = [(); 2].map(|()| ClusterSecret::generate().unwrap());

@@ -12,7 +12,7 @@ use super::Place;
 
 const DAY: Duration = Duration::from_secs(86_400);
 pub(super) const AUTHORITY_LIFETIME: Duration = Duration::from_secs(10 * 365 * 86_400);
-/// Renewed at two thirds of it, with no one asked.
+/// The certificate is renewed automatically at two thirds of this lifetime.
 pub(super) const CERTIFICATE_LIFETIME: Duration = Duration::from_secs(397 * DAY.as_secs());
 
 /// The alias of the first node's cluster certificate: the default of `Cluster.Crypto.Alias`.
@@ -23,7 +23,7 @@ pub(super) fn authority_name(host: &str) -> String {
     format!("Flotilla internal CA of {host}")
 }
 
-/// Makes the internal CA of a node.
+/// Creates the internal CA of a node.
 fn make_authority(place: &Place) -> Result<Authority, AuthorityError> {
     Authority::generate(&AuthorityParameters {
         common_name: authority_name(&place.name),
@@ -54,7 +54,7 @@ pub enum TrustError {
     Certificate(#[from] flotilla_pki::CertificateError),
 }
 
-/// A join that was cut off left its CA, and the cluster may know it by that already: it must be the same one again.
+/// Reuses the CA that an interrupted join left behind, because the cluster may already identify the node by it.
 pub(super) fn load_or_make_authority(store: &Store, place: &Place) -> Result<Authority, TrustError> {
     if let Some(authority) = store.load_authority()? {
         return Ok(authority);
@@ -64,20 +64,20 @@ pub(super) fn load_or_make_authority(store: &Store, place: &Place) -> Result<Aut
     Ok(authority)
 }
 
-/// Trust in the servers of other systems for a command that runs without a node. It accepts the CAs `others`, as a node does.
+/// The trust settings for external servers, for a command that runs without a node. Like a node, it accepts the CAs in `others`.
 pub(super) fn receiver_trust(place: &Place, others: &[&str]) -> anyhow::Result<ReceiverTrust> {
     let mut trust = TrustStore::new();
     for pem in others {
         trust.add_pem(pem.as_bytes())?;
     }
-    // Credentials require a certificate of their own. This one is never shown.
+    // Credentials require a local certificate. This one is never presented.
     let parameters = certificate_parameters(&place.name, place.certificate_names(), 1);
     let local = make_authority(place)?.issue(CLUSTER_ALIAS.parse()?, &parameters)?;
     let credentials = Credentials::new_unproven(CredentialsParts { local, trust, revoked: RevokedSerials::default() })?;
     Ok(ReceiverTrust::new(CredentialsHandle::new(credentials)))
 }
 
-/// Writes secret, CA, certificate under the alias, and the CAs of the others.
+/// Stores the secret, the CA, the certificate under the alias, and the other nodes' CAs.
 pub(super) fn store_trust(
     store: &Store,
     secret: &ClusterSecret,
@@ -93,7 +93,7 @@ pub(super) fn store_trust(
     for pem in others {
         trust.add_pem(pem.as_bytes())?;
     }
-    // The secret first: the private keys are sealed under it.
+    // Store the secret first, because the private keys are sealed with it.
     store.save_secrets(secret, None)?;
     store.save_authority(authority)?;
     // A certificate that was installed by hand is kept. A certificate that names another node is left over from an interrupted join
@@ -113,7 +113,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_join_under_another_number_makes_the_certificate_anew() {
+    fn a_join_with_a_different_node_id_reissues_the_certificate() {
         let folder = tempfile::tempdir().unwrap();
         let store = Store::open(folder.path().join("pki")).unwrap();
         let place = Place {

@@ -7,7 +7,7 @@ use ring::digest::{Context, SHA256};
 
 use super::{StepFailure, Steps};
 
-/// Hashed where it was read: handing it to another thread would take longer than the hash, which takes less than 50 µs.
+/// Files up to this size are hashed inline. That takes less than 50 µs, which is faster than passing them to another thread.
 const SMALL_BYTES: u64 = 16 << 10;
 
 impl Steps {
@@ -43,7 +43,7 @@ impl Steps {
                 .await;
         }
         if length != file.length || context.finish().as_ref() != file.sha256.0.as_slice() {
-            return Err(StepFailure::internal("the bytes differ from those that came in"));
+            return Err(StepFailure::internal("the bytes differ from those that were uploaded"));
         }
         Ok(format!("the checksum of {length} bytes is correct"))
     }

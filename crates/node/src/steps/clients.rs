@@ -1,7 +1,7 @@
-//! The HTTP clients of webhooks. Only of a receiver that was never reached is it certain that it has not acted. So a dial must fail
-//! before the call's own time is up, and how long to dial is a matter of the client, not of the request. So is whom it trusts.
+//! The HTTP clients for webhooks. A receiver has definitely not acted only if it was never reached, so the connect timeout must expire
+//! before the call's own timeout. Both the connect timeout and the trusted CAs are settings of the client, not of the request.
 //!
-//! Proxies are those of the environment (`HTTP_PROXY`, `HTTPS_PROXY`, `NO_PROXY`), which reqwest reads.
+//! reqwest reads the proxies from the environment (`HTTP_PROXY`, `HTTPS_PROXY`, `NO_PROXY`).
 
 use std::collections::BTreeMap;
 use std::error::Error;
@@ -13,33 +13,34 @@ use reqwest::redirect::Policy;
 use reqwest::{Client, ClientBuilder};
 use rustls::CertificateError;
 
-/// As long as a webhook may take. It is for the name, the connection and the TLS handshake: a resolver alone may take seconds when its first
-/// server is away.
+/// Equal to the longest webhook timeout. It covers name resolution, the connection and the TLS handshake. Resolution alone may take seconds
+/// if the first name server is down.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(300);
-/// A connection that has been idle for longer is not used again: the receiver may close it in that very moment, and nobody could tell whether
-/// it has acted. Servers close idle connections after 2 seconds and more.
+/// A connection that has been idle for longer is not reused, because the receiver might close it just as the request is sent, leaving the
+/// outcome unknown. Servers close idle connections after 2 seconds or more.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(1);
-/// The shortest time-out of a webhook is a millisecond.
+/// The shortest webhook timeout is one millisecond.
 const HALVINGS_MAX: u32 = 19;
-/// Far more than routes need at one time. Then all are made again, as most belong to routes that were changed since.
+/// Far more clients than routes need at one time. At this limit the cache is cleared, since most entries belong to routes that have
+/// changed.
 const CLIENTS_MAX: usize = 256;
-/// Some filters refuse requests without one.
+/// Some filters reject requests without a user agent.
 const USER_AGENT: &str = concat!("flotilla/", env!("CARGO_PKG_VERSION"));
 
-/// One client for each time to dial and each set of a step's own CAs, made when it is needed first.
+/// A cache with one client per connect timeout and set of step-specific CAs. Clients are created on first use.
 pub(crate) struct HttpClients {
     trust: ReceiverTrust,
     clients: Mutex<BTreeMap<(Duration, Option<String>), Client>>,
 }
 
-/// Why there is no client for a step.
+/// Why no client could be created for a step.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ClientError {
     #[error("the CA certificates of the step cannot be read ({0}): set the route again")]
     Authorities(#[from] flotilla_pki::CertificateError),
     #[error("TLS cannot be set up: {0}")]
     Tls(#[from] rustls::Error),
-    #[error("the HTTP client cannot be made: {0}")]
+    #[error("the HTTP client cannot be created: {0}")]
     Client(#[from] reqwest::Error),
 }
 
@@ -48,7 +49,7 @@ impl HttpClients {
         Self { trust, clients: Mutex::default() }
     }
 
-    /// For a call that may take so long, to a receiver that is trusted by these CAs (PEM) besides those of all webhooks.
+    /// The client for a call with this timeout. It trusts these CAs (PEM) in addition to those of all webhooks.
     pub(super) fn for_call(&self, timeout: Duration, authorities_pem: Option<&str>) -> Result<Client, ClientError> {
         let key = (connect_timeout(timeout), authorities_pem.map(str::to_owned));
         let mut clients = self.clients.lock();
@@ -70,7 +71,7 @@ impl HttpClients {
         Ok(Client::builder().tls_backend_preconfigured(tls).redirect(Policy::none()).user_agent(USER_AGENT))
     }
 
-    /// An error with its causes, and what helps if a CA is missing. The URL may hold a password and is left out.
+    /// Describes an error with its causes, and adds a hint if a CA is missing. The URL is omitted because it may contain a password.
     pub(super) fn explain(&self, error: &reqwest::Error) -> String {
         let text = if error.is_timeout() { "no answer in time" } else { "the request failed" };
         let causes = causes(error).skip(1).map(|cause| format!(": {cause}"));
@@ -94,7 +95,7 @@ impl HttpClients {
     }
 }
 
-/// The error and what it comes from, the outermost first.
+/// The error and its causes, outermost first.
 pub(crate) fn causes(error: &reqwest::Error) -> impl Iterator<Item = &(dyn Error + 'static)> {
     let mut next = Some(error as &(dyn Error + 'static));
     std::iter::from_fn(move || {
@@ -112,7 +113,7 @@ pub(crate) fn refused_certificate(error: &reqwest::Error) -> Option<&Certificate
     }
 }
 
-/// Errors of TLS come inside of those of the connection, which do not name them as their source.
+/// TLS errors are wrapped in connection errors, which do not expose them as their source.
 fn tls_error<'a>(cause: &'a (dyn Error + 'static)) -> Option<&'a rustls::Error> {
     match cause.downcast_ref::<std::io::Error>() {
         Some(wrapped) => tls_error(wrapped.get_ref()?),
@@ -120,7 +121,7 @@ fn tls_error<'a>(cause: &'a (dyn Error + 'static)) -> Option<&'a rustls::Error> 
     }
 }
 
-/// [`CONNECT_TIMEOUT`], or of its halves the longest that ends before the call.
+/// [`CONNECT_TIMEOUT`], halved until it expires before the call's timeout.
 fn connect_timeout(call: Duration) -> Duration {
     let mut halves = (0..=HALVINGS_MAX).map(|halvings| CONNECT_TIMEOUT / (1 << halvings));
     halves.find(|half| *half < call).unwrap_or(CONNECT_TIMEOUT / (1 << HALVINGS_MAX))
@@ -140,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn a_dial_ends_before_the_call() {
+    fn the_connect_timeout_expires_before_the_call_timeout() {
         for (call_ms, expected_us) in
             [(300_000, 150_000_000), (10_000, 9_375_000), (3_000, 2_343_750), (1_000, 585_937), (1, 572)]
         {
@@ -149,12 +150,12 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_host_that_does_not_answer_was_not_reached() {
+    async fn an_unresponsive_host_counts_as_not_reached() {
         let socket = TcpSocket::new_v4().unwrap();
         socket.bind("127.0.0.1:0".parse().unwrap()).unwrap();
         let listener = socket.listen(1).unwrap();
         let address = listener.local_addr().unwrap();
-        // Nobody takes them, so that the system drops whatever else comes.
+        // These connections are never accepted, so the system drops any further ones.
         let mut waiting = Vec::new();
         while let Ok(Ok(one)) = tokio::time::timeout(Duration::from_millis(200), TcpStream::connect(address)).await {
             waiting.push(one);
@@ -166,7 +167,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_connection_that_was_idle_is_not_used_again() {
+    async fn an_idle_connection_is_not_reused() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let url = format!("http://{}/", listener.local_addr().unwrap());
         let (accepted, mut connections) = mpsc::unbounded_channel();
@@ -180,7 +181,7 @@ mod tests {
         let call = async || client.post(&url).send().await.unwrap().bytes().await.unwrap();
         call().await;
         connections.try_recv().expect("a new connection");
-        // How long a connection rests is what this is about.
+        // The test is about idle time, so it has to sleep.
         tokio::time::sleep(IDLE_TIMEOUT + Duration::from_millis(100)).await;
         call().await;
         connections.try_recv().expect("a new connection");

@@ -1,8 +1,8 @@
-//! Threads for steps that need the processor rather than the network.
+//! A thread pool for CPU-bound steps.
 //!
-//! A node may run a thousand steps at once on two cores. If each of them computed on the shared runtime, heartbeats and
-//! the log would wait behind a thousand pieces of work. So computing happens here: on one thread less than there are
-//! cores, at a lower priority of the operating system, piece by piece, so that long jobs take turns.
+//! A node may run a thousand concurrent steps on two cores. If they all computed on the shared runtime, heartbeats and the log would wait
+//! behind a thousand pieces of work. They compute here instead, on one thread fewer than there are cores and at a lower OS priority. Work
+//! is submitted in pieces, so that long jobs take turns.
 
 use std::any::Any;
 use std::io;
@@ -13,10 +13,9 @@ use crossbeam::channel::{Receiver, Sender, bounded};
 use rustix::process::{getpriority_process, setpriority_process};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
 
-/// Under load such a thread gets about a tenth of what one of the runtime gets (sched(7): each step of niceness is a
-/// factor of 1.25).
+/// Under load, such a thread gets about a tenth of the CPU time of a runtime thread (sched(7): each step of niceness is a factor of 1.25).
 pub(super) const NICENESS: i32 = 10;
-/// Pieces that lie ready for each thread, so that it need not wait for its next one. Whoever has more waits, in order.
+/// The pieces queued per thread, so that a thread never waits for its next one. Further callers wait in order.
 const READY_FOR_EACH: usize = 2;
 
 type Job = Box<dyn FnOnce() + Send>;
@@ -26,12 +25,12 @@ type Panic = Box<dyn Any + Send>;
 #[derive(Clone)]
 pub(crate) struct CpuPool {
     jobs: Sender<Job>,
-    /// As many permits as `jobs` has places, given back when a piece is begun.
+    /// One permit per slot in `jobs`, released when a piece starts.
     room: Arc<Semaphore>,
 }
 
 impl CpuPool {
-    /// One thread less than the machine has cores, but one at least.
+    /// Creates a pool with one thread fewer than the machine has cores, but at least one.
     pub(crate) fn for_this_machine() -> io::Result<Self> {
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         Self::start(cores.saturating_sub(1).max(1))
@@ -47,7 +46,7 @@ impl CpuPool {
         Ok(Self { jobs, room: Arc::new(Semaphore::new(places)) })
     }
 
-    /// Computes one piece, which should take no more than some milliseconds. A panic in it is the caller's.
+    /// Computes one piece, which should take no more than a few milliseconds. A panic in it propagates to the caller.
     pub(crate) async fn run<T: Send + 'static>(&self, piece: impl FnOnce() -> T + Send + 'static) -> T {
         let Ok(room) = Arc::clone(&self.room).acquire_owned().await else {
             unreachable!("the semaphore is never closed");
@@ -55,30 +54,30 @@ impl CpuPool {
         let (answer, answered) = oneshot::channel();
         let job: Job = Box::new(move || compute(piece, room, answer));
         if self.jobs.try_send(job).is_err() {
-            unreachable!("each permit is a place, and threads live as long as a handle does");
+            unreachable!("each permit reserves a slot, and the threads live as long as a handle does");
         }
         match answered.await {
             Ok(Ok(value)) => value,
             Ok(Err(panic)) => resume_unwind(panic),
-            Err(_dropped) => unreachable!("a job answers unless nobody listens"),
+            Err(_dropped) => unreachable!("a job always responds while its caller is waiting"),
         }
     }
 }
 
 fn compute<T>(piece: impl FnOnce() -> T, room: OwnedSemaphorePermit, answer: oneshot::Sender<Result<T, Panic>>) {
     drop(room);
-    // The step was cancelled meanwhile.
+    // Skip the piece if the step was cancelled in the meantime.
     if !answer.is_closed() {
         let _ = answer.send(catch_unwind(AssertUnwindSafe(piece)));
     }
 }
 
 fn run(waiting: &Receiver<Job>) {
-    // On Linux the priority is a thread's own, and a thread's id stands for a process's here.
+    // On Linux, each thread has its own priority, and these calls accept a thread id as the process id.
     let own = Some(rustix::thread::gettid());
     let lowered = getpriority_process(own).and_then(|usual| setpriority_process(own, usual + NICENESS));
     if let Err(error) = lowered {
-        tracing::warn!(%error, "computing goes on at the usual priority");
+        tracing::warn!(%error, "the compute thread continues at normal priority");
     }
     for job in waiting {
         job();
@@ -96,7 +95,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_panic_is_the_callers_and_the_thread_goes_on() {
+    async fn a_panic_reaches_the_caller_and_the_thread_survives() {
         let pool = CpuPool::start(1).unwrap();
         let panicked = tokio::spawn({
             let pool = pool.clone();
@@ -107,7 +106,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_nobody_waits_for_any_more_is_not_computed() {
+    async fn cancelled_pieces_are_not_computed() {
         let pool = CpuPool::start(1).unwrap();
         let (let_go, blocked) = std::sync::mpsc::channel::<()>();
         let (begins, begun) = oneshot::channel();
@@ -134,12 +133,12 @@ mod tests {
     }
 
     #[test]
-    fn its_threads_have_a_lower_priority() {
+    fn pool_threads_have_a_lower_priority() {
         let pool = CpuPool::start(1).unwrap();
         let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
         let nice = || getpriority_process(Some(rustix::thread::gettid())).unwrap();
         let before = nice();
-        // 19 is the lowest there is.
+        // 19 is the lowest priority.
         assert_eq!(runtime.block_on(pool.run(nice)), (before + NICENESS).min(19));
         assert_eq!(nice(), before, "of this thread");
     }
@@ -149,7 +148,7 @@ mod tests {
     const PIECES: usize = 2;
     const TICK: Duration = Duration::from_millis(100);
 
-    /// Runs many hashing steps at once, and says how late a heartbeat was at worst meanwhile and how many computed at once.
+    /// Runs many concurrent hashing steps. Returns the worst heartbeat delay and the peak number of steps computing at the same time.
     async fn lateness(pool: Option<CpuPool>) -> (Duration, usize, Duration) {
         let (running, most) = (Arc::new(AtomicUsize::new(0)), Arc::new(AtomicUsize::new(0)));
         let piece = Arc::new(vec![7u8; PIECE_BYTES]);
@@ -170,7 +169,7 @@ mod tests {
                         Some(pool) => pool.run(hash).await,
                         None => hash(),
                     }
-                    // As a step does that waits for its next piece from the disk.
+                    // Yield, like a step that waits for its next piece from the disk.
                     tokio::task::yield_now().await;
                 }
             });
@@ -192,7 +191,7 @@ mod tests {
     }
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-    async fn a_thousand_hashing_steps_leave_the_runtime_to_heartbeats() {
+    async fn a_thousand_hashing_steps_do_not_delay_heartbeats() {
         const THREADS: usize = 1;
         let (bare, _, bare_took) = lateness(None).await;
         let (pooled, most, took) = lateness(Some(CpuPool::start(THREADS).unwrap())).await;

@@ -1,4 +1,4 @@
-//! Why a step did not succeed, which says what becomes of its event.
+//! The ways in which a step can fail, which determine what happens to its event.
 
 use std::time::Duration;
 
@@ -11,13 +11,13 @@ pub(super) enum StepFailure {
     Failed { message: String, retryable: bool },
     /// The step had no effect, or is safe to repeat, and its receiver specified how long to wait.
     Postponed { message: String, delay: Duration },
-    /// Nothing outside was asked for anything yet: a fault of this side. Tried again after a delay of its own.
+    /// A fault within the cluster, before any external system was contacted. It has its own retry delay.
     Internal { message: String },
     /// The step may have had an effect and must not be repeated automatically.
     OutcomeUnknown { message: String },
     /// The step cannot run yet. No failure is counted.
     Waiting { message: String, delay_ms: u64 },
-    /// The lease is not valid any more: whatever was found out counts for nothing.
+    /// The lease is no longer valid, so any result is discarded.
     LeaseLost,
 }
 
@@ -41,12 +41,12 @@ impl StepFailure {
         Self::Failed { message: message.to_string(), retryable: false }
     }
 
-    /// The fault is on this side: the disk, a copy that is missing, no quorum. Nobody outside was asked for anything yet.
+    /// A fault within the cluster, such as a disk error, a missing copy or no quorum. No external system has been contacted yet.
     pub(super) fn internal(message: impl ToString) -> Self {
         Self::Internal { message: message.to_string() }
     }
 
-    /// The step was begun and did not come to an end.
+    /// The step started but did not finish.
     pub(super) fn doubtful(message: impl ToString, idempotent: bool) -> Self {
         if idempotent { Self::retryable(message) } else { Self::OutcomeUnknown { message: message.to_string() } }
     }
@@ -61,18 +61,18 @@ impl From<ProposalError> for StepFailure {
         match rejection {
             Rejection::StaleLease { .. } | Rejection::StaleSession { .. } => Self::LeaseLost,
             rejection if rejection.is_temporary() => Self::internal(rejection),
-            // The partner may fetch and delete something meanwhile.
+            // The partner may download and delete some files in the meantime.
             Rejection::QuotaBytes { .. } | Rejection::QuotaFiles { .. } => Self::retryable(rejection),
             rejection => Self::permanent(rejection),
         }
     }
 }
 
-/// A line in the log for each run that failed: who looks for the cause there finds it with the event's number.
+/// Logs a line for each failed run, so that the cause can be found by the event's number.
 pub(super) fn log(work: &WorkItem, outcome: &WorkOutcome) {
     let (message, reason) = match &outcome.end {
         WorkEnd::Done | WorkEnd::Returned | WorkEnd::Waiting { .. } => return,
-        WorkEnd::OutcomeUnknown { reason, .. } => ("the outcome of a step is unknown: somebody has to decide", reason),
+        WorkEnd::OutcomeUnknown { reason, .. } => ("the outcome of a step is unknown: an operator has to decide", reason),
         WorkEnd::Failed { reason, .. } | WorkEnd::FailedInternally { reason } | WorkEnd::Postponed { reason, .. } => {
             ("a step failed", reason)
         }

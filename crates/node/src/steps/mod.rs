@@ -1,11 +1,11 @@
-//! The steps of a route, carried out: the GMP workers' port to files, the log and the outside.
+//! Runs the steps of a route. This is the GMP workers' port to files, the log and external systems.
 //!
 //! | file | subject |
 //! |---|---|
 //! | `checksum`, `publish`, `log_line`, `command`, `webhook` | the step of that name |
 //! | `actions` | steps that select, change and move files |
 //! | `subject`, `failure`, `restored`, `plain_text` | what a step works on, and how it ends |
-//! | `clients`, `cpu`, `watch` | HTTP clients, threads that compute, spans and metrics |
+//! | `clients`, `cpu`, `watch` | HTTP clients, compute threads, spans and metrics |
 
 mod actions;
 mod checksum;
@@ -43,9 +43,9 @@ pub(crate) use watch::Watch;
 use watch::{RunWatch, StepWatch};
 pub(crate) use webhook::quoted_from;
 
-/// How long a step that has no time-out of its own may go on without progress.
+/// How long a step without its own timeout may run without progress.
 const STEP_TIMEOUT: Duration = Duration::from_secs(3600);
-/// How long a worker waits for the log; an event is tried again when there is no quorum.
+/// How long a worker waits for the log. If there is no quorum, the event is retried.
 const SPARE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Carries out steps on this node.
@@ -58,11 +58,11 @@ pub(crate) struct Steps {
     pub(crate) secrets: SecretHandle,
     pub(crate) watch: Watch,
     pub(crate) cpu: CpuPool,
-    /// Where the programs of `command` steps are, if this node runs any.
+    /// The folder with the programs for `command` steps, if this node runs any.
     pub(crate) commands_dir: Option<PathBuf>,
     /// Kills the programs of `command` steps if this node is killed or freezes.
     pub(crate) guard: Guard,
-    /// For the files that these programs return. Emptied when the node starts.
+    /// The folder for the output files of these programs. It is emptied when the node starts.
     pub(crate) scratch_dir: PathBuf,
     pub(crate) services: Arc<Services>,
 }
@@ -120,7 +120,7 @@ impl Steps {
             let result = if is_basic {
                 self.run_step(&work, index, step, &progress, &seen).await
             } else {
-                // Boxed: the many events with basic steps only do not pay for its size.
+                // Boxed, so that the many events with only basic steps do not pay for the size of this future.
                 Box::pin(StepRun::new(self, &work, index, &progress).run(step, &seen)).await
             };
             seen.end(&result);
@@ -147,7 +147,7 @@ impl Steps {
         WorkOutcome { steps: progress.ended(), end: WorkEnd::Done }
     }
 
-    /// After a step that has found no files, nothing runs until the next step that looks for some.
+    /// After a step that found no files, all steps are skipped until the next one that looks for files.
     fn is_skipped(&self, work: &WorkItem, step: &Step) -> bool {
         let (state, event) = (self.log.view().state, work.event.id);
         !matches!(step.kind(), "select" | "fetch")
@@ -207,7 +207,7 @@ impl Steps {
         }
     }
 
-    /// Until an upgrade is finished there may be nodes that cannot read what was postponed: then the usual delay holds.
+    /// Until an upgrade is finished, some nodes may be unable to read a postponement, so the usual retry delay applies.
     fn postponed(&self, reason: String, delay: Duration) -> WorkEnd {
         if self.log.view().state.formats().has(Feature::PostponedEvents) {
             WorkEnd::Postponed { reason, delay_ms: u64::try_from(delay.as_millis()).unwrap_or(u64::MAX) }
@@ -216,7 +216,7 @@ impl Steps {
         }
     }
 
-    /// Notes in the log that a step is about to run that must not be repeated.
+    /// Records in the log that a non-repeatable step is about to run.
     async fn begin(&self, work: &WorkItem, step: u32) -> Result<(), WorkEnd> {
         let command = Command::BeginStep {
             event: work.event.id,
@@ -229,14 +229,14 @@ impl Steps {
         match self.propose(command).await {
             Ok(_) => Ok(()),
             Err(StepFailure::LeaseLost) => Err(WorkEnd::Returned),
-            // Noted or not, the step has not run.
+            // Whether or not the command was recorded, the step has not run.
             Err(failure) => {
                 Err(WorkEnd::FailedInternally { reason: failure.reported().unwrap_or_default().to_owned() })
             }
         }
     }
 
-    /// One command for a leased event.
+    /// Proposes one command for a leased event.
     async fn propose(&self, command: Command) -> Result<Outcome, StepFailure> {
         Ok(self.log.propose(command).await?.outcome)
     }

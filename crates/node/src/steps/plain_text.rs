@@ -1,17 +1,17 @@
-//! Text from programs and receivers, made fit for one line of a log, a table or a page.
+//! Sanitises text from programs and receivers for use in one line of a log, a table or a page.
 
-/// As one line of plain text: without characters that steer a terminal or turn the direction of what follows.
+/// Converts bytes to one line of plain text, without terminal control characters or bidirectional overrides.
 pub(super) fn one_line(bytes: &[u8]) -> String {
     let text = String::from_utf8_lossy(bytes);
     let words = text.split(|character: char| character.is_whitespace() || steers(character));
     words.filter(|word| !word.is_empty()).collect::<Vec<_>>().join(" ")
 }
 
-/// The beginning of a text, which may have been cut off anywhere: at most so many bytes, and no half character at the end.
+/// The first `bytes_max` bytes at most of a text that may have been cut anywhere, without a partial character at the end.
 pub(super) fn beginning(bytes: &[u8], bytes_max: usize) -> String {
     let cut = &bytes[..bytes.len().min(bytes_max)];
     let mut text = one_line(&cut[..cut.len() - half_character(cut)]);
-    // Each byte that is no UTF-8 has become a character of three.
+    // Each invalid UTF-8 byte has become a three-byte replacement character.
     text.truncate(text.floor_char_boundary(bytes_max));
     text
 }
@@ -22,7 +22,7 @@ fn steers(character: char) -> bool {
     turns || character == '\u{feff}' || character.is_control()
 }
 
-/// Length of a character at the end whose other bytes are missing.
+/// The length of an incomplete character at the end.
 fn half_character(bytes: &[u8]) -> usize {
     let is_half = |length: &usize| match std::str::from_utf8(&bytes[bytes.len() - length..]) {
         Err(error) => error.valid_up_to() == 0 && error.error_len().is_none(),
@@ -36,7 +36,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn nothing_steers_a_terminal_or_begins_a_line() {
+    fn terminal_controls_and_line_breaks_are_removed() {
         assert_eq!(one_line(b"a\r\n  b\x1b[2Jc\x07\x7f \xc2\x9b31md\0"), "a b [2Jc 31md");
         assert_eq!(one_line("abc\u{202e}fed\u{2069} \u{feff}x\u{2028}y".as_bytes()), "abc fed x y");
         assert_eq!(one_line("<b>&amp; Übergröße 価格".as_bytes()), "<b>&amp; Übergröße 価格");
@@ -45,7 +45,7 @@ mod tests {
     }
 
     #[test]
-    fn a_text_is_cut_between_characters() {
+    fn a_text_is_truncated_at_a_character_boundary() {
         for (text, bytes_max, expected) in
             [("äöü", 6, "äöü"), ("äöü", 5, "äö"), ("äöü", 1, ""), ("価格", 5, "価"), ("a🚢", 4, "a"), ("a🚢", 5, "a🚢")]
         {

@@ -1,4 +1,4 @@
-//! The `publish` step: the file appears in another account. One command, no bytes.
+//! The `publish` step: makes the file appear in another account, with one command and without copying any bytes.
 
 use flotilla_clock::now_ms;
 use flotilla_model::{AccountName, Command, Outcome, PublishFile, WorkItem};

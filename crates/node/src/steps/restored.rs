@@ -1,4 +1,4 @@
-//! Steps of events that are older than a restore. The cluster that the backup was taken of may have carried them out since.
+//! Steps of events that predate a restore. The original cluster may have run them after the backup was taken.
 
 use flotilla_clock::now_ms;
 use flotilla_model::{FormerCluster, Step, StepReport, StepResult, WorkItem, WorkerId};
@@ -8,7 +8,7 @@ use super::Steps;
 pub(super) const REASON: &str = FormerCluster::DOUBT;
 
 impl Steps {
-    /// The report that replaces running a step that must not be repeated after a restore, until a person has decided about it.
+    /// The report that a non-repeatable step gets after a restore instead of running, until an operator has decided about it.
     pub(super) fn held_back(&self, work: &WorkItem, index: u32, step: &Step, worker: WorkerId) -> Option<StepReport> {
         // The first test spares most steps a look at the state.
         let is_harmless = step.is_idempotent() && !step.is_automation();

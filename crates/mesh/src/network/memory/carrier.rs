@@ -1,4 +1,4 @@
-//! A connection of the network in memory: two buffers, and a carrier for each direction.
+//! A connection of the in-memory network: two buffers, and a carrier for each direction.
 
 use std::sync::Arc;
 
@@ -7,7 +7,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::Shared;
 
-/// Bytes that a connection holds in each direction before its writer waits; like a socket buffer.
+/// The bytes that a connection buffers in each direction before its writer waits, like a socket buffer.
 const BUFFER_BYTES: usize = 64 * 1024;
 
 struct Carrier {
@@ -18,7 +18,7 @@ struct Carrier {
     shared: Arc<Shared>,
 }
 
-/// Joins two nodes; returns the ends for the first and for the second.
+/// Connects two nodes and returns their ends, in the same order.
 pub(super) fn connect(shared: &Arc<Shared>, ends: [&str; 2], over: CancellationToken) -> (DuplexStream, DuplexStream) {
     let (near, near_carrier) = tokio::io::duplex(BUFFER_BYTES);
     let (far, far_carrier) = tokio::io::duplex(BUFFER_BYTES);
@@ -33,7 +33,7 @@ pub(super) fn connect(shared: &Arc<Shared>, ends: [&str; 2], over: CancellationT
     };
     let forth = carrier(near_read, far_write, ends);
     let back = carrier(far_read, near_write, [ends[1], ends[0]]);
-    // Ends when both directions are at their end, or the connection is broken.
+    // The task ends when both directions are closed or the connection is broken.
     tokio::spawn(async move {
         let _over = over.clone().drop_guard();
         tokio::select! {
@@ -57,7 +57,7 @@ impl Carrier {
             }
             self.shared.weather.joined(&self.from, &self.to).await;
             if length == 0 {
-                // Passes the end on; an error means that the other side is gone already.
+                // Forward the end of the stream. An error means that the other side is already gone.
                 let _ = self.write.shutdown().await;
                 return;
             }

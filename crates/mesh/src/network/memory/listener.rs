@@ -1,4 +1,4 @@
-//! The accepting end of the network in memory.
+//! The listener of the in-memory network.
 
 use std::io;
 use std::sync::Arc;
@@ -44,7 +44,7 @@ impl Listener for MemoryListener {
 impl Drop for MemoryListener {
     fn drop(&mut self) {
         let mut table = self.shared.table.lock();
-        // After a crash the node may have started anew at this address already.
+        // After a crash, the node may already have restarted at this address.
         if table.listeners.get(&self.address).is_some_and(|entry| entry.number == self.number) {
             table.listeners.remove(&self.address);
         }

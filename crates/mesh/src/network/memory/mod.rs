@@ -1,6 +1,6 @@
-//! The mesh in memory: addresses are names in a table, connections are pairs of bounded buffers with a carrier
-//! between them that can delay, hold back (partition) or drop (crash) what they carry. Uses tokio's clock and its own
-//! seeded generator only, so it is deterministic under a paused clock.
+//! An in-memory network for the mesh. Addresses are names in a table. A connection is a pair of bounded buffers with a carrier between them
+//! that can delay data, hold it back (partition) or drop it (crash). It uses only tokio's clock and its own seeded generator, so it is
+//! deterministic under a paused clock.
 
 mod carrier;
 mod listener;
@@ -25,10 +25,10 @@ use weather::Weather;
 
 pub use weather::MemoryFaults;
 
-/// Connections not yet accepted; the next is refused, like a full listen queue.
+/// The limit on connections that are not yet accepted. Further ones are refused, as with a full listen queue.
 const LISTEN_QUEUE_LENGTH: usize = 1024;
 
-/// A network in memory, as seen by one node; see [`MemoryNetwork::node`].
+/// An in-memory network, as seen by one node; see [`MemoryNetwork::node`].
 #[derive(Clone)]
 pub struct MemoryNetwork {
     name: String,
@@ -50,12 +50,12 @@ struct Table {
 }
 
 struct Entry {
-    /// Tells this listener from an earlier one at the same address.
+    /// Distinguishes this listener from an earlier one at the same address.
     number: u64,
     connections: mpsc::Sender<(DuplexStream, String)>,
 }
 
-/// A connection between two nodes; cancelled when it is over.
+/// A connection between two nodes. Its token is cancelled when it ends.
 struct Connection {
     ends: [String; 2],
     over: CancellationToken,
@@ -80,12 +80,12 @@ impl MemoryNetwork {
         Self { name: name.to_owned(), shared: self.shared.clone() }
     }
 
-    /// Sets delays and stalls of all connections, old ones too.
+    /// Sets the delays and stalls of all connections, including existing ones.
     pub fn set_faults(&self, faults: MemoryFaults) {
         self.shared.weather.set_faults(faults);
     }
 
-    /// Holds back all data between two nodes, and lets no new connection come about, until [`MemoryNetwork::heal`].
+    /// Holds back all data and new connections between two nodes until [`MemoryNetwork::heal`].
     pub fn partition(&self, first: &str, second: &str) {
         self.cut(first, second);
         self.cut(second, first);
@@ -147,11 +147,11 @@ impl Network for MemoryNetwork {
 }
 
 impl MemoryNetwork {
-    /// Waits as long as the host is cut off.
+    /// Waits for as long as the host is cut off.
     async fn connect(&self, address: &str) -> io::Result<BoxedStream> {
         let refused = || io::Error::from(io::ErrorKind::ConnectionRefused);
         let host = self.shared.table.lock().hosts.get(address).cloned().ok_or_else(refused)?;
-        // A host that is cut off refuses nothing: its refusal would not arrive either.
+        // A host that is cut off cannot refuse a connection, because the refusal would not arrive either.
         self.shared.weather.joined(&self.name, &host).await;
         self.shared.weather.joined(&host, &self.name).await;
         tokio::time::sleep(self.shared.weather.delay()).await;

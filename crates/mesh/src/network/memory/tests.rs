@@ -1,4 +1,4 @@
-//! The network in memory does what the simulation asks of it.
+//! Tests of the in-memory network's simulated faults.
 
 use std::io::ErrorKind;
 use std::time::Duration;
@@ -15,7 +15,7 @@ fn milliseconds(count: u64) -> Duration {
     Duration::from_millis(count)
 }
 
-/// A connection from node `a` to node `b`, with the listener that took it.
+/// A connection from node `a` to node `b`, with the listener that accepted it.
 async fn connected(network: &MemoryNetwork) -> (BoxedStream, BoxedStream, Box<dyn Listener>) {
     let listener = network.node("b").bind(ADDRESS).await.unwrap();
     let near = network.node("a").connect(ADDRESS).await.unwrap();
@@ -39,7 +39,7 @@ async fn a_cut_holds_back_one_direction_until_it_heals() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn broken_connections_end_at_once_and_can_be_made_again() {
+async fn broken_connections_end_immediately_and_can_be_reopened() {
     let network = MemoryNetwork::seeded(1);
     let (mut near, mut far, listener) = connected(&network).await;
     network.reset("a", "c");
@@ -53,7 +53,7 @@ async fn broken_connections_end_at_once_and_can_be_made_again() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_dead_process_refuses_and_its_last_breath_does_not_harm_its_successor() {
+async fn a_crashed_node_refuses_connections_and_its_cleanup_spares_its_successor() {
     let network = MemoryNetwork::seeded(1);
     let (mut near, _far, listener) = connected(&network).await;
     network.crash("b");
@@ -69,7 +69,7 @@ async fn a_dead_process_refuses_and_its_last_breath_does_not_harm_its_successor(
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_seed_draws_the_same_delays_and_stalls_again() {
+async fn the_same_seed_produces_the_same_delays_and_stalls() {
     let draw = async |seed| {
         let network = MemoryNetwork::seeded(seed);
         let (mut near, mut far, _listener) = connected(&network).await;

@@ -9,26 +9,26 @@ use tokio::sync::Notify;
 /// The delay caused by a lost packet: the sender's kernel retransmits it after this time (Linux's minimum).
 const RETRANSMISSION_TIMEOUT: Duration = Duration::from_millis(200);
 
-/// How bad the network is, between any two nodes.
+/// The faults that apply between any two nodes.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct MemoryFaults {
-    /// A piece of data takes at least this long.
+    /// The minimum delay of a piece of data.
     pub delay_min: Duration,
-    /// And at most this long.
+    /// The maximum delay of a piece of data.
     pub delay_max: Duration,
-    /// So many of a thousand pieces, and all behind them, are held up as by a lost packet.
+    /// How many pieces per thousand stall as if a packet were lost. A stall also delays all later pieces.
     pub stalls_per_mille: u64,
 }
 
 pub(super) struct Weather {
     state: Mutex<State>,
-    /// One list for all who wait, woken in the order in which they came: a `watch` wakes in random order.
+    /// Wakes all waiters in arrival order. A `watch` would wake them in random order.
     changed: Notify,
 }
 
 struct State {
     faults: MemoryFaults,
-    /// From whom to whom nothing passes.
+    /// The (sender, receiver) pairs between which no data passes.
     cut: BTreeSet<(String, String)>,
     random: u64,
 }
@@ -52,7 +52,7 @@ impl Weather {
         self.changed.notify_waiters();
     }
 
-    /// How long the next piece of data takes.
+    /// The delay of the next piece of data.
     pub(super) fn delay(&self) -> Duration {
         let mut state = self.state.lock();
         let MemoryFaults { delay_min, delay_max, stalls_per_mille } = state.faults;
@@ -61,11 +61,11 @@ impl Weather {
         if state.random_below(1000) < stalls_per_mille { delay + RETRANSMISSION_TIMEOUT } else { delay }
     }
 
-    /// Waits until data passes from one node to another.
+    /// Waits until data can pass from one node to another.
     pub(super) async fn joined(&self, from: &str, to: &str) {
         let way = (from.to_owned(), to.to_owned());
         loop {
-            // Made before the look: it hears of everything from here on.
+            // Subscribe before the check, so that no change is missed.
             let changed = self.changed.notified();
             if !self.state.lock().cut.contains(&way) {
                 return;
@@ -76,7 +76,7 @@ impl Weather {
 }
 
 impl State {
-    /// SplitMix64: spreads, nothing more is needed.
+    /// SplitMix64, which is good enough for simulated faults.
     fn random_below(&mut self, bound: u64) -> u64 {
         self.random = self.random.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mixed = (self.random ^ (self.random >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);

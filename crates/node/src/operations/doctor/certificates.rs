@@ -1,4 +1,4 @@
-//! The certificates that members show, judged as this node's TLS would judge them in the next handshake.
+//! Verifies the members' certificates as this node's TLS would in the next handshake.
 
 use flotilla_actors::certificates::alias_in_force;
 use flotilla_admin::nodes::MemberCertificate;
@@ -7,7 +7,7 @@ use flotilla_model::{NodeId, State};
 use flotilla_pki::{Credentials, PeerSide, parse_chain_pem};
 use rustls::pki_types::{CertificateDer, UnixTime};
 
-/// Its own as it is in force; the others' as they were reported to the log.
+/// Verifies this node's active certificate, and the other members' certificates as reported to the log.
 pub(super) fn judge(credentials: &Credentials, state: &State, own: NodeId, now: UnixTime) -> Vec<MemberCertificate> {
     let mut judged = vec![MemberCertificate {
         node: own,
@@ -16,7 +16,7 @@ pub(super) fn judge(credentials: &Credentials, state: &State, own: NodeId, now: 
     }];
     for node in state.members.values().map(|member| member.id).filter(|node| *node != own) {
         let alias = alias_in_force(state, node, TlsPort::Cluster);
-        // A member that has not started yet has reported none.
+        // A member that has not started yet has reported no certificate.
         let Some(record) = state.certificates.get(&(node, alias.clone())) else { continue };
         let refusal = match parse_chain_pem(record.chain_pem.as_bytes()) {
             Ok(chain) => refusal(credentials, &chain, now),
@@ -27,7 +27,7 @@ pub(super) fn judge(credentials: &Credentials, state: &State, own: NodeId, now: 
     judged
 }
 
-/// Links are dialled from both ends.
+/// Links are dialled in both directions, so check both roles.
 fn refusal(credentials: &Credentials, chain: &[CertificateDer<'_>], now: UnixTime) -> Option<String> {
     let sides = [PeerSide::Client, PeerSide::Server];
     sides.into_iter().find_map(|side| credentials.examine_peer(chain, side, now).err()).map(|error| error.to_string())
@@ -130,7 +130,7 @@ mod tests {
     }
 
     #[test]
-    fn a_certificate_is_judged_as_a_handshake_would() {
+    fn a_certificate_is_verified_as_in_a_handshake() {
         let (ours, theirs) = (authority("CA 1"), authority("CA 2"));
         let alias = alias_in_force(&State::default(), NodeId(2), TlsPort::Cluster);
         let (own, other) = (issue(&ours, &alias, 1), issue(&theirs, &alias, 2));

@@ -1,4 +1,4 @@
-//! Looks for files without contents: in the state, and in this node's store.
+//! Looks for files whose contents are missing from the state or from this node's store.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -10,10 +10,10 @@ use flotilla_model::{BlobId, NodeId, State};
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
-/// Less than a node's answer may take.
+/// Shorter than the timeout for a node's response.
 const DEADLINE: Duration = Duration::from_secs(15);
 
-/// One walk at a time, however many people run the doctor. The others wait until their deadline.
+/// Only one scan runs at a time, however many operators run the doctor. Other calls wait until their deadline.
 static TURN: Semaphore = Semaphore::const_new(1);
 
 pub(super) async fn look_at(node: NodeId, consensus: Consensus, store: BlobStore) -> Result<ContentFacts, String> {
@@ -38,7 +38,7 @@ fn find(node: NodeId, consensus: &Consensus, store: &BlobStore) -> ContentFacts 
     let (mut only_copies, mut copies) = (BTreeSet::new(), BTreeSet::new());
     for (blob, row) in state.blobs.iter().filter(|(_, row)| row.holders.contains(&node)) {
         let is_lacking = !store.contains(*blob) || store.is_damaged(*blob);
-        // The newest state is asked too: a file may have been deleted and swept during the walk.
+        // Check the latest state too, because a file may have been deleted and swept during the scan.
         if is_lacking && is_held_by(state, *blob, node) && is_held_by(&consensus.view().state, *blob, node) {
             let is_only = row.holders.len() == 1 && !state.objects.contains(blob);
             let group = if is_only { &mut only_copies } else { &mut copies };

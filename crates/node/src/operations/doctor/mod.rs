@@ -1,4 +1,4 @@
-//! This node looks at itself and around. Everything at once, each with a deadline of a few seconds.
+//! Checks this node and its environment. All checks run concurrently, each with a deadline of a few seconds.
 
 mod certificates;
 mod contents;
@@ -19,7 +19,7 @@ use tokio::time::timeout;
 use super::Operations;
 use crate::usage::process_usage;
 
-/// A disk that does not write within this holds up everything else too.
+/// A disk that cannot complete a write within this time also delays everything else.
 const DISK_DEADLINE: Duration = Duration::from_secs(5);
 
 fn facts(alias: &str, info: &CertificateInfo) -> CertificateFacts {
@@ -60,7 +60,7 @@ impl Operations {
             snapshot_failure: self.consensus.snapshot_failure(),
             process: process_usage(),
             contents: Some(contents),
-            // Last: the caller takes the middle of its own two looks at the clock for the moment of the answer.
+            // Read the clock last, because the caller assumes that the response was made midway between its own two clock readings.
             now_ms: machine_ms(),
         }
     }
@@ -74,7 +74,7 @@ impl Operations {
         let (sync_us, failure) = match timeout(DISK_DEADLINE, self.probe.measure()).await {
             Ok(Ok(took)) => (u64::try_from(took.as_micros()).ok(), None),
             Ok(Err(error)) => (None, Some(error.to_string())),
-            Err(_) => (None, Some(format!("no write within {DISK_DEADLINE:?}"))),
+            Err(_) => (None, Some(format!("the write did not complete within {DISK_DEADLINE:?}"))),
         };
         DiskFacts { free_bytes, size_bytes, sync_us, failure }
     }

@@ -1,4 +1,5 @@
-//! Names resolved, forward and back, and ports dialled. Integrations are reached as [webhooks](super::receivers) do.
+//! Checks forward and reverse name resolution, and connects to ports. Integrations are contacted in the same way as by
+//! [webhooks](super::receivers).
 
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
@@ -12,9 +13,9 @@ use super::receivers::{Receiver, Unreached};
 use super::targets::Target;
 use crate::steps::HttpClients;
 
-/// For the name of an address: time for one name server that is silent, and for one that answers.
+/// The timeout for a reverse lookup. It allows for one unresponsive name server and one that answers.
 const REVERSE_DEADLINE: Duration = Duration::from_secs(8);
-/// For each address. A round trip around the world takes a third of a second.
+/// The timeout per address. A round trip around the world takes a third of a second.
 const CONNECT_DEADLINE: Duration = Duration::from_secs(3);
 
 pub(super) async fn look_at(targets: Vec<Target>, http: &HttpClients) -> Vec<TargetFacts> {
@@ -35,7 +36,7 @@ async fn look_at_one(target: Target, http: &HttpClients) -> TargetFacts {
     TargetFacts { kind, node, host, port, addresses, reverse, connected, proxy: None, refused_certificate: false }
 }
 
-/// Behind a proxy it is the proxy that has to know the receiver's name.
+/// With a proxy, only the proxy has to resolve the receiver's name.
 async fn look_at_receiver(host: String, port: u16, receiver: &Receiver, http: &HttpClients) -> TargetFacts {
     let proxy = receiver.proxy();
     let dialled = proxy.as_ref().map_or_else(|| host.clone(), |(host, _)| host.clone());
@@ -67,7 +68,7 @@ async fn resolve(host: &str) -> Result<Vec<IpAddr>, String> {
 }
 
 async fn look_up_back(address: IpAddr) -> Result<String, String> {
-    // The system's call has no deadline: a thread may hang behind for a while.
+    // The system call has no timeout, so its thread may stay blocked for a while.
     let looking = tokio::task::spawn_blocking(move || dns_lookup::lookup_addr(&address));
     let looked = timeout(REVERSE_DEADLINE, looking).await;
     let looked = looked.map_err(|_| format!("no answer within {REVERSE_DEADLINE:?}"))?;

@@ -1,5 +1,5 @@
-//! Receivers of webhooks, reached just as the step reaches them: by the same proxy, with the same trust, by the same library. The
-//! connection is closed before a request is sent, so that no receiver has anything to act on.
+//! Connects to webhook receivers exactly as the step does, with the same proxy, trust and library. The connection is closed before a
+//! request is sent, so the receiver has nothing to act on.
 
 use std::future::Future;
 use std::pin::Pin;
@@ -11,18 +11,18 @@ use tower::{BoxError, Layer, Service};
 
 use crate::steps::{ClientError, HttpClients, causes, refused_certificate};
 
-/// For the name, the connection, a proxy's answer and the TLS handshake.
+/// The timeout for name resolution, the connection, the proxy's response and the TLS handshake together.
 const DEADLINE: Duration = Duration::from_secs(5);
 
 /// The settings that determine a connection to a webhook receiver.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Receiver {
-    /// Without path.
+    /// The URL without its path.
     pub(super) url: String,
     pub(super) authorities_pem: Option<String>,
 }
 
-/// Why a receiver is not reached.
+/// Why a receiver could not be reached.
 pub(super) struct Unreached {
     pub(super) reason: String,
     pub(super) refused_certificate: bool,
@@ -35,7 +35,7 @@ impl From<ClientError> for Unreached {
 }
 
 impl Receiver {
-    /// Host and port of the proxy that the environment names for it.
+    /// The host and port of the proxy that the environment configures for this receiver.
     pub(super) fn proxy(&self) -> Option<(String, u16)> {
         let proxy = Matcher::from_system().intercept(&self.url.parse().ok()?)?;
         let uri = proxy.uri();
@@ -43,7 +43,7 @@ impl Receiver {
         Some((uri.host()?.trim_matches(['[', ']']).to_owned(), port))
     }
 
-    /// How long a connection takes, in microseconds.
+    /// Connects, and returns the time taken in microseconds.
     pub(super) async fn connect(&self, http: &HttpClients) -> Result<u64, Unreached> {
         let builder = http.builder(self.authorities_pem.as_deref())?.timeout(DEADLINE);
         let client = builder.connector_layer(OnlyConnect).build().map_err(ClientError::from)?;
@@ -62,7 +62,7 @@ impl Receiver {
     }
 }
 
-/// In place of a connection, once there is one.
+/// Returned instead of the connection once it has been established.
 #[derive(Debug, thiserror::Error)]
 #[error("connected")]
 struct Connected;

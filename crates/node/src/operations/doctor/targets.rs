@@ -8,10 +8,10 @@ use flotilla_model::{Integration, NodeId, State, Step, Webhook};
 
 use super::receivers::Receiver;
 
-/// Far more integrations than a cluster has; the rest is not looked at.
+/// Far more integrations than a cluster normally has. Any further ones are not checked.
 const INTEGRATIONS_MAX: usize = 64;
 
-/// Something to be reached.
+/// An endpoint to check.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Target {
     pub(super) kind: TargetKind,
@@ -22,7 +22,7 @@ pub(super) struct Target {
     pub(super) receiver: Option<Receiver>,
 }
 
-/// The members' ports, those of this node too, and the integrations.
+/// The ports of all members, including this node, and the integrations.
 pub(super) fn of(state: &State) -> Vec<Target> {
     let mut targets = Vec::new();
     for member in state.members.values() {
@@ -74,7 +74,7 @@ pub(super) fn of(state: &State) -> Vec<Target> {
         port,
         receiver: None,
     }));
-    // The company's own services first: there may be thousands of sites.
+    // The company's own services come first, because there may be thousands of sites.
     let (sites, own): (Vec<_>, Vec<_>) = state.integrations.values().partition(|row| row.kind == Integration::SITE);
     let hosts: BTreeSet<_> =
         own.into_iter().chain(sites).flat_map(flotilla_services::hosts).take(INTEGRATIONS_MAX).collect();
@@ -88,7 +88,7 @@ pub(super) fn of(state: &State) -> Vec<Target> {
     targets
 }
 
-/// Ports of this node that no other node knows.
+/// This node's ports that are unknown to other nodes.
 pub(super) fn of_partners(state: &State, node: NodeId, ports: &[u16]) -> Vec<Target> {
     let member = state.members.get(&node).filter(|member| member.is_full());
     let host = member.and_then(|member| place_of(&member.transfer_url)).map(|(host, _)| host);
@@ -98,7 +98,7 @@ pub(super) fn of_partners(state: &State, node: NodeId, ports: &[u16]) -> Vec<Tar
     ports.iter().filter_map(|port| target(*port)).collect()
 }
 
-/// Many routes lead to one receiver, each with a path of its own.
+/// Many routes may use one receiver, each with its own path.
 fn integration(webhook: Webhook<'_>) -> Option<Target> {
     let (host, port) = place_of(webhook.url)?;
     let mut url = reqwest::Url::parse(webhook.url).ok()?;
@@ -120,7 +120,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn receivers_are_told_apart_by_what_a_connection_needs() {
+    fn receivers_are_distinguished_by_their_connection_settings() {
         let step = |url, authorities_pem| {
             let webhook = Webhook { url, key: None, timeout_ms: 5, idempotent: false, authorities_pem };
             integration(webhook).unwrap()
@@ -131,7 +131,7 @@ mod tests {
     }
 
     #[test]
-    fn places_are_read_from_urls() {
+    fn hosts_and_ports_are_parsed_from_urls() {
         for (url, expected) in [
             ("https://a.example.org:8444", Some(("a.example.org", 8444))),
             ("http://a.example.org/x?y", Some(("a.example.org", 80))),

@@ -1,4 +1,4 @@
-//! Local certificates: made, taken in, given out, made anew, removed.
+//! Generating, importing, exporting, renewing and deleting local certificates.
 
 use std::time::Duration;
 
@@ -23,9 +23,9 @@ pub(super) fn generate(
     let alias: Alias = request.alias.parse().map_err(of_alias)?;
     let authority = store.load_authority().map_err(of_store)?.ok_or_else(|| of_store(StoreError::NoAuthority))?;
     if !request.is_shared && around.node.is_none() {
-        let problem = "this folder is of no member yet, so a certificate cannot name its node";
+        let problem = "this folder does not belong to a member yet, so a certificate cannot name its node";
         return Err(NodeProblem::wrong_state(problem)
-            .mend("join makes one; or make one that nodes share with --shared and --san for every host"));
+            .mend("join creates one; or create a shared one with --shared, and --san for every host"));
     }
     let names = if request.names.is_empty() { around.names()? } else { request.names.clone() };
     let common_name = match &request.common_name {
@@ -61,7 +61,7 @@ pub(super) fn import(
     keep(store, around, &local, request.replace)
 }
 
-/// Puts a certificate into the store that has passed all that is asked of it.
+/// Stores a certificate that has passed all checks.
 pub(super) fn keep(
     store: &Store,
     around: &Surroundings<'_>,
@@ -80,10 +80,10 @@ fn check_bound(local: &LocalCertificate, around: &Surroundings<'_>) -> Result<()
     let info = local.info().map_err(|error| of_store(StoreError::Import(error)))?;
     let Some(bound) = info.node_id.filter(|bound| around.node != Some(*bound)) else { return Ok(()) };
     let this =
-        around.node.map_or_else(|| "a folder that is of no member yet".to_owned(), |node| format!("node {node}"));
+        around.node.map_or_else(|| "a folder that does not belong to a member yet".to_owned(), |node| format!("node {node}"));
     let problem = format!("the certificate of {} is bound to node {bound}, and this is {this}", info.subject);
     Err(NodeProblem::with_code(400, "wrong-usage", problem)
-        .mend("make one that nodes share: flotilla cert generate --shared --alias …"))
+        .mend("create a shared one: flotilla cert generate --shared --alias …"))
 }
 
 pub(super) fn export(store: &Store, alias: &str, export: &ExportCertificate) -> Result<PkiAnswer, NodeProblem> {
@@ -119,7 +119,7 @@ pub(super) fn renew(store: &Store, around: &Surroundings<'_>, alias: &str) -> Re
     let authority = store.load_authority().map_err(of_store)?.ok_or_else(|| of_store(StoreError::NoAuthority))?;
     let info = old.info().map_err(|error| of_store(StoreError::Import(error)))?;
     let trust = store.load_trust().map_err(of_store)?;
-    // Whether it has ended does not matter: it is made anew.
+    // An expired certificate can still be renewed, so ignore its expiry.
     let within_life_ms = around.now_ms.clamp(info.not_before_ms, info.not_after_ms);
     let issuer = trust.issuer_of(&old.chain, within_life_ms).map(|issuer| issuer.fingerprint);
     let is_internal = issuer.is_some_and(|issuer| around.internal.contains(&issuer));
@@ -135,7 +135,7 @@ pub(super) fn renew(store: &Store, around: &Surroundings<'_>, alias: &str) -> Re
     keep(store, around, &local, true)
 }
 
-/// The host may have got another name since: it takes the place of the former one.
+/// The host may have been renamed since, in which case the new name replaces the old one.
 fn follow_name(parameters: &mut IssueParameters, name: &str) {
     let IssueParameters { common_name, names, .. } = parameters;
     if names.iter().any(|known| known == name) {
@@ -153,7 +153,7 @@ pub(super) fn delete(store: &Store, alias: &str) -> Result<PkiAnswer, NodeProble
     Ok(PkiAnswer::Done)
 }
 
-/// Refuses if the alias has another certificate by now.
+/// Fails if the alias now refers to a different certificate.
 pub(super) fn require(store: &Store, alias: &str, expected: Fingerprint) -> Result<(), NodeProblem> {
     let alias: Alias = alias.parse().map_err(of_alias)?;
     let local = store.require_local(&alias).map_err(of_store)?;

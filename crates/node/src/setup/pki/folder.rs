@@ -1,4 +1,4 @@
-//! The store of a node that does not run.
+//! The certificate store of a stopped node.
 
 use std::fs::File;
 use std::path::Path;
@@ -16,7 +16,7 @@ use super::problems::{of_alias, of_store};
 use super::{Surroundings, carry_out};
 use crate::data_dir::{DataDir, DataDirError, Identity};
 
-/// The keys and certificates in a folder, which is held while this lives.
+/// The keys and certificates in a folder, which stays locked while this value exists.
 pub struct FolderPki {
     store: Store,
     identity: Option<Identity>,
@@ -24,7 +24,7 @@ pub struct FolderPki {
     _lock: File,
 }
 
-/// Why a folder cannot be worked on.
+/// Why a folder cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub enum FolderPkiError {
     #[error(transparent)]
@@ -34,17 +34,17 @@ pub enum FolderPkiError {
 }
 
 impl FolderPki {
-    /// Takes the folder, which is created if it is missing. A node that runs has its folder for itself.
+    /// Locks the folder, creating it if necessary. Fails if a running node is using it.
     pub fn open(folder: &Path) -> Result<Self, FolderPkiError> {
         let dir = DataDir::open_or_create(folder)?;
         let lock = dir.lock()?;
         let identity = dir.read_json(&dir.identity_file())?;
-        // A folder that is no node's yet has no node file, and one that is wrong is for `flotilla run --check` to name.
+        // A new folder has no node file yet, and an invalid node file is left for `flotilla run --check` to report.
         let name = NodeConfig::load(&dir.config_file()).ok().map(|config| config.node.name);
         Ok(Self { store: Store::open(dir.pki())?, identity, name, _lock: lock })
     }
 
-    /// Does what is asked for.
+    /// Carries out a request.
     pub fn carry_out(&self, request: PkiRequest) -> Result<PkiAnswer, NodeProblem> {
         let own = self.store.list_authorities().map_err(of_store)?;
         let own = own.iter().filter(|authority| authority.is_own || authority.is_former());
@@ -97,15 +97,15 @@ impl FolderPki {
         Ok(self.authorities()?.into_iter().filter(|view| added.contains(&view.fingerprint)).collect())
     }
 
-    /// Trusts a CA no longer, named by its name or fingerprint.
+    /// Stops trusting the CA with this name or fingerprint.
     pub fn remove_authority(&self, name: &str, force: bool) -> Result<(), NodeProblem> {
         let found = self.store.find_authority(name).map_err(of_store)?;
         let fingerprint = found.info.fingerprint.to_string();
         let live = self.certificates()?.into_iter().find(|view| view.authority.as_ref() == Some(&fingerprint));
         if let Some(live) = live.filter(|_| !force) {
-            let detail = format!("{name} has issued the certificate {}, which has not ended", live.alias);
+            let detail = format!("{name} has issued the certificate {}, which has not expired", live.alias);
             return Err(
-                NodeProblem::with_code(409, "authority-in-use", detail).mend("renew that one first, or add --force")
+                NodeProblem::with_code(409, "authority-in-use", detail).mend("renew that certificate first, or add --force")
             );
         }
         self.store.remove_authority(found.info.fingerprint).map_err(of_store)
@@ -117,7 +117,7 @@ impl FolderPki {
         aliases.iter().map(|alias| self.view(alias)).collect()
     }
 
-    /// One of them, with its chain.
+    /// One local certificate, with its chain.
     pub fn certificate(&self, alias: &str) -> Result<CertificateView, NodeProblem> {
         let alias: Alias = alias.parse().map_err(of_alias)?;
         let mut view = self.view(&alias)?;

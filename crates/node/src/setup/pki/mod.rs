@@ -1,5 +1,5 @@
-//! Keys and certificates of one node: what is done with its store, whether the node runs (asked over REST) or not (the step by
-//! hand before a node is a member, `--dir`).
+//! Operations on a node's keys and certificates. They serve both a running node (over REST) and the manual setup before a node becomes a
+//! member (`--dir`).
 
 mod authorities;
 mod certificates;
@@ -14,18 +14,18 @@ pub use folder::{FolderPki, FolderPkiError};
 
 /// The context that a PKI request needs in addition to the store.
 pub(crate) struct Surroundings<'a> {
-    /// The number of the node, once it is a member.
+    /// The node's id, once it is a member.
     pub(crate) node: Option<u64>,
     /// The host's name.
     pub(crate) name: Option<String>,
-    /// CAs of the nodes: what they issued may be issued anew by this node's own.
+    /// The nodes' CAs. This node's own CA may renew certificates that they issued.
     pub(crate) internal: Vec<Fingerprint>,
-    /// Has a say before a certificate is put into the store.
+    /// Must approve a certificate before it is stored.
     pub(crate) approve: &'a (dyn Fn(&LocalCertificate) -> Result<(), NodeProblem> + Sync),
     pub(crate) now_ms: u64,
 }
 
-/// Does with the store what is asked for. Keys are made here: it may take seconds.
+/// Carries out a request on the store. Key generation may take several seconds.
 pub(crate) fn carry_out(
     store: &Store,
     around: &Surroundings<'_>,
@@ -52,14 +52,14 @@ pub(crate) fn carry_out(
 }
 
 impl Surroundings<'_> {
-    /// The host's name, for what is made in its name.
+    /// The host's name, for use in new certificates.
     fn name(&self) -> Result<&str, NodeProblem> {
         let missing =
-            || NodeProblem::invalid("this folder does not name its host yet").mend("name it with --common-name");
+            || NodeProblem::invalid("this folder has no host name yet").mend("specify one with --common-name");
         self.name.as_deref().ok_or_else(missing)
     }
 
-    /// Names that a certificate of this host stands for.
+    /// The names that a certificate for this host covers.
     fn names(&self) -> Result<Vec<String>, NodeProblem> {
         Ok(super::place::certificate_names(self.name()?))
     }

@@ -1,4 +1,4 @@
-//! Certificates from a CA of someone else: the request, the wait, the reply.
+//! Certificates from an external CA: creating a request, keeping it pending, and importing the reply.
 
 use flotilla_admin::nodes::{NodeProblem, PkiAnswer};
 use flotilla_client::api::{ImportReply, RequestCertificate, RequestView};
@@ -18,7 +18,7 @@ pub(super) fn make(
         Some(name) => name.clone(),
         None => around.name()?.to_owned(),
     };
-    // A company's CA vouches for names that others know, and not for localhost.
+    // A company's CA certifies names that other hosts use, but not localhost.
     let names = if request.names.is_empty() { vec![common_name.clone()] } else { request.names.clone() };
     let made = CertificateRequest::generate(&common_name, &names, request.algorithm).map_err(of_authority)?;
     store.add_request(&alias, &made).map_err(of_store)?;
@@ -42,7 +42,7 @@ pub(super) fn import_reply(
 ) -> Result<PkiAnswer, NodeProblem> {
     let alias: Alias = reply.alias.parse().map_err(of_alias)?;
     let local = store.read_reply(&alias, reply.file.bytes()).map_err(of_store)?;
-    // A reply to a request for an alias that has a certificate renews it.
+    // If the alias already has a certificate, the reply renews it.
     let answer = keep(store, around, &local, true)?;
     store.delete_request(&alias).map_err(of_store)?;
     Ok(answer)
@@ -69,7 +69,7 @@ fn view(alias: &Alias, request: CertificateRequest, around: &Surroundings<'_>) -
     RequestView { node: None, alias: alias.as_str().to_owned(), request_pem: request.request_pem, names, warning }
 }
 
-/// Whether a name in a certificate, perhaps `*.example.org`, is that of a host.
+/// Whether a name in a certificate, possibly a wildcard such as `*.example.org`, matches a host.
 fn stands_for(name: &str, host: &str) -> bool {
     let below = name.strip_prefix("*.").zip(host.split_once('.'));
     name.eq_ignore_ascii_case(host) || below.is_some_and(|(domain, (_, above))| domain.eq_ignore_ascii_case(above))
@@ -82,7 +82,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_request_that_leaves_the_node_out_says_so() {
+    fn a_request_that_omits_the_nodes_name_produces_a_warning() {
         let around = Surroundings {
             node: Some(1),
             name: Some("ft1.example.org".to_owned()),

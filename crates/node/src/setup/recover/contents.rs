@@ -1,4 +1,4 @@
-//! Finds a sound copy of each content that the state names, and copies it to the new node.
+//! Finds an intact copy of each blob in the state, and copies it to the new node.
 //!
 //! The state's list of holders is ignored: a node may have a copy that was never recorded, or lack one that was.
 
@@ -21,7 +21,7 @@ use super::objects::ObjectStores;
 use crate::data_dir::DataDir;
 use crate::setup::restore::ContentWriter;
 
-/// Why the new node will not have a content.
+/// Why a blob will be missing from the new node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Loss {
@@ -39,7 +39,7 @@ enum Supply {
     Folder(StoredCopy),
     /// The state still carries the bytes.
     Log,
-    /// The bytes of a small file from the log entry that brought them.
+    /// The bytes of a small file, from the log entry that carried them.
     Entry(Bytes),
     Object,
     None(Loss),
@@ -84,14 +84,15 @@ fn supply_from_entries(replayed: &Replayed, supplies: &mut BTreeMap<BlobId, Supp
         let Command::WithContents { contents, .. } = command else { continue };
         let Ok(bytes) = contents.read() else { continue };
         for blob in lacking.remove(digest(&SHA256, &bytes).as_ref()).unwrap_or_default() {
-            // A copy, so that the rest of the entry is freed.
+            // Copy the bytes, so that the rest of the entry is freed.
             supplies.insert(blob, Supply::Entry(Bytes::copy_from_slice(&bytes)));
         }
     }
 }
 
 impl Inventory {
-    /// Reads and verifies the copies in the folders and in the state. For the rest it asks `stores` whether the object exists. Blocks.
+    /// Reads and verifies the copies in the folders and in the state. For other blobs, checks whether the object exists in `stores`.
+    /// Blocks.
     pub(super) fn take<'a>(
         replayed: &Replayed,
         folders: impl Iterator<Item = &'a OldFolder>,
@@ -161,7 +162,7 @@ impl Inventory {
         totals
     }
 
-    /// Fills the store of `new`. An object with wrong bytes becomes a loss; any other failure ends the recovery. Blocks.
+    /// Fills the store of `new`. A corrupt object counts as a loss; any other failure aborts the recovery. Blocks.
     pub(super) fn copy(
         &mut self,
         state: &State,

@@ -1,4 +1,4 @@
-//! Log entries in a few words, without the passwords, keys and data that their commands may hold.
+//! Short descriptions of log entries, without the passwords, keys and data that their commands may contain.
 
 use std::fmt::{self, Write};
 use std::ops::Range;

@@ -19,7 +19,7 @@ pub struct Findings {
     pub cluster_name: String,
     /// The id of the former cluster.
     pub cluster_id: String,
-    /// The last applied entry, and the cluster's time there. Later changes are lost.
+    /// The last applied entry, and the cluster time at that entry. Later changes are lost.
     pub log_index: u64,
     pub log_time: String,
     /// Entries that are applied although the survivor did not know whether they were committed.
@@ -27,7 +27,7 @@ pub struct Findings {
     pub left_out_entries: Vec<ListedEntry>,
     pub accounts: u64,
     pub files: u64,
-    /// Events that have not ended. Their data is in the log, so none of it is missing.
+    /// Unfinished events. Their data is in the log, so none of it is missing.
     pub events: u64,
     pub unfinished_uploads: u64,
     pub contents: ContentTotals,
@@ -37,12 +37,12 @@ pub struct Findings {
     pub warnings: Vec<String>,
 }
 
-/// A name in the state for contents that the new node will not have.
+/// An entry in the state whose contents will be missing from the new node.
 #[derive(Clone, Debug, Serialize)]
 pub struct MissingFile {
     pub account: String,
     pub path: String,
-    /// `file`, `unfinished-upload`, `quarantine`, or `event`: a route still needs a file that has left its place.
+    /// `file`, `unfinished-upload`, `quarantine`, or `event` (a route still needs a file that was moved or deleted).
     pub kind: &'static str,
     pub reason: Loss,
     pub size_bytes: u64,
@@ -96,7 +96,7 @@ impl Findings {
 fn doubt_about(survivor: &OldFolder, state: &State) -> Option<&'static str> {
     let dir = &survivor.dir;
     let Ok(Some(identity)) = dir.read_json::<Identity>(&dir.identity_file()) else {
-        return Some("identity.json cannot be read, so it is not known which node had this folder");
+        return Some("identity.json cannot be read, so it is not known which node owned this folder");
     };
     match state.members.get(&identity.node).filter(|_| !dir.removed_file().exists()) {
         None => Some("this node was not a member at the end of its log: the cluster may have continued without it"),
@@ -115,7 +115,7 @@ fn missing(state: &State, inventory: &Inventory) -> Vec<MissingFile> {
     let mut note = |kind, account: &AccountName, path: &FilePath, blob: BlobId, size_bytes| {
         let Some(reason) = inventory.loss(blob) else { return };
         let (account, path) = (account.to_string(), path.to_string());
-        // A file and the event of its arrival make one row.
+        // A file and its arrival event share one row.
         if named.insert((account.clone(), path.clone(), blob)) {
             missing.push(MissingFile { account, path, kind, reason, size_bytes, content: blob.to_string() });
         }

@@ -1,4 +1,4 @@
-//! A folder that a recovery reads: its node is stopped, and the new folder lies neither inside it nor around it.
+//! A folder that a recovery reads. Its node must be stopped, and it must not overlap the new folder.
 
 use std::fs::{self, File};
 use std::io;
@@ -23,7 +23,7 @@ impl OldFolder {
             return Err(RecoverError::NoNode { folder: folder.to_owned(), part });
         }
         check_finished(&dir).map_err(|_| RecoverError::Unfinished { folder: folder.to_owned() })?;
-        // The parts may be links to other disks.
+        // The subfolders may be links to other disks.
         for old in [folder.to_owned(), dir.raft(), dir.blobs(), dir.pki()].iter().filter(|old| old.exists()) {
             check_apart(old, new)?;
         }

@@ -1,11 +1,11 @@
-//! The first node of a new cluster, from the folder of a node whose cluster cannot continue.
+//! Creates the first node of a new cluster from the folder of a node whose cluster cannot continue.
 //!
-//! A recovery is a restore with another source. It first reads everything and reports what is missing; only then does it write, and never
+//! A recovery is a restore from another source. It first reads everything and reports what is missing; only then does it write, and never
 //! into the folders that it reads.
 //!
 //! | file | subject |
 //! |---|---|
-//! | `folders` | the old folders: locked for reading, and apart from the new one |
+//! | `folders` | the old folders: locked for reading, and separate from the new one |
 //! | `contents`, `objects` | where the contents of files come from |
 //! | `findings`, `entries` | the report |
 
@@ -41,7 +41,7 @@ pub use findings::{Findings, MissingFile};
 /// The settings with which `recover` creates a node.
 #[derive(Clone, Debug)]
 pub struct RecoverOptions {
-    /// The data folder that supplies the state, the secret and contents.
+    /// The data folder that supplies the state, the secret and file contents.
     pub survivor: PathBuf,
     /// Data folders of other nodes, which supply contents only.
     pub files_from: Vec<PathBuf>,
@@ -77,8 +77,8 @@ pub enum RecoverError {
     #[error("contents {content} cannot be copied: {reason}")]
     Copy { content: String, reason: String },
     #[error(
-        "the object store at the site {site} cannot be read: {reason}; repeat when it is back, or give up the files that only it has \
-         with --without-object-store"
+        "the object store at the site {site} cannot be read: {reason}; try again when it is available, or give up the files that only \
+         it has with --without-object-store"
     )]
     ObjectStore { site: String, reason: String },
     #[error("the recovery ended unexpectedly: {reason}")]
@@ -100,14 +100,14 @@ fn remedy(error: &ReplayError) -> String {
     }
 }
 
-/// Applies the survivor's log and discards the result; `begins` gets the index of each entry first. For a process of its own: an entry that
-/// exhausts stack or memory ends the process, and no error can be returned. Blocks.
+/// Applies the survivor's log and discards the result. `begins` is called with the index of each entry before it is applied. Run this in a
+/// separate process, because an entry that exhausts the stack or memory kills the process without an error being returned. Blocks.
 pub fn rehearse_replay(survivor: &Path, stop_before: Option<u64>, begins: &mut dyn FnMut(u64)) {
-    // Errors recur in the real replay, which reports them. Freeing a large state only takes time.
+    // The real replay reports any errors. Freeing a large state would only waste time.
     std::mem::forget(replay(&DataDir::new(survivor).raft(), stop_before, begins));
 }
 
-/// A recovery whose folders are checked. No node can start from the old ones while it exists.
+/// A recovery whose folders have been checked. No node can start from the old folders while this value exists.
 pub struct Recovery {
     options: RecoverOptions,
     survivor: OldFolder,
@@ -115,7 +115,7 @@ pub struct Recovery {
     secrets: SecretSet,
 }
 
-/// Everything that the new node is made from. Nothing is written yet.
+/// Everything needed to create the new node. Nothing has been written yet.
 pub struct RecoveryPlan {
     pub findings: Findings,
     recovery: Recovery,
@@ -126,7 +126,7 @@ pub struct RecoveryPlan {
 }
 
 impl Recovery {
-    /// Makes the checks that take no time.
+    /// Runs the quick checks.
     pub async fn begin(mut options: RecoverOptions) -> Result<Self, RecoverError> {
         let place = &mut options.new_node.place;
         place.check().map_err(RestoreError::Name)?;
@@ -139,7 +139,7 @@ impl Recovery {
         Ok(Self { options, survivor, others, secrets })
     }
 
-    /// Builds the state, and reads all contents that it names.
+    /// Builds the state and reads all contents that it references.
     pub async fn examine(self, meter: Arc<Meter>) -> Result<RecoveryPlan, RecoverError> {
         blocking(move |runtime| self.plan(&meter, runtime)).await
     }
@@ -174,7 +174,7 @@ impl RecoveryPlan {
         Ok(self.findings.room.check(&self.recovery.options.new_node.place.dir)?)
     }
 
-    /// Makes the node. The returned findings also name objects that turned out to be damaged when they were downloaded.
+    /// Creates the node. The returned findings also list objects that turned out to be damaged when they were downloaded.
     pub async fn carry_out(self, meter: Arc<Meter>) -> Result<(FirstNode, Findings), RecoverError> {
         blocking(move |runtime| self.fill(&meter, runtime)).await
     }

@@ -18,7 +18,7 @@ use crate::automation::object_path;
 use crate::setup::Place;
 use crate::setup::trust::receiver_trust;
 
-/// Requests under way at the same time. The site's own limit of connections applies too.
+/// The limit on concurrent requests. The site's own connection limit also applies.
 const LOOKUPS_MAX: usize = 16;
 
 /// Used on a thread that may block; the requests run on `runtime`.
@@ -29,7 +29,7 @@ pub(super) struct ObjectStores {
 }
 
 impl ObjectStores {
-    /// Connects to nothing yet.
+    /// Does not open any connections yet.
     pub(super) fn new(
         state: &State,
         secrets: &SecretSet,
@@ -48,7 +48,7 @@ impl ObjectStores {
         })
     }
 
-    /// Whether the object of each content exists with the right length.
+    /// Whether each blob's object exists and has the right length.
     pub(super) fn exist(&self, blobs: &[BlobId]) -> Result<Vec<bool>, RecoverError> {
         let exists = |blob: &BlobId| {
             let blob = *blob;

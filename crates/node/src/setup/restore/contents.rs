@@ -1,4 +1,4 @@
-//! Files go from an archive or a surviving node into the node's store as they come.
+//! Streams files from an archive or a surviving node into the node's store.
 
 use std::collections::VecDeque;
 use std::io::{self, Read};
@@ -12,7 +12,7 @@ use tokio::task::JoinHandle;
 use super::RestoreError;
 use crate::data_dir::DataDir;
 
-/// Contents up to this size are stored beside each other: they share syncs.
+/// Contents up to this size are stored concurrently, so that they share syncs.
 const SMALL_BYTES: u64 = 256 << 10;
 const SMALL_MAX: usize = 64;
 const CHUNK_BYTES: usize = 256 << 10;

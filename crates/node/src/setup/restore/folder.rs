@@ -1,4 +1,5 @@
-//! The folder that a restore or a recovery fills. A file marks it as unfinished: no node starts from it, and either command may empty it.
+//! The folder that a restore or a recovery fills. While a marker file shows it as unfinished, no node starts from it, and either command
+//! may empty it.
 
 use std::fs::{self, File};
 use std::io;
@@ -11,7 +12,7 @@ use super::RestoreError;
 use crate::data_dir::{DataDir, DataDirError};
 
 const NAME: &str = "restoring";
-/// Log, snapshots, and what the store for files keeps free.
+/// Room for the log, snapshots, and the blob store's reserve.
 const RESERVE_BYTES: u64 = 512 << 20;
 
 pub(in crate::setup) struct Unfinished {
@@ -37,7 +38,7 @@ pub(crate) fn check_finished(dir: &DataDir) -> anyhow::Result<()> {
 /// The free space for a new node's folder, and how much it needs.
 #[derive(Clone, Copy, Debug, serde::Serialize)]
 pub struct Room {
-    /// `None` if it is not known.
+    /// `None` if unknown.
     pub free_bytes: Option<u64>,
     pub needed_bytes: u64,
 }
@@ -61,7 +62,7 @@ impl Room {
     }
 }
 
-/// The length of all files below a folder, as far as they can be listed.
+/// The total size of all files under a folder that can be listed.
 pub(in crate::setup) fn bytes_below(folder: &Path) -> u64 {
     let items = fs::read_dir(folder).into_iter().flatten().flatten();
     let bytes =
@@ -70,7 +71,7 @@ pub(in crate::setup) fn bytes_below(folder: &Path) -> u64 {
 }
 
 impl Unfinished {
-    /// Refuses a folder that [`Self::begin`] would refuse for its contents. Changes nothing.
+    /// Fails if [`Self::begin`] would reject the folder because of its contents. Changes nothing.
     pub(in crate::setup) fn check_usable(root: &Path) -> Result<(), RestoreError> {
         let read = |source| DataDirError::Read { path: root.to_owned(), source };
         if !marker(root).exists() && root.exists() && fs::read_dir(root).map_err(read)?.next().is_some() {
@@ -79,7 +80,7 @@ impl Unfinished {
         Ok(())
     }
 
-    /// Takes an empty folder, or one that a restore was cut off in.
+    /// Accepts an empty folder, or the folder of an interrupted restore.
     pub(in crate::setup) fn begin(root: &Path, data_bytes: Option<u64>) -> Result<Self, RestoreError> {
         let read = |source| DataDirError::Read { path: root.to_owned(), source };
         Self::check_usable(root)?;
@@ -99,7 +100,7 @@ impl Unfinished {
         Ok(Self { dir, _lock: lock })
     }
 
-    /// From now on it is a node's.
+    /// Marks the folder as complete, so that a node can start from it.
     pub(in crate::setup) fn finish(self) -> Result<(), RestoreError> {
         let root = self.dir.root();
         let wrong = |source| DataDirError::Write { path: root.to_owned(), source };
@@ -131,7 +132,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_folder_with_something_in_it_is_left_alone_and_an_interrupted_restore_begins_again() {
+    fn a_non_empty_folder_is_left_alone_and_an_interrupted_restore_starts_over() {
         let place = tempfile::tempdir().unwrap();
         let root = place.path().join("node");
         let unfinished = Unfinished::begin(&root, Some(1)).unwrap();

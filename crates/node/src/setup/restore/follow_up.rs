@@ -14,7 +14,7 @@ pub struct ContinuedCounter {
     /// The last number that the former cluster is known to have used.
     pub last_known: u64,
     pub next: u64,
-    /// `next` has more digits than the pattern asks for.
+    /// `next` has more digits than the pattern specifies.
     pub exceeds_width: bool,
 }
 
@@ -29,7 +29,7 @@ pub struct FollowUp {
 }
 
 impl FollowUp {
-    /// Moves the counters of the former cluster's state, which is not settled yet.
+    /// Advances the counters in the former cluster's state. Call this before the state is settled.
     pub(super) fn prepare(state: &mut State, options: &RestoreOptions, now_ms: u64) -> Self {
         let mut counters = Vec::new();
         for gap in counter_gaps(state, now_ms, options.counter_gap) {

@@ -1,12 +1,12 @@
-//! The first node of a new cluster, from a backup of another one. `recover` uses the same parts.
+//! Creates the first node of a new cluster from a backup of another cluster. `recover` uses the same parts.
 //!
 //! | file | subject |
 //! |---|---|
-//! | `contents` | files go from the archive into the node's store |
-//! | `folder` | the folder belongs to the restore until it is whole, and to a node only then |
-//! | `follow_up` | counters, Edges and objects, about which the operator is told |
-//! | `sealed` | whether the secrets of the archive open what its state keeps sealed |
-//! | `verify` | everything but the folder: proves that an archive can be restored |
+//! | `contents` | copies files from the archive into the node's store |
+//! | `folder` | keeps a node from starting until the folder is complete |
+//! | `follow_up` | counters, Edges and objects that the operator has to check |
+//! | `sealed` | whether the archive's secrets decrypt the sealed values in its state |
+//! | `verify` | proves that an archive can be restored, without creating a folder |
 
 mod contents;
 mod folder;
@@ -51,7 +51,7 @@ pub struct RestoreOptions {
     pub runs_pending_steps: bool,
     /// See [`NewHome::is_stopped`].
     pub is_stopped: bool,
-    /// How many numbers each `{counter}` skips. `None`: an estimate for each.
+    /// How many numbers each `{counter}` skips. If `None`, the gap is estimated for each counter.
     pub counter_gap: Option<u64>,
 }
 
@@ -76,17 +76,17 @@ pub struct RestoreReport {
     pub archive: Verified,
 }
 
-/// The part of a former cluster that the new one continues, apart from the contents of files.
+/// The data that the new cluster inherits from the former one, apart from file contents.
 pub(super) struct Inheritance {
     pub(super) state: State,
     pub(super) log_index: u64,
-    /// The current secret first.
+    /// The current secret comes first.
     pub(super) secrets: Vec<ClusterSecret>,
-    /// A further row for the new cluster's audit log.
+    /// An additional row for the new cluster's audit log.
     pub(super) audit_row: Option<Command>,
 }
 
-/// Why `restore` failed. It can be repeated once the cause is mended.
+/// Why `restore` failed. It can be repeated once the cause is fixed.
 #[derive(Debug, thiserror::Error)]
 pub enum RestoreError {
     #[error("--name: {0}")]
@@ -119,13 +119,13 @@ pub enum RestoreError {
     Log(#[from] BeginError),
     #[error(transparent)]
     LocalToken(#[from] LocalTokenError),
-    #[error("the system gives no random bytes")]
+    #[error("the system's random number generator failed")]
     Random,
     #[error("the restore was interrupted: repeat it")]
     Interrupted,
 }
 
-/// Makes the node. Cut off at any point, it can be repeated, and the folder starts as no node before it is whole.
+/// Creates the node. An interrupted restore can be repeated, and no node starts from the folder until it is complete.
 pub async fn restore(
     options: RestoreOptions,
     source: Source,
@@ -161,7 +161,7 @@ fn fill(
     Ok(RestoreReport { made, archive })
 }
 
-/// Everything but the files: the state goes on with this node as its only member.
+/// Sets up everything except the files, with this node as the only member in the state.
 pub(super) fn settle(
     options: &RestoreOptions,
     dir: &DataDir,
@@ -197,7 +197,7 @@ pub(super) fn settle(
     }
     let alias = alias_in_force(&state, node, TlsPort::Cluster);
     store_trust(&store, secret, &authority, place, node.0, &alias, &[])?;
-    // During a change of the secret some values are still sealed under the one before.
+    // During a secret rotation, some values are still sealed with the previous secret.
     store.save_secrets(secret, secrets.get(1))?;
 
     let disk: Arc<dyn Disk> = Arc::new(DirectoryDisk::open(&dir.raft()).map_err(BeginError::from)?);

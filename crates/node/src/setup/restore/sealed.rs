@@ -1,4 +1,4 @@
-//! Whether the secrets of an archive open what its state keeps sealed.
+//! Checks whether an archive's secrets decrypt the sealed values in its state.
 
 use flotilla_admin::{WEBHOOK_KEY_CONTEXT, acme_context, second_factor_context};
 use flotilla_directory::secret_context;

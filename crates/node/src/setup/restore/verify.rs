@@ -1,4 +1,4 @@
-//! Proves that an archive can be restored: all of it is read as a restore reads it, and nothing is kept.
+//! Proves that an archive can be restored, by reading all of it as a restore would without keeping anything.
 
 use std::io::{self, Read};
 use std::path::PathBuf;
@@ -26,11 +26,11 @@ pub struct Verified {
     pub files: u64,
     pub contents: u64,
     pub content_bytes: u64,
-    /// Contents that no node could give when the backup was made.
+    /// Contents that no node could supply when the backup was made.
     pub missing: Vec<String>,
-    /// Also found in archives of releases that did not list them.
+    /// These are also detected in archives from releases that did not list them.
     pub files_without_contents: MissingFiles,
-    /// Sealed values that the secrets of the archive do not open; they did not open in the cluster either.
+    /// Sealed values that the archive's secrets cannot decrypt. The cluster could not decrypt them either.
     pub unopened: Vec<String>,
 }
 
@@ -63,7 +63,7 @@ impl Verified {
     }
 }
 
-/// Contents are read, compared with their checksums, and let go of.
+/// Reads contents, verifies their checksums, and discards them.
 struct Nowhere;
 
 impl Contents for Nowhere {
@@ -73,7 +73,7 @@ impl Contents for Nowhere {
     }
 }
 
-/// `scratch` is a folder with room for the state, which is read from there.
+/// `scratch` is a folder with room for a temporary copy of the state.
 pub async fn verify(
     source: Source,
     password: Option<Arc<Password>>,

@@ -1,4 +1,4 @@
-//! Steps that work on names only: each is one command.
+//! Steps that work only on file names. Each is a single command.
 
 use flotilla_client::api::{PlaceStep, SelectStep, WaitForStep};
 use flotilla_clock::now_ms;
@@ -9,7 +9,7 @@ use super::{Report, StepFailure, StepRun, listed};
 
 const WAIT_MS: u64 = 86_400_000;
 
-/// The remark comes first: long reports are cut.
+/// The remark comes first, because long reports are truncated.
 fn with_remark(remark: Option<&str>, report: String) -> String {
     remark.map(|remark| format!("{remark}; {report}")).unwrap_or(report)
 }
@@ -44,7 +44,7 @@ impl StepRun<'_> {
         }
         let names = listed(found.iter().map(|one| &one.file.path));
         match if step.include { self.take(found, true).await } else { Ok(()) } {
-            // Other refusals, such as too many files in the run, do not end by waiting.
+            // Waiting does not resolve other rejections, such as too many files in the run.
             Err(failure) if failure == StepFailure::permanent(Rejection::ConditionFailed) => {
                 wait(format!("a set of {names} that no other run has taken"))
             }

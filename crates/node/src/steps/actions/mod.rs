@@ -1,9 +1,9 @@
-//! Steps that work on the files of a run: the one that came in, or those that earlier steps have selected or made.
+//! Steps that work on the files of a run: the uploaded file, or files that earlier steps have selected or created.
 //!
 //! | file | subject |
 //! |---|---|
 //! | `file_space` | `select`, `wait-for`, `copy`, `move`, `rename` |
-//! | `results` | new contents: made on a blocking thread, held, released together |
+//! | `results` | new contents: created on a blocking thread, held, released together |
 //! | `transform` | `compress`, `decompress`, OpenPGP, and commands that return files |
 //! | `send`, `fetch` | transfers to and from sites |
 //! | `scan`, `notify` | virus scanners and mail |
@@ -30,11 +30,11 @@ use flotilla_routes::{Naming, Placeholders, action_of};
 use super::watch::StepWatch;
 use super::{SPARE_TIMEOUT, StepFailure, Steps};
 
-/// Between two proposals of a change during an election.
+/// The pause between two proposals of a change during an election.
 const PROPOSAL_PAUSE: Duration = Duration::from_millis(100);
-/// Files that a report names.
+/// The number of files that a report lists by name.
 const NAMED_MAX: usize = 5;
-/// Names at a site that one command records. With the longest paths they still fit into an entry of the log.
+/// The number of site paths that one command records. They fit into a log entry even at the maximum path length.
 const SITE_NAMES_PER_COMMAND: usize = 100;
 /// Steps that neither read the contents nor pass them on.
 const FOR_HELD_FILES: [&str; 6] = ["scan", "when", "notify", "log", "webhook", "delete"];
@@ -69,7 +69,7 @@ impl<'a> StepRun<'a> {
         let held = self.files.iter().find(|one| self.state().is_held(one.file.blob));
         if let Some(one) = held.filter(|_| !FOR_HELD_FILES.contains(&step.kind())) {
             let reason = format!("the virus scanner has not released {}", one.file.path);
-            // Later steps for failures, such as a mail, still have to run.
+            // Later failure-handling steps, such as a mail, still have to run.
             let is_for_failures = self.state().run_failure(self.work.event.id).is_some();
             return if is_for_failures {
                 Ok(format!("skipped: {reason}"))
@@ -140,7 +140,7 @@ impl<'a> StepRun<'a> {
         Ok(paths)
     }
 
-    /// Runs a basic step as if each file had come in by itself.
+    /// Runs a basic step as if each file had been uploaded separately.
     async fn for_each_file(&self, step: &Step, seen: &StepWatch<'_>) -> Report {
         let mut details = Vec::new();
         for (done, one) in (0..).zip(&self.files).skip(self.noted().done as usize) {
@@ -150,7 +150,7 @@ impl<'a> StepRun<'a> {
             let work = WorkItem { event: Arc::new(self.event_about(one)), lease: self.work.lease };
             details.push(self.steps.run_step(&work, self.index, step, self.progress, seen).await?);
             self.progress.advanced();
-            // Steps such as `log` never wait, and a run has thousands of files.
+            // Steps such as `log` never yield, and a run may have thousands of files.
             tokio::task::consume_budget().await;
         }
         Ok(listed(details.iter()))
@@ -177,7 +177,8 @@ impl<'a> StepRun<'a> {
         }
     }
 
-    /// Runs work that grows with the files of the run or of the account on a blocking thread. An error fails the step permanently.
+    /// Runs work on a blocking thread, for work that grows with the number of files in the run or account. An error fails the step
+    /// permanently.
     async fn computed<T: Send + 'static>(
         &self,
         compute: impl FnOnce(&State, &Placeholders<'_>) -> Result<T, String> + Send + 'static,
@@ -195,7 +196,7 @@ impl<'a> StepRun<'a> {
         listed(self.state().work_files(&self.work.event).iter().map(|one| &one.file.path))
     }
 
-    /// Proposes until there is an answer, so that an election does not cost the work of the attempt.
+    /// Retries the proposal until it gets a response, so that an election does not waste the work of the attempt.
     async fn change(&self, change: RunChange) -> Result<(), StepFailure> {
         let (event, lease, started) = (self.work.event.id, self.work.lease, Instant::now());
         let command = Command::ChangeRun(ChangeRun {
@@ -207,7 +208,7 @@ impl<'a> StepRun<'a> {
             change,
             now_ms: now_ms(),
         });
-        // The log would refuse it as it refuses changes during an election, and the step would be tried again.
+        // The log would reject an oversized command with the same error as during an election, and the step would be retried.
         let bytes = command.encoded_bytes();
         if bytes > Command::BYTES_MAX {
             return Err(StepFailure::permanent(format!(
@@ -228,7 +229,7 @@ impl<'a> StepRun<'a> {
         }
     }
 
-    /// Waits less often the longer the run has waited: each look costs two entries of the log.
+    /// Checks less often the longer the run has waited, because each check costs two log entries.
     fn waiting(&self, message: String) -> StepFailure {
         let age_ms = now_ms().saturating_sub(self.work.event.created_ms);
         StepFailure::Waiting { message, delay_ms: (age_ms / 10).clamp(1000, 60_000) }

@@ -21,7 +21,7 @@ impl StepRun<'_> {
         let body = values
             .fill(&step.body.as_deref().unwrap_or(body).replace("\\n", "\n"), 0)
             .map_err(StepFailure::permanent)?;
-        // A run that fails again after a retry is news.
+        // A run that fails again after a retry gets a new message id.
         let id = format!(
             "{}-{}",
             self.steps.idempotency_key(&self.work.event, self.index),
@@ -33,7 +33,7 @@ impl StepRun<'_> {
                 Ok(()) if refusal.is_none() => self.change(RunChange::Progress { done, is_in_doubt: false }).await?,
                 Ok(()) => {}
                 Err(error) if error.is_retryable() => return Err(StepFailure::retryable(error)),
-                // The other recipients get their mails.
+                // The other recipients still get their mail.
                 Err(error) => refusal = Some(StepFailure::permanent(error)),
             }
         }

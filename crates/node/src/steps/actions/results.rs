@@ -1,4 +1,5 @@
-//! Steps that make new contents. Their libraries block, so they run on a thread of their own, joined to the file store by short queues.
+//! Steps that create new contents. Their libraries block, so they run on a separate thread that is connected to the file store by short
+//! queues.
 
 use std::error::Error;
 use std::io::{self, BufWriter, Read, Seek, SeekFrom, Write};
@@ -19,12 +20,12 @@ use tokio::sync::mpsc;
 use super::{Report, StepFailure, StepRun};
 use crate::content_source::ContentReader;
 
-/// With two of them in the queue, the thread waits for the disks.
+/// When two chunks are queued, the thread waits for the disks.
 const CHUNK_BYTES: usize = 256 << 10;
 
 pub(super) type Made<T> = Result<T, Box<dyn Error + Send + Sync>>;
 
-/// The contents of a file for a thread that may block.
+/// A file's contents, readable from a blocking thread.
 pub(super) struct InputFile {
     pub(super) file: FileSubject,
     source: ContentReader,
@@ -33,7 +34,7 @@ pub(super) struct InputFile {
     /// Opened by the first read after a seek.
     chunks: Option<Chunks>,
     rest: Bytes,
-    /// Libraries wrap errors: this tells a fault of the cluster from a damaged archive.
+    /// Libraries wrap errors, so this field distinguishes a cluster fault from a damaged archive.
     failure: Arc<OnceLock<String>>,
 }
 
@@ -80,10 +81,10 @@ impl Seek for InputFile {
 }
 
 struct NewResult {
-    /// The position of the file that it is made from.
+    /// The index of the input file that this result is made from.
     input: usize,
     path: FilePath,
-    /// `None` marks a complete result. A queue that only closes is that of a failure.
+    /// `None` marks a complete result. A queue that closes without it indicates a failure.
     chunks: mpsc::Receiver<Option<Bytes>>,
 }
 
@@ -125,7 +126,7 @@ impl StepRun<'_> {
         ContentReader::new(&self.steps.files, &self.steps.log, file.blob, Some(self.progress.clone()))
     }
 
-    /// Lets `make` read the run's files and holds what it writes.
+    /// Lets `make` read the run's files, and holds the results that it writes.
     pub(super) async fn make<T: Send + 'static>(
         &self,
         make: impl FnOnce(Vec<InputFile>, &Results) -> Made<T> + Send + 'static,
@@ -143,7 +144,7 @@ impl StepRun<'_> {
         let (inputs, (sender, mut results)) = (self.files.iter().map(input).collect(), mpsc::channel(1));
         // The thread ends at its next write when this future is dropped.
         let thread = tokio::task::spawn_blocking(move || make(inputs, &Results(sender)));
-        // Held results count against no quota yet, and many small archives may unpack to any size.
+        // Held results do not count against a quota yet, and many small archives may unpack to any size.
         let account = self.files.first().map_or(&self.work.event.account, |one| &one.account);
         let mut room_bytes = self.state().quota_bytes(account).unwrap_or(u64::MAX);
         while let Some(result) = results.recv().await {
@@ -163,7 +164,7 @@ impl StepRun<'_> {
             Ok(chunk.map(|chunk| (chunk, chunks)))
         });
         let (blob, stored) = match self.store(None, room_bytes, chunks.boxed()).await {
-            // The thread has failed, and its error says why.
+            // The thread has failed, and its own error gives the reason.
             Err(UploadError::Source(_)) => return Ok(0),
             Err(UploadError::TooLarge { limit_bytes }) if limit_bytes == room_bytes => {
                 return Err(StepFailure::permanent("the results are larger than the account's quota"));
@@ -183,7 +184,7 @@ impl StepRun<'_> {
         FilePath::parse(&flotilla_partners::spelled(&self.state(), account, path.as_str())).unwrap_or(path)
     }
 
-    /// Syncs new contents on as many nodes as an upload. The sweep removes them if no command names them.
+    /// Syncs new contents to as many nodes as an upload would. The sweep removes them if no command references them.
     pub(super) async fn store(
         &self,
         length: Option<u64>,

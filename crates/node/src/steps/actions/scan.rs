@@ -1,4 +1,4 @@
-//! The `scan` step. A file is clean only if the scanner has read its last byte; everything else follows the scanner's settings.
+//! The `scan` step. A file is clean only if the scanner has read its last byte. The scanner's settings decide all other cases.
 
 use flotilla_client::api::Service;
 use flotilla_config::ScannerSettings;
@@ -8,7 +8,7 @@ use flotilla_scanner::{ScanError, Verdict};
 
 use super::{Report, StepFailure, StepRun, listed};
 
-/// All reasons of a run together; an entry of the log has at most 512 KiB.
+/// The limit for all reasons of a run together, since a log entry holds at most 512 KiB.
 const REASONS_BYTES_MAX: usize = 250_000;
 const REASON_BYTES_MAX: usize = 500;
 
@@ -21,7 +21,7 @@ impl StepRun<'_> {
         let (mut refused, mut unscanned, mut clean) = (Vec::new(), Vec::new(), Vec::new());
         for one in &self.files {
             let blob = one.file.blob;
-            // A retry must not let a file out of the quarantine only because nobody has looked at it.
+            // A retry must not release a file from quarantine merely because it could not be scanned.
             let may_pass = !self.state().quarantine.contains(&blob);
             match self.verdict(scanner, &one.file).await? {
                 Ok(Verdict::Clean { detail }) => clean.push(detail),
@@ -55,7 +55,7 @@ impl StepRun<'_> {
         }
     }
 
-    /// The inner error says why the scanner is down.
+    /// The inner error is the reason why the scanner is down.
     async fn verdict(&self, name: &str, file: &FileSubject) -> Result<Result<Verdict, String>, StepFailure> {
         let scanner = match self.steps.services.scanner(name) {
             Ok(scanner) => scanner,

@@ -1,6 +1,6 @@
-//! The `send` step. The log records a doubt just before the one act that the partner can see, and the delivery just after it.
+//! The `send` step. The log marks a delivery as in doubt just before the one action that the partner can see, and as done just after it.
 //!
-//! An attempt that finds a doubt asks the site. Only if the site cannot tell either does an operator have to decide.
+//! An attempt that finds a delivery in doubt checks the site. An operator has to decide only if that check is inconclusive.
 
 use std::collections::BTreeSet;
 
@@ -12,7 +12,7 @@ use flotilla_services::ConnectError;
 
 use super::{Report, StepFailure, StepRun, listed};
 
-/// A run waits this long for a site that is held back. Then it fails, so that the steps for failures tell somebody.
+/// A run waits this long for a site that is held back. It then fails, so that the failure-handling steps can notify an operator.
 const HELD_BACK_MS_MAX: u64 = 3_600_000;
 
 impl From<SiteError> for StepFailure {
@@ -31,7 +31,7 @@ impl StepRun<'_> {
         })
     }
 
-    /// Records for the cluster whether the site has answered. Over HTTPS only a request shows that.
+    /// Records in the cluster whether the site has responded. Over HTTPS, only a request can show that.
     pub(super) async fn answer_of<T>(&self, site: &str, answer: Result<T, SiteError>) -> Result<T, StepFailure> {
         Box::pin(self.steps.services.note_site(site, answer.as_ref().err())).await;
         Ok(answer?)
@@ -87,18 +87,18 @@ impl StepRun<'_> {
                 self.change(RunChange::NotDelivered).await?;
                 self.answer_of(site, Err(error)).await
             }
-            // The partner has a file, and asking again cannot show whether it is the right one.
+            // The partner has a file, and another check cannot show whether it is the right one.
             Err(CommitError::Unknown(
                 error @ (SiteError::Damaged(_) | SiteError::WrongSize { .. } | SiteError::Incomplete(_)),
             )) => Err(unknown(delivery, site, &error)),
-            // The doubt stays for the next attempt.
+            // The delivery remains in doubt for the next attempt.
             Err(CommitError::Unknown(error)) => {
                 Err(StepFailure::retryable(format!("{} may have been delivered: {error}", delivery.path)))
             }
         }
     }
 
-    /// Ends a delivery that is in doubt. No failure takes the doubt away: the earlier attempt's request may still be carried out.
+    /// Resolves a delivery that is in doubt. A failure never clears the doubt, because the earlier attempt's request may still take effect.
     async fn settle(&self, site: &str, session: &Session, delivery: &Delivery, source: &dyn Source) -> Report {
         let mut finding = self.answer_of(site, session.find_out(delivery).await).await?;
         if finding == Finding::NotDelivered {

@@ -1,4 +1,4 @@
-//! Steps that make files of files: archives, OpenPGP, and programs.
+//! Steps that transform files: archives, OpenPGP, and programs.
 
 use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
@@ -27,7 +27,7 @@ fn originals(are_deleted: bool) -> Inputs {
     if are_deleted { Inputs::Removed } else { Inputs::Left }
 }
 
-/// One layer of deflate shrinks by 1032 at best; only nested layers yield more.
+/// One layer of deflate compresses by a factor of at most 1032; only nested layers achieve more.
 fn plain_bytes_max(input: &InputFile) -> u64 {
     input.file.length.saturating_mul(1100)
 }
@@ -38,17 +38,17 @@ fn with_signers(detail: String, mut signers: Vec<String>) -> String {
     if signers.is_empty() { detail } else { format!("{detail}, signed by {}", signers.join(", ")) }
 }
 
-/// The remark about one input, if a part of it is in no result.
+/// The remark about an input whose parts were not all included in the results.
 fn left_out_of(name: &str, parts: &[String]) -> Option<String> {
     (!parts.is_empty()).then(|| format!("{name}: {}", parts.join(", ")))
 }
 
-/// The remarks come first: long reports are cut.
+/// The remarks come first, because long reports are truncated.
 fn with_left_out(detail: String, remarks: &[String]) -> String {
     if remarks.is_empty() { detail } else { format!("left out of {}; {detail}", listed(remarks.iter())) }
 }
 
-/// Names within an archive: below the deepest folder that all files share.
+/// The names within an archive, relative to the deepest folder that all files share.
 fn member_names(paths: &[&FilePath]) -> Vec<String> {
     let mut common = paths.first().map_or("", |first| first.as_str());
     for path in paths {
@@ -58,9 +58,9 @@ fn member_names(paths: &[&FilePath]) -> Vec<String> {
     paths.iter().map(|path| path.as_str()[common.len()..].to_owned()).collect()
 }
 
-/// Regular files only: a link could name a file of the node.
+/// Only regular files are accepted, because a link could point to one of the node's files.
 fn write_folder(results: &Results, input: usize, directory: &Path, folder: &str) -> Made<()> {
-    // The last entry comes next.
+    // The list is processed from its end.
     let entries_of = |directory: &Path, folder: &str| -> Made<Vec<(FilePath, PathBuf)>> {
         let mut entries = Vec::new();
         for entry in std::fs::read_dir(directory)? {
@@ -86,7 +86,7 @@ fn write_folder(results: &Results, input: usize, directory: &Path, folder: &str)
 }
 
 impl StepRun<'_> {
-    /// One result for each file.
+    /// Produces one result for each file.
     async fn one_each(
         &self,
         paths: Vec<FilePath>,
@@ -205,7 +205,7 @@ impl StepRun<'_> {
         self.one_each(paths, if detached { Inputs::Included } else { originals(step.deletes_original) }, sign).await
     }
 
-    /// `paths` are those of the results, or of detached signatures.
+    /// `paths` holds the paths of the results, or of the detached signatures.
     pub(super) async fn verify(&self, step: &VerifyStep, paths: Vec<FilePath>) -> Report {
         let signed_by = self.public_keys(&step.signed_by)?;
         if step.signature.is_some() {
@@ -274,7 +274,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_archive_keeps_the_folders_in_which_its_files_differ() {
+    fn an_archive_keeps_the_folders_below_the_common_prefix() {
         for (paths, expected) in [
             ("out/a/x out/b/x", "a/x b/x"),
             ("out/x", "x"),

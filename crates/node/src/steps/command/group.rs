@@ -1,21 +1,21 @@
-//! The process group of a command: it is ended with everything in it, whatever happens to the step.
+//! The process group of a command. All of its processes are killed, whatever happens to the step.
 
 use std::path::Path;
 
 use rustix::process::{Pid, Signal, kill_process_group, setpriority_process, test_kill_process_group};
 
-/// A group whose leader was started and not waited for yet. Dropped, it is killed.
+/// A group whose leader has been started but not reaped yet. Dropping it kills the group.
 #[derive(Debug)]
 pub(super) struct ProcessGroup {
     leader: Option<Pid>,
 }
 
-/// A group whose leader has ended: its id stays taken as long as it has members.
+/// A group whose leader has exited. Its id stays reserved for as long as it has members.
 #[derive(Debug)]
 pub(super) struct Survivors(Pid);
 
 impl ProcessGroup {
-    /// `leader` was started as the first of a group of its own. It gets a lower priority, as all that computes.
+    /// `leader` must have been started in its own process group. It gets a lower priority, like all compute work.
     pub(super) fn led_by(leader: Option<u32>, niceness: i32) -> Self {
         let leader = leader.and_then(|id| Pid::from_raw(id.cast_signed()));
         if let Some(id) = leader {
@@ -27,13 +27,12 @@ impl ProcessGroup {
 
     pub(super) fn kill(&self) {
         if let Some(id) = self.leader {
-            // Gone already is as good.
+            // An error only means that the group is already gone.
             let _ = kill_process_group(id, Signal::KILL);
         }
     }
 
-    /// To be called in the moment in which the leader was waited for, before its id can go to another process. Tells
-    /// whether it has left others behind.
+    /// Call this immediately after reaping the leader, before its id can be reused. Returns the processes that it left behind, if any.
     pub(super) fn leader_has_ended(mut self) -> Option<Survivors> {
         let id = self.leader.take()?;
         test_kill_process_group(id).is_ok().then_some(Survivors(id))
@@ -47,9 +46,9 @@ impl Drop for ProcessGroup {
 }
 
 impl Survivors {
-    /// Kills them; says how many were really running. Blocks for a walk through `/proc`.
+    /// Kills the processes and returns how many were actually running. Blocks while it scans `/proc`.
     pub(super) fn kill(self) -> usize {
-        // A member that has ended and that nobody waits for (in a container without an init) is no leak.
+        // A zombie that is never reaped (in a container without an init) is not a leak.
         let running = count_running(Path::new("/proc"), self.0.as_raw_pid());
         let _ = kill_process_group(self.0, Signal::KILL);
         running
@@ -67,7 +66,7 @@ pub(super) fn count_running(proc: &Path, group: i32) -> usize {
     stats.filter(|stat| is_running_in(stat, group)).count()
 }
 
-/// `pid (name) state ppid pgrp …` (proc(5)); the name may hold anything, even a bracket.
+/// The format is `pid (name) state ppid pgrp …` (proc(5)). The name may contain any character, even a parenthesis.
 fn is_running_in(stat: &str, group: i32) -> bool {
     let Some((_, rest)) = stat.rsplit_once(')') else { return false };
     let mut fields = rest.split_whitespace();
@@ -80,7 +79,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn members_that_run_count() {
+    fn only_running_members_are_counted() {
         for (stat, expected) in [
             ("12 (sleep) S 1 7 7 0", true),
             ("12 (a ) b) R 1 7 7 0", true),

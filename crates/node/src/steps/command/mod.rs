@@ -1,7 +1,7 @@
-//! The `command` step: runs a program of the folder for commands, with the contents as its standard input.
+//! The `command` step: runs a program from the commands folder, with the file's contents as its standard input.
 //!
-//! `process` runs it, `group` ends it with all that it has started, `tail` keeps the end of what it says, `guard` ends it when the
-//! node itself cannot. Only this node's own file names the folder: who may set routes may choose among the programs there, and no others.
+//! `process` runs the program, `group` kills it with everything that it started, `tail` keeps the end of its output, and `guard` kills it
+//! when the node cannot. Only the node file sets the folder, so an administrator who may edit routes can run only the programs in it.
 
 mod group;
 mod guard;
@@ -69,14 +69,14 @@ impl Steps {
         judge(&run, order)
     }
 
-    /// The folder, and the program in it.
+    /// Returns the commands folder and the program's path.
     fn program(&self, name: &str) -> Result<(PathBuf, PathBuf), StepFailure> {
         let Some(directory) = &self.commands_dir else {
             return Err(StepFailure::permanent(
                 "this node runs no commands: set node.commands_dir in its node file and restart it",
             ));
         };
-        // Administration has checked it, but the log is what counts here.
+        // The admin API has already checked the name, but do not rely on that for a value read from the log.
         if !Step::is_program_name(name) {
             return Err(StepFailure::permanent(format!(
                 "{name:?} is not the plain name of a file: set the route again"
@@ -85,7 +85,7 @@ impl Steps {
         Ok((directory.clone(), directory.join(name)))
     }
 
-    /// The contents of the event's file, from here or from another node; or its data.
+    /// The contents of the event's file, from this node or another, or else the event's data.
     async fn input(&self, event: &EventRecord) -> Result<BoxStream<'static, Result<Bytes, String>>, StepFailure> {
         match &event.subject {
             Subject::File(file) => Ok(self.read(file).await?.chunks.map_err(|error| error.to_string()).boxed()),
@@ -115,7 +115,7 @@ impl Steps {
     }
 }
 
-/// Nothing has run, so that nothing is in doubt.
+/// The program did not run, so the outcome is certain.
 fn not_started(error: &std::io::Error, program: &std::path::Path) -> StepFailure {
     let shown = program.display();
     match error.kind() {
@@ -126,11 +126,10 @@ fn not_started(error: &std::io::Error, program: &std::path::Path) -> StepFailure
             StepFailure::permanent(format!("{shown} may not be run: make it executable for the user of the node"))
         }
         ErrorKind::InvalidInput | ErrorKind::ArgumentListTooLong => {
-            StepFailure::permanent(format!("{shown} cannot be given this: {error}"))
+            StepFailure::permanent(format!("{shown} cannot be started with these arguments: {error}"))
         }
-        // ENOEXEC.
         _ if error.raw_os_error() == Some(rustix::io::Errno::NOEXEC.raw_os_error()) => StepFailure::permanent(format!(
-            "{shown} is nothing that the system can run: a script begins with #! and its interpreter"
+            "{shown} is not a valid executable: a script must begin with #! and its interpreter"
         )),
         _ => StepFailure::internal(format!("{shown} could not be started: {error}")),
     }
@@ -152,7 +151,7 @@ fn judge(run: &Run, order: &Order<'_>) -> Result<String, StepFailure> {
             Err(StepFailure::doubtful(message, order.idempotent))
         }
         End::InputFailed(reason) => {
-            let message = said(format!("killed, as its input broke off ({reason})"));
+            let message = said(format!("killed because its input was interrupted ({reason})"));
             Err(StepFailure::doubtful(message, order.idempotent))
         }
     }
@@ -166,7 +165,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ends_and_what_follows() {
+    fn each_way_of_ending_maps_to_a_step_outcome() {
         let failed = |message: &str, retryable| StepFailure::Failed { message: message.to_owned(), retryable };
         let unknown = |message: &str| StepFailure::OutcomeUnknown { message: message.to_owned() };
         for (end, idempotent, expected) in [
@@ -187,7 +186,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_this_side_may_mend_is_tried_again() {
+    fn only_start_errors_that_may_be_temporary_are_retried() {
         for (error, expected) in [
             (Error::from(ErrorKind::NotFound), false),
             (Error::from(ErrorKind::PermissionDenied), false),

@@ -1,4 +1,4 @@
-//! One run of a program: started in a process group of its own, fed, waited for, and ended with all that it has started.
+//! Runs a program in its own process group: feeds its input, waits for it, and kills everything that it started.
 
 use std::io;
 use std::os::unix::process::ExitStatusExt;
@@ -18,9 +18,9 @@ use super::guard::{Guarded, Limit};
 use super::tail::Tail;
 use crate::steps::cpu::NICENESS;
 
-/// How long its output is read after its end: a process that has left the group may hold it open for ever.
+/// How long output is read after the program exits. A process that has left the group may keep the pipe open forever.
 const OUTPUT_TIMEOUT: Duration = Duration::from_millis(500);
-/// How long a killed process may take to be gone; longer only if it hangs in the kernel. It is waited for elsewhere then.
+/// How long to wait for a killed process to exit. It takes longer only if it hangs in the kernel, and is then reaped elsewhere.
 const KILL_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A program to run, with its arguments, environment and time limits.
@@ -31,15 +31,15 @@ pub(super) struct Invocation<'a> {
     /// Nothing else is inherited.
     pub(super) environment: Vec<(&'static str, String)>,
     pub(super) timeout: Duration,
-    /// If others may begin the same when this node is lost.
+    /// Set if other nodes may repeat the program when this node is lost.
     pub(super) limit: Option<Limit<'a>>,
 }
 
-/// How it ended.
+/// How the program ended.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum End {
     Exited(i32),
-    /// By a signal that it did not get from here.
+    /// The program was killed by a signal that this node did not send.
     Signalled(i32),
     /// The program was killed because it exceeded its timeout.
     TimedOut,
@@ -52,20 +52,20 @@ pub(super) enum End {
 pub(super) struct Run {
     pub(super) end: End,
     pub(super) output: String,
-    /// Processes of its group that it left running; they were killed.
+    /// The number of processes that the program left running in its group. They were killed.
     pub(super) leaked: usize,
 }
 
-/// Runs it to its end. Dropped before that, everything in the group is killed. An error: it was not started.
+/// Runs the program to completion. Dropping the future kills the whole group. An error means that the program was not started.
 pub(super) async fn run<E: ToString>(
     invocation: &Invocation<'_>,
     input: impl Stream<Item = Result<Bytes, E>> + Unpin,
 ) -> io::Result<Run> {
     let deadline = Instant::now() + invocation.timeout;
     let mut child = spawn(invocation)?;
-    // Before `group`, so that it is closed after the kill: who sees its input end may take it for the whole.
+    // Declared before `group`, so that it is closed after the kill. Otherwise the program could mistake partial input for complete input.
     let mut stdin = child.stdin.take();
-    // Behind `child`, so that it is dropped first: a killed child is waited for by the runtime.
+    // Declared after `child`, so that it is dropped first. The runtime reaps the killed child.
     let group = ProcessGroup::led_by(child.id(), NICENESS);
     let guarded = invocation.limit.and_then(|limit| Some(limit.begin(child.id()?.cast_signed())));
     let (tail, mut readers) = (Tail::default(), JoinSet::new());
@@ -90,7 +90,7 @@ pub(super) async fn run<E: ToString>(
     Ok(Run { end, output: tail.text(), leaked })
 }
 
-/// Nobody else ends the program before it has ended, as long as this node may run it.
+/// Keeps the guard from killing the program while it is running and this node may still run it.
 async fn guarded_while<T>(guarded: Option<Guarded<'_>>, running: impl Future<Output = T>) -> T {
     let Some(guarded) = guarded else { return running.await };
     tokio::select! {
@@ -114,7 +114,7 @@ fn spawn(invocation: &Invocation<'_>) -> io::Result<Child> {
         .spawn()
 }
 
-/// Gives it its input until it ends. An error: the input came to an early end.
+/// Feeds the program its input until it exits. An error means that the input ended prematurely.
 async fn feed_and_wait<E: ToString>(
     child: &mut Child,
     stdin: &mut Option<ChildStdin>,
@@ -135,7 +135,7 @@ async fn feed_and_wait<E: ToString>(
     }
 }
 
-/// Closes `stdin` behind the last byte, and leaves it open if the input breaks off.
+/// Closes `stdin` after the last byte, but leaves it open if the input is interrupted.
 async fn feed<E: ToString>(
     stdin: &mut Option<ChildStdin>,
     mut input: impl Stream<Item = Result<Bytes, E>> + Unpin,
@@ -143,7 +143,7 @@ async fn feed<E: ToString>(
     let Some(pipe) = stdin else { return Ok(()) };
     while let Some(chunk) = input.next().await {
         let chunk = chunk.map_err(|error| error.to_string())?;
-        // A program need not read what it is given.
+        // A program does not have to read its input.
         if pipe.write_all(&chunk).await.is_err() {
             break;
         }
@@ -155,7 +155,7 @@ async fn feed<E: ToString>(
 async fn kill(mut child: Child, group: ProcessGroup, end: End) -> End {
     group.kill();
     let Ok(Ok(status)) = timeout(KILL_TIMEOUT, child.wait()).await else { return end };
-    // All of them were killed.
+    // All processes in the group have been killed.
     let _ = group.leader_has_ended();
     match (end_of(status), &end) {
         // Exit code 0 is not a success here: the program did not get its whole input.
@@ -196,20 +196,20 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn it_gets_input_and_environment_and_nothing_else() {
+    async fn a_program_gets_only_its_input_and_the_given_environment() {
         let run = run_script("cat; echo \" event $FLOTILLA_EVENT, home $HOME\"; pwd", "contents", LONG).await;
         assert_eq!(run, exited(0, "contents event 7, home /"));
         assert_eq!(run_script("cat >&2", "an error", LONG).await, exited(0, "an error"));
     }
 
     #[tokio::test]
-    async fn codes_and_signals_are_told_apart() {
+    async fn exit_codes_and_signals_are_distinguished() {
         assert_eq!(run_script("echo no; exit 75", "", LONG).await, exited(75, "no"));
         assert_eq!(run_script("kill -ABRT $$", "", LONG).await.end, End::Signalled(6));
     }
 
     #[tokio::test]
-    async fn input_that_nobody_reads_and_output_that_nobody_wants_stop_nothing() {
+    async fn unread_input_and_excess_output_do_not_block_a_run() {
         let input: &'static str = Box::leak("x".repeat(1 << 20).into_boxed_str());
         assert_eq!(run_script("exit 3", input, LONG).await, exited(3, ""));
         let run = run_script("yes | head -c 1000000; echo; echo end", "", LONG).await;
@@ -217,7 +217,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn it_is_killed_with_all_that_it_started_when_its_time_is_up() {
+    async fn a_timeout_kills_the_program_and_its_children() {
         let begun = flotilla_clock::machine_time();
         let run = run_script("echo $$; sleep 600 & sleep 600", "", Duration::from_millis(300)).await;
         assert_eq!(run.end, End::TimedOut);
@@ -236,7 +236,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn half_an_input_is_never_taken_for_the_whole() {
+    async fn partial_input_is_never_mistaken_for_complete_input() {
         for (rest, timeout, expected) in [
             (stream::iter([Err("gone".to_owned())]).boxed(), LONG, End::InputFailed("gone".to_owned())),
             (stream::pending().boxed(), Duration::from_millis(500), End::TimedOut),
@@ -253,14 +253,14 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_it_leaves_running_is_killed_and_counted() {
+    async fn leftover_processes_are_killed_and_counted() {
         let run = run_script("sleep 600 & sleep 600 & echo $$; exit 4", "", LONG).await;
         assert_eq!((run.end, run.leaked), (End::Exited(4), 2));
         assert_gone(run.output.parse().unwrap()).await;
     }
 
     #[tokio::test]
-    async fn cancelled_it_is_killed_with_all_that_it_started() {
+    async fn cancellation_kills_the_program_and_its_children() {
         let dir = tempfile::tempdir().unwrap();
         let file = dir.path().join("group");
         let script = format!("sleep 600 & echo $$ > {0}.new; mv {0}.new {0}; sleep 600", file.display());
@@ -279,13 +279,13 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_cannot_be_started_says_so() {
+    async fn a_program_that_cannot_be_started_returns_an_error() {
         let nothing = Invocation { program: Path::new("/nonexistent/program"), ..shell(&[], LONG) };
         let error = run(&nothing, stream::empty::<Result<Bytes, String>>()).await.unwrap_err();
         assert_eq!(error.kind(), io::ErrorKind::NotFound);
     }
 
-    /// Waits until a process group has no member any more that runs.
+    /// Waits until no member of a process group is running.
     async fn assert_gone(group: i32) {
         let gone = async {
             while super::super::group::count_running(Path::new("/proc"), group) > 0 {

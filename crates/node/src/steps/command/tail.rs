@@ -1,4 +1,4 @@
-//! The end of what a command says: enough to see why it failed, whatever it writes.
+//! The tail of a command's output: enough to see why it failed, however much it writes.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -8,18 +8,18 @@ use tokio::io::{AsyncRead, AsyncReadExt};
 
 use crate::steps::plain_text::one_line;
 
-/// Kept of standard output and standard error together, in the order in which it came.
+/// The bytes kept of standard output and standard error together, in arrival order.
 const TAIL_BYTES: usize = 1024;
 
-/// Shared by the readers of both.
+/// Shared by the readers of both pipes.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Tail(Arc<Mutex<VecDeque<u8>>>);
 
 impl Tail {
-    /// Reads until the other end is closed by all who have it.
+    /// Reads until all writers have closed the pipe.
     pub(super) async fn follow(self, mut pipe: impl AsyncRead + Unpin) {
         let mut buffer = [0; 8192];
-        // An error is an end as well.
+        // An error also ends the loop.
         while let Ok(length @ 1..) = pipe.read(&mut buffer).await {
             self.add(&buffer[..length]);
         }
@@ -32,7 +32,7 @@ impl Tail {
         kept.drain(..surplus);
     }
 
-    /// As one line: it goes into the transfer's row and into logs.
+    /// The tail as a single line, for the transfer's row and the logs.
     pub(super) fn text(&self) -> String {
         let bytes: Vec<u8> = self.0.lock().iter().copied().collect();
         one_line(&bytes)
@@ -44,7 +44,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_last_kibibyte_stays_as_one_line() {
+    fn the_last_kibibyte_is_kept_as_one_line() {
         let tail = Tail::default();
         tail.add(b"begin\n");
         for _ in 0..1000 {

@@ -1,4 +1,4 @@
-//! The files of a listing that a run takes, and in which order.
+//! Chooses which files of a listing a run fetches, and in which order.
 
 use std::collections::BTreeMap;
 
@@ -10,11 +10,11 @@ use flotilla_routes::{Marker, matches_any};
 use super::known::Known;
 use super::tally::Tally;
 
-/// A file to download, or one that is stored and still to be deleted or moved.
+/// A file to download, or one that is already stored and still has to be deleted or moved at the site.
 pub(super) struct Chosen {
     pub file: RemoteFile,
     pub marker: Option<String>,
-    /// The site lists several files of this name, so deleting it could take one that was not read.
+    /// The site lists several files with this name, so a delete could remove one that was not read.
     pub is_repeated: bool,
 }
 
@@ -39,7 +39,7 @@ impl Choice<'_> {
         !is_archived && (is_folder || (matches_any(&self.names, &name) && !is_marker))
     }
 
-    /// Returns the files oldest first, and adds all that it leaves out to the tally.
+    /// Returns the files oldest first, and adds the skipped ones to the tally.
     pub(super) fn among(&self, listing: &Listing, tally: &mut Tally) -> Vec<Chosen> {
         for entry in listing.left_out.iter().filter(|entry| self.is_wanted(&entry.path, entry.is_folder)) {
             match &entry.cause {
@@ -69,7 +69,7 @@ impl Choice<'_> {
     }
 }
 
-/// How many files each marker stands for.
+/// How many files each marker covers.
 pub(super) fn count_by_marker(chosen: &[Chosen]) -> BTreeMap<String, usize> {
     let mut counts = BTreeMap::new();
     chosen.iter().filter_map(|one| one.marker.clone()).for_each(|marker| *counts.entry(marker).or_default() += 1);

@@ -1,4 +1,4 @@
-//! The cluster's memory of the files that it has fetched from one folder.
+//! The cluster's record of the files that it has fetched from one folder.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,7 +7,7 @@ use flotilla_model::{FetchedFile, RemoteFate, RunChange, Sha256, State};
 use flotilla_remote::{Listing, RemoteFile};
 use ring::digest::{SHA256, digest};
 
-/// Rows that one command changes.
+/// The limit on rows that one command changes.
 const NOTED_MAX: usize = 2000;
 
 pub(super) fn hash(text: &str) -> Sha256 {
@@ -16,19 +16,19 @@ pub(super) fn hash(text: &str) -> Sha256 {
     hash
 }
 
-/// The ETag of S3 stays the same when equal contents are uploaded again.
+/// An S3 `ETag` stays the same when identical contents are uploaded again.
 fn listed_version(file: &RemoteFile) -> Sha256 {
     hash(&format!("{} {}", file.version, file.modified_ms.unwrap_or(0)))
 }
 
-/// Without a time, only the contents tell today's file from yesterday's.
+/// Without a modification time, only the contents distinguish today's file from yesterday's.
 pub(super) fn version_of(file: &RemoteFile, contents: Sha256) -> Sha256 {
     if file.modified_ms.is_some() { listed_version(file) } else { contents }
 }
 
 pub(super) struct Known {
     pub source: Sha256,
-    /// By the hashes of their paths.
+    /// Keyed by the hash of the path.
     rows: BTreeMap<Sha256, FetchedFile>,
 }
 
@@ -43,16 +43,16 @@ impl Known {
         row.filter(|row| row.version == listed_version(file) && row.fate != RemoteFate::Deleted)
     }
 
-    /// Whether a file of this name is stored and has stayed at the site, but has another time or size now.
+    /// Whether a file with this name was stored and left at the site, but now has a different time or size.
     pub(super) fn is_renewed(&self, file: &RemoteFile) -> bool {
         let is_present = self.rows.get(&hash(&file.path)).is_some_and(|row| row.fate == RemoteFate::Present);
         is_present && file.modified_ms.is_some() && self.stored(file).is_none()
     }
 
-    /// The changes of rows that follow from a listing, each small enough for one command.
+    /// The row changes that follow from a listing, split so that each fits into one command.
     pub(super) fn news(&self, listing: &Listing) -> Vec<RunChange> {
         let (there, now_ms) = (listing.files.iter().map(|file| hash(&file.path)).collect::<BTreeSet<_>>(), now_ms());
-        // Files in a folder that cannot be listed are not gone, and must not come in again later.
+        // Files in a folder that cannot be listed still exist, and must not be fetched again later.
         let is_complete = !listing.left_out.iter().any(|entry| entry.is_folder);
         let new_fate = |name: &Sha256, row: &FetchedFile| match (there.contains(name), row.fate) {
             (true, RemoteFate::Missing) => Some(RemoteFate::Present),

@@ -1,6 +1,6 @@
-//! The `fetch` step. The command that stores a file also records its version at the site, so no failure lets it come in twice.
+//! The `fetch` step. The command that stores a file also records its version at the site, so no failure can cause it to be fetched twice.
 //!
-//! A file that fails does not hold up the others: the step names it in its failure at the end.
+//! A failing file does not block the others. The step lists it in its failure at the end.
 
 mod choice;
 mod known;
@@ -25,7 +25,7 @@ use super::{Report, StepFailure, StepRun};
 const STABLE_FOR: Duration = Duration::from_secs(5);
 /// Long enough to notice a server that reports the current time, which would make each run fetch a file again.
 const RENEWED_STABLE_FOR: Duration = Duration::from_millis(1100);
-/// A schedule that fires again so soon needs no retries for single files: they would only keep it from firing.
+/// A schedule that fires again within this time needs no retries for individual files, which would only delay its next firing.
 const MONITOR_MS_MAX: u64 = 15 * 60_000;
 
 struct Fetching<'a> {
@@ -34,7 +34,7 @@ struct Fetching<'a> {
     naming: Naming<'a>,
     folder: String,
     move_to: Option<String>,
-    /// Read before the listing, so that a file that another run fetches meanwhile is not taken for gone.
+    /// Read before the listing, so that a file that another run fetches in the meantime is not mistaken for deleted.
     known: Arc<Known>,
 }
 
@@ -75,7 +75,7 @@ impl StepRun<'_> {
 }
 
 impl Fetching<'_> {
-    /// An error ends the attempt before all files were tried.
+    /// An error ends the attempt before all files have been tried.
     async fn all(&self, tally: &mut Tally) -> Result<(), StepFailure> {
         let (mut session, listing) = self.list().await?;
         if let Some(path) = self.run.state().downloads.get(&self.run.work.event.id)
@@ -91,7 +91,7 @@ impl Fetching<'_> {
             stable_for = stable_for.max(RENEWED_STABLE_FOR);
         }
         if !stable_for.is_zero() && chosen.iter().any(is_new) {
-            // Other steps may use the connection's slot meanwhile.
+            // Other steps may use the connection's slot in the meantime.
             drop(session);
             tokio::time::sleep(stable_for).await;
             let later;
@@ -108,9 +108,9 @@ impl Fetching<'_> {
                 }
             };
             if one.is_repeated {
-                tally.note(&one.file.path, "further files have the same name; each run takes one, and deletes none");
+                tally.note(&one.file.path, "other files have the same name; each run fetches one, and deletes none");
             } else if self.step.deletes || self.move_to.is_some() {
-                // The marker goes first: left behind, it would vouch for the next file of that name.
+                // Remove the marker first. If it were left behind, it would mark the next file with that name as complete.
                 if let Some((marker, count)) = one.marker.as_ref().and_then(|path| Some((path, waiting.get_mut(path)?)))
                 {
                     *count -= 1;
@@ -134,7 +134,7 @@ impl Fetching<'_> {
         Ok((session, self.run.answer_of(&self.step.site, listing).await?))
     }
 
-    /// Also records what the listing shows of known files.
+    /// Also updates the records of known files from the listing.
     async fn choose(&self, listing: Listing, tally: &mut Tally) -> Result<Vec<Chosen>, StepFailure> {
         let (known, step, mut counted) = (Arc::clone(&self.known), self.step.clone(), std::mem::take(tally));
         let choosing = self.run.computed(move |state, values| {
@@ -153,7 +153,7 @@ impl Fetching<'_> {
         chosen.map_err(StepFailure::permanent)
     }
 
-    /// A failure reaches as far as its cause: that of one file joins the tally, and any other ends the attempt.
+    /// Adds the failure of a single file to the tally. Any other failure ends the attempt.
     async fn count(&self, setback: Setback, path: &str, prefix: &str, tally: &mut Tally) -> Result<(), StepFailure> {
         match setback {
             Setback::Site(error) if error.concerns_site() => {
@@ -172,7 +172,7 @@ impl Fetching<'_> {
         Ok(())
     }
 
-    /// Fails the step if files need a person. If a dead letter of the schedule names the same ones, it returns a remark instead.
+    /// Fails the step if any files need an operator. If a dead letter of the schedule lists the same files, returns a remark instead.
     async fn report_failures(&self, tally: &Tally, ended: Result<(), StepFailure>) -> Report {
         let (site, failure) = (&self.step.site, tally.failure());
         let failure = match (ended, failure) {

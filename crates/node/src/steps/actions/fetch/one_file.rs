@@ -1,4 +1,4 @@
-//! One file of a site: downloaded, stored, and only then deleted or moved there.
+//! Fetches one file: downloads it, stores it, and only then deletes or moves it at the site.
 
 use std::sync::{Arc, OnceLock};
 
@@ -16,11 +16,11 @@ use super::Fetching;
 use super::known::{hash, version_of};
 use super::tally::Tally;
 
-/// Why a file was not handled to its end.
+/// Why a file could not be processed completely.
 pub(super) enum Setback {
     Site(SiteError),
     Step(StepFailure),
-    /// The site gave no answer after a failed download, so the file may be lost. The next attempt looks for it.
+    /// The site did not respond after a failed download, so the file may be lost. The next attempt looks for it.
     Unsettled(SiteError),
 }
 
@@ -37,7 +37,7 @@ impl From<StepFailure> for Setback {
 }
 
 impl Fetching<'_> {
-    /// Returns the contents that the file has become, or `None` if the tally has the reason why it has not.
+    /// Returns the stored contents, or `None` if the file was not stored. The tally then has the reason.
     pub(super) async fn take(
         &self,
         session: &Session,
@@ -75,13 +75,13 @@ impl Fetching<'_> {
         Ok(None)
     }
 
-    /// Checks all that can be checked before the download, which may be the only one.
+    /// Checks as much as possible before the download, because the site may allow only one.
     fn target(&self, file: &RemoteFile) -> Result<FilePath, StepFailure> {
         let (run, account) = (self.run, &self.run.work.event.account);
         let path = self.naming.path_of(&readable(self.below(&file.path)), &run.values(), 0);
         let path = run.spelled(account, path.map_err(StepFailure::permanent)?);
         run.state().check_target(account, &path, file.length).map_err(|rejection| match rejection {
-            // The partner or an administrator may clear the way.
+            // The partner or an administrator may remove the obstacle.
             Rejection::PathIsFolder { .. } | Rejection::ParentIsFile { .. } | Rejection::AccountDisabled { .. } => {
                 StepFailure::retryable(rejection)
             }

@@ -4,25 +4,25 @@ use flotilla_remote::readable;
 
 use super::super::listed;
 
-/// A report is cut at 2,048 bytes. These leave room for its other parts.
+/// A report is truncated at 2,048 bytes. These limits leave room for its other parts.
 const FAILURES_BYTES_MAX: usize = 1100;
 const NOTES_BYTES_MAX: usize = 500;
 
-/// Paths by their reason, in the order in which the reasons came.
+/// Paths grouped by reason, in order of first occurrence.
 #[derive(Default)]
 struct Reasons(Vec<(String, Vec<String>)>);
 
 impl Reasons {
     fn add(&mut self, path: &str, reason: String) {
         let path = format!("{:?}", readable(path));
-        // A reason that names its path has no second file, so a few recent ones are enough to compare.
+        // A reason that contains its path applies to only one file, so it is enough to compare the last few reasons.
         match self.0.iter_mut().rev().take(8).find(|(known, _)| *known == reason) {
             Some((_, paths)) => paths.push(path),
             None => self.0.push((reason, vec![path])),
         }
     }
 
-    /// Names as many paths as fit, and counts the others.
+    /// Lists as many paths as fit, and counts the rest.
     fn in_words(&self, bytes_max: usize) -> String {
         let (mut parts, mut bytes, mut unnamed) = (Vec::new(), 0, 0);
         for (reason, paths) in &self.0 {
@@ -50,9 +50,9 @@ impl Reasons {
 #[derive(Default)]
 pub(super) struct Tally {
     pub fetched: Vec<String>,
-    /// Files without a time whose contents have not changed.
+    /// Files without a modification time whose contents have not changed.
     pub unchanged: usize,
-    /// Files that need no person: a later run takes them.
+    /// Files that need no operator, because a later run will fetch them.
     notes: Reasons,
     failures: Reasons,
     /// Files that are neither here nor at the site. No later attempt would notice them.
@@ -83,18 +83,18 @@ impl Tally {
         !self.lost.0.is_empty()
     }
 
-    /// Whether another attempt can do better, and forgets nothing.
+    /// Whether a retry may succeed and would not lose any information.
     pub(super) fn may_pass(&self) -> bool {
         self.may_pass && !self.has_lost()
     }
 
-    /// The files that need a person.
+    /// Describes the files that need an operator.
     pub(super) fn failure(&self) -> Option<String> {
         let all = Reasons(self.lost.0.iter().chain(&self.failures.0).cloned().collect());
         (!all.0.is_empty()).then(|| format!("failed: {}", all.in_words(FAILURES_BYTES_MAX)))
     }
 
-    /// The end of a report.
+    /// The remarks at the end of a report.
     pub(super) fn remarks(&self) -> String {
         let mut remarks = String::new();
         if self.unchanged > 0 {
@@ -110,7 +110,7 @@ impl Tally {
         format!("fetched {} from {site}{}", listed(self.fetched.iter().map(|path| readable(path))), self.remarks())
     }
 
-    /// Writes the files that need a person to the server log, and the others if the report has no room for them.
+    /// Writes the files that need an operator to the server log. Other files are logged only if the report has no room for them.
     pub(super) fn log(&self, site: &str, with_failures: bool) {
         let lists =
             [(&self.lost, true), (&self.failures, with_failures), (&self.notes, self.notes.is_cut(NOTES_BYTES_MAX))];
@@ -127,7 +127,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_report_names_lost_files_first_and_counts_what_has_no_room() {
+    fn a_report_lists_lost_files_first_and_counts_those_that_do_not_fit() {
         let mut tally = Tally::default();
         (0..1000).for_each(|number| tally.fail(&format!("f{number}"), "denied", true));
         assert!(tally.may_pass());

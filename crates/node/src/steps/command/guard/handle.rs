@@ -1,4 +1,4 @@
-//! The node's end of the pipe.
+//! The node's end of the pipe to the guard process.
 
 use std::io::{self, Write};
 use std::os::unix::process::CommandExt;
@@ -10,20 +10,20 @@ use parking_lot::Mutex;
 
 use super::{GUARD_ARGUMENT, Order, monotonic_ms};
 
-/// The program that runs, also when its file was replaced meanwhile.
+/// The running executable, even if its file has been replaced since.
 const OWN_PROGRAM: &str = "/proc/self/exe";
-/// How often the guard is told that a program may go on.
+/// How often a program's deadline is extended at the guard.
 const TELL_EVERY: Duration = Duration::from_millis(250);
-/// The node itself ends its programs in time, and knows why, if it can.
+/// The node gets this long to stop its programs itself, so that it can record the reason.
 const GRACE_MS: u64 = 100;
 
-/// Starts the guard when it is needed first.
+/// Starts the guard on first use.
 #[derive(Default)]
 pub(crate) struct Guard(Mutex<Option<Running>>);
 
 struct Running {
     process: Child,
-    /// Never blocks. An order is shorter than what a pipe takes at once: it goes whole or not at all.
+    /// Never blocks. An order is shorter than the pipe's atomic write size, so it is written completely or not at all.
     orders: ChildStdin,
 }
 
@@ -37,7 +37,7 @@ pub(crate) struct Limit<'a> {
 impl Running {
     fn start() -> io::Result<Self> {
         let mut command = Command::new(OWN_PROGRAM);
-        // A group of its own: what is sent to the node's is not meant for it.
+        // Use a separate process group, so that signals for the node's group do not reach the guard.
         command.arg(GUARD_ARGUMENT).current_dir("/").env_clear().process_group(0);
         let mut process = command.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null()).spawn()?;
         let orders = process.stdin.take().ok_or(io::ErrorKind::BrokenPipe)?;
@@ -54,7 +54,7 @@ impl Guard {
     fn tell(&self, order: Order) {
         let mut running = self.0.lock();
         if let Err(error) = tell(&mut running, order) {
-            tracing::warn!(%error, "nobody would end the programs of this node if it were killed or frozen");
+            tracing::warn!(%error, "the guard process is unavailable: programs would keep running if this node were killed or frozen");
             if let Some(mut former) = running.take() {
                 // The guard process has exited or accepts no more input. The next order starts a new one.
                 let _ = former.process.kill();
@@ -79,7 +79,7 @@ pub(crate) struct Guarded<'a> {
 }
 
 impl<'a> Limit<'a> {
-    /// `group` was started just now.
+    /// Starts guarding `group`, which has just been started.
     pub(crate) fn begin(self, group: i32) -> Guarded<'a> {
         let guarded = Guarded { limit: self, group };
         guarded.tell();
@@ -89,14 +89,14 @@ impl<'a> Limit<'a> {
 
 impl Guarded<'_> {
     fn tell(&self) {
-        // The clock first: a process that is frozen in between names an earlier end.
+        // Read the clock first, so that a process that freezes in between sends an earlier deadline.
         let now_ms = monotonic_ms();
         let left_ms = u64::try_from(self.limit.fence.left().as_millis()).unwrap_or(u64::MAX);
         let until_ms = now_ms.saturating_add(left_ms).saturating_add(GRACE_MS);
         self.limit.guard.tell(Order { group: self.group, until_ms });
     }
 
-    /// Puts the end off as long as the fence is open. Never ends by itself.
+    /// Extends the deadline while the fence is open. Never returns.
     pub(crate) async fn keep(&self) -> std::convert::Infallible {
         loop {
             tokio::time::sleep(TELL_EVERY).await;
@@ -107,10 +107,10 @@ impl Guarded<'_> {
 
 impl Drop for Guarded<'_> {
     fn drop(&mut self) {
-        // Never starts a guard: this may be the end of the runtime, too.
+        // Never start a guard here, because the runtime may be shutting down.
         if let Some(running) = &*self.limit.guard.0.lock() {
             let ended = Order { group: self.group, until_ms: 0 };
-            // A guard that does not take it has ended, or kills a group that is gone.
+            // If the write fails, the guard has either exited or will kill a group that no longer exists.
             let _ = running.tell(ended);
         }
     }

@@ -1,10 +1,10 @@
-//! Ends the programs of a node that cannot end them itself, since it was killed or frozen. Others begin its events again, and must not find
-//! their programs still running.
+//! Kills the programs of a node that was itself killed or frozen. Other nodes restart its events, and the old programs must not still be
+//! running.
 //!
-//! The guard is a small process beside the node's, started with the first program that may be repeated. For each of them the node writes how
-//! long it may run, again and again, as its fence says. When that time is over, or the pipe is closed because there is no node any more,
-//! the guard kills the program with all that it has started. Programs that must not be repeated are not its business: nobody else
-//! begins them while their outcome is unknown.
+//! The guard is a small companion process that starts with the first repeatable program. For each such program, the node regularly writes a
+//! deadline derived from its fence. When the deadline passes, or the pipe closes because the node is gone, the guard kills the program and
+//! everything that it started. Programs that must not be repeated are not guarded, because no other node starts them while their outcome is
+//! unknown.
 
 mod handle;
 mod process;
@@ -12,10 +12,10 @@ mod process;
 pub(crate) use handle::{Guard, Guarded, Limit};
 pub use process::guard_commands;
 
-/// The argument that makes the node's own program a guard.
+/// The argument that runs the node's executable as the guard.
 pub const GUARD_ARGUMENT: &str = "guard-commands";
 
-/// A process group and until when it may run, by the system's monotonic clock, which all processes share. 0: it has ended.
+/// A process group and its deadline on the system-wide monotonic clock. A deadline of 0 means that the group has ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Order {
     group: i32,
@@ -23,14 +23,14 @@ struct Order {
 }
 
 impl Order {
-    /// Shorter than what a pipe takes at once, so that lines of several threads do not mix.
+    /// A line is shorter than the pipe's atomic write size, so lines from several threads do not interleave.
     fn line(self) -> String {
         format!("{} {}\n", self.group, self.until_ms)
     }
 
     fn parse(line: &str) -> Option<Self> {
         let (group, until_ms) = line.split_once(' ')?;
-        // 0 and 1 would be groups of others.
+        // The ids 0 and 1 would target unrelated processes.
         let group = group.parse().ok().filter(|group| *group > 1)?;
         Some(Self { group, until_ms: until_ms.parse().ok()? })
     }
@@ -46,7 +46,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn orders_are_read_as_they_were_written() {
+    fn orders_survive_a_round_trip() {
         let order = Order { group: 4711, until_ms: 86_400_000 };
         assert_eq!(Order::parse(order.line().trim_end()), Some(order));
         for line in ["", "7", "1 5", "0 5", "-7 5", "x 5", "7 x", "7 5 3"] {

@@ -1,4 +1,4 @@
-//! The guard itself.
+//! The guard process.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -13,10 +13,10 @@ use tokio::net::unix::pipe::Receiver;
 use super::{Order, monotonic_ms};
 use crate::signals::Signals;
 
-/// With nothing to guard, it only waits for orders.
+/// With nothing to guard, the process only waits for orders.
 const NOTHING_TO_DO: Duration = Duration::from_secs(3600);
 
-/// Groups, and until when each may run.
+/// The guarded process groups and their deadlines.
 #[derive(Debug, Default)]
 struct Guarded(BTreeMap<i32, u64>);
 
@@ -41,12 +41,12 @@ impl Guarded {
 
 fn kill(groups: Vec<i32>) {
     for group in groups.into_iter().filter_map(Pid::from_raw) {
-        // Gone already is as good.
+        // An error only means that the group is already gone.
         let _ = kill_process_group(group, Signal::KILL);
     }
 }
 
-/// Reads orders from standard input, and ends with the process that writes them.
+/// Reads orders from standard input, and exits when the process that writes them does.
 pub fn guard_commands() -> ExitCode {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     match runtime.and_then(|runtime| runtime.block_on(guard())) {
@@ -86,7 +86,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn groups_end_with_their_time_unless_it_is_put_off() {
+    fn groups_are_killed_at_their_deadline_unless_it_is_extended() {
         let mut guarded = Guarded::default();
         assert_eq!(guarded.next_end(5), NOTHING_TO_DO);
         for (group, until_ms) in [(7, 100), (8, 200), (9, 50), (7, 150), (9, 0)] {
