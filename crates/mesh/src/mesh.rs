@@ -61,7 +61,6 @@ impl MeshConfig {
 /// Bulk traffic to one peer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize)]
 pub struct BulkStatus {
-    /// The peer.
     pub peer: NodeId,
     /// Streams in use.
     pub streams: usize,

@@ -130,7 +130,6 @@ impl LaneTotals {
 /// The bytes transferred on one lane since the mesh started, over the connections that this node dialled. The counts never decrease.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LaneTraffic {
-    /// The lane.
     pub lane: Lane,
     /// Bytes sent to all peers, including former ones.
     pub sent_bytes: u64,

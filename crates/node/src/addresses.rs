@@ -58,7 +58,7 @@ impl OtherMembers {
     }
 }
 
-/// Views change thousands of times a second.
+/// The polling interval. Views change thousands of times a second, which is too often to follow.
 const LOOK_EVERY: Duration = Duration::from_millis(100);
 
 /// A receiver of the changing view.

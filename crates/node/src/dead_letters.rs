@@ -10,7 +10,7 @@ use std::time::Duration;
 use flotilla_consensus::{Consensus, Role};
 use flotilla_model::{EventId, EventRecord, EventState, NodeId, State, StepReport};
 
-/// Views change thousands of times a second.
+/// The polling interval. Views change thousands of times a second, which is too often to follow.
 const LOOK_EVERY: Duration = Duration::from_millis(100);
 
 /// Runs as long as the log does.

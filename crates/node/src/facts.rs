@@ -306,7 +306,7 @@ impl NodeFacts for Facts {
     fn register(&self, registry: &mut Registry) {
         self.measured.register(registry);
         let error_s = self.ticker.get().clock_error_ms.unwrap_or(0) as f64 / 1000.0;
-        let help = "By how much this node's clock is ahead of most others', if that is more than a minute";
+        let help = "How far this node's clock is ahead of most other nodes' clocks, if more than a minute";
         registry.register("clock_error_seconds", help, ConstGauge::new(error_s));
     }
 
@@ -316,16 +316,16 @@ impl NodeFacts for Facts {
         let announced = view.state.members.get(&self.node).is_some_and(|member| member.session == Some(self.session));
         let is_witness = view.state.members.get(&self.node).is_some_and(|member| !member.is_full());
         let reasons: Vec<String> = [
-            (status.leader.is_none(), "the cluster has no primary that this node hears"),
+            (status.leader.is_none(), "this node cannot reach a primary"),
             (
                 self.consensus_status(&status).has_lost_quorum(),
-                "the node is the primary and hears no majority: nothing can be acknowledged",
+                "the node is the primary but hears no majority: nothing can be acknowledged",
             ),
-            (!announced, "the log does not have the start of this node yet"),
-            // The next node of a rolling upgrade must not stop yet: the others could elect nobody.
+            (!announced, "the start of this node is not in the log yet"),
+            // The next node of a rolling upgrade must not stop yet, because the others could not elect a primary.
             (
                 status.is_restored,
-                "the node has no vote before it has caught up: its data are of an earlier release or a copy",
+                "the node has no vote before it has caught up: its data is from an earlier release or a copy",
             ),
             (is_witness, "the node is a witness: it serves no partners"),
             (!is_witness && !self.gateway_open.load(Ordering::Relaxed), "the port for partners is not open"),

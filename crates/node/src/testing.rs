@@ -1,4 +1,4 @@
-//! A log of some nodes, in one process, whose disks and cables the tests pull; and what a node is known by.
+//! Test support: a replicated log of several nodes in one process, with disk and network faults, and credentials for a node.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -15,7 +15,7 @@ use flotilla_pki::{
 pub(crate) struct Cluster {
     pub(crate) network: SimNetwork,
     pub(crate) disks: Vec<Arc<SimDisk>>,
-    /// Node 1, the primary, is the first.
+    /// The first is node 1, the primary.
     pub(crate) nodes: Vec<Consensus>,
 }
 
@@ -52,7 +52,7 @@ pub(crate) async fn wait_until(what: &str, predicate: impl Fn() -> bool) {
     assert!(tokio::time::timeout(Duration::from_secs(20), poll).await.is_ok(), "waited in vain until {what}");
 }
 
-/// Credentials of a node that trusts its own CA alone.
+/// The credentials of a node that trusts only its own CA.
 pub(crate) fn credentials() -> CredentialsHandle {
     let day = Duration::from_secs(86_400);
     let algorithm = KeyAlgorithm::default();

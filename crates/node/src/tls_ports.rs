@@ -15,15 +15,15 @@ pub(crate) struct PortCredentials {
     changing: Arc<Mutex<()>>,
 }
 
-/// The right to replace what the ports show. One at a time: whoever decides by what is shown now must not overwrite what another has
-/// put in force meanwhile.
+/// Exclusive permission to replace the ports' certificates. It keeps a caller that decides from the current certificates from overwriting a
+/// concurrent change.
 pub(crate) struct Change<'a> {
     ports: &'a PortCredentials,
     _turn: MutexGuard<'a, ()>,
 }
 
 impl PortCredentials {
-    /// All ports show the same.
+    /// Initially, all ports present the same certificate.
     pub(crate) fn new(store: &Store, credentials: Credentials) -> Self {
         let credentials = Arc::new(credentials);
         let handle = || CredentialsHandle::new(Arc::clone(&credentials));
@@ -40,12 +40,12 @@ impl PortCredentials {
         }
     }
 
-    /// Waits for the changes of others.
+    /// Waits until no other change is in progress.
     pub(crate) fn change(&self) -> Change<'_> {
         Change { ports: self, _turn: self.changing.lock().unwrap_or_else(PoisonError::into_inner) }
     }
 
-    /// Tells the command line on this host what the admin port is about to show.
+    /// Saves the admin port's next certificate for the command line on this host.
     fn tell(&self, store: &Store, next: &Credentials) {
         let (next, current) = (next.parts().local.chain.first(), self.administration.current());
         let former = current.parts().local.chain.first().filter(|current| Some(*current) != next);
@@ -56,8 +56,8 @@ impl PortCredentials {
 }
 
 impl Change<'_> {
-    /// Has the ports of HTTPS show the certificates of their aliases. One whose certificate cannot be used goes on with what it shows;
-    /// the reasons come back.
+    /// Makes the HTTPS ports present the certificates of their aliases. A port whose certificate is unusable keeps its current one. Returns
+    /// the reasons for such failures.
     pub(crate) fn follow(&self, store: &Store, alias_of: impl Fn(TlsPort) -> String) -> Vec<String> {
         let (main, main_alias) = (self.ports.cluster.current(), alias_of(TlsPort::Cluster));
         let follow = |port: TlsPort| {
@@ -69,7 +69,7 @@ impl Change<'_> {
         [TlsPort::Administration, TlsPort::Partners].into_iter().filter_map(|port| follow(port).err()).collect()
     }
 
-    /// Has the port show this certificate from the next handshake on.
+    /// Makes the port present this certificate from the next handshake on.
     pub(crate) fn show(&self, store: &Store, port: TlsPort, next: Arc<Credentials>) {
         if port == TlsPort::Administration {
             self.ports.tell(store, &next);
@@ -101,7 +101,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_put_in_force_while_another_decides_stays_in_force() {
+    fn a_change_made_while_another_is_being_decided_is_not_overwritten() {
         let folder = tempfile::tempdir().unwrap();
         let store = Store::open(folder.path()).unwrap();
         let (lifetime, algorithm) = (Duration::from_secs(3600), KeyAlgorithm::EcdsaP256);
@@ -125,7 +125,7 @@ mod tests {
                 assert_eq!(change.follow(&store, alias_of), Vec::<String>::new());
                 let _ = done.send(());
             };
-            // The node, as it starts: the log changes what is in force while it looks.
+            // Simulate a starting node: the log changes the active certificate while the node is reading it.
             let refusals = ports.change().follow(&store, |port| {
                 if port == TlsPort::Cluster {
                     scope.spawn(actor);

@@ -1,6 +1,6 @@
-//! An upgrade of the cluster, from the first node that runs a new release to the end, when all nodes use its formats.
+//! Drives a cluster upgrade, from the first node running a new release until all nodes use its formats.
 //!
-//! What the formats are, and why they wait, is in `flotilla_model::Release`.
+//! `flotilla_model::Release` describes the formats and explains why their use is deferred.
 
 use std::time::Duration;
 
@@ -15,7 +15,7 @@ use crate::steps::quoted_from;
 /// An upgrade takes minutes.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 
-/// Finishes upgrades when it is time, and does on this node what follows from the end of one. Ends with the node.
+/// Finishes upgrades when they are due, and applies the consequences on this node. Runs until the node stops.
 pub(crate) async fn follow(consensus: Consensus, mesh: Mesh) {
     let mut looked = tokio::time::interval(LOOK_EVERY);
     let mut known = None;
@@ -27,18 +27,18 @@ pub(crate) async fn follow(consensus: Consensus, mesh: Mesh) {
             continue;
         }
         let formats = state.formats();
-        // A node of an earlier release would not obey the isolation.
+        // A node with an earlier release would not respect the isolation.
         mesh.set_oldest_release(if state.is_isolated() { Release::newest() } else { formats });
         let is_finished_now = known.replace(formats).is_some_and(|former| former != formats);
-        // The former release finds a snapshot that it cannot read, and says so, before it finds the same in the log.
+        // With a new snapshot, the previous release fails early with a clear error instead of reaching unreadable log entries.
         if is_finished_now && let Err(error) = consensus.trigger_snapshot().await {
-            tracing::warn!(%error, "no snapshot is made in the new formats yet");
+            tracing::warn!(%error, "cannot take a snapshot in the new formats yet");
         }
         let Some(next) = next(&state, started_ms, now_ms()).filter(|_| consensus.status().role == Role::Primary) else {
             continue;
         };
         if let Err(error) = consensus.propose(next).await {
-            tracing::debug!(%error, "the upgrade goes on later");
+            tracing::debug!(%error, "the upgrade will continue later");
         }
     }
 }
@@ -56,7 +56,7 @@ fn next(state: &State, started_ms: u64, now_ms: u64) -> Option<Command> {
     (state.formats().has(Feature::QuotedKeys) && quoted_from(state).is_none()).then(|| begin_quoting(state, now_ms))
 }
 
-/// Has the cluster remember from which event on webhooks send their idempotency key in quotes.
+/// The command that records the first event for which webhooks send a quoted idempotency key.
 fn begin_quoting(state: &State, now_ms: u64) -> Command {
     // Finished events are never retried, so only events that are still in the state can have been sent with an unquoted key.
     let first = state.events.last().map_or(0, |last| last.id.0 + 1);
@@ -64,7 +64,7 @@ fn begin_quoting(state: &State, now_ms: u64) -> Command {
         name: parameter_names::QUOTED_KEYS_FROM.to_owned(),
         node: None,
         value: Some(first.to_string()),
-        // There is none yet: of two primaries, one gets through.
+        // The parameter must not exist yet, so only one of two primaries can succeed.
         expected_version: Some(0),
         changed_by: "cluster".to_owned(),
         now_ms,
@@ -79,7 +79,7 @@ mod tests {
 
     const DAY_MS: u64 = 86_400_000;
 
-    /// A cluster of one node that was made with an earlier release and runs this one since 10 ms.
+    /// A one-node cluster that was created with an earlier release and has been running this one since 10 ms.
     fn upgraded() -> State {
         let mut state = State::default();
         let urls = || ("n1:1".to_owned(), "https://n1:2".to_owned(), "https://n1:3".to_owned());
@@ -115,7 +115,7 @@ mod tests {
     }
 
     #[test]
-    fn an_upgrade_finishes_a_day_after_the_last_node_and_keys_are_quoted_then() {
+    fn an_upgrade_finishes_a_day_after_the_last_node_and_then_keys_are_quoted() {
         let mut state = upgraded();
         assert_eq!(next(&state, 0, DAY_MS), None);
         assert_eq!(next(&state, DAY_MS, DAY_MS + 10), None, "no node ran for a day");
@@ -128,7 +128,7 @@ mod tests {
     }
 
     #[test]
-    fn an_upgrade_that_people_finish_does_not_finish_by_itself() {
+    fn a_manual_upgrade_does_not_finish_automatically() {
         let mut state = upgraded();
         let manual = Command::SetParameter {
             name: "Cluster.upgradeFinishDelay".to_owned(),

@@ -1,6 +1,6 @@
-//! How busy this machine's processors are, and how much time and memory this process takes.
+//! The load of this machine's processors, and the CPU time and memory that this process uses.
 //!
-//! What runs at a lower priority counts as well: a pool that took it for free would start more and more of it.
+//! Low-priority work counts as load too. Otherwise the pool would treat that time as idle and start ever more of such work.
 
 use std::time::{Duration, Instant};
 
@@ -11,11 +11,11 @@ use rustix::time::{ClockId, clock_gettime};
 
 use crate::memory_limit::memory_limit_bytes;
 
-/// Over which time it is averaged: short enough that a pool sees what its last step of growth has done, long enough for
-/// the kernel's hundredths of a second.
+/// The averaging window: short enough for the pool to see the effect of its last growth step, and long enough for the kernel's resolution
+/// of 10 ms.
 const WINDOW: Duration = Duration::from_millis(200);
 
-/// Time since the start of the machine, in ticks of all processors together.
+/// The time since boot, in ticks summed over all processors.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Ticks {
     total: u64,
@@ -26,11 +26,11 @@ struct Ticks {
 struct Reading {
     at: Instant,
     ticks: Ticks,
-    /// In the window before it.
+    /// The utilisation in the window before this reading.
     busy_share: Option<f64>,
 }
 
-/// Reads when it is asked, at most once in a window.
+/// Reads on demand, at most once per window.
 #[derive(Debug, Default)]
 pub(crate) struct ProcStat(Mutex<Option<Reading>>);
 
@@ -48,8 +48,8 @@ impl CpuLoad for ProcStat {
     }
 }
 
-/// The first line: `cpu`, then user, nice, system, idle, iowait, irq, softirq, steal (proc(5)); guests are in user and
-/// nice already.
+/// Parses the first line: `cpu`, then user, nice, system, idle, iowait, irq, softirq, steal (proc(5)). Guest time is already included in
+/// user and nice.
 fn parse(text: &str) -> Option<Ticks> {
     let fields = text.lines().next()?.strip_prefix("cpu ")?.split_whitespace();
     let ticks: Vec<u64> = fields.take(8).map_while(|field| field.parse().ok()).collect();
@@ -59,12 +59,12 @@ fn parse(text: &str) -> Option<Ticks> {
 
 fn busy_share(before: Ticks, after: Ticks) -> Option<f64> {
     let total = after.total.checked_sub(before.total).filter(|total| *total > 0)?;
-    // The kernel's idle time may go back a little.
+    // The kernel's idle time may decrease slightly.
     let idle = after.idle.saturating_sub(before.idle).min(total);
     Some(1.0 - idle as f64 / total as f64)
 }
 
-/// As of now; nothing where the kernel does not tell.
+/// The current usage; `None` if the kernel does not report it.
 pub(crate) fn process_usage() -> Option<ProcessStatus> {
     let time = clock_gettime(ClockId::ProcessCPUTime);
     let cpu_ms = u64::try_from(time.tv_sec).ok()? * 1000 + u64::try_from(time.tv_nsec).ok()? / 1_000_000;
@@ -85,7 +85,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_first_line_is_read() {
+    fn the_first_line_of_proc_stat_is_parsed() {
         let text = "cpu  10 20 30 400 50 6 7 8 9 1\ncpu0 1 2 3 4 5 6 7 8 9 1\nintr 5\n";
         assert_eq!(parse(text), Some(Ticks { total: 531, idle: 450 }));
         assert_eq!(parse("cpu  10 20 30 400 50"), Some(Ticks { total: 510, idle: 450 }), "an old kernel");
@@ -95,7 +95,7 @@ mod tests {
     }
 
     #[test]
-    fn shares() {
+    fn the_busy_share_is_computed_from_two_readings() {
         let ticks = |total, idle| Ticks { total, idle };
         for (before, after, expected) in [
             (ticks(100, 50), ticks(200, 50), Some(1.0)),
@@ -110,14 +110,14 @@ mod tests {
     }
 
     #[test]
-    fn this_machine_tells() {
+    fn this_machine_reports_its_load() {
         let load = ProcStat::default();
         assert_eq!(load.busy_share(), None, "one reading says nothing");
         assert!(load.0.lock().is_some_and(|reading| reading.ticks.total > 0));
     }
 
     #[test]
-    fn memory_is_read_from_the_kernels_line() {
+    fn resident_memory_is_parsed_from_the_process_status() {
         assert_eq!(resident_bytes("Name:\tx\nVmRSS:\t    1234 kB\nVmData: 1 kB\n"), Some(1_263_616));
         for wrong in ["", "VmRSS:", "VmRSS: 12", "VmRSS: x kB", "VmRSS: 99999999999999999999 kB"] {
             assert_eq!(resident_bytes(wrong), None, "{wrong}");
@@ -125,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn this_process_takes_something() {
+    fn this_process_reports_its_resource_usage() {
         let usage = process_usage().unwrap();
         assert!(usage.resident_bytes > 100_000, "{usage:?}");
         assert!(usage.memory_limit_bytes > Some(usage.resident_bytes), "{usage:?}");

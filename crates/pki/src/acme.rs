@@ -1,5 +1,5 @@
-//! TLS-ALPN-01 (RFC 8737): a CA that checks a name asks for the protocol `acme-tls/1`, and for a certificate of that name in which
-//! the answer to its challenge stands. Nothing else is spoken on such a connection.
+//! TLS-ALPN-01 (RFC 8737). To validate a name, a CA requests the protocol `acme-tls/1` and expects a certificate for that name that
+//! contains the response to its challenge. Nothing else is exchanged on such a connection.
 
 use std::fmt;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
@@ -14,13 +14,13 @@ use rustls_pki_types::{PrivateKeyDer, PrivatePkcs8KeyDer};
 use crate::request::alternative_names;
 use crate::tls::crypto_provider;
 
-/// The protocol of connections on which a CA looks for its answer. The server closes them after the handshake.
+/// The ALPN protocol of a CA's validation connections. The server closes them after the handshake.
 pub const ACME_TLS_PROTOCOL: &[u8] = b"acme-tls/1";
 
-/// The SHA-256 of the key authorization for a name, while one is asked for.
+/// Returns the SHA-256 of the key authorization for a name, while a challenge is pending.
 type Find = dyn Fn(&str) -> Option<[u8; 32]> + Send + Sync;
 
-/// Lets a server answer CAs beside what it does. To be called before its own protocols are put in front.
+/// Lets a server also answer ACME challenges. Call this before prepending the server's own protocols.
 pub fn answer_acme_challenges(
     config: &mut ServerConfig,
     find: impl Fn(&str) -> Option<[u8; 32]> + Send + Sync + 'static,
@@ -43,14 +43,14 @@ impl fmt::Debug for Answering {
 
 impl ResolvesServerCert for Answering {
     fn resolve(&self, hello: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
-        // A client that offers something besides gets that.
+        // A client that also offers other protocols is served normally.
         let is_challenge = hello.alpn().is_some_and(|protocols| protocols.eq([ACME_TLS_PROTOCOL]));
         if !is_challenge {
             return self.usual.resolve(hello);
         }
         let name = hello.server_name()?;
         let name = address_of(name).map_or_else(|| name.to_owned(), |address| address.to_string());
-        // Made anew each time: it costs less than the rest of the handshake, and there are a few of them in months.
+        // Generate the certificate each time. It costs less than the rest of the handshake, and challenges are rare.
         certificate(&name, &(self.find)(&name)?).map(Arc::new)
     }
 }
@@ -66,7 +66,7 @@ fn certificate(name: &str, digest: &[u8; 32]) -> Option<CertifiedKey> {
     Some(CertifiedKey::new(vec![certificate.der().clone()], key))
 }
 
-/// A CA that checks an address gives its name in the reverse zone (RFC 8738), as a TLS client may name no address.
+/// To validate an IP address, a CA sends its reverse-zone name (RFC 8738), because SNI cannot carry an address.
 fn address_of(name: &str) -> Option<IpAddr> {
     if let Some(labels) = name.strip_suffix(".in-addr.arpa") {
         let text = labels.rsplit('.').collect::<Vec<_>>().join(".");

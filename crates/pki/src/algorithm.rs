@@ -1,7 +1,7 @@
-//! The kinds of private keys that are made here.
+//! The types of private key that this crate can generate.
 //!
-//! `ring` makes and uses the elliptic ones. It signs with RSA keys but does not make them; those come from the `rsa` crate, of
-//! which nothing else is used.
+//! `ring` generates and uses the elliptic-curve keys. It can sign with RSA keys but not generate them, so the `rsa` crate is used for that
+//! purpose only.
 
 use std::fmt;
 use std::str::FromStr;
@@ -17,11 +17,11 @@ use crate::authority::AuthorityError;
 use crate::certificate::CertificateError;
 use crate::key_file::PrivateKey;
 
-/// Kinds of keys that we make. The text form is the one of the command line and of REST.
+/// The key types that can be generated. The text form is used on the command line and in REST.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub enum KeyAlgorithm {
-    /// ECDSA over P-256 with SHA-256: fast, and read by all partners.
+    /// ECDSA over P-256 with SHA-256: fast, and supported by all partners.
     #[default]
     EcdsaP256,
     /// ECDSA over P-384 with SHA-384.
@@ -32,11 +32,11 @@ pub enum KeyAlgorithm {
     Rsa2048,
     /// RSA with 3072 bits.
     Rsa3072,
-    /// RSA with 4096 bits; making such a key takes seconds.
+    /// RSA with 4096 bits. Generating such a key takes seconds.
     Rsa4096,
 }
 
-/// A text that names no kind of key.
+/// The text is not the name of a key type.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{text:?} is not a kind of key; there are ecdsa-p256, ecdsa-p384, ed25519, rsa-2048, rsa-3072, rsa-4096")]
 pub struct KeyAlgorithmError {
@@ -44,7 +44,7 @@ pub struct KeyAlgorithmError {
 }
 
 impl KeyAlgorithm {
-    /// All kinds, the default first.
+    /// All key types, starting with the default.
     pub const ALL: [Self; 6] =
         [Self::EcdsaP256, Self::EcdsaP384, Self::Ed25519, Self::Rsa2048, Self::Rsa3072, Self::Rsa4096];
 
@@ -60,7 +60,7 @@ impl KeyAlgorithm {
         }
     }
 
-    /// Makes a new private key. With RSA this computes for up to some seconds: call it where that blocks nobody.
+    /// Generates a private key. RSA may take a few seconds, so call this only where blocking is acceptable.
     pub fn generate(self) -> Result<PrivateKey, AuthorityError> {
         let algorithm = match self {
             Self::EcdsaP256 => &rcgen::PKCS_ECDSA_P256_SHA256,
@@ -74,8 +74,8 @@ impl KeyAlgorithm {
         Ok(PrivateKey::from_pkcs8(pair.serialize_der()))
     }
 
-    /// The kind of a certificate's key, or the next stronger one that we make: what a renewal uses. `None` for a kind that
-    /// we don't make.
+    /// The key type for renewing a certificate: that of its key, or the next stronger supported one. `None` if the algorithm is not
+    /// supported.
     pub fn of_certificate(der: &[u8]) -> Result<Option<Self>, CertificateError> {
         let (_, certificate) = x509_parser::parse_x509_certificate(der).map_err(|_| CertificateError::Unreadable)?;
         Ok(match size(&certificate) {
@@ -89,7 +89,7 @@ impl KeyAlgorithm {
         })
     }
 
-    /// The kind of a certificate's key in words, also of kinds that we don't make.
+    /// Describes the type of a certificate's key, including types that cannot be generated here.
     pub(crate) fn describe(certificate: &X509Certificate<'_>) -> String {
         match size(certificate) {
             Some(("ecdsa", bits)) => format!("ecdsa-p{bits}"),
@@ -100,7 +100,7 @@ impl KeyAlgorithm {
     }
 }
 
-/// Family and bits of a certificate's key.
+/// The family and size in bits of a certificate's key.
 fn size(certificate: &X509Certificate<'_>) -> Option<(&'static str, usize)> {
     let key = certificate.public_key();
     match key.parsed() {
@@ -117,12 +117,12 @@ fn generate_rsa(bits: usize) -> Result<PrivateKey, AuthorityError> {
     Ok(PrivateKey::from_pkcs8(document.as_bytes().to_vec()))
 }
 
-/// The operating system gave no random bytes.
+/// The operating system's random generator failed.
 #[derive(Debug, thiserror::Error)]
 #[error("the operating system's random generator failed")]
 pub(crate) struct Unavailable;
 
-/// ring's generator behind the trait that the RustCrypto crates ask for.
+/// Adapts ring's generator to the trait that the RustCrypto crates require.
 pub(crate) struct SystemRandomness;
 
 impl rand_core::TryRng for SystemRandomness {
@@ -181,7 +181,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn text_forms_are_read_back_and_others_are_refused() {
+    fn text_forms_round_trip_and_unknown_ones_are_rejected() {
         for algorithm in KeyAlgorithm::ALL {
             assert_eq!(algorithm.to_string().parse(), Ok(algorithm));
         }

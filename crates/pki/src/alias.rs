@@ -1,4 +1,4 @@
-//! The name of a local certificate, as `Cluster.Crypto.Alias` holds it. It becomes a file name, so it is narrow.
+//! The name of a local certificate, as used in `Cluster.Crypto.Alias`. It becomes a file name, so its characters are restricted.
 
 use std::fmt;
 use std::str::FromStr;
@@ -12,10 +12,10 @@ const LENGTH_MAX: usize = 64;
 #[serde(try_from = "String", into = "String")]
 pub struct Alias(String);
 
-/// Why a text is no alias.
+/// The text is not a valid alias.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "certificate alias {alias:?} is not usable: take 1 to {LENGTH_MAX} letters, digits, '.', '_' or '-', not beginning with '.'"
+    "certificate alias {alias:?} is not usable: use 1 to {LENGTH_MAX} letters, digits, '.', '_' or '-', not beginning with '.'"
 )]
 pub struct AliasError {
     alias: String,
@@ -66,7 +66,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn accepts_names_that_are_safe_as_file_names_and_no_others() {
+    fn only_names_that_are_safe_as_file_names_are_accepted() {
         for good in ["cluster", "Mesh-2026.v1", "a_b"] {
             assert_eq!(good.parse::<Alias>().unwrap().as_str(), good);
         }

@@ -1,7 +1,7 @@
-//! Client certificates that are asked for and not demanded: the admin port.
+//! Optional client certificates, for the admin port.
 //!
-//! TLS proves that the client has the key of the certificate that it shows, and no more: whose it is, and whether it is good for anything,
-//! is looked up for each request by its fingerprint. So any certificate is let in here, also one that its owner has made themselves.
+//! TLS only proves that the client has the key of the certificate that it presents. The certificate's owner and permissions are looked up
+//! by fingerprint for each request. Any certificate is therefore accepted here, including a self-signed one.
 
 use std::fmt;
 use std::sync::Arc;
@@ -15,7 +15,7 @@ use crate::handle::{CredentialsHandle, LiveCertificate};
 use crate::handshake::handshake_signatures;
 use crate::tls::{HTTPS_VERSIONS, crypto_provider};
 
-/// Whether clients are to be asked now.
+/// Returns whether client certificates should currently be requested.
 type IsAsked = Box<dyn Fn() -> bool + Send + Sync>;
 
 struct AnyCertificate(IsAsked);
@@ -27,7 +27,7 @@ impl fmt::Debug for AnyCertificate {
 }
 
 impl ClientCertVerifier for AnyCertificate {
-    /// A browser asks its user which one to show, so nobody is asked for nothing.
+    /// A browser prompts its user to choose a certificate, so request one only when it can be used.
     fn offer_client_auth(&self) -> bool {
         (self.0)()
     }
@@ -52,8 +52,8 @@ impl ClientCertVerifier for AnyCertificate {
     handshake_signatures!();
 }
 
-/// Accepting side of HTTPS that asks clients for a certificate while `is_asked` says so, and takes them without one. No session is
-/// resumed: one that began before anybody was asked would never be.
+/// An HTTPS server configuration that requests an optional client certificate while `is_asked` returns true. Session resumption is
+/// disabled, because a session that started earlier would never be asked for a certificate.
 pub fn asking_https_server_config(
     handle: &CredentialsHandle,
     is_asked: impl Fn() -> bool + Send + Sync + 'static,

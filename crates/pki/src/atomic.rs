@@ -1,4 +1,4 @@
-//! Whole-file writes: a reader sees the old file or the new one, also after a power cut.
+//! Atomic file writes: a reader sees either the old file or the new one, even after a power cut.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write};
@@ -14,24 +14,24 @@ pub(crate) enum Visibility {
     Everyone,
 }
 
-/// Writes a file that only its owner can read, whole or not at all.
+/// Atomically writes a file that only its owner can read.
 pub fn write_private(path: &Path, bytes: &[u8]) -> io::Result<()> {
     write(path, bytes, Visibility::Owner)
 }
 
-/// Writes `bytes` to `path` by way of a temporary file beside it, and syncs file and folder.
+/// Writes `bytes` to `path` through a temporary file next to it, and syncs the file and its folder.
 pub(crate) fn write(path: &Path, bytes: &[u8], visibility: Visibility) -> io::Result<()> {
     let folder = path.parent().ok_or_else(|| io::Error::from(io::ErrorKind::InvalidInput))?;
     let name = path.file_name().ok_or_else(|| io::Error::from(io::ErrorKind::InvalidInput))?;
     let temporary = folder.join(format!(".{}.{}.new", name.to_string_lossy(), std::process::id()));
-    // Left over by a process of the same id that died between write and rename.
+    // Remove any file left by a process with the same id that died between write and rename.
     match fs::remove_file(&temporary) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
         _ => {}
     }
     let written = write_synced(folder, &temporary, bytes, visibility).and_then(|()| fs::rename(&temporary, path));
     if written.is_err() {
-        // The first error is the one worth reporting; the left-over is removed by the next write.
+        // Report the first error. The next write removes the leftover file.
         let _ = fs::remove_file(&temporary);
     }
     written?;
@@ -68,7 +68,7 @@ pub(crate) fn create_folder(path: &Path) -> io::Result<()> {
     fs::DirBuilder::new().recursive(true).mode(0o700).create(path)?;
     let Some(folder) = path.parent() else { return Ok(()) };
     match heir(&fs::symlink_metadata(path)?, folder)? {
-        // Not what a link leads to that somebody has put in its place.
+        // Do not follow a link that may have been put in the folder's place.
         Some((user, group)) => lchown(path, Some(user), Some(group)),
         None => Ok(()),
     }

@@ -1,4 +1,4 @@
-//! The internal CA of a node: makes itself, issues certificates for nodes.
+//! The internal CA of a node. It is self-signed and issues certificates for nodes.
 
 use std::fmt;
 use std::time::{Duration, UNIX_EPOCH};
@@ -15,15 +15,15 @@ use crate::key_file::PrivateKey;
 use crate::local::LocalCertificate;
 use crate::request::IssueParameters;
 
-/// A certificate is valid from a little before now, so that a peer whose clock is behind accepts it at once: an hour, or a
-/// tenth of a short life, of which two thirds must still be ahead.
+/// How far to backdate a certificate, so that a peer whose clock is behind accepts it immediately. This is an hour, or a tenth of a short
+/// lifetime, so that the certificate is not already due for renewal.
 fn backdate(lifetime: Duration) -> Duration {
     const BACKDATE_MAX_S: u64 = 3600;
     Duration::from_secs((lifetime.as_secs() / 10).min(BACKDATE_MAX_S))
 }
 
-/// The lifetime that was asked for when a certificate with this validity was made: a renewal asks for the same, and not for
-/// one that grows with each renewal.
+/// The lifetime that was originally requested for a certificate, without the backdating. Renewals use it so that the lifetime does not grow
+/// each time.
 pub(crate) fn asked_lifetime(info: &CertificateInfo) -> Duration {
     let total_s = info.not_after_ms.saturating_sub(info.not_before_ms) / 1000;
     let with_longest = total_s.saturating_sub(3600);
@@ -34,11 +34,10 @@ pub(crate) fn asked_lifetime(info: &CertificateInfo) -> Duration {
 /// The parameters for generating a CA.
 #[derive(Clone, Debug)]
 pub struct AuthorityParameters {
-    /// Common name; should tell the CAs of the nodes apart.
+    /// The common name, which should distinguish this CA from those of the other nodes.
     pub common_name: String,
-    /// How long it is valid from now.
+    /// The validity period, starting now.
     pub lifetime: Duration,
-    /// Kind of key.
     pub algorithm: KeyAlgorithm,
 }
 
@@ -49,46 +48,44 @@ pub struct Authority {
     key: PrivateKey,
 }
 
-/// Why an authority could not be made or could not issue.
+/// Why a CA could not be created or could not issue a certificate.
 #[derive(Debug, thiserror::Error)]
 pub enum AuthorityError {
-    /// The key could not be made or is of an unknown kind.
+    /// The key could not be generated or has an unknown type.
     #[error("private key cannot be used: {0}")]
     Key(#[source] rcgen::Error),
     /// Signing failed.
     #[error("certificate cannot be signed: {0}")]
     Sign(#[source] rcgen::Error),
-    /// A name that cannot stand in a certificate.
+    /// A name is not valid in a certificate.
     #[error("{name:?} is neither a DNS name nor an IP address; give host names in ASCII")]
     Name {
-        /// The refused name.
         name: String,
     },
-    /// A lifetime of zero or beyond the year 9999.
+    /// The lifetime is zero or extends beyond the year 9999.
     #[error("a lifetime of {lifetime_s} s is not possible")]
     Lifetime {
-        /// The refused lifetime.
         lifetime_s: u64,
     },
-    /// The certificate is no CA certificate or not readable.
+    /// The certificate is unreadable or not a CA certificate.
     #[error(transparent)]
     Certificate(#[from] CertificateError),
-    /// Certificate and key are not a pair.
+    /// The certificate and the key do not match.
     #[error("the CA's key does not belong to its certificate")]
     KeyMismatch,
-    /// The operating system gave no random bytes.
+    /// The operating system's random generator failed.
     #[error("the operating system's random generator failed")]
     Random,
 }
 
 impl Authority {
-    /// Makes a new CA with its own key.
+    /// Generates a new CA with its own key.
     pub fn generate(parameters: &AuthorityParameters) -> Result<Self, AuthorityError> {
         let key = parameters.algorithm.generate()?;
         let mut certificate = CertificateParams::default();
         certificate.distinguished_name = rcgen::DistinguishedName::new();
         certificate.distinguished_name.push(DnType::CommonName, parameters.common_name.as_str());
-        // No intermediates: a CA signs certificates of nodes and nothing else.
+        // No intermediates: the CA signs only node certificates.
         certificate.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
         certificate.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
         set_validity_and_serial(&mut certificate, parameters.lifetime)?;
@@ -97,7 +94,7 @@ impl Authority {
         Ok(Self { certificate: signed.der().clone(), key })
     }
 
-    /// Takes a CA from its parts and checks that they belong together.
+    /// Builds a CA from its certificate and key, and checks that they match.
     pub fn from_parts(certificate: CertificateDer<'static>, key: PrivateKey) -> Result<Self, AuthorityError> {
         let info = CertificateInfo::read(&certificate)?;
         if !info.is_authority {
@@ -108,7 +105,7 @@ impl Authority {
         if matches { Ok(authority) } else { Err(AuthorityError::KeyMismatch) }
     }
 
-    /// The parameters for renewing this CA: the same name, lifetime and kind of key.
+    /// The parameters for renewing this CA: the same name, lifetime and key type.
     pub fn renewal_parameters(&self) -> Result<AuthorityParameters, CertificateError> {
         let info = CertificateInfo::read(&self.certificate)?;
         Ok(AuthorityParameters {
@@ -135,7 +132,7 @@ impl Authority {
         let issuer = Issuer::from_ca_cert_der(&self.certificate, pair).map_err(AuthorityError::Sign)?;
         let mut certificate = parameters.to_rcgen()?;
         certificate.use_authority_key_identifier_extension = true;
-        // A certificate that outlives its CA would be refused without a word about itself.
+        // A certificate that outlives its CA would be rejected with an error that does not point to the cause.
         let ends = Duration::from_millis(CertificateInfo::read(&self.certificate)?.not_after_ms);
         let now = flotilla_clock::machine_time().duration_since(UNIX_EPOCH).unwrap_or_default();
         let left = ends.saturating_sub(now);
@@ -175,7 +172,7 @@ impl fmt::Debug for Authority {
 }
 
 fn check_lifetime(lifetime: Duration) -> Result<(), AuthorityError> {
-    /// Ten thousand years are more than a certificate can say (RFC 5280 ends with 9999).
+    /// A certificate cannot express dates after the year 9999 (RFC 5280).
     const LIFETIME_MAX: Duration = Duration::from_secs(1000 * 366 * 86_400);
     if lifetime.is_zero() || lifetime > LIFETIME_MAX {
         return Err(AuthorityError::Lifetime { lifetime_s: lifetime.as_secs() });
@@ -202,7 +199,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_renewal_asks_for_the_lifetime_that_was_asked_for() {
+    fn a_renewal_keeps_the_originally_requested_lifetime() {
         for lifetime_s in [1, 7, 10, 30, 3_600, 35_990, 36_000, 86_400, 397 * 86_400, 3650 * 86_400] {
             let parameters = AuthorityParameters {
                 common_name: "a CA".to_owned(),

@@ -1,7 +1,7 @@
-//! A certificate with chain and key as it travels between programs: PKCS#12, or PEM.
+//! A certificate with its chain and key in an exchange format: PKCS#12 or PEM.
 //!
-//! Files hold certificates in any order, and more of them than a chain needs. The key says which is the node's own; the others
-//! are put behind it, issuer by issuer.
+//! A file may list its certificates in any order, and may contain more than the chain needs. The key identifies the leaf certificate, and
+//! the chain is built from there, issuer by issuer.
 
 use rustls_pki_types::CertificateDer;
 use zeroize::Zeroizing;
@@ -16,7 +16,7 @@ use crate::local::LocalCertificate;
 use crate::pkcs12::{self, Pkcs12Error, Pkcs12Profile};
 use crate::usable::UnusableCertificate;
 
-/// No file with one key and its chain is larger.
+/// An upper bound on the size of a file with one key and its chain.
 pub const BUNDLE_MAX_BYTES: usize = pkcs12::FILE_MAX_BYTES;
 
 /// The keys and certificates read from a file, before they are ordered into a chain.
@@ -25,10 +25,10 @@ pub(crate) struct Found {
     pub(crate) certificates: Vec<CertificateDer<'static>>,
 }
 
-/// One key and its chain, its own certificate first.
+/// One key and its chain, starting with the leaf certificate.
 #[derive(Clone, Debug)]
 pub struct Bundle {
-    /// The alias under which the file knew it.
+    /// The alias that the file gave the certificate.
     pub name: Option<String>,
     /// The chain; never empty.
     pub chain: Vec<CertificateDer<'static>>,
@@ -36,49 +36,47 @@ pub struct Bundle {
     pub key: PrivateKey,
 }
 
-/// Why a file gave no certificate with its key.
+/// Why a certificate and its key could not be read from a file.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum BundleError {
-    /// Larger than what we are ready to read.
+    /// The file exceeds the size limit.
     #[error(
-        "the file has {length_bytes} bytes, more than {BUNDLE_MAX_BYTES}; export the one certificate with its key and chain"
+        "the file has {length_bytes} bytes, more than {BUNDLE_MAX_BYTES}; export only one certificate with its key and chain"
     )]
     TooLarge {
-        /// Its length.
         length_bytes: usize,
     },
     /// Neither PEM nor PKCS#12.
     #[error("the file is neither PKCS#12 (.p12, .pfx) nor PEM")]
     Unrecognised,
-    /// Known, and not read here.
+    /// The format is recognised but not supported.
     #[error(transparent)]
     Foreign(#[from] ForeignForm),
-    /// PKCS#12.
+    /// The PKCS#12 file is unreadable.
     #[error(transparent)]
     Pkcs12(#[from] Pkcs12Error),
-    /// A key in PEM.
+    /// A PEM key is unreadable.
     #[error(transparent)]
     Key(#[from] KeyFileError),
-    /// A key in encrypted PEM.
+    /// An encrypted PEM key is unreadable.
     #[error(transparent)]
     EncryptedKey(#[from] EncryptedKeyError),
-    /// A certificate.
+    /// A certificate is unreadable.
     #[error(transparent)]
     Certificate(#[from] CertificateError),
-    /// Certificates only.
+    /// The file contains only certificates.
     #[error(
         "the file holds no private key; export the certificate with its key (a CA is imported with `flotilla ca import`)"
     )]
     MissingKey,
-    /// We cannot know which is meant.
+    /// The file contains several keys, so the choice is ambiguous.
     #[error("the file holds {count} private keys{names}; export the one that is meant")]
     SeveralKeys {
-        /// How many.
         count: usize,
-        /// Their names, as text to follow.
+        /// The keys' names, formatted for the error message.
         names: String,
     },
-    /// A key only.
+    /// The file contains only a key.
     #[error("the file holds a private key and no certificate; export both")]
     MissingCertificate,
     /// The certificate is not usable as a local certificate.
@@ -87,21 +85,21 @@ pub enum BundleError {
 }
 
 impl Bundle {
-    /// Reads a file of either form, told apart by its contents.
+    /// Reads a file in either format, which is detected from its contents.
     pub fn read(file: &[u8], password: Option<&str>) -> Result<Self, BundleError> {
         if file.len() > BUNDLE_MAX_BYTES {
             return Err(BundleError::TooLarge { length_bytes: file.len() });
         }
         match Content::of(file)? {
             Content::Pem(blocks) => read_pem(blocks, password)?.into_bundle(),
-            // Certificates alone, as CAs send them.
+            // The file contains only certificates, as CAs send them.
             Content::Binary(bytes) if in_binary(&bytes).is_ok() => Err(BundleError::MissingKey),
             Content::Binary(bytes) => pkcs12::read(&bytes, password.ok_or(Pkcs12Error::PasswordNeeded)?)?.into_bundle(),
             Content::Unknown => Err(ForeignForm::of_binary(file).map_or(BundleError::Unrecognised, Into::into)),
         }
     }
 
-    /// The local certificate under an alias, if it can be one at this time (milliseconds since the Unix epoch).
+    /// Converts the bundle to a local certificate with this alias, if it is usable at `now_ms` (milliseconds since the Unix epoch).
     pub fn into_local(self, alias: Alias, now_ms: u64) -> Result<LocalCertificate, BundleError> {
         let local = LocalCertificate { alias, chain: self.chain, key: self.key };
         local.check(now_ms)?;
@@ -110,12 +108,12 @@ impl Bundle {
 }
 
 impl LocalCertificate {
-    /// As PKCS#12 under a password; `keytool` shows it by its alias.
+    /// Exports the certificate as password-protected PKCS#12. `keytool` lists it under its alias.
     pub fn to_pkcs12(&self, password: &str, profile: Pkcs12Profile) -> Result<Zeroizing<Vec<u8>>, Pkcs12Error> {
         pkcs12::write(self.alias.as_str(), &self.chain, &self.key, password, profile)
     }
 
-    /// Key and chain as PEM; the key is encrypted when a password is given.
+    /// Exports the key and chain as PEM. The key is encrypted if a password is given.
     pub fn to_pem(&self, password: Option<&str>) -> Result<Zeroizing<String>, EncryptedKeyError> {
         let key = match password {
             Some(password) => self.key.to_encrypted_pem(password)?,
@@ -126,7 +124,7 @@ impl LocalCertificate {
     }
 }
 
-/// All keys and certificates of a PEM text; text between them (OpenSSL writes some) is passed over.
+/// Reads all keys and certificates from a PEM text. Text between the blocks, which OpenSSL writes, is ignored.
 fn read_pem(blocks: Vec<pem::Pem>, password: Option<&str>) -> Result<Found, BundleError> {
     let mut found = Found { keys: Vec::new(), certificates: Vec::new() };
     for block in blocks {
@@ -138,7 +136,7 @@ fn read_pem(blocks: Vec<pem::Pem>, password: Option<&str>) -> Result<Found, Bund
             continue;
         }
         found.keys.push((None, read_key(block, password)?));
-        // Each encrypted one costs time, and more than one is refused anyway.
+        // Decrypting each key takes time, and more than one is rejected anyway.
         if found.keys.len() > 1 {
             break;
         }
@@ -188,7 +186,7 @@ impl Found {
     }
 }
 
-/// Follows the issuers from the node's own certificate, as far as they are there.
+/// Builds the chain by following the issuers from the leaf certificate for as long as they are available.
 pub(crate) fn chain_of(
     own: CertificateDer<'static>,
     all: &[CertificateDer<'static>],

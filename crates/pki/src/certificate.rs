@@ -13,10 +13,10 @@ use crate::revocation::SerialNumber;
 
 /// The prefix of the URI name that carries a node id.
 pub(crate) const NODE_URI_PREFIX: &str = "urn:flotilla:node:";
-/// Certificates in one PEM file or chain; more is a mistake.
+/// The limit on certificates in one PEM file or chain. More than this indicates a mistake.
 pub(crate) const CHAIN_LENGTH_MAX: usize = 64;
 
-/// The readable facts of one certificate.
+/// The parsed fields of one certificate.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct CertificateInfo {
     /// Distinguished name of the holder.
@@ -31,13 +31,13 @@ pub struct CertificateInfo {
     pub not_before_ms: u64,
     /// End of validity, milliseconds since the Unix epoch.
     pub not_after_ms: u64,
-    /// DNS names and IP addresses it is valid for.
+    /// The DNS names and IP addresses that the certificate is valid for.
     pub names: Vec<String>,
-    /// The node it belongs to, when it names one.
+    /// The node that the certificate names, if any.
     pub node_id: Option<u64>,
-    /// Whether it may issue certificates.
+    /// Whether this is a CA certificate.
     pub is_authority: bool,
-    /// The kind of its key, as far as it is one that we make; else its algorithm.
+    /// The key type if it is a supported one, or else the key's algorithm.
     pub key: String,
     /// The permitted usages: `server`, `client`, `ca`.
     pub usages: Vec<String>,
@@ -52,16 +52,15 @@ pub enum CertificateError {
     /// A PEM file without a certificate, or with a damaged one.
     #[error("no certificate in it (`-----BEGIN CERTIFICATE-----`)")]
     NoCertificate,
-    /// PEM whose lines between BEGIN and END are not what they should be.
+    /// The PEM data between BEGIN and END is malformed.
     #[error("the PEM text is damaged; transfer or copy it again")]
     Damaged,
-    /// Larger than any chain.
+    /// The file is too large for a certificate chain.
     #[error("the file has {length_bytes} bytes, more than {max}; leave out everything but certificates", max = crate::forms::CERTIFICATES_MAX_BYTES)]
     TooLarge {
-        /// Its length.
         length_bytes: usize,
     },
-    /// Known, and not read here.
+    /// The format is recognised but not supported.
     #[error(transparent)]
     Foreign(#[from] ForeignForm),
     /// More certificates than a chain can sensibly have.
@@ -70,13 +69,11 @@ pub enum CertificateError {
     /// A CA certificate was needed.
     #[error("{subject} is not a CA certificate (basic constraints)")]
     NotAuthority {
-        /// The certificate's subject.
         subject: String,
     },
-    /// Names two node ids, or something that is no node id.
+    /// The certificate names two node ids, or an invalid one.
     #[error("the node id in the certificate of {subject} is not usable")]
     NodeId {
-        /// The certificate's subject.
         subject: String,
     },
 }
@@ -108,7 +105,7 @@ impl CertificateInfo {
     }
 }
 
-/// The common name of the subject, or all of its name when it has none.
+/// The subject's common name, or its whole distinguished name if it has none.
 pub(crate) fn common_name(der: &[u8]) -> Result<String, CertificateError> {
     let (_, certificate) = x509_parser::parse_x509_certificate(der).map_err(|_| CertificateError::Unreadable)?;
     let subject = certificate.subject();
@@ -116,7 +113,7 @@ pub(crate) fn common_name(der: &[u8]) -> Result<String, CertificateError> {
     Ok(name.map_or_else(|| subject.to_string(), str::to_owned))
 }
 
-/// A certificate without the extension serves both sides of TLS.
+/// A certificate without the extended key usage extension is valid for both clients and servers.
 fn usages(certificate: &X509Certificate<'_>) -> Vec<String> {
     if certificate.is_ca() {
         return vec!["ca".to_owned()];
@@ -149,7 +146,7 @@ fn read_names(
                 let Some(digits) = uri.strip_prefix(NODE_URI_PREFIX) else { continue };
                 let refused = || CertificateError::NodeId { subject: subject.to_owned() };
                 let number: u64 = digits.parse().map_err(|_| refused())?;
-                // One certificate, one node: with two names a peer could choose who it is.
+                // A certificate may name only one node. Otherwise a peer could choose its identity.
                 if node_id.replace(number).is_some() || number.to_string() != digits {
                     return Err(refused());
                 }

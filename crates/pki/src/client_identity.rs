@@ -1,4 +1,4 @@
-//! A certificate with its key, by which the nodes log in at a server outside the cluster.
+//! A client certificate with its key, with which the nodes log in to an external server.
 
 use std::sync::Arc;
 
@@ -12,7 +12,7 @@ use crate::credentials::certify;
 use crate::tls::crypto_provider;
 use crate::usable::UnusableCertificate;
 
-/// Why a file gives no client certificate.
+/// Why a client certificate could not be read from a file.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ClientIdentityError {
     #[error(transparent)]
@@ -23,7 +23,7 @@ pub enum ClientIdentityError {
     Unreadable(#[from] CertificateError),
 }
 
-/// A chain and the key that belongs to it. Issuer and usage are for the server to judge.
+/// A chain and its key. Checking the issuer and the usage is left to the server.
 pub struct ClientIdentity {
     bundle: Bundle,
     certified: Arc<CertifiedKey>,
@@ -49,13 +49,13 @@ impl ClientIdentity {
         if not_after_ms < now_ms { Err(UnusableCertificate::Expired { subject, not_after_ms }) } else { Ok(()) }
     }
 
-    /// Returns key and chain without a passphrase.
+    /// Returns the key and chain without a passphrase.
     pub fn to_pem(&self) -> Zeroizing<String> {
         let chain: String = self.bundle.chain.iter().map(|certificate| to_pem(certificate)).collect();
         Zeroizing::new([self.bundle.key.to_pem().as_str(), &chain].concat())
     }
 
-    /// Lets connections show the certificate to a server that asks for one.
+    /// Configures `tls` to present the certificate to servers that request one.
     pub fn present_in(&self, tls: &mut ClientConfig) {
         tls.client_auth_cert_resolver = Arc::new(SingleCertAndKey::from(Arc::clone(&self.certified)));
     }

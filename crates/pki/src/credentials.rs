@@ -1,5 +1,5 @@
-//! TLS credentials as one value: certificate, key, trust, revocations. Making one validates it, so whatever is
-//! published is usable; a bad renewal is an error to its maker and no outage.
+//! TLS credentials as one value: certificate, key, trust and revocations. They are validated on construction, so published credentials are
+//! always usable, and a bad renewal causes an error instead of an outage.
 
 use std::fmt;
 use std::sync::Arc;
@@ -40,62 +40,54 @@ pub struct Credentials {
     client_verifier: Arc<dyn ClientCertVerifier>,
 }
 
-/// Why parts do not make credentials.
+/// Why the parts do not form valid credentials.
 #[derive(Debug, thiserror::Error)]
 pub enum CredentialsError {
     /// The certificate cannot be read.
     #[error("certificate {alias}: {source}")]
     Certificate {
-        /// The local certificate.
         alias: Alias,
-        /// The reason why the certificate cannot be read.
         source: CertificateError,
     },
     /// The key is unusable or belongs to another certificate.
     #[error("certificate {alias}: the private key does not belong to it; import both again")]
     KeyMismatch {
-        /// The local certificate.
         alias: Alias,
     },
     /// No CA is trusted.
     #[error("certificate {alias}: no CA is trusted; import the CA certificates of the nodes")]
     NoTrust {
-        /// The local certificate.
         alias: Alias,
     },
-    /// Expired, revoked, issued by a CA that is not trusted, or not for both sides of TLS.
+    /// The certificate is expired, revoked, issued by an untrusted CA, or not valid for both clients and servers.
     #[error("certificate {alias} would be refused by our own trust: {source}")]
     Untrusted {
-        /// The local certificate.
         alias: Alias,
         /// The error with which peers would refuse the certificate.
         source: PeerCertificateError,
     },
-    /// Clients of HTTPS cannot use it.
+    /// HTTPS clients cannot use the certificate.
     #[error("certificate {alias}: {source}")]
     Unusable {
-        /// The local certificate.
         alias: Alias,
-        /// The reason why the certificate is unusable.
         source: UnusableCertificate,
     },
-    /// Clients of HTTPS could not follow it to a CA.
+    /// HTTPS clients could not build a path from the certificate to a CA.
     #[error(
         "certificate {alias}: the CA certificates that come with it have not issued it, or have expired; import it with its chain"
     )]
     Chain {
-        /// The local certificate.
         alias: Alias,
     },
 }
 
 impl Credentials {
-    /// Validates parts at this time.
+    /// Validates the parts at the current time.
     pub fn new(parts: CredentialsParts) -> Result<Self, CredentialsError> {
         Self::new_at(parts, UnixTime::now())
     }
 
-    /// Validates parts at a given time.
+    /// Validates the parts at the given time.
     pub fn new_at(parts: CredentialsParts, now: UnixTime) -> Result<Self, CredentialsError> {
         let credentials = Self::new_unproven(parts)?;
         for side in [PeerSide::Client, PeerSide::Server] {
@@ -106,7 +98,8 @@ impl Credentials {
         Ok(credentials)
     }
 
-    /// For a port of HTTPS. Its clients decide whom they trust: any CA may have issued the certificate, for servers alone.
+    /// Creates credentials for an HTTPS port. Its clients choose which CAs they trust, so the certificate may come from any CA and may be
+    /// valid for servers only.
     pub fn for_https(parts: CredentialsParts) -> Result<Self, CredentialsError> {
         let credentials = Self::new_unproven(parts)?;
         let (local, alias) = (&credentials.parts.local, || credentials.alias().clone());
@@ -121,8 +114,8 @@ impl Credentials {
         }
     }
 
-    /// Without asking whether peers would accept our own certificate: a node whose certificate was revoked or has ended must
-    /// still follow whom to trust and whom to refuse.
+    /// Creates credentials without checking that peers would accept the certificate. A node whose certificate is revoked or expired must
+    /// still update its trusted CAs and revocations.
     pub fn new_unproven(mut parts: CredentialsParts) -> Result<Self, CredentialsError> {
         let alias = parts.local.alias.clone();
         let info =
@@ -139,7 +132,7 @@ impl Credentials {
         Ok(Self { parts, info, certified: Arc::new(certified), roots, client_verifier })
     }
 
-    /// The parts, to make the next credentials from.
+    /// The parts, from which the next credentials can be built.
     pub fn parts(&self) -> &CredentialsParts {
         &self.parts
     }
@@ -149,17 +142,17 @@ impl Credentials {
         &self.parts.local.alias
     }
 
-    /// The facts of the local certificate.
+    /// The parsed fields of the local certificate.
     pub fn info(&self) -> &CertificateInfo {
         &self.info
     }
 
-    /// The CAs that are trusted.
+    /// The trusted CAs.
     pub fn trust(&self) -> &TrustStore {
         &self.parts.trust
     }
 
-    /// The serials that are refused.
+    /// The revoked serial numbers.
     pub fn revoked(&self) -> &RevokedSerials {
         &self.parts.revoked
     }

@@ -1,7 +1,8 @@
-//! Whether a file with a secret is open to somebody else than the node.
+//! Checks whether a secret file is accessible to users other than the node's.
 //!
-//! A secret belongs to its owner alone. Platforms that give a volume to a group change that with each mount: Kubernetes (`fsGroup`) makes
-//! every folder setgid and gives the group what the owner has. Such a group was made for the process, which is a member of it.
+//! Normally only the owner may access a secret. Some platforms assign a volume to a group at each mount: Kubernetes (`fsGroup`) makes every
+//! folder setgid and gives the group the owner's permissions. Such a group exists for this process, which is a member of it, so it does not
+//! count as exposure.
 
 use std::fs::{self, Metadata};
 use std::io;
@@ -14,7 +15,7 @@ const SETGID: u32 = 0o2000;
 const GROUP: u32 = 0o070;
 const OTHERS: u32 = 0o007;
 
-/// The permission bits of a secret file that somebody else can use; `None` if nobody can. `metadata` is that of `file`.
+/// The permission bits of a secret file if other users can access it, and `None` otherwise. `metadata` must belong to `file`.
 pub fn exposed_mode(file: &Path, metadata: &Metadata) -> io::Result<Option<u32>> {
     let mode = metadata.permissions().mode() & 0o777;
     let is_exposed = match mode {
@@ -25,7 +26,7 @@ pub fn exposed_mode(file: &Path, metadata: &Metadata) -> io::Result<Option<u32>>
     Ok(is_exposed.then_some(mode))
 }
 
-/// Whether the folder hands its group down to all that is in it, and this process is in that group.
+/// Whether the folder is setgid for this group, and this process is a member of the group.
 fn is_of_given_volume(file: &Path, group: u32) -> io::Result<bool> {
     let folder = match file.parent() {
         Some(folder) if !folder.as_os_str().is_empty() => folder,
@@ -45,7 +46,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_group_may_read_a_secret_only_on_a_volume_that_was_given_to_it() {
+    fn a_group_may_read_a_secret_only_on_a_volume_assigned_to_it() {
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join("taeh");
         fs::write(&file, "secret").unwrap();
@@ -54,7 +55,7 @@ mod tests {
             (0o755, 0o400, None),
             (0o770, 0o660, Some(0o660)),
             (0o700, 0o640, Some(0o640)),
-            // As the kubelet leaves volumes, and secrets that are mounted to be read only.
+            // The modes that the kubelet sets on volumes and on read-only mounted secrets.
             (0o2770, 0o660, None),
             (0o2750, 0o440, None),
             (0o2770, 0o664, Some(0o664)),
@@ -68,12 +69,12 @@ mod tests {
     }
 
     #[test]
-    fn a_group_that_the_process_is_not_in_is_somebody_else() {
+    fn access_by_a_group_that_the_process_is_not_in_counts_as_exposure() {
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join("taeh");
         fs::write(&file, "secret").unwrap();
         const FOREIGN: u32 = 61_234;
-        // Only root can give files to a group of others.
+        // Only root can assign files to a group that it is not a member of.
         if [folder.path(), &file].into_iter().any(|path| chown(path, None, Some(FOREIGN)).is_err()) {
             return;
         }

@@ -1,4 +1,4 @@
-//! SHA-256 fingerprints of certificates, as operators compare them and join tokens pin them.
+//! SHA-256 fingerprints of certificates, which operators compare and join tokens pin.
 
 use std::fmt;
 use std::str::FromStr;
@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 #[serde(try_from = "String", into = "String")]
 pub struct Fingerprint([u8; 32]);
 
-/// Why a text is no fingerprint.
+/// The text is not a valid fingerprint.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("not a SHA-256 fingerprint: 64 hexadecimal digits are needed, with or without colons")]
 pub struct FingerprintError;
@@ -81,7 +81,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn text_form_is_read_back_with_and_without_colons() {
+    fn the_text_form_is_parsed_with_and_without_colons() {
         let fingerprint = Fingerprint::of(b"");
         let text = fingerprint.to_string();
         assert_eq!(text, "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855");

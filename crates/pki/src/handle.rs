@@ -16,7 +16,7 @@ use crate::credentials::Credentials;
 use crate::handshake::handshake_signatures;
 use crate::peer::{PeerCertificateError, PeerSide};
 
-/// A cheap handle to the credentials in force. Level-triggered: a reader re-reads [`CredentialsHandle::current`].
+/// A cheap handle to the active credentials. Level-triggered: a reader re-reads [`CredentialsHandle::current`].
 #[derive(Clone, Debug)]
 pub struct CredentialsHandle {
     shared: Arc<Shared>,
@@ -43,12 +43,12 @@ impl CredentialsHandle {
         self.shared.generation.send_modify(|generation| *generation += 1);
     }
 
-    /// The credentials in force.
+    /// The active credentials.
     pub fn current(&self) -> Arc<Credentials> {
         self.shared.current.load_full()
     }
 
-    /// Tells when other credentials are in force; the value counts publications.
+    /// Signals new credentials. The value is the number of publications.
     pub fn subscribe(&self) -> watch::Receiver<u64> {
         self.shared.generation.subscribe()
     }
@@ -79,7 +79,7 @@ impl ResolvesClientCert for LiveCertificate {
 pub(crate) enum NameCheck {
     /// HTTPS: the host name must be in the certificate.
     HostName,
-    /// Mesh: who it is follows from the node id, which the mesh compares after the handshake.
+    /// Mesh: the peer is identified by its node id, which the mesh checks after the handshake.
     NodeId,
 }
 
@@ -92,7 +92,7 @@ pub(crate) struct LiveVerifier {
 
 impl ClientCertVerifier for LiveVerifier {
     fn root_hint_subjects(&self) -> &[DistinguishedName] {
-        // Hints are only for clients with several certificates; ours has one, and the trust changes live.
+        // Hints only help clients with several certificates. Ours has one, and the trusted CAs change at run time.
         &[]
     }
 

@@ -1,4 +1,4 @@
-//! Keys derived from the cluster secret, each for one purpose, and the two things done with them: MACs and sealing.
+//! Keys derived from the cluster secret, one per purpose, and their two uses: MACs and sealing.
 
 use std::fmt;
 
@@ -22,11 +22,11 @@ pub enum Purpose {
     CachedAuthentication,
     /// Private keys at rest.
     KeyFiles,
-    /// The text by which operators compare secrets.
+    /// The fingerprint with which operators compare secrets.
     Fingerprint,
-    /// Permissions to join of hosts that were given the secret by hand.
+    /// Join permits for hosts whose secret was imported manually.
     JoinByHand,
-    /// Log-ins at one member with what lies in the folder of another.
+    /// Logins to one member with the credentials in another member's folder.
     MemberLogin,
 }
 
@@ -66,10 +66,10 @@ pub struct Key {
 /// Why sealing or opening failed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum KeyError {
-    /// The operating system gave no random bytes.
+    /// The operating system's random generator failed.
     #[error("the operating system's random generator failed")]
     Random,
-    /// Sealed with another key, for another context, or altered.
+    /// The value was sealed with another key or for another context, or was altered.
     #[error("cannot be opened: sealed under another cluster secret, or damaged")]
     Open,
 }
@@ -86,7 +86,7 @@ pub(crate) fn derive(secret: &[u8], purpose: Purpose) -> Key {
     let mut bytes = Zeroizing::new([0; 32]);
     let pseudo_random_key = Salt::new(HKDF_SHA256, b"flotilla cluster secret v1").extract(secret);
     let label = [purpose.label()];
-    // 32 bytes are one block of HKDF-SHA-256, which allows 255: neither step can fail.
+    // 32 bytes are one block of HKDF-SHA-256, which allows 255, so neither step can fail.
     if let Ok(material) = pseudo_random_key.expand(&label, KeyLength) {
         let filled = material.fill(bytes.as_mut());
         assert!(filled.is_ok(), "one block of key material is always available");
@@ -101,7 +101,7 @@ impl Key {
         &self.bytes
     }
 
-    /// HMAC-SHA-256 over the parts. Each part is preceded by its length, so no two lists of parts look alike.
+    /// HMAC-SHA-256 over the parts. Each part is prefixed with its length, so different lists of parts never produce the same input.
     pub fn mac(&self, parts: &[&[u8]]) -> [u8; 32] {
         let mut context = hmac::Context::with_key(&hmac::Key::new(hmac::HMAC_SHA256, self.bytes.as_ref()));
         for part in parts {
@@ -118,7 +118,7 @@ impl Key {
         subtle::ConstantTimeEq::ct_eq(&self.mac(parts)[..], tag).into()
     }
 
-    /// Encrypts and authenticates (AES-256-GCM, random nonce in front). `context` must be given again to open.
+    /// Encrypts and authenticates with AES-256-GCM, and prepends the random nonce. Opening requires the same `context`.
     pub fn seal(&self, context: &[u8], plain: &[u8]) -> Result<Vec<u8>, KeyError> {
         let mut nonce = [0; NONCE_LEN];
         SystemRandom::new().fill(&mut nonce).map_err(|_| KeyError::Random)?;
@@ -132,7 +132,7 @@ impl Key {
         Ok([&nonce[..], &body].concat())
     }
 
-    /// Opens what [`Key::seal`] made under the same key and context.
+    /// Opens a value that [`Key::seal`] produced with the same key and context.
     pub fn open(&self, context: &[u8], sealed: &[u8]) -> Result<Zeroizing<Vec<u8>>, KeyError> {
         let (nonce, body) = sealed.split_at_checked(NONCE_LEN).ok_or(KeyError::Open)?;
         let nonce = Nonce::try_assume_unique_for_key(nonce).map_err(|_| KeyError::Open)?;
@@ -149,7 +149,7 @@ impl Key {
     }
 }
 
-/// Compares two secrets of one length without telling by time where they differ.
+/// Compares two secrets of equal length in constant time.
 pub fn constant_time_eq(left: &[u8], right: &[u8]) -> bool {
     subtle::ConstantTimeEq::ct_eq(left, right).into()
 }
@@ -177,7 +177,7 @@ mod tests {
     const GOLDEN_MESH_PROOF: &str = "80609f01094d21a520c0d7ef8c6ba0e36a629f0f955b2cf40fe967281ea8ee1d";
 
     #[test]
-    fn sealed_bytes_open_under_the_same_key_and_context_only() {
+    fn sealed_bytes_open_only_with_the_same_key_and_context() {
         let sealed = key(1).seal(b"ca", b"private").unwrap();
         assert_eq!(key(1).open(b"ca", &sealed).unwrap().as_slice(), b"private");
         assert_eq!(key(2).open(b"ca", &sealed), Err(KeyError::Open));
@@ -191,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn mac_tells_apart_parts_that_join_to_the_same_bytes() {
+    fn mac_distinguishes_parts_that_concatenate_to_the_same_bytes() {
         let key = key(1);
         let tag = key.mac(&[b"ab", b"c"]);
         assert!(key.verify_mac(&[b"ab", b"c"], &tag));

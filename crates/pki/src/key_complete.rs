@@ -1,8 +1,7 @@
-//! Keys of other programs for ring, and ring's keys for other programs.
+//! Converts other programs' keys for ring, and ring's keys for other programs.
 //!
-//! Java's keytool leaves the public half out of an EC key. ring wants it, to compare it with the private one; the certificate
-//! has it. The other way round, ring adds the public half to an Ed25519 key (version 2 of PKCS#8, RFC 5958), which OpenSSL
-//! before 3.2 does not read.
+//! Java's keytool omits the public half of an EC key. ring requires it in order to check the private half, so it is taken from the
+//! certificate. Conversely, ring adds the public half to an Ed25519 key (PKCS#8 version 2, RFC 5958), which OpenSSL before 3.2 cannot read.
 
 use pkcs8::der::asn1::{BitStringRef, OctetStringRef};
 use pkcs8::der::{Decode, Encode};
@@ -15,13 +14,12 @@ use crate::key_file::PrivateKey;
 pub(crate) const EC_KEY: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.2.840.10045.2.1");
 
 impl PrivateKey {
-    /// The same key, with the public half of a certificate's key if it is an EC key that lacks its own. Whether the halves
-    /// belong together is ring's to say.
+    /// Returns the key, with the certificate's public key added if it is an EC key without one. ring checks later whether the halves match.
     pub(crate) fn completed_from(&self, certificate: &[u8]) -> Self {
         self.complete(certificate).unwrap_or_else(|| self.clone())
     }
 
-    /// The key in version 1 of PKCS#8, which every program reads.
+    /// The key in PKCS#8 version 1, which every program can read.
     pub(crate) fn portable_der(&self) -> Zeroizing<Vec<u8>> {
         let stripped = PrivateKeyInfoRef::from_der(self.der()).ok().and_then(|mut info| {
             info.public_key = None;

@@ -1,12 +1,12 @@
-//! Private keys in memory and on disk, also in PEM that is encrypted under a password (PKCS#8, PBES2).
+//! Private keys in memory and on disk, including password-encrypted PEM (PKCS#8, PBES2).
 //!
-//! On disk a key is PEM (PKCS#8), or sealed under a key derived from the cluster secret, told apart by the first line:
+//! On disk, a key is either PEM (PKCS#8) or sealed with a key derived from the cluster secret. The first line shows which:
 //!
 //! ```text
 //! flotilla-sealed-key v1
 //! base64(nonce, AES-256-GCM(PKCS#8 DER), tag)
 //! ```
-//! The file's name is the sealing context, so that sealed files cannot be exchanged for one another.
+//! The file's name is the sealing context, so that sealed files cannot be swapped.
 
 use std::fmt;
 
@@ -30,13 +30,13 @@ const SEALED_HEADER_ANY_VERSION: &str = "flotilla-sealed-key ";
 const PEM_BEGIN: &str = "-----BEGIN PRIVATE KEY-----";
 const PEM_END: &str = "-----END PRIVATE KEY-----";
 
-/// A private key in PKCS#8 DER; wiped when dropped and never shown.
+/// A private key in PKCS#8 DER. It is wiped when dropped and never printed.
 #[derive(Clone)]
 pub struct PrivateKey {
     der: Zeroizing<Vec<u8>>,
 }
 
-/// Why the text of a key file gave no key.
+/// Why a key could not be read from a key file.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum KeyFileError {
     /// No PKCS#8 PEM block.
@@ -44,13 +44,13 @@ pub enum KeyFileError {
         "no PKCS#8 private key in it (`-----BEGIN PRIVATE KEY-----`); convert it with `openssl pkcs8 -topk8 -nocrypt`"
     )]
     Format,
-    /// Sealed in a format of a newer version.
+    /// The key is sealed in a newer version's format.
     #[error("sealed in an unknown format; this version reads {SEALED_HEADER:?}")]
     Version,
-    /// Sealed, and no cluster secret was at hand.
+    /// The key is sealed, and no cluster secret is available.
     #[error("sealed under the cluster secret, which is missing")]
     Sealed,
-    /// Sealed under another secret, or damaged.
+    /// The key is sealed with another secret, or damaged.
     #[error(transparent)]
     Open(#[from] KeyError),
 }
@@ -87,7 +87,7 @@ impl PrivateKey {
         text
     }
 
-    /// The text of the key's file: sealed when a key is given.
+    /// The contents of the key's file, sealed if a sealing key is given.
     pub(crate) fn to_file_text(&self, context: &str, sealing: Option<&Key>) -> Result<Zeroizing<String>, KeyFileError> {
         let Some(key) = sealing else { return Ok(self.to_pem()) };
         let sealed = key.seal(context.as_bytes(), &self.der)?;
@@ -132,13 +132,13 @@ pub(crate) const ENCRYPTED_LABEL: &str = "ENCRYPTED PRIVATE KEY";
 const ITERATIONS: u32 = 100_000;
 /// The highest PBKDF2 iteration count accepted in files that we read; it takes a second or two.
 const ITERATIONS_MAX: u32 = 2_000_000;
-/// scrypt asks for memory, 128 bytes times cost times block size.
+/// The memory limit for scrypt, which needs 128 bytes times cost times block size.
 const SCRYPT_MAX_BYTES: u64 = 64 * 1024 * 1024;
 
-/// Why an encrypted key was not opened or made.
+/// Why a key could not be decrypted or encrypted.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum EncryptedKeyError {
-    /// The PEM block does not hold what its label says.
+    /// The contents of the PEM block do not match its label.
     #[error("the encrypted private key is damaged")]
     Damaged,
     /// No password was given.
@@ -147,7 +147,7 @@ pub enum EncryptedKeyError {
     /// The password does not decrypt the key.
     #[error("the password of the private key is wrong")]
     WrongPassword,
-    /// Its key derivation asks for too much work or memory.
+    /// The key derivation requires too much work or memory.
     #[error(
         "opening the private key would take too much work; write it again with `openssl pkcs8 -topk8 -iter 100000`"
     )]
@@ -157,12 +157,12 @@ pub enum EncryptedKeyError {
         "the cipher of the private key is not supported; write it again with `openssl pkcs8 -topk8 -v2 aes-256-cbc`"
     )]
     Unsupported,
-    /// The operating system gave no random bytes, or the cipher refused them.
+    /// The operating system's random generator failed, or the cipher rejected its output.
     #[error("the private key cannot be encrypted")]
     Write,
 }
 
-/// An algorithm that the parser has no name for is not damage.
+/// An algorithm that is unknown to the parser does not count as damage.
 fn unreadable(der: &[u8]) -> EncryptedKeyError {
     let algorithm = AnyRef::from_der(der).ok().and_then(|outer| {
         let mut reader = SliceReader::new(outer.value()).ok()?;
@@ -172,7 +172,7 @@ fn unreadable(der: &[u8]) -> EncryptedKeyError {
 }
 
 impl PrivateKey {
-    /// Opens an encrypted key (the DER of its PEM block).
+    /// Decrypts a key, given the DER of its PEM block.
     pub fn from_encrypted_der(der: &[u8], password: &str) -> Result<Self, EncryptedKeyError> {
         let info = EncryptedPrivateKeyInfoRef::from_der(der).map_err(|_| unreadable(der))?;
         let EncryptionScheme::Pbes2(parameters) = &info.encryption_algorithm else {
@@ -193,7 +193,7 @@ impl PrivateKey {
         Ok(Self::from_pkcs8(document.as_bytes().to_vec()))
     }
 
-    /// The key as PEM under a password: AES-256, PBKDF2 with HMAC-SHA-256.
+    /// The key as password-encrypted PEM, using AES-256 and PBKDF2 with HMAC-SHA-256.
     pub fn to_encrypted_pem(&self, password: &str) -> Result<Zeroizing<String>, EncryptedKeyError> {
         let failed = || EncryptedKeyError::Write;
         let (mut salt, mut vector) = ([0; 16], [0; 16]);
@@ -216,7 +216,7 @@ mod tests {
     use crate::{Purpose, algorithm::KeyAlgorithm};
 
     #[test]
-    fn a_key_file_opens_under_its_secret_and_its_own_name_only() {
+    fn a_key_file_opens_only_with_its_secret_and_its_own_name() {
         let private = KeyAlgorithm::EcdsaP256.generate().unwrap();
         let sealing = ClusterSecret::generate().unwrap().derive(Purpose::KeyFiles);
         let other = ClusterSecret::generate().unwrap().derive(Purpose::KeyFiles);
@@ -233,7 +233,7 @@ mod tests {
     }
 
     #[test]
-    fn pem_is_read_back_and_debug_shows_nothing() {
+    fn pem_round_trips_and_debug_hides_the_key() {
         let private = KeyAlgorithm::Ed25519.generate().unwrap();
         let text = private.to_file_text("ca.key", None).unwrap();
         assert_eq!(PrivateKey::from_file_text(&text, "ca.key", &[]).unwrap().portable_der(), private.portable_der());

@@ -2,8 +2,8 @@
 //! that every listener and dialler reads live.
 //!
 //! A credential is validated before it is published ([`Credentials::new`]), and a published one is used by the next
-//! handshake without a restart ([`CredentialsHandle`]). Secrets never appear in `Debug`, and there is no way to
-//! serialise them but to their own files. This crate reads and writes files below its folder and knows no network.
+//! handshake without a restart ([`CredentialsHandle`]). Secrets never appear in `Debug`, and they can only be
+//! serialised to their own files. This crate reads and writes files in its folder and never uses the network.
 //! `ring` is handed to rustls explicitly; no process-wide default provider is installed.
 //!
 //! | file | subject |
@@ -11,8 +11,8 @@
 //! | `authority`, `request`, `signature`, `revocation` | the internal CAs |
 //! | `certificate`, `fingerprint`, `alias`, `local`, `usable`, `client_identity` | certificates |
 //! | `algorithm`, `key_file`, `key_complete`, `bundle`, `forms`, `pkcs12` | private keys, and their import and export |
-//! | `credentials`, `handle`, `tls`, `asking`, `acme` | credentials in force, and rustls over them |
-//! | `trust`, `peer`, `handshake`, `pin`, `receivers` | whom a connection trusts |
+//! | `credentials`, `handle`, `tls`, `asking`, `acme` | the active credentials, and their rustls configurations |
+//! | `trust`, `peer`, `handshake`, `pin`, `receivers` | which peers a connection trusts |
 //! | `secret`, `secret_file`, `key`, `rotation` | the cluster secret, and keys derived from it |
 //! | `store`, `atomic`, `exposure` | the folder on disk |
 //! | `fuzzing` | entry points for the fuzz targets |

@@ -1,6 +1,6 @@
-//! Judging a peer's certificate chain: does it end in the trust, is it valid now, for this use, and not revoked.
+//! Verifies a peer's certificate chain: it must lead to a trusted CA, be valid now and for this use, and not be revoked.
 //!
-//! One function serves the TLS verifiers and the later re-examination of peers that are already connected.
+//! The same function serves the TLS verifiers and the later re-verification of connected peers.
 
 use rustls::client::verify_server_cert_signed_by_trust_anchor;
 use rustls::server::ParsedCertificate;
@@ -18,10 +18,9 @@ pub enum PeerCertificateError {
     /// The certificate cannot be parsed, or carries an ambiguous node id.
     #[error("the certificate is not readable")]
     Unreadable,
-    /// Its serial is on the list.
+    /// The certificate's serial number is revoked.
     #[error("the certificate with serial {serial} is revoked")]
     Revoked {
-        /// Which certificate.
         serial: String,
     },
     /// Unknown CA, expired, not yet valid, wrong use, bad signature.
@@ -30,7 +29,7 @@ pub enum PeerCertificateError {
 }
 
 impl Credentials {
-    /// Checks a peer's chain (its own certificate first) and returns the facts of its certificate.
+    /// Verifies a peer's chain, leaf first, and returns the parsed fields of the leaf certificate.
     pub fn examine_peer(
         &self,
         chain: &[CertificateDer<'_>],
@@ -71,7 +70,7 @@ impl Credentials {
     }
 }
 
-/// Which side of the handshake the examined peer is on; decides the extended key usage that is needed.
+/// The peer's side of the handshake, which determines the required extended key usage.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PeerSide {
     /// The peer dialled us.
@@ -81,7 +80,7 @@ pub enum PeerSide {
 }
 
 impl PeerCertificateError {
-    /// As the TLS error whose alert tells the peer.
+    /// Converts to the TLS error whose alert informs the peer.
     pub(crate) fn into_tls(self) -> rustls::Error {
         match self {
             Self::Missing => rustls::Error::NoCertificatesPresented,

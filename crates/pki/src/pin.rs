@@ -1,11 +1,12 @@
-//! Trust in one CA by its fingerprint: how a joining node, which knows nobody yet, recognises the cluster.
+//! Two kinds of pinned trust.
 //!
-//! The server must send the CA in its chain (ours do). The host name is not compared: whoever holds a certificate of
-//! the pinned CA is a member, and a join is often done by address. Of a CA that the cluster does not trust, a public one, that is not
-//! true: then the server's own certificate is pinned.
+//! A joining node, which trusts no CA yet, recognises the cluster by the fingerprint of one CA. The server must send that CA in its chain,
+//! as ours do. The host name is not checked, because any holder of a certificate from the pinned CA is a member, and joins often use an
+//! address. That does not hold for a CA that the cluster does not trust, such as a public one, so in that case the server's own certificate
+//! is pinned.
 //!
-//! Trust in the node whose folder this is: by the public key that it shows, whatever names its certificate has, whoever issued it, and
-//! whether or not it has expired. So no certificate locks out the command line on the node's own host.
+//! The command line recognises the node that owns a folder by its public key, regardless of the certificate's names, issuer or expiry. No
+//! certificate can therefore lock out the command line on the node's own host.
 
 use std::sync::Arc;
 
@@ -56,7 +57,7 @@ impl ServerCertVerifier for PinnedVerifier {
 #[derive(Debug)]
 pub(crate) struct OwnNodeVerifier {
     store: Store,
-    /// For what the folder does not tell: a proxy before the node, or a node of an older version.
+    /// The fallback for servers that the folder does not identify: a proxy in front of the node, or a node with an older version.
     by_name: Option<Arc<WebPkiServerVerifier>>,
 }
 
@@ -76,7 +77,7 @@ impl ServerCertVerifier for OwnNodeVerifier {
         ocsp_response: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        // Read now, and not before the connection: the node writes it before it shows another certificate.
+        // Read the file now rather than before connecting, because the node updates it just before it presents a new certificate.
         let shown = self.store.load_shown().unwrap_or_default();
         let key = public_key(end_entity);
         if key.is_some() && shown.iter().any(|shown| public_key(shown) == key) {

@@ -1,7 +1,7 @@
-//! TLS trust in servers outside the cluster: the receivers of webhooks and of traces.
+//! TLS trust for external servers: the receivers of webhooks and traces.
 //!
-//! A receiver's certificate may be signed by a CA of the operating system, by one of the cluster's list, or by one that a single
-//! step names. The first two are read at each handshake, so that a CA that is added or removed counts without a restart.
+//! A receiver's certificate may be signed by one of the operating system's CAs, by a CA in the cluster's list, or by a CA that an
+//! individual step specifies. The first two sets are read at each handshake, so adding or removing a CA needs no restart.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -21,15 +21,15 @@ use crate::handshake::handshake_signatures;
 use crate::peer::{PeerCertificateError, PeerSide};
 use crate::tls::{HTTPS_VERSIONS, crypto_provider};
 
-/// How long the system's CAs are used before they are read again, which takes some milliseconds.
+/// How long the system's CAs are cached. Reading them takes a few milliseconds.
 const SYSTEM_ROOTS_KEPT: Duration = Duration::from_secs(60);
 
-/// Certificates that one receiver is trusted by: of CAs, or its very own.
+/// The certificates that are trusted for one receiver: CA certificates, or its own.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ReceiverAuthorities(Vec<CertificateDer<'static>>);
 
 impl ReceiverAuthorities {
-    /// Reads PEM, DER or PKCS#7. Whatever else is in the text (a private key, for one) is left out.
+    /// Reads PEM, DER or PKCS#7. Anything else in the text, such as a private key, is ignored.
     pub fn parse(bytes: &[u8]) -> Result<Self, CertificateError> {
         let certificates = read_certificates(bytes)?;
         for certificate in &certificates {
@@ -39,7 +39,7 @@ impl ReceiverAuthorities {
         Ok(Self(certificates))
     }
 
-    /// The certificates alone.
+    /// Encodes only the certificates as PEM.
     pub fn to_pem(&self) -> String {
         self.0.iter().map(|certificate| to_pem(certificate)).collect()
     }
@@ -63,7 +63,7 @@ impl ReceiverTrust {
         Self { credentials, system: Arc::default() }
     }
 
-    /// The dialling side of HTTPS, for a receiver with these `authorities` besides the others.
+    /// An HTTPS client configuration that additionally trusts these `authorities`.
     pub fn client_config(&self, authorities: &ReceiverAuthorities) -> Result<ClientConfig, Error> {
         let mut own = RootCertStore::empty();
         own.add_parsable_certificates(authorities.0.iter().cloned());
@@ -74,12 +74,12 @@ impl ReceiverTrust {
             .with_custom_certificate_verifier(Arc::new(verifier))
             .with_no_client_auth();
         config.alpn_protocols = vec![b"http/1.1".to_vec()];
-        // A resumed session skips the certificate, and a CA that is trusted no longer would live on in it.
+        // A resumed session skips certificate verification, so it would outlive the removal of its CA.
         config.resumption = Resumption::disabled();
         Ok(config)
     }
 
-    /// Whether the operating system names any CA. Slim container images do not.
+    /// Whether the operating system provides any CA. Slim container images do not.
     pub fn has_system_authorities(&self) -> bool {
         !self.system_roots().is_empty()
     }
@@ -93,7 +93,7 @@ impl ReceiverTrust {
         let mut roots = RootCertStore::empty();
         roots.add_parsable_certificates(found.certs);
         if roots.is_empty() {
-            tracing::debug!(errors = ?found.errors, "the operating system names no CA");
+            tracing::debug!(errors = ?found.errors, "the operating system provides no CA certificates");
         }
         let roots = Arc::new(roots);
         *system = Some(SystemRoots { roots: Arc::clone(&roots), read_at: Instant::now() });
@@ -105,7 +105,7 @@ impl ReceiverTrust {
 struct ReceiverVerifier {
     trust: ReceiverTrust,
     authorities: ReceiverAuthorities,
-    /// The same, to check signatures with.
+    /// The same certificates as a root store, for checking signatures.
     own: RootCertStore,
 }
 
@@ -139,13 +139,13 @@ impl ReceiverVerifier {
                 Err(error) => refusal = error,
             }
         }
-        // A certificate that signs itself and is on no list, as `openssl req -x509` makes it: what is missing is trust.
+        // For an unlisted self-signed certificate, as `openssl req -x509` creates it, the real problem is that it is not trusted.
         let is_authority = CertificateInfo::read(end_entity).is_ok_and(|info| info.is_authority);
         Err(if is_authority { Refusal::UnknownIssuer.into() } else { refusal })
     }
 }
 
-/// Whether a receiver shows a certificate that is in the cluster's list of CAs itself.
+/// Whether the receiver's own certificate is in the cluster's list of CAs.
 fn is_listed(credentials: &Credentials, end_entity: &CertificateDer<'_>) -> Result<bool, Error> {
     let is_listed = credentials.trust().certificates().any(|certificate| certificate == end_entity);
     if is_listed {

@@ -1,4 +1,4 @@
-//! Certificate requests, made directly by the CA's own node or with a signing request by another node.
+//! Parameters for issuing a certificate with the node's own CA, and signing requests for another CA.
 
 use std::net::IpAddr;
 use std::time::Duration;
@@ -21,16 +21,16 @@ pub struct IssueParameters {
     pub common_name: String,
     /// DNS names and IP addresses.
     pub names: Vec<String>,
-    /// The node it belongs to; `None` for one that nodes share by hand.
+    /// The node that the certificate names; `None` for a certificate that nodes share.
     pub node_id: Option<u64>,
-    /// How long it is valid from now.
+    /// The validity period, starting now.
     pub lifetime: Duration,
-    /// Kind of key, when the issuer makes the key.
+    /// The key type, if the issuer generates the key.
     pub algorithm: KeyAlgorithm,
 }
 
 impl IssueParameters {
-    /// The same certificate again: names, node, lifetime, kind of key.
+    /// The parameters for renewing a certificate: the same names, node, lifetime and key type.
     pub fn renewing(local: &LocalCertificate) -> Result<Self, CertificateError> {
         let leaf = local.chain.first().ok_or(CertificateError::NoCertificate)?;
         let info = CertificateInfo::read(leaf)?;
@@ -71,17 +71,17 @@ pub(crate) fn alternative_names(names: &[String]) -> Result<Vec<SanType>, Author
     names.iter().map(entry).collect()
 }
 
-/// A key made on the asking node and the request (PKCS#10) that carries its public half: the private one never travels.
+/// A key generated on the requesting node, and the PKCS#10 request with its public half. The private key never leaves the node.
 #[derive(Clone, Debug)]
 pub struct CertificateRequest {
-    /// The key that stays here.
+    /// The private key, which stays on this node.
     pub key: PrivateKey,
-    /// The request, to be sent to an authority.
+    /// The request to send to a CA.
     pub request_pem: String,
 }
 
 impl CertificateRequest {
-    /// The DNS names and addresses that it asks for; none if it cannot be read.
+    /// The requested DNS names and addresses; empty if the request cannot be parsed.
     pub fn names(&self) -> Vec<String> {
         let Ok(block) = pem::parse(&self.request_pem) else { return Vec::new() };
         let Ok((_, request)) = X509CertificationRequest::from_der(block.contents()) else { return Vec::new() };
@@ -99,7 +99,7 @@ impl CertificateRequest {
         names
     }
 
-    /// Makes a key and a request for it. The names are what is asked for; the CA decides.
+    /// Generates a key and a request for it. The CA decides whether to grant the requested names.
     pub fn generate(common_name: &str, names: &[String], algorithm: KeyAlgorithm) -> Result<Self, AuthorityError> {
         let key = algorithm.generate()?;
         let mut parameters = CertificateParams::default();

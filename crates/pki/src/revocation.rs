@@ -1,13 +1,13 @@
-//! Revoked certificates. The internal CAs publish no lists; the replicated state holds the serials, and each node
-//! checks them in its verifier, so a revocation works for the next handshake on every node.
+//! Revoked certificates. The internal CAs publish no revocation lists. The replicated state holds the serial numbers and each node checks
+//! them in its verifier, so a revocation applies from the next handshake on every node.
 
 use std::collections::BTreeSet;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// A serial number in lower-case hexadecimal without leading zeros. Ours are 127 random bits, so the serial alone
-/// tells certificates apart, also across authorities.
+/// A serial number in lower-case hexadecimal without leading zeros. Ours are 127 random bits, so the serial number alone identifies a
+/// certificate, even across CAs.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(from = "String", into = "String")]
 pub struct SerialNumber(String);
@@ -24,7 +24,7 @@ impl SerialNumber {
 }
 
 impl From<String> for SerialNumber {
-    /// Takes any spelling (upper case, colons, leading zeros) and keeps the plain one.
+    /// Accepts any spelling (upper case, colons, leading zeros) and normalises it.
     fn from(text: String) -> Self {
         let digits: String =
             text.chars().filter(|digit| *digit != ':').map(|digit| digit.to_ascii_lowercase()).collect();
@@ -44,19 +44,19 @@ impl fmt::Display for SerialNumber {
     }
 }
 
-/// The serials that are refused.
+/// A set of revoked serial numbers.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct RevokedSerials {
     serials: BTreeSet<SerialNumber>,
 }
 
 impl RevokedSerials {
-    /// Whether a serial is refused.
+    /// Whether a serial number is revoked.
     pub fn contains(&self, serial: &SerialNumber) -> bool {
         self.serials.contains(serial)
     }
 
-    /// All of them, in order.
+    /// All serial numbers, in order.
     pub fn iter(&self) -> impl Iterator<Item = &SerialNumber> {
         self.serials.iter()
     }
@@ -73,7 +73,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn spellings_of_one_serial_are_equal() {
+    fn different_spellings_of_a_serial_number_are_equal() {
         let plain = SerialNumber::from_bytes(&[0, 0x0a, 0xbc]);
         assert_eq!(plain.as_str(), "abc");
         for spelling in ["0ABC", "0a:bc", "00:0A:BC"] {

@@ -1,5 +1,5 @@
-//! The change of the cluster secret in the folder of a node: step by step, so that a crash between two leaves a folder
-//! that opens, and is gone on with.
+//! Rotates the cluster secret in a node's folder. After a crash between any two steps, the folder is still readable and the rotation can
+//! resume.
 
 use std::fs;
 
@@ -7,16 +7,16 @@ use crate::key::{KeyError, Purpose};
 use crate::secret::{ClusterSecret, SecretSet};
 use crate::store::{Store, StoreError, remove_if_present};
 
-/// Sets these seals apart from all others of the same key.
+/// Distinguishes these sealed values from all others with the same key.
 const CONTEXT: &[u8] = b"flotilla v1 next cluster secret";
 
 impl SecretSet {
-    /// The next secret, sealed under the current one: for those who know that.
+    /// Seals the next secret with the current one, so that only members can read it.
     pub fn seal_next(&self, next: &ClusterSecret) -> Result<Vec<u8>, KeyError> {
         self.current().derive(Purpose::SealedValues).seal(CONTEXT, next.to_text().as_bytes())
     }
 
-    /// Opens what [`SecretSet::seal_next`] made on a node that has a secret in common with this one.
+    /// Opens the output of [`SecretSet::seal_next`] from a node that shares a secret with this one.
     pub fn open_next(&self, sealed: &[u8]) -> Result<ClusterSecret, KeyError> {
         let keys = self.keys(Purpose::SealedValues);
         let plain = keys.iter().find_map(|key| key.open(CONTEXT, sealed).ok()).ok_or(KeyError::Open)?;
@@ -26,7 +26,7 @@ impl SecretSet {
 }
 
 impl Store {
-    /// Takes a new secret in; the one before stays accepted. Private keys are sealed anew. Done twice it changes nothing.
+    /// Adopts a new secret and reseals the private keys. The previous secret is still accepted. Idempotent.
     pub fn adopt_secret(&self, new: &ClusterSecret) -> Result<SecretSet, StoreError> {
         let _turn = self.turn();
         let set = self.load_secrets()?;
@@ -38,7 +38,7 @@ impl Store {
         self.load_secrets()
     }
 
-    /// Accepts the secret before the current one no longer; what is sealed under it can still be opened.
+    /// Stops accepting the previous secret. Values sealed with it can still be opened.
     pub fn retire_secret(&self) -> Result<SecretSet, StoreError> {
         let _turn = self.turn();
         let set = self.load_secrets()?;
@@ -49,7 +49,7 @@ impl Store {
         self.load_secrets()
     }
 
-    /// Every key file under the current secret.
+    /// Reseals every key file with the current secret.
     fn seal_keys_anew(&self) -> Result<(), StoreError> {
         for folder in ["", "local/", "requests/"] {
             let path = self.folder().join(folder);
@@ -78,7 +78,7 @@ mod tests {
     use crate::authority::{Authority, AuthorityParameters};
 
     #[test]
-    fn keys_open_after_each_step_and_the_old_secret_ends() {
+    fn keys_stay_readable_after_each_step_and_the_old_secret_is_retired() {
         let folder = tempfile::tempdir().unwrap();
         let store = Store::open(folder.path()).unwrap();
         let [old, new] = [(); 2].map(|()| ClusterSecret::generate().unwrap());
@@ -104,13 +104,13 @@ mod tests {
         }
         let read = store.load_authority().unwrap().unwrap();
         assert_eq!(read.fingerprint(), authority.fingerprint());
-        // Under the new secret alone, as a node has it that joins later.
+        // The keys open with only the new secret, which is all that a node joining later has.
         fs::remove_file(store.retired_secret_path()).unwrap();
         assert!(store.load_authority().unwrap().is_some());
     }
 
     #[test]
-    fn the_next_secret_opens_under_the_current_one_only() {
+    fn the_next_secret_opens_only_with_the_current_one() {
         let [old, new, other] = [(); 3].map(|()| ClusterSecret::generate().unwrap());
         let sealed = SecretSet::new(old.clone()).seal_next(&new).unwrap();
         assert_eq!(SecretSet::new(other.clone()).accepting(old).open_next(&sealed), Ok(new));

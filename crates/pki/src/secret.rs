@@ -1,9 +1,9 @@
-//! The cluster secret (the `taeh` of the set-up procedure): random bytes that every member knows and no one else.
+//! The cluster secret (the `taeh` of the set-up procedure): random bytes that only the members know.
 //!
-//! It is never used as a key itself. Each use derives its own key ([`Purpose`]), so that what one use reveals is of
-//! no help against another. Its bytes are wiped when dropped and leave the process only into its own file.
+//! The secret is never used directly as a key. Each use derives its own key ([`Purpose`]), so that a leak in one use does not weaken
+//! another. The bytes are wiped when dropped, and are only written to the secret's own file.
 //!
-//! The secrets in force: one for new proofs, and during a rotation the ones before and after it.
+//! The active secrets are the current one, which is used for new proofs, and during a rotation the previous and next ones.
 
 use std::fmt;
 use std::sync::Arc;
@@ -14,9 +14,9 @@ use zeroize::Zeroizing;
 
 use crate::key::{Key, Purpose, derive};
 
-/// Shortest secret accepted: 256 bits.
+/// The minimum length of a secret: 256 bits.
 pub(crate) const LENGTH_MIN_BYTES: usize = 32;
-/// Longest secret accepted; a longer file is not a secret but a mistake.
+/// The maximum length of a secret. A longer file is probably the wrong file.
 pub(crate) const LENGTH_MAX_BYTES: usize = 4096;
 
 /// The shared random secret of a cluster.
@@ -25,16 +25,15 @@ pub struct ClusterSecret {
     bytes: Zeroizing<Vec<u8>>,
 }
 
-/// Why bytes are no cluster secret.
+/// Why the bytes are not a valid cluster secret.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum SecretError {
-    /// The operating system gave no random bytes.
+    /// The operating system's random generator failed.
     #[error("the operating system's random generator failed")]
     Random,
     /// Fewer than 32 or more than 4096 bytes.
     #[error("a cluster secret has {LENGTH_MIN_BYTES} to {LENGTH_MAX_BYTES} bytes, this one has {length_bytes}")]
     Length {
-        /// Bytes that were given.
         length_bytes: usize,
     },
 }
@@ -47,7 +46,7 @@ impl ClusterSecret {
         Ok(Self { bytes })
     }
 
-    /// Takes bytes from elsewhere, such as a `taeh` file of another product.
+    /// Uses existing bytes, such as a `taeh` file from another product.
     pub fn from_bytes(bytes: Zeroizing<Vec<u8>>) -> Result<Self, SecretError> {
         let length_bytes = bytes.len();
         if !(LENGTH_MIN_BYTES..=LENGTH_MAX_BYTES).contains(&length_bytes) {
@@ -61,7 +60,7 @@ impl ClusterSecret {
         derive(&self.bytes, purpose)
     }
 
-    /// 16 hexadecimal digits by which operators compare secrets without showing them.
+    /// 16 hexadecimal digits with which operators can compare secrets without revealing them.
     pub fn fingerprint(&self) -> String {
         let key = self.derive(Purpose::Fingerprint);
         let digest = ring::digest::digest(&ring::digest::SHA256, key.bytes());
@@ -87,14 +86,14 @@ impl PartialEq for ClusterSecret {
 
 impl Eq for ClusterSecret {}
 
-/// Secrets that may be in force together: current, previous, next. A proof is made under each, so this bounds work.
+/// The limit on active secrets: current, previous and next. A proof is computed for each, so this bounds the work.
 pub const SECRETS_MAX: usize = 3;
 
 /// The secrets that a node accepts; the first is the current one.
 #[derive(Clone, Debug)]
 pub struct SecretSet {
     secrets: Vec<ClusterSecret>,
-    /// No longer accepted from anyone, but values are still sealed under it.
+    /// A secret that is no longer accepted from peers, but that some values are still sealed with.
     retired: Option<ClusterSecret>,
 }
 
@@ -104,7 +103,7 @@ impl SecretSet {
         Self { secrets: vec![current], retired: None }
     }
 
-    /// Accepts one more (the previous or the next of a rotation). The oldest is dropped beyond three.
+    /// Adds an accepted secret (the previous or next one of a rotation). If there are more than three, the oldest is dropped.
     #[must_use]
     pub fn accepting(mut self, other: ClusterSecret) -> Self {
         if !self.secrets.contains(&other) {
@@ -114,7 +113,7 @@ impl SecretSet {
         self
     }
 
-    /// Opens what was sealed under a secret that is accepted no longer.
+    /// Adds a retired secret, which is used only to open sealed values.
     #[must_use]
     pub fn opening(mut self, retired: ClusterSecret) -> Self {
         if !self.secrets.contains(&retired) {
@@ -123,27 +122,27 @@ impl SecretSet {
         self
     }
 
-    /// Whether a secret of this fingerprint is accepted.
+    /// Whether the secret with this fingerprint is accepted.
     pub fn accepts(&self, fingerprint: &str) -> bool {
         self.secrets.iter().any(|secret| secret.fingerprint() == fingerprint)
     }
 
-    /// The secret that is accepted besides the current one, during a rotation.
+    /// The other accepted secret during a rotation.
     pub fn previous(&self) -> Option<&ClusterSecret> {
         self.secrets.get(1)
     }
 
-    /// The secret for what is made now.
+    /// The secret used for new proofs and sealed values.
     pub fn current(&self) -> &ClusterSecret {
         &self.secrets[0]
     }
 
-    /// All of them, the current one first: what opens whatever is sealed.
+    /// All secrets that can open sealed values, starting with the current one.
     pub fn all(&self) -> impl Iterator<Item = &ClusterSecret> {
         self.secrets.iter().chain(&self.retired)
     }
 
-    /// The key of each secret for a purpose, the current one's first. For what lies sealed, the retired one's too.
+    /// Each secret's key for a purpose, starting with the current secret. For sealing purposes, the retired secret is included.
     pub fn keys(&self, purpose: Purpose) -> Vec<Key> {
         let opens = matches!(purpose, Purpose::SealedValues | Purpose::KeyFiles);
         let retired = self.retired.as_ref().filter(|_| opens);
@@ -168,7 +167,7 @@ impl SecretHandle {
         self.set.store(Arc::new(set));
     }
 
-    /// The set in force.
+    /// The active set.
     pub fn current(&self) -> Arc<SecretSet> {
         self.set.load_full()
     }
@@ -197,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn length_is_limited_on_both_sides() {
+    fn the_length_has_a_minimum_and_a_maximum() {
         for (length, accepted) in [(0, false), (31, false), (32, true), (4096, true), (4097, false)] {
             let made = ClusterSecret::from_bytes(Zeroizing::new(vec![7; length]));
             assert_eq!(made.is_ok(), accepted, "{length}");
@@ -229,7 +228,7 @@ mod tests {
     }
 
     #[test]
-    fn a_retired_secret_opens_and_proves_nothing() {
+    fn a_retired_secret_opens_sealed_values_but_is_not_used_for_proofs() {
         let [new, old] = [(); 2].map(|()| ClusterSecret::generate().unwrap());
         let sealed = old.derive(Purpose::SealedValues).seal(b"x", b"value").unwrap();
         let set = SecretSet::new(new).opening(old.clone());

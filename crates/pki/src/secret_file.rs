@@ -22,55 +22,46 @@ const HEADER_ANY_VERSION: &str = "flotilla-cluster-secret ";
 /// Room for the longest secret in base64, its header and line breaks.
 const FILE_MAX_BYTES: u64 = 16 * 1024;
 
-/// Why a secret file was not read or written.
+/// Why a secret file could not be read or written.
 #[derive(Debug, thiserror::Error)]
 pub enum SecretFileError {
-    /// The file is not there or cannot be read.
+    /// The file is missing or unreadable.
     #[error("cluster secret {path:?} cannot be read: {source}; {mend}", path = .path, mend = mend_of(.source))]
     Read {
-        /// The file.
         path: PathBuf,
-        /// The operating system's error.
         source: io::Error,
     },
     /// The file is readable by users other than its owner.
     #[error("cluster secret {path:?} may be read by others (mode {mode:o}); run `chmod 600` on it")]
     Permissions {
-        /// The file.
         path: PathBuf,
-        /// Its permission bits.
+        /// The file's permission bits.
         mode: u32,
     },
-    /// Written by a newer version.
+    /// The file was written by a newer version.
     #[error("cluster secret {path:?} has the unknown format {found:?}; this version reads {HEADER:?}")]
     Version {
-        /// The file.
         path: PathBuf,
-        /// Its first line.
+        /// The file's first line.
         found: String,
     },
-    /// No header line, or what follows is not base64.
+    /// The header line is missing, or the rest is not base64.
     #[error(
         "{path:?} is not a cluster secret file, which begins with the line {HEADER:?}; export it again from a member"
     )]
     Format {
-        /// The file.
         path: PathBuf,
     },
-    /// The secret in it is too short or too long.
+    /// The secret is too short or too long.
     #[error("cluster secret {path:?}: {source}")]
     Secret {
-        /// The file.
         path: PathBuf,
-        /// The reason why the secret is invalid.
         source: SecretError,
     },
     /// The file could not be written; the old file, if any, is unchanged.
     #[error("cluster secret {path:?} cannot be written: {source}")]
     Write {
-        /// The file.
         path: PathBuf,
-        /// The operating system's error.
         source: io::Error,
     },
 }
@@ -83,7 +74,7 @@ fn mend_of(error: &io::Error) -> &'static str {
 }
 
 impl ClusterSecret {
-    /// Reads a secret file and refuses one that others may read.
+    /// Reads a secret file, and rejects it if other users can read it.
     pub fn load(path: &Path) -> Result<Self, SecretFileError> {
         let read = |source| SecretFileError::Read { path: path.to_owned(), source };
         let metadata = fs::metadata(path).map_err(read)?;
@@ -97,7 +88,7 @@ impl ClusterSecret {
         Self::parse(&bytes, path)
     }
 
-    /// Reads a secret file that came by another way than a file; `path` is for the error. People send it through mail and editors.
+    /// Parses the contents of a secret file, tolerating the changes that mail and editors make. `path` is only used in errors.
     fn parse(file: &[u8], path: &Path) -> Result<Self, SecretFileError> {
         let format = || SecretFileError::Format { path: path.to_owned() };
         let text = Zeroizing::new(flotilla_config::text::decode(file).map_err(|_| format())?);
@@ -116,18 +107,18 @@ impl ClusterSecret {
         Self::from_bytes(bytes).map_err(|source| SecretFileError::Secret { path: path.to_owned(), source })
     }
 
-    /// Reads the text that [`ClusterSecret::to_text`] made (as carried by `join`).
+    /// Parses the output of [`ClusterSecret::to_text`], as transferred by `join`.
     pub fn from_text(text: &str) -> Result<Self, SecretFileError> {
         Self::parse(text.as_bytes(), Path::new("(text)"))
     }
 
-    /// The file's text: to be handed only over an authenticated channel.
+    /// The contents of the secret file. Send them only over an authenticated channel.
     pub fn to_text(&self) -> Zeroizing<String> {
         let digits = Zeroizing::new(STANDARD.encode(self.bytes()));
         Zeroizing::new(format!("{HEADER}\n{}\n", digits.as_str()))
     }
 
-    /// Writes the secret file, readable by its owner only, atomically.
+    /// Atomically writes the secret file, readable only by its owner.
     pub fn save(&self, path: &Path) -> Result<(), SecretFileError> {
         atomic::write(path, self.to_text().as_bytes(), Visibility::Owner)
             .map_err(|source| SecretFileError::Write { path: path.to_owned(), source })
@@ -141,7 +132,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_saved_secret_is_loaded_again_and_is_private() {
+    fn a_saved_secret_can_be_loaded_and_is_private() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("taeh");
         let secret = ClusterSecret::generate().unwrap();
@@ -155,7 +146,7 @@ mod tests {
     }
 
     #[test]
-    fn editors_do_not_change_the_secret() {
+    fn changes_made_by_editors_do_not_affect_the_secret() {
         let secret = ClusterSecret::generate().unwrap();
         let text = secret.to_text();
         for saved in [
@@ -171,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn each_fault_of_the_file_has_its_error() {
+    fn each_defect_of_the_file_has_its_own_error() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("taeh");
         assert!(ClusterSecret::load(&path).unwrap_err().to_string().ends_with("or let the node join again"));

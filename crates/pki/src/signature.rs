@@ -1,6 +1,6 @@
-//! Signatures of an internal CA under short statements of its node.
+//! Signs short statements of a node with its internal CA.
 //!
-//! A CA signs certificates, which begin with a DER tag. A statement begins with a text of its own, so that neither passes as the other.
+//! Certificates begin with a DER tag and statements begin with a fixed text, so a signature on one cannot pass as a signature on the other.
 
 use rcgen::SigningKey;
 use rustls_pki_types::CertificateDer;
@@ -11,7 +11,7 @@ use crate::tls::crypto_provider;
 const HEADER: &[u8] = b"flotilla statement v1\n";
 
 impl Authority {
-    /// Signs a statement of the node whose CA this is.
+    /// Signs a statement on behalf of the node that owns this CA.
     pub fn sign_statement(&self, statement: &[u8]) -> Result<Vec<u8>, AuthorityError> {
         let pair = self.key().to_rcgen().map_err(AuthorityError::Key)?;
         pair.sign(&[HEADER, statement].concat()).map_err(AuthorityError::Sign)
@@ -23,7 +23,7 @@ pub fn is_signed_by(authority: &CertificateDer<'_>, statement: &[u8], signature:
     let Ok((_, certificate)) = x509_parser::parse_x509_certificate(authority) else { return false };
     let key = &certificate.public_key().subject_public_key.data;
     let message = [HEADER, statement].concat();
-    // A key of another kind than an algorithm's is no key to it.
+    // An algorithm rejects keys of other types, so it is safe to try them all.
     let algorithms = crypto_provider().signature_verification_algorithms.all;
     algorithms.iter().any(|algorithm| algorithm.verify_signature(key, &message, signature).is_ok())
 }
@@ -37,7 +37,7 @@ mod tests {
     use crate::authority::AuthorityParameters;
 
     #[test]
-    fn a_statement_is_its_signers_alone() {
+    fn a_statement_verifies_only_against_its_signer() {
         let make = |algorithm: &str| {
             let (common_name, lifetime) = ("a CA".to_owned(), Duration::from_secs(60));
             let algorithm: KeyAlgorithm = algorithm.parse().unwrap();

@@ -1,17 +1,17 @@
-//! The folder of a node's trust, `<data>/pki/`:
+//! A node's PKI folder, `<data>/pki/`:
 //!
 //! ```text
-//! taeh, taeh.previous        cluster secret, and the one before it while both are accepted
-//! taeh.retired               the one before it, when it is accepted no longer: opens what is sealed under it
+//! taeh, taeh.previous        cluster secret, and the previous one while both are accepted
+//! taeh.retired               the previous secret once it is no longer accepted; only opens sealed values
 //! ca.pem, ca.key             internal CA
 //! local/<alias>.pem, .key    local certificates
 //! trust/<fingerprint>.pem    exchanged CA certificates
 //! trust/ca-old-<serial>.pem  former internal CAs
-//! revoked                    serial numbers of certificates that are refused
-//! requests/<alias>.csr, .key certificate requests that wait for their reply
-//! admin-port.pem             the certificate that the admin port shows
+//! revoked                    serial numbers of revoked certificates
+//! requests/<alias>.csr, .key pending certificate requests
+//! admin-port.pem             the certificate that the admin port presents
 //! ```
-//! Every write is whole and synced. Private keys are sealed under the cluster secret when one is there.
+//! Every write is atomic and synced. Private keys are sealed with the cluster secret if there is one.
 
 mod authorities;
 mod locals;
@@ -42,115 +42,100 @@ use crate::usable::UnusableCertificate;
 pub use authorities::StoredAuthority;
 pub use locals::Replace;
 
-/// No file in the folder is larger; one that is, is not read into memory.
+/// No valid file in the folder is larger. A larger file is not read into memory.
 const FILE_MAX_BYTES: u64 = 1024 * 1024;
 
-/// The folder of a node's trust.
-/// Clones share it: what is read and written together is read and written under one lock. Another process is kept out by the
-/// lock of the node's folder.
+/// A node's PKI folder. Clones share one lock, under which related files are read and written together. The lock on the node's folder keeps
+/// other processes out.
 #[derive(Clone, Debug)]
 pub struct Store {
     folder: PathBuf,
     turn: Arc<ReentrantMutex<()>>,
 }
 
-/// An error of the PKI store, with the file or entry concerned.
+/// An error of the PKI store, with the affected file or entry.
 #[derive(Debug, thiserror::Error)]
 pub enum StoreError {
     /// The file or folder cannot be read.
     #[error("{path:?} cannot be read: {source}")]
     Read {
-        /// The file.
         path: PathBuf,
-        /// The operating system's error.
         source: io::Error,
     },
-    /// The file or folder cannot be written; what was there before is unharmed.
+    /// The file or folder cannot be written. Its previous contents are intact.
     #[error("{path:?} cannot be written: {source}; check the free space and the owner of the folder")]
     Write {
-        /// The file.
         path: PathBuf,
-        /// The operating system's error.
         source: io::Error,
     },
-    /// The secret file.
+    /// The secret file is unusable.
     #[error(transparent)]
     Secret(#[from] SecretFileError),
-    /// A certificate file.
+    /// A certificate file is unusable.
     #[error("{path:?}: {source}")]
     Certificate {
-        /// The file.
         path: PathBuf,
-        /// The problem with the certificate.
         source: CertificateError,
     },
-    /// A key file.
+    /// A key file is unusable.
     #[error("{path:?}: {source}")]
     Key {
-        /// The file.
         path: PathBuf,
-        /// The problem with the key.
         source: KeyFileError,
     },
-    /// The CA's certificate and key.
+    /// The CA's certificate and key are unusable.
     #[error("{path:?}: {source}")]
     Authority {
-        /// The CA's certificate.
+        /// The path of the CA's certificate.
         path: PathBuf,
-        /// The problem with the CA.
         source: AuthorityError,
     },
-    /// There is an internal CA already.
+    /// An internal CA already exists.
     #[error(
         "this node has an internal CA (SHA-256 {fingerprint}); `flotilla ca renew` replaces it and keeps it trusted"
     )]
     AuthorityPresent {
-        /// Which.
         fingerprint: Fingerprint,
     },
     /// There is no internal CA.
     #[error("this node has no internal CA; make one with `flotilla ca generate`")]
     NoAuthority,
-    /// No CA of this name.
+    /// There is no CA with this name.
     #[error("there is no CA {name:?} here; `flotilla ca list` shows names and fingerprints")]
     UnknownAuthority {
-        /// Name or fingerprint.
+        /// The name or fingerprint that was given.
         name: String,
     },
     /// The data to import is not a certificate, or not a CA certificate.
-    #[error("what was to be imported is not usable: {0}")]
+    #[error("the data to import is not usable: {0}")]
     Import(#[source] CertificateError),
-    /// The alias has a certificate.
+    /// The alias is already in use.
     #[error("there is a certificate with the alias {alias}; choose another alias, delete it, or import with --replace")]
     AliasTaken {
-        /// Which.
         alias: Alias,
     },
     /// The alias has no certificate.
     #[error("there is no local certificate with the alias {alias}; `flotilla cert list` shows those that are here")]
     UnknownAlias {
-        /// Which.
         alias: Alias,
     },
-    /// A request waits for its reply.
+    /// A request for this alias is pending.
     #[error("a request for the alias {alias} waits for its reply; import the reply, or delete the request")]
     RequestPending {
-        /// Which.
         alias: Alias,
     },
-    /// No request waits.
+    /// No request for this alias is pending.
     #[error("no request for the alias {alias} waits for a reply; make one with `flotilla cert csr`")]
     NoRequest {
-        /// Which.
         alias: Alias,
     },
-    /// The certificate cannot be a local one.
+    /// The certificate is not usable as a local certificate.
     #[error(transparent)]
     Unusable(#[from] UnusableCertificate),
 }
 
 impl Store {
-    /// Opens the folder and creates it when it is missing.
+    /// Opens the folder, creating it if necessary.
     pub fn open(folder: impl Into<PathBuf>) -> Result<Self, StoreError> {
         let folder = folder.into();
         for path in [folder.clone(), folder.join("local"), folder.join("trust"), folder.join("requests")] {
@@ -159,17 +144,18 @@ impl Store {
         Ok(Self { folder, turn: Arc::default() })
     }
 
-    /// Refers to a folder without creating anything in it: for a caller that only reads.
+    /// Refers to a folder without creating anything in it, for read-only use.
     pub fn existing(folder: impl Into<PathBuf>) -> Self {
         Self { folder: folder.into(), turn: Arc::default() }
     }
 
-    /// Held while several files are read or written as one. Whoever looks before a change holds it from the look to the change.
+    /// Locks the store so that several files can be read or written as a unit. To check and then change something, hold the lock across
+    /// both.
     pub fn turn(&self) -> ReentrantMutexGuard<'_, ()> {
         self.turn.lock()
     }
 
-    /// Where the cluster secret is.
+    /// The path of the cluster secret.
     pub fn secret_path(&self) -> PathBuf {
         self.folder.join("taeh")
     }
@@ -189,7 +175,7 @@ impl Store {
     /// Writes the current secret and, during a rotation, the previous one.
     pub fn save_secrets(&self, current: &ClusterSecret, previous: Option<&ClusterSecret>) -> Result<(), StoreError> {
         let _turn = self.turn();
-        // The previous one first: a crash between the two leaves both at hand.
+        // Write the previous secret first, so that both are still available after a crash in between.
         if let Some(previous) = previous {
             previous.save(&self.previous_secret_path())?;
         }
@@ -200,7 +186,7 @@ impl Store {
         Ok(())
     }
 
-    /// Reads the secrets in force.
+    /// Reads the active secrets.
     pub fn load_secrets(&self) -> Result<SecretSet, StoreError> {
         let _turn = self.turn();
         let mut set = SecretSet::new(ClusterSecret::load(&self.secret_path())?);
@@ -213,7 +199,7 @@ impl Store {
         Ok(set)
     }
 
-    /// The same; `None` when the folder has no secret yet.
+    /// Like [`Store::load_secrets`], but returns `None` if the folder has no secret yet.
     pub fn find_secrets(&self) -> Result<Option<SecretSet>, StoreError> {
         match self.load_secrets() {
             Err(StoreError::Secret(SecretFileError::Read { source, .. }))
@@ -256,7 +242,7 @@ impl Store {
         self.write_key_as(name, name, key)
     }
 
-    /// Writes a key that belongs into the file `name` to `file`, which will be renamed: the sealing is bound to `name`.
+    /// Writes a key to `file`, which will later be renamed to `name`. The sealing is bound to `name`.
     fn write_key_as(&self, name: &str, file: &str, key: &PrivateKey) -> Result<(), StoreError> {
         let path = self.folder.join(file);
         let text = key

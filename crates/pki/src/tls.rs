@@ -1,7 +1,7 @@
-//! Builders of rustls configurations over live credentials.
+//! Builds rustls configurations from live credentials.
 //!
-//! The mesh speaks TLS 1.3 only and resumes no sessions: a resumed session skips the certificates, and a revoked or
-//! replaced one would live on in it. Connections of the mesh last, so full handshakes are few.
+//! The mesh uses only TLS 1.3 and never resumes sessions. A resumed session skips certificate verification, so it would outlive a revoked
+//! or replaced certificate. Mesh connections are long-lived, so full handshakes are rare.
 
 use std::sync::{Arc, OnceLock};
 
@@ -23,16 +23,16 @@ use crate::trust::TrustStore;
 
 const MESH_VERSIONS: &[&SupportedProtocolVersion] = &[&TLS13];
 pub(crate) const HTTPS_VERSIONS: &[&SupportedProtocolVersion] = &[&TLS13, &TLS12];
-/// Told apart from HTTPS in the first flight, so that a browser on the mesh port fails at once.
+/// The ALPN protocol distinguishes the mesh from HTTPS in the first flight, so that a browser on the mesh port fails immediately.
 const MESH_PROTOCOL: &[u8] = b"flotilla-mesh";
 
-/// The one provider of cryptography. Handed to each configuration; never installed process-wide.
+/// The only crypto provider. It is passed to each configuration and never installed process-wide.
 pub fn crypto_provider() -> Arc<CryptoProvider> {
     static PROVIDER: OnceLock<Arc<CryptoProvider>> = OnceLock::new();
     PROVIDER.get_or_init(|| Arc::new(rustls::crypto::ring::default_provider())).clone()
 }
 
-/// Accepting side of the mesh: TLS 1.3, a client certificate is required.
+/// The server side of the mesh: TLS 1.3 with a required client certificate.
 pub fn mesh_server_config(handle: &CredentialsHandle) -> Result<ServerConfig, Error> {
     let verifier = LiveVerifier { handle: handle.clone(), names: NameCheck::NodeId };
     let mut config = ServerConfig::builder_with_provider(crypto_provider())
@@ -45,8 +45,7 @@ pub fn mesh_server_config(handle: &CredentialsHandle) -> Result<ServerConfig, Er
     Ok(config)
 }
 
-/// Dialling side of the mesh: TLS 1.3, presents the local certificate. The name in the dialled address is not
-/// compared; the mesh compares node ids.
+/// The client side of the mesh: TLS 1.3 with the local certificate. The host name is not checked, because the mesh checks node ids.
 pub fn mesh_client_config(handle: &CredentialsHandle) -> Result<ClientConfig, Error> {
     let verifier = LiveVerifier { handle: handle.clone(), names: NameCheck::NodeId };
     let mut config = ClientConfig::builder_with_provider(crypto_provider())
@@ -60,7 +59,7 @@ pub fn mesh_client_config(handle: &CredentialsHandle) -> Result<ClientConfig, Er
     Ok(config)
 }
 
-/// Accepting side of HTTPS for partners: TLS 1.2 and 1.3, no client certificate. The caller sets ALPN.
+/// The server side of HTTPS for partners: TLS 1.2 and 1.3, without client certificates. The caller sets ALPN.
 pub fn https_server_config(handle: &CredentialsHandle) -> Result<ServerConfig, Error> {
     Ok(ServerConfig::builder_with_provider(crypto_provider())
         .with_protocol_versions(HTTPS_VERSIONS)?
@@ -68,7 +67,7 @@ pub fn https_server_config(handle: &CredentialsHandle) -> Result<ServerConfig, E
         .with_cert_resolver(Arc::new(LiveCertificate(handle.clone()))))
 }
 
-/// Dialling side of HTTPS with the trust of the cluster; the host name is compared. For tests of the servers.
+/// An HTTPS client that trusts the cluster's CAs and checks the host name. For tests of the servers.
 pub fn https_client_config(handle: &CredentialsHandle) -> Result<ClientConfig, Error> {
     let verifier = LiveVerifier { handle: handle.clone(), names: NameCheck::HostName };
     let mut config = ClientConfig::builder_with_provider(crypto_provider())
@@ -80,8 +79,8 @@ pub fn https_client_config(handle: &CredentialsHandle) -> Result<ClientConfig, E
     Ok(config)
 }
 
-/// Dialling side of the command line on a node's own host: trusts the key that the node shows, by the node's folder, and beside it
-/// servers whose certificates end in one of these CAs, by their names.
+/// The client for the command line on a node's own host. It trusts the node's key as recorded in the node's folder, and also servers with a
+/// matching name and a certificate from one of these CAs.
 pub fn own_node_client_config(store: &Store, trust: &TrustStore) -> Result<ClientConfig, Error> {
     let mut config = ClientConfig::builder_with_provider(crypto_provider())
         .with_protocol_versions(HTTPS_VERSIONS)?
@@ -92,7 +91,7 @@ pub fn own_node_client_config(store: &Store, trust: &TrustStore) -> Result<Clien
     Ok(config)
 }
 
-/// Dialling side of `join`: trusts only a server whose chain ends in the CA with this fingerprint, or whose own certificate has it.
+/// The client for `join`. It trusts a server only if its own certificate, or the CA at the end of its chain, has this fingerprint.
 pub fn pinned_client_config(authority: Fingerprint) -> Result<ClientConfig, Error> {
     let mut config = ClientConfig::builder_with_provider(crypto_provider())
         .with_protocol_versions(HTTPS_VERSIONS)?
@@ -103,13 +102,13 @@ pub fn pinned_client_config(authority: Fingerprint) -> Result<ClientConfig, Erro
     Ok(config)
 }
 
-/// Trusts servers whose certificates end in one of these CAs, by their names; for a client without a certificate.
+/// A client without a certificate that trusts servers with a matching name and a certificate from one of these CAs.
 pub fn trusting_client_config(trust: &TrustStore) -> Result<ClientConfig, rustls::Error> {
     let builder = ClientConfig::builder_with_provider(crypto_provider()).with_safe_default_protocol_versions()?;
     Ok(builder.with_root_certificates(trust.roots()).with_no_client_auth())
 }
 
-/// As [`trusting_client_config`], for a client that shows this certificate when it is asked.
+/// Like [`trusting_client_config`], but presents this certificate on request.
 pub fn shown_client_config(trust: &TrustStore, chain_pem: &[u8], key_pem: &[u8]) -> Result<ClientConfig, ShownError> {
     let key = PrivateKeyDer::from_pem_slice(key_pem).map_err(|_| ShownError::Key)?;
     let builder = ClientConfig::builder_with_provider(crypto_provider()).with_safe_default_protocol_versions()?;
@@ -117,7 +116,7 @@ pub fn shown_client_config(trust: &TrustStore, chain_pem: &[u8], key_pem: &[u8])
     Ok(builder.with_client_auth_cert(read_certificates(chain_pem)?, key)?)
 }
 
-/// Why a client certificate cannot be shown.
+/// Why a client certificate cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub enum ShownError {
     #[error("the certificate cannot be used: {0}")]

@@ -20,7 +20,7 @@ pub struct TrustStore {
 }
 
 impl TrustStore {
-    /// An empty store: it trusts nobody.
+    /// An empty store, which trusts no CA.
     pub fn new() -> Self {
         Self::default()
     }
@@ -31,7 +31,7 @@ impl TrustStore {
         if !info.is_authority {
             return Err(CertificateError::NotAuthority { subject: info.subject });
         }
-        // webpki is stricter than the reader above; what it refuses must not be stored.
+        // webpki is stricter than the parser above, and a certificate that it rejects must not be stored.
         RootCertStore::empty().add(certificate.clone()).map_err(|_| CertificateError::Unreadable)?;
         let fingerprint = info.fingerprint;
         if let Err(position) = self.authorities.binary_search_by_key(&fingerprint, |(known, _)| known.fingerprint) {
@@ -40,12 +40,12 @@ impl TrustStore {
         Ok(fingerprint)
     }
 
-    /// Adds all CA certificates of a PEM text; adds none if one of them is refused.
+    /// Adds all CA certificates in a PEM text, or none if any is rejected.
     pub fn add_pem(&mut self, text: &[u8]) -> Result<Vec<Fingerprint>, CertificateError> {
         self.add_all(parse_chain_pem(text)?)
     }
 
-    /// Adds all CA certificates of a file in any form that is read ([`read_certificates`]); adds none if one of them is refused.
+    /// Adds all CA certificates in a file of any supported format ([`read_certificates`]), or none if any is rejected.
     pub fn add_file(&mut self, file: &[u8]) -> Result<Vec<Fingerprint>, CertificateError> {
         self.add_all(read_certificates(file)?)
     }
@@ -57,19 +57,18 @@ impl TrustStore {
         Ok(added)
     }
 
-    /// Removes a CA; tells whether it was there.
+    /// Removes a CA, and returns whether it was present.
     pub fn remove(&mut self, fingerprint: Fingerprint) -> bool {
         let before = self.authorities.len();
         self.authorities.retain(|(info, _)| info.fingerprint != fingerprint);
         self.authorities.len() != before
     }
 
-    /// The facts of each CA.
+    /// The parsed fields of each CA.
     pub fn list(&self) -> impl Iterator<Item = &CertificateInfo> {
         self.authorities.iter().map(|(info, _)| info)
     }
 
-    /// The certificates.
     pub fn certificates(&self) -> impl Iterator<Item = &CertificateDer<'static>> {
         self.authorities.iter().map(|(_, certificate)| certificate)
     }
@@ -79,13 +78,13 @@ impl TrustStore {
         self.list().any(|info| info.fingerprint == fingerprint)
     }
 
-    /// The CA that issued the first certificate of a chain, at a time in milliseconds since the Unix epoch: found by its
-    /// signature and not by its name, since a renewed CA keeps its name.
+    /// The CA that issued the leaf of a chain, checked at `now_ms` (milliseconds since the Unix epoch). It is identified by the signature,
+    /// because a renewed CA keeps its name.
     pub fn issuer_of(&self, chain: &[CertificateDer<'_>], now_ms: u64) -> Option<&CertificateInfo> {
         self.find_issuer(chain, now_ms).map(|(info, _)| info)
     }
 
-    /// Puts the CA behind a chain that lacks it, as those of other CAs often do.
+    /// Appends the CA to a chain that lacks it, as chains from external CAs often do.
     pub(crate) fn complete(&self, chain: &mut Vec<CertificateDer<'static>>, now_ms: u64) {
         let issuer = self.find_issuer(chain, now_ms).map(|(_, certificate)| certificate);
         chain.extend(issuer.filter(|issuer| !chain.contains(issuer)).cloned());
@@ -112,7 +111,7 @@ impl TrustStore {
         self.authorities.len()
     }
 
-    /// Whether nobody is trusted.
+    /// Whether no CA is trusted.
     pub fn is_empty(&self) -> bool {
         self.authorities.is_empty()
     }

@@ -1,7 +1,7 @@
-//! Whether a certificate can serve as a local one, said in the words of what is wrong with it. Whether the cluster trusts its
-//! issuer is another question, which [`crate::Credentials`] answers.
+//! Checks whether a certificate can serve as a local certificate, and explains what is wrong if not. [`crate::Credentials`] separately
+//! checks whether the cluster trusts its issuer.
 //!
-//! Whether clients of HTTPS can use a certificate: browsers, and whoever calls a port by its name. Whom they trust is theirs to decide.
+//! This module also checks whether browsers and other HTTPS clients can use a certificate. Which CAs they trust is up to them.
 
 use jiff::Timestamp;
 use rustls::client::verify_server_name;
@@ -27,45 +27,40 @@ pub enum UnusableCertificate {
          self-signed certificate for a server with `openssl req -x509 -addext basicConstraints=critical,CA:FALSE ...`"
     )]
     IsAuthority {
-        /// The certificate's subject.
         subject: String,
     },
-    /// Its time is over.
+    /// The certificate has expired.
     #[error("the certificate of {subject} expired at {not_after}; get a new one", not_after = instant(*not_after_ms))]
     Expired {
-        /// The certificate's subject.
         subject: String,
-        /// When, in milliseconds since the Unix epoch.
+        /// The end of validity, in milliseconds since the Unix epoch.
         not_after_ms: u64,
     },
-    /// Its time has not come.
+    /// The certificate is not valid yet.
     #[error("the certificate of {subject} is not valid before {not_before}; compare the clocks", not_before = instant(*not_before_ms))]
     NotYetValid {
-        /// The certificate's subject.
         subject: String,
-        /// When, in milliseconds since the Unix epoch.
+        /// The start of validity, in milliseconds since the Unix epoch.
         not_before_ms: u64,
     },
-    /// Every port needs a certificate for servers. Whether it is for clients too, as traffic between the nodes needs it, is asked
-    /// where it is used for that.
+    /// Every port needs a server certificate. Client usage, which traffic between nodes needs, is checked only when the certificate is used
+    /// for that.
     #[error(
         "the certificate of {subject} is not for {missing}; a port needs one with the extended key usage serverAuth, or with none"
     )]
     WrongUsage {
-        /// The certificate's subject.
         subject: String,
-        /// Which usage it lacks.
+        /// The missing usage.
         missing: &'static str,
     },
     /// The key belongs to another certificate.
-    #[error("the private key does not belong to the certificate of {subject}; import both as they were made together")]
+    #[error("the private key does not belong to the certificate of {subject}; import a matching pair")]
     KeyMismatch {
-        /// The certificate's subject.
         subject: String,
     },
-    /// A kind of key that TLS is not done with here.
+    /// The key type is not supported for TLS.
     #[error(
-        "the private key is of a kind that is not supported; there are RSA with 2048 to 4096 bits, ECDSA over P-256 and P-384, Ed25519"
+        "the private key is of a kind that is not supported; use RSA with 2048 to 4096 bits, ECDSA over P-256 or P-384, or Ed25519"
     )]
     KeyUnsupported,
 }
@@ -76,7 +71,7 @@ fn instant(milliseconds: u64) -> String {
 }
 
 impl LocalCertificate {
-    /// Judges it at a time, in milliseconds since the Unix epoch, and returns the facts of its first certificate.
+    /// Validates the certificate at `now_ms` (milliseconds since the Unix epoch), and returns the parsed fields of its leaf.
     pub fn check(&self, now_ms: u64) -> Result<CertificateInfo, UnusableCertificate> {
         let leaf = self.chain.first().ok_or(CertificateError::NoCertificate)?;
         let info = check_certificate(leaf, now_ms)?;
@@ -106,7 +101,7 @@ fn check_certificate(der: &[u8], now_ms: u64) -> Result<CertificateInfo, Unusabl
     if let Some(missing) = missing_usage(&certificate)? {
         return Err(UnusableCertificate::WrongUsage { subject, missing });
     }
-    // webpki is stricter than the reader above: no version 1, no unknown critical extension.
+    // webpki is stricter than the parser above: it rejects version 1 and unknown critical extensions.
     ParsedCertificate::try_from(&der.into()).map_err(|_| CertificateError::Unreadable)?;
     Ok(info)
 }
@@ -121,32 +116,32 @@ fn missing_usage(certificate: &X509Certificate<'_>) -> Result<Option<&'static st
     Ok((!is_for_signatures).then_some("signatures (digitalSignature)"))
 }
 
-/// A chain as a port sends it, its own certificate first.
+/// A chain as a port sends it, starting with the leaf.
 #[derive(Clone, Copy, Debug)]
 pub struct HttpsChain<'a>(pub &'a [CertificateDer<'a>]);
 
 impl HttpsChain<'_> {
-    /// Whether the certificates that come with it have issued it and are valid at this time (milliseconds since the Unix epoch). One
-    /// that comes alone may be of a root that its clients have.
+    /// Whether the other certificates in the chain have issued the leaf and are valid at `now_ms` (milliseconds since the Unix epoch). A
+    /// leaf on its own passes, because its clients may have the root.
     pub fn is_sound(&self, now_ms: u64) -> bool {
         let [_, .., last] = self.0 else { return !self.0.is_empty() };
         let mut anchor = TrustStore::new();
         anchor.add(last.clone().into_owned()).is_ok() && anchor.issuer_of(self.0, now_ms).is_some()
     }
 
-    /// Whether browsers know its algorithms: none of them verifies Ed25519, neither in the handshake nor in a certificate.
+    /// Whether browsers support the chain's algorithms. No browser verifies Ed25519, either in the handshake or in a certificate.
     pub fn is_for_browsers(&self) -> bool {
         let is_known = |(index, der): (usize, &CertificateDer<'_>)| {
             let Ok((_, certificate)) = x509_parser::parse_x509_certificate(der) else { return false };
             let has_known_key = index > 0 || certificate.public_key().algorithm.algorithm != OID_SIG_ED25519;
-            // The signature of a root under itself is verified by nobody.
+            // Clients do not verify a root's self-signature.
             let is_root = index > 0 && certificate.subject().as_raw() == certificate.issuer().as_raw();
             has_known_key && (is_root || !is_signed_with_ed25519(&certificate))
         };
         self.0.iter().enumerate().all(is_known)
     }
 
-    /// Whether it stands for a host name or an address.
+    /// Whether the certificate is valid for a host name or an address.
     pub fn is_for_host(&self, host: &str) -> bool {
         let host = host.trim_start_matches('[').trim_end_matches(']');
         let (Some(own), Ok(name)) = (self.0.first(), ServerName::try_from(host)) else { return false };

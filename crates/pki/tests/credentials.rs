@@ -1,4 +1,4 @@
-//! Only usable credentials can be made.
+//! Only usable credentials can be created.
 
 #![allow(clippy::unwrap_used, reason = "test code")]
 
@@ -21,7 +21,7 @@ fn later(duration: Duration) -> UnixTime {
 }
 
 #[test]
-fn each_kind_of_key_makes_credentials() {
+fn every_key_type_yields_working_credentials() {
     for algorithm in KeyAlgorithm::ALL {
         let parameters = AuthorityParameters { common_name: "CA".to_owned(), lifetime: DAY, algorithm };
         let authority = Authority::generate(&parameters).unwrap();
@@ -34,7 +34,7 @@ fn each_kind_of_key_makes_credentials() {
         assert_eq!(credentials.info().issuer, "CN=CA");
         assert_eq!(credentials.info().key, algorithm.to_string());
         assert_eq!(credentials.info().usages, ["server", "client"]);
-        // Both sides sign in a handshake, with the scheme of this key.
+        // Both sides sign during a handshake, using this key's scheme.
         let member = CredentialsHandle::new(credentials);
         let ends = handshake(mesh_client_config(&member).unwrap(), mesh_server_config(&member).unwrap(), "localhost");
         assert!(ends.is_ok(), "{algorithm}");
@@ -80,7 +80,7 @@ fn a_revoked_certificate_is_refused() {
 }
 
 #[test]
-fn an_authority_keeps_its_pair_together() {
+fn an_authority_requires_a_matching_key_and_certificate() {
     let (first, second) = (authority("first"), authority("second"));
     let again = Authority::from_parts(first.certificate().clone(), first.key().clone()).unwrap();
     assert_eq!(again.fingerprint(), first.fingerprint());
@@ -118,7 +118,7 @@ fn no_certificate_outlives_its_authority() {
 }
 
 #[test]
-fn a_revoked_node_follows_the_trust_all_the_same() {
+fn a_revoked_node_still_updates_its_trust() {
     let authority = authority("a");
     let mut parts = parts(local(&authority, 1), &[&authority]);
     parts.revoked = RevokedSerials::from_iter([parts.local.info().unwrap().serial]);
@@ -128,7 +128,7 @@ fn a_revoked_node_follows_the_trust_all_the_same() {
 }
 
 #[test]
-fn renewed_certificates_have_serials_of_their_own() {
+fn renewed_certificates_get_new_serial_numbers() {
     let authority = authority("a");
     let serials: Vec<_> = (0..4).map(|_| local(&authority, 1).info().unwrap().serial).collect();
     for (index, serial) in serials.iter().enumerate() {
@@ -138,7 +138,7 @@ fn renewed_certificates_have_serials_of_their_own() {
 }
 
 #[test]
-fn a_trust_store_takes_authorities_only_and_each_once() {
+fn a_trust_store_accepts_only_authorities_and_ignores_duplicates() {
     let authority = authority("a");
     let mut trust = TrustStore::new();
     let fingerprint = trust.add(authority.certificate().clone()).unwrap();
@@ -157,7 +157,7 @@ fn a_trust_store_takes_authorities_only_and_each_once() {
 
 proptest::proptest! {
     #[test]
-    fn damaged_certificates_are_errors_and_never_panics(position in 0usize..2000, value: u8, cut in 0usize..2000) {
+    fn damaged_certificates_cause_errors_and_never_panics(position in 0usize..2000, value: u8, cut in 0usize..2000) {
         static DER: std::sync::LazyLock<Vec<u8>> =
             std::sync::LazyLock::new(|| local(&authority("a"), 1).chain[0].to_vec());
         let mut damaged = DER.clone();

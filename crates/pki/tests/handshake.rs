@@ -1,4 +1,4 @@
-//! The TLS configurations, by handshakes in memory.
+//! Tests of the TLS configurations with in-memory handshakes.
 
 #![allow(clippy::unwrap_used, reason = "test code")]
 
@@ -44,7 +44,7 @@ fn both_sides_refuse_a_foreign_authority() {
 }
 
 #[test]
-fn no_certificate_no_entry_and_no_older_tls() {
+fn clients_without_a_certificate_or_with_older_tls_are_refused() {
     let ca = authority("ca");
     let member = handle(local(&ca, 1), &[&ca]);
     let mut roots = rustls::RootCertStore::empty();
@@ -66,7 +66,7 @@ fn no_certificate_no_entry_and_no_older_tls() {
 }
 
 #[test]
-fn a_revocation_works_for_the_next_handshake_and_on_connected_peers() {
+fn a_revocation_applies_to_the_next_handshake_and_to_connected_peers() {
     let ca = authority("ca");
     let (first, second) = (handle(local(&ca, 1), &[&ca]), handle(local(&ca, 2), &[&ca]));
     let (_, server) = mesh_pair(&first, &second).unwrap();
@@ -83,7 +83,7 @@ fn a_revocation_works_for_the_next_handshake_and_on_connected_peers() {
 }
 
 #[test]
-fn published_credentials_are_used_by_the_next_handshake_of_the_same_configuration() {
+fn an_existing_configuration_uses_newly_published_credentials() {
     let ca = authority("ca");
     let (first, second) = (handle(local(&ca, 1), &[&ca]), handle(local(&ca, 2), &[&ca]));
     let (client_config, server_config) = (mesh_client_config(&first).unwrap(), mesh_server_config(&second).unwrap());
@@ -101,7 +101,7 @@ fn published_credentials_are_used_by_the_next_handshake_of_the_same_configuratio
 }
 
 #[test]
-fn https_between_members_compares_the_host_name() {
+fn https_between_members_checks_the_host_name() {
     let ca = authority("ca");
     let member = handle(local(&ca, 1), &[&ca]);
     let server = || https_server_config(&member).unwrap();
@@ -116,12 +116,12 @@ fn https_between_members_compares_the_host_name() {
 }
 
 #[test]
-fn a_pinned_client_trusts_the_pinned_authority_only() {
+fn a_pinned_client_trusts_only_the_pinned_authority() {
     let (ca, other) = (authority("ca"), authority("other"));
     let member = handle(local(&ca, 1), &[&ca, &other]);
     let server = || https_server_config(&member).unwrap();
     assert!(handshake(pinned_client_config(ca.fingerprint()).unwrap(), server(), "10.1.2.3").is_ok());
-    // As the reply of a company's CA often is: without the CA.
+    // A company CA's reply often omits the CA certificate.
     let mut bare = local(&ca, 1);
     bare.chain.truncate(1);
     let bare = https_server_config(&handle(bare, &[&ca, &other])).unwrap();
@@ -139,7 +139,7 @@ fn a_pinned_client_trusts_the_pinned_authority_only() {
 }
 
 #[test]
-fn a_pinned_certificate_is_trusted_whoever_issued_it() {
+fn a_pinned_certificate_is_trusted_regardless_of_its_issuer() {
     let (ca, public) = (authority("ca"), authority("public"));
     let port = CredentialsHandle::new(Credentials::for_https(parts(local(&public, 1), &[&ca])).unwrap());
     let server = || https_server_config(&port).unwrap();
@@ -150,11 +150,11 @@ fn a_pinned_certificate_is_trusted_whoever_issued_it() {
 }
 
 #[test]
-fn the_command_line_trusts_its_own_node_by_the_key_that_the_node_shows() {
+fn the_command_line_trusts_its_own_node_by_its_public_key() {
     let folder = tempfile::tempdir().unwrap();
     let store = Store::open(folder.path()).unwrap();
     let (ca, public) = (authority("ca"), authority("public"));
-    // Neither its issuer nor its names are known to whoever calls `ft1.example.org`.
+    // A client that calls `ft1.example.org` recognises neither the certificate's issuer nor its names.
     let port = CredentialsHandle::new(Credentials::for_https(parts(local(&public, 1), &[&ca])).unwrap());
     let client = own_node_client_config(&store, &trust(&[&ca])).unwrap();
     let reaches = |name: &str| handshake(client.clone(), https_server_config(&port).unwrap(), name).is_ok();
@@ -162,7 +162,7 @@ fn the_command_line_trusts_its_own_node_by_the_key_that_the_node_shows() {
     let shown = port.current().parts().local.chain[0].clone();
     store.save_shown([&shown]).unwrap();
     assert!(reaches("ft1.example.org"), "it is read at each handshake");
-    // Before it shows another one the node tells of both.
+    // Before it switches certificates, the node records both.
     let next = Credentials::for_https(parts(local(&public, 2), &[&ca])).unwrap();
     store.save_shown([&next.parts().local.chain[0], &shown]).unwrap();
     assert!(reaches("ft1.example.org"));
@@ -170,7 +170,7 @@ fn the_command_line_trusts_its_own_node_by_the_key_that_the_node_shows() {
     assert!(reaches("ft1.example.org"));
     store.save_shown([&shown]).unwrap();
     assert!(!reaches("ft1.example.org"), "the key of another one");
-    // As before: by name, of a CA that the folder trusts.
+    // The fallback: a matching name, and a CA that the folder trusts.
     port.publish(Credentials::new(parts(local(&ca, 1), &[&ca])).unwrap());
     assert!(reaches("localhost") && !reaches("ft1.example.org"));
 }

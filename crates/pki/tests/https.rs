@@ -1,4 +1,4 @@
-//! Certificates for people: what a port of HTTPS may show, and what browsers make of it.
+//! Certificates for HTTPS ports: which are acceptable, and which work in browsers.
 
 #![allow(clippy::unwrap_used, reason = "test code")]
 
@@ -24,7 +24,7 @@ fn issue(authority: &Authority, algorithm: KeyAlgorithm, names: &[&str]) -> Loca
 }
 
 #[test]
-fn browsers_lack_ed25519_in_keys_and_in_signatures() {
+fn ed25519_keys_and_signatures_are_not_suitable_for_browsers() {
     use KeyAlgorithm::{EcdsaP256, EcdsaP384, Ed25519, Rsa2048};
     for (authority, key, is_fit) in [
         (EcdsaP256, EcdsaP256, true),
@@ -56,7 +56,7 @@ fn names_are_compared_as_clients_compare_them() {
 }
 
 #[test]
-fn a_port_shows_what_its_clients_can_follow() {
+fn a_port_presents_only_a_chain_that_clients_can_verify() {
     let (ours, public) = (authority("ours"), authority("public"));
     let good = local(&public, 1);
     assert!(Credentials::for_https(parts(good.clone(), &[&ours])).is_ok(), "whom clients trust is theirs to decide");

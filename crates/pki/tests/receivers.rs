@@ -25,7 +25,7 @@ fn is_unknown(refusal: &Option<Error>) -> bool {
 }
 
 #[test]
-fn a_ca_of_the_cluster_counts_from_its_import_to_its_removal() {
+fn a_cluster_ca_is_trusted_from_its_import_until_its_removal() {
     let (ours, company) = (authority("ours"), authority("company"));
     let member = handle(local(&ours, 1), &[&ours]);
     let (trust, none) = (ReceiverTrust::new(member.clone()), ReceiverAuthorities::default());
@@ -41,7 +41,7 @@ fn a_ca_of_the_cluster_counts_from_its_import_to_its_removal() {
 }
 
 #[test]
-fn a_step_trusts_its_own_ca_or_its_receivers_very_certificate() {
+fn a_step_can_trust_its_own_ca_or_the_receivers_certificate() {
     let (ours, company) = (authority("ours"), authority("company"));
     let trust = ReceiverTrust::new(handle(local(&ours, 1), &[&ours]));
     let certificate = local(&company, 1);

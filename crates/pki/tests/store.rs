@@ -1,4 +1,4 @@
-//! The folder of a node's trust: what is written is read back, what is damaged is named.
+//! A node's PKI folder: written data can be read back, and errors name damaged files.
 
 #![allow(clippy::unwrap_used, reason = "test code")]
 
@@ -43,7 +43,7 @@ fn everything_is_read_back_after_a_restart() {
 }
 
 #[test]
-fn keys_are_private_and_sealed_under_the_secret() {
+fn keys_are_private_and_sealed_with_the_secret() {
     let folder = tempfile::tempdir().unwrap();
     let store = Store::open(folder.path()).unwrap();
     let secret = ClusterSecret::generate().unwrap();
@@ -53,7 +53,7 @@ fn keys_are_private_and_sealed_under_the_secret() {
     assert_eq!(fs::metadata(&key).unwrap().permissions().mode() & 0o777, 0o600);
     let text = fs::read_to_string(&key).unwrap();
     assert!(text.starts_with("flotilla-sealed-key v1\n") && !text.contains("PRIVATE KEY"));
-    // After a rotation the key still opens as long as the previous secret is at hand.
+    // After a rotation, the key still opens as long as the previous secret is available.
     let next = ClusterSecret::generate().unwrap();
     store.save_secrets(&next, Some(&secret)).unwrap();
     assert!(store.load_authority().unwrap().is_some());
@@ -74,7 +74,7 @@ fn without_a_secret_keys_are_plain_pem_that_other_tools_read() {
 }
 
 #[test]
-fn damaged_and_missing_files_are_named() {
+fn errors_name_damaged_and_missing_files() {
     let folder = tempfile::tempdir().unwrap();
     let store = Store::open(folder.path()).unwrap();
     store.save_authority(&authority("ca")).unwrap();
@@ -99,7 +99,7 @@ fn now_ms() -> u64 {
 }
 
 #[test]
-fn a_renewed_authority_leaves_the_old_one_trusted_and_without_key() {
+fn renewing_an_authority_keeps_the_old_one_trusted_and_deletes_its_key() {
     let folder = tempfile::tempdir().unwrap();
     let store = Store::open(folder.path()).unwrap();
     let parameters =
@@ -119,14 +119,14 @@ fn a_renewed_authority_leaves_the_old_one_trusted_and_without_key() {
         .unwrap()
         .filter(|entry| entry.as_ref().unwrap().file_name().to_str().is_some_and(|name| name.contains("key")));
     assert_eq!(keys.count(), 1, "the old key is gone");
-    // Certificates from the old CA are still accepted, and are told apart from those of the new CA although both CAs have the same name.
+    // Certificates from the old CA are still accepted, and are distinguished from those of the new CA although both have the same name.
     let trust = store.load_trust().unwrap();
     assert_eq!(trust.issuer_of(&issued.chain, now_ms()).unwrap().fingerprint, old.fingerprint());
     assert_eq!(trust.issuer_of(&local(&renewed, 1).chain, now_ms()).unwrap().fingerprint, renewed.fingerprint());
     let mut parts = parts(issued, &[]);
     parts.trust = trust;
     Credentials::new(parts.clone()).unwrap();
-    // The log lists it as well, under its fingerprint: it stays one CA with its name, until it is removed.
+    // The log also lists the old CA, under its fingerprint. It remains a single CA with its name until it is removed.
     store.import_authorities(old.certificate_pem().as_bytes()).unwrap();
     assert_eq!(store.list_authorities().unwrap().len(), 2);
     let found = store.find_authority(&listed[1].name).unwrap();
@@ -140,7 +140,7 @@ fn a_renewed_authority_leaves_the_old_one_trusted_and_without_key() {
 }
 
 #[test]
-fn authorities_are_imported_all_or_none_and_others_in_a_file_stay() {
+fn authority_imports_are_atomic_and_a_removal_keeps_the_rest_of_a_file() {
     let folder = tempfile::tempdir().unwrap();
     let store = Store::open(folder.path()).unwrap();
     let (first, second) = (authority("first"), authority("second"));
@@ -156,7 +156,7 @@ fn authorities_are_imported_all_or_none_and_others_in_a_file_stay() {
 }
 
 #[test]
-fn a_crash_between_certificate_and_key_leaves_a_pair() {
+fn a_crash_between_certificate_and_key_leaves_a_matching_pair() {
     let folder = tempfile::tempdir().unwrap();
     let store = Store::open(folder.path()).unwrap();
     store.save_secrets(&ClusterSecret::generate().unwrap(), None).unwrap();
@@ -168,12 +168,12 @@ fn a_crash_between_certificate_and_key_leaves_a_pair() {
     store.save_local(&local(&ca, 1)).unwrap();
     let new_key = fs::read(path("cluster.key")).unwrap();
     let new = fs::read(path("cluster.pem")).unwrap();
-    // The new key is written, the certificate is not.
+    // The new key has been written, but not the certificate.
     fs::write(path("cluster.pem"), &old[0]).unwrap();
     fs::write(path("cluster.key"), &old[1]).unwrap();
     fs::write(path("cluster.key.next"), &new_key).unwrap();
     is_whole();
-    // The certificate is written, the key is not in its place yet.
+    // The certificate has been written, but the key has not been renamed yet.
     fs::write(path("cluster.pem"), &new).unwrap();
     is_whole();
     fs::remove_file(path("cluster.key")).unwrap();
@@ -185,7 +185,7 @@ fn a_crash_between_certificate_and_key_leaves_a_pair() {
 }
 
 #[test]
-fn an_alias_is_not_overwritten_unasked_and_a_deleted_one_is_gone() {
+fn an_alias_is_overwritten_only_on_request_and_can_be_deleted() {
     let folder = tempfile::tempdir().unwrap();
     let store = Store::open(folder.path()).unwrap();
     let ca = authority("ca");
@@ -204,7 +204,7 @@ fn an_alias_is_not_overwritten_unasked_and_a_deleted_one_is_gone() {
 }
 
 #[test]
-fn a_renewed_certificate_says_what_the_old_one_said() {
+fn a_renewed_certificate_keeps_the_details_of_the_old_one() {
     let ca = authority("ca");
     let mut asked = issue_parameters(Some(7));
     asked.algorithm = KeyAlgorithm::EcdsaP384;

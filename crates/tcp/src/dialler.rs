@@ -1,4 +1,4 @@
-//! A connection to a host, by all that is known of it.
+//! Connects to a host using both its resolved and its remembered addresses.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -16,16 +16,16 @@ use tokio::time::timeout;
 use crate::names::{Lookup, LookupError, Names};
 use crate::race::{Candidates, race};
 
-/// Connects to hosts and remembers the address of each that worked; clones share that.
+/// Connects to hosts and remembers the working address of each. Clones share these addresses.
 #[derive(Clone, Default)]
 pub struct Dialler {
     names: Names,
 }
 
 impl Dialler {
-    /// Connects to a host, given by its name or its address. `limit` is the time of each address; the lookup has its own.
+    /// Connects to a host, given as a name or an address. `limit` is the timeout per address; the lookup has its own timeout.
     ///
-    /// `ConnectionRefused` means that the host is there and nobody listens.
+    /// `ConnectionRefused` means that the host is up but nothing is listening.
     pub async fn dial(&self, host: &str, port: u16, limit: Duration) -> io::Result<TcpStream> {
         if let Ok(address) = host.parse() {
             return connect_to(address, port, limit).await;
@@ -34,7 +34,7 @@ impl Dialler {
         self.reach(host, candidates, lookup, port, limit).await.map(|(_, stream)| stream)
     }
 
-    /// The addresses of a host with a name, to be dialled by somebody else: the one that answers on this port stands first.
+    /// Resolves a host name for a caller that connects by itself. The address that answers on this port comes first.
     pub async fn locate(&self, host: &str, port: u16, limit: Duration) -> io::Result<Vec<IpAddr>> {
         let (candidates, lookup) = self.names.candidates(host).await?;
         if let ([only], None) = (&candidates.addresses[..], &lookup) {
@@ -64,17 +64,17 @@ impl Dialler {
         Ok((address, stream))
     }
 
-    /// An address to use while no name server answers.
+    /// Records an address to use while DNS is unavailable.
     pub fn remember(&self, host: &str, address: IpAddr) {
         self.names.prove(host, address);
     }
 
-    /// The address of each host that worked last.
+    /// The last working address of each host.
     pub fn remembered(&self) -> BTreeMap<String, IpAddr> {
         self.names.proven().into_iter().collect()
     }
 
-    /// Tells of each change of [`Dialler::remembered`] from now on.
+    /// Signals every later change of [`Dialler::remembered`].
     pub fn changes(&self) -> watch::Receiver<()> {
         self.names.changes()
     }
@@ -86,7 +86,7 @@ impl fmt::Debug for Dialler {
     }
 }
 
-/// The addresses of a host as the system gives them now.
+/// Resolves a host with the system's resolver.
 pub async fn look_up(host: &str) -> Result<Vec<IpAddr>, LookupError> {
     match host.parse() {
         Ok(address) => Ok(vec![address]),
@@ -94,7 +94,7 @@ pub async fn look_up(host: &str) -> Result<Vec<IpAddr>, LookupError> {
     }
 }
 
-/// Connects to the first of these addresses of one host that answers. `limit` is the time of each.
+/// Connects to whichever of a host's addresses answers first. `limit` is the timeout per address.
 pub async fn connect(addresses: &[IpAddr], port: u16, limit: Duration) -> io::Result<TcpStream> {
     let candidates = Candidates { addresses: addresses.to_vec(), proven: None };
     let connected = race(candidates, ready(Vec::new()).fuse(), |address| connect_to(address, port, limit)).await;

@@ -1,16 +1,16 @@
-//! TCP as every part of the process uses it: how a host is found and reached, and how a port is opened.
+//! TCP for the whole process: resolving and connecting to hosts, and opening ports.
 //!
-//! The lookup of a name and each address have a time of their own, addresses are tried beside each other (RFC 8305), and an address
-//! that has worked is used while no name server answers. A silent name server or an address that drops packets then costs a part of
-//! a second instead of the connection.
+//! The name lookup and each address have separate timeouts, addresses are tried concurrently (RFC 8305), and the last working address is
+//! used while DNS is unavailable. An unresponsive name server, or an address that drops packets, therefore costs a fraction of a second
+//! instead of failing the connection.
 //!
 //! | file | subject |
 //! |---|---|
-//! | `dialler` | a connection to a host, by all that is known of it |
-//! | `names` | lookups of names, and the address of each that worked last |
-//! | `race` | several addresses tried beside each other |
+//! | `dialler` | connecting to a host by its resolved and remembered addresses |
+//! | `names` | name lookups, and the last working address of each name |
+//! | `race` | trying several addresses concurrently |
 //! | `listener` | listening sockets, for IPv4 and IPv6 |
-//! | `client_socket` | the settings of a client's connection |
+//! | `client_socket` | socket options for client connections |
 //! | `proxy_protocol` | the client behind a load balancer |
 //! | `own_port` | clients that an Edge has passed on |
 

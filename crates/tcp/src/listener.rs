@@ -1,4 +1,4 @@
-//! Listening sockets. `[::]` takes IPv4 and IPv6, whatever the system's default for it is.
+//! Listening sockets. `[::]` accepts both IPv4 and IPv6, regardless of the system's default.
 
 use std::io::{self, ErrorKind};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener};
@@ -6,9 +6,9 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener};
 use rustix::io::Errno;
 use socket2::{Domain, Protocol, Socket, Type};
 
-/// Listens on an address; `queue` connections wait until they are accepted. The socket does not block.
+/// Opens a non-blocking listener on an address, with a backlog of `queue` connections.
 ///
-/// `[::]` takes both families, and IPv4 alone on a system without IPv6: it means every address that there is.
+/// `[::]` means all addresses: both families, or only IPv4 on a system without IPv6.
 pub fn listen(address: SocketAddr, queue: i32) -> io::Result<TcpListener> {
     if address.ip() != IpAddr::V6(Ipv6Addr::UNSPECIFIED) {
         return open(address, None, queue);
@@ -17,7 +17,7 @@ pub fn listen(address: SocketAddr, queue: i32) -> io::Result<TcpListener> {
         Err(error) if error.raw_os_error() == Some(Errno::AFNOSUPPORT.raw_os_error()) => {
             open(SocketAddr::new(Ipv4Addr::UNSPECIFIED.into(), address.port()), None, queue)
         }
-        // Another program has the port for IPv4. Where the system keeps the families apart (`bindv6only`), both fit.
+        // Another program has the port for IPv4. If the system separates the families (`bindv6only`), both programs can use it.
         Err(error) if error.kind() == ErrorKind::AddrInUse => open(address, None, queue),
         opened => opened,
     }
@@ -28,7 +28,7 @@ fn open(address: SocketAddr, is_only_v6: Option<bool>, queue: i32) -> io::Result
     if let Some(is_only_v6) = is_only_v6 {
         socket.set_only_v6(is_only_v6)?;
     }
-    // A restarted node takes its port back, though connections of its predecessor still end.
+    // A restarted node must be able to bind its port while its predecessor's connections are still closing.
     socket.set_reuse_address(true)?;
     socket.set_nonblocking(true)?;
     socket.bind(&address.into()).map_err(|error| explained(error, address.port()))?;
@@ -40,14 +40,14 @@ fn open(address: SocketAddr, is_only_v6: Option<bool>, queue: i32) -> io::Result
 fn explained(error: io::Error, port: u16) -> io::Error {
     let is_refused = error.kind() == ErrorKind::PermissionDenied && (1..1024).contains(&port);
     if is_refused {
-        let text = format!("{error}: ports below 1024 take root or the capability CAP_NET_BIND_SERVICE");
+        let text = format!("{error}: ports below 1024 require root or the capability CAP_NET_BIND_SERVICE");
         return io::Error::new(ErrorKind::PermissionDenied, text);
     }
     error
 }
 
-/// Where a connection comes from. A socket that takes both families shows IPv4 addresses as `::ffff:10.0.0.1`; logs, limits and
-/// records need the address itself.
+/// Normalises a peer's address. A dual-stack socket reports IPv4 addresses as `::ffff:10.0.0.1`, but logs, limits and records need the
+/// plain address.
 pub fn canonical(peer: SocketAddr) -> SocketAddr {
     SocketAddr::new(peer.ip().to_canonical(), peer.port())
 }
@@ -71,7 +71,7 @@ mod tests {
     }
 
     #[test]
-    fn the_unspecified_address_takes_both_families() {
+    fn the_unspecified_address_accepts_both_families() {
         let listener = listen(local(Ipv6Addr::UNSPECIFIED, 0), 8).unwrap();
         listener.set_nonblocking(false).unwrap();
         let port = listener.local_addr().unwrap().port();
@@ -81,7 +81,7 @@ mod tests {
         if let Ok(stream) = TcpStream::connect(local(Ipv6Addr::LOCALHOST, port)) {
             assert_eq!(canonical(listener.accept().unwrap().1), stream.local_addr().unwrap());
         }
-        // A port that is taken is taken for both.
+        // The port is now in use for both families.
         assert_eq!(listen(local(Ipv6Addr::UNSPECIFIED, port), 8).unwrap_err().kind(), ErrorKind::AddrInUse);
         assert_eq!(listen(local(Ipv4Addr::UNSPECIFIED, port), 8).unwrap_err().kind(), ErrorKind::AddrInUse);
     }

@@ -1,8 +1,8 @@
-//! Lookups of names, and the address of each that worked last.
+//! Name lookups, and the last working address of each name.
 //!
-//! The system's resolver asks one name server after the other, for 5 s each by default (resolv.conf(5)), begins with the first one
-//! each time, and cannot be interrupted. So a name has one lookup at a time, which goes on when its caller gives up; what it brings
-//! is there for the next one.
+//! The system's resolver always starts with the first name server, tries each for 5 s by default (resolv.conf(5)), and cannot be
+//! interrupted. Each name therefore has at most one lookup at a time. It continues if its caller gives up, and its result is kept for the
+//! next caller.
 
 use std::collections::HashMap;
 use std::io;
@@ -18,17 +18,17 @@ use tokio::time::{Instant, timeout};
 
 use crate::race::Candidates;
 
-/// Two silent name servers before one that answers take 10 s.
+/// Two unresponsive name servers ahead of a working one take 10 s.
 pub(crate) const LOOKUP_TIMEOUT: Duration = Duration::from_secs(20);
-/// How long a lookup may take before addresses are tried that are known from earlier. A name server answers within milliseconds.
+/// How long a lookup may take before previously known addresses are tried. A name server normally answers within milliseconds.
 const LOOKUP_PATIENCE: Duration = Duration::from_millis(250);
-/// Names whose addresses are remembered; beyond it, the one that was not used for longest is forgotten. Nodes dial their peers.
+/// The limit on remembered names, beyond which the least recently used is dropped. Nodes mainly dial their peers.
 const NAMES_MAX: usize = 1024;
 
-/// Why a name has no address.
+/// Why a name could not be resolved.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum LookupError {
-    /// The resolver's own words.
+    /// The resolver's error message.
     #[error("{0}")]
     Refused(String),
     #[error("it has no address")]
@@ -49,7 +49,7 @@ impl From<LookupError> for io::Error {
 
 pub(crate) type Found = Result<Vec<IpAddr>, LookupError>;
 pub(crate) type Lookup = Shared<BoxFuture<'static, Found>>;
-/// Asks the system; a test asks something else.
+/// The system's resolver, or a fake in tests.
 type Resolver = fn(String) -> BoxFuture<'static, io::Result<Vec<IpAddr>>>;
 
 /// A cache of name lookups, shared by its clones.
@@ -57,7 +57,7 @@ type Resolver = fn(String) -> BoxFuture<'static, io::Result<Vec<IpAddr>>>;
 pub(crate) struct Names {
     resolver: Resolver,
     table: Arc<Mutex<HashMap<String, Name>>>,
-    /// The addresses that worked last have changed.
+    /// Signals a change of the last working addresses.
     changes: watch::Sender<()>,
 }
 
@@ -65,10 +65,10 @@ struct Name {
     lookup: Option<Lookup>,
     /// The addresses from the last successful lookup.
     found: Vec<IpAddr>,
-    /// The address that worked last.
+    /// The last working address.
     proven: Option<IpAddr>,
     used: Instant,
-    /// The log says already that no name server answers for it.
+    /// Whether the lookup failure has already been logged.
     is_reported: bool,
 }
 
@@ -109,13 +109,13 @@ impl Names {
         }
     }
 
-    /// The addresses as the system gives them now.
+    /// Resolves a name with the system's resolver.
     pub(crate) async fn find(&self, name: &str) -> Found {
         let found = timeout(LOOKUP_TIMEOUT, self.look_up(name)).await;
         found.map_err(|_| LookupError::Silence(LOOKUP_TIMEOUT))?
     }
 
-    /// This address of the name works.
+    /// Records that this address of the name works.
     pub(crate) fn prove(&self, name: &str, address: IpAddr) {
         if self.change(name, |entry| entry.proven.replace(address)) != Some(address) {
             self.changes.send_replace(());
@@ -138,14 +138,14 @@ impl Names {
         Candidates { addresses, proven: entry.proven }
     }
 
-    /// The lookup that runs, or a new one.
+    /// Returns the running lookup, or starts a new one.
     fn look_up(&self, name: &str) -> Lookup {
         self.change(name, |entry| entry.lookup.get_or_insert_with(|| self.start(name)).clone())
     }
 
     fn start(&self, name: &str) -> Lookup {
         let (names, name) = (self.clone(), name.to_owned());
-        // Ends when the system's resolver does, whoever still waits for it.
+        // The task ends when the system's resolver returns, whether or not a caller is still waiting.
         let task = tokio::spawn(async move {
             let found = match (names.resolver)(name.clone()).await {
                 Ok(addresses) if addresses.is_empty() => Err(LookupError::NoAddress),
@@ -169,7 +169,7 @@ impl Names {
     fn report(&self, name: &str, reason: &str) {
         self.change(name, |entry| {
             if !std::mem::replace(&mut entry.is_reported, true) {
-                tracing::warn!(name, reason, "a name cannot be looked up; its last known address is used");
+                tracing::warn!(name, reason, "a name cannot be resolved; using its last known address");
             }
         });
     }

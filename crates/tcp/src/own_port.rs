@@ -1,8 +1,8 @@
 //! Hands a socket that an Edge has passed on to one of this process's listeners.
 //!
-//! A listener only serves what it has accepted. So the process connects to its own port, and the listener exchanges that connection for the
-//! client's socket. Limits and the ordered stop apply as to every client, and no byte is copied. The listener recognises such a connection by
-//! its address: no other process can name a client this way.
+//! A listener only serves connections that it has accepted. The process therefore connects to its own port, and the listener swaps that
+//! connection for the client's socket. Limits and graceful shutdown apply as for any client, and no bytes are copied. The listener
+//! recognises such a connection by its source address, so no other process can impersonate a client this way.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -13,10 +13,10 @@ use tokio::io::AsyncReadExt;
 use tokio::net::{TcpSocket, TcpStream};
 use tokio::sync::oneshot;
 
-/// A socket that belongs to no runtime, and its client.
+/// A socket that is not registered with a runtime, and its client's address.
 type Passed = (std::net::TcpStream, SocketAddr);
 
-/// Sockets that listeners can expect, by the near end of the connection that announces each.
+/// The sockets that listeners should expect, keyed by the local address of the connection that announces each.
 static EXPECTED: Mutex<BTreeMap<SocketAddr, oneshot::Receiver<Passed>>> = Mutex::new(BTreeMap::new());
 
 /// An entry of [`EXPECTED`], removed on drop.
@@ -28,16 +28,16 @@ impl Drop for Expected {
     }
 }
 
-/// A connection to an own port, whose listener waits for a client's socket.
+/// A connection to one of this process's ports, whose listener is waiting for a client's socket.
 pub struct OwnConnection {
-    /// Dropped before `stream` frees the address.
+    /// Must be dropped before `stream` frees the address.
     _expected: Expected,
     stream: TcpStream,
     listener: oneshot::Sender<Passed>,
 }
 
 impl OwnConnection {
-    /// Returns when the listener has taken or refused the socket.
+    /// Returns when the listener has accepted or refused the socket.
     pub async fn hand_over(mut self, socket: TcpStream, client: SocketAddr) -> io::Result<()> {
         let passed = (socket.into_std()?, crate::canonical(client));
         self.listener.send(passed).map_err(|_| io::ErrorKind::ConnectionAborted)?;
@@ -56,7 +56,7 @@ pub async fn dial_own_port(listen: SocketAddr) -> io::Result<OwnConnection> {
     socket.bind(SocketAddr::new(address, 0))?;
     let expected = Expected(crate::canonical(socket.local_addr()?));
     let (listener, coming) = oneshot::channel();
-    // Before the listener sees the connection.
+    // Register before the listener sees the connection.
     EXPECTED.lock().insert(expected.0, coming);
     let stream = socket.connect(SocketAddr::new(address, listen.port())).await?;
     Ok(OwnConnection { _expected: expected, stream, listener })

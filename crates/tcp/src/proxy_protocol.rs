@@ -1,4 +1,4 @@
-//! The PROXY protocol, by which a load balancer names the client before anything else comes.
+//! The PROXY protocol, with which a load balancer sends the client's address ahead of all other data.
 
 use std::io;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
@@ -6,13 +6,13 @@ use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use ppp::{HeaderResult, v1, v2};
 use tokio::io::{AsyncRead, AsyncReadExt};
 
-/// A line of version 1, its end included.
+/// The maximum length of a version 1 line, including its line ending.
 const LINE_BYTES_MAX: usize = 107;
 const V2_BEGIN: &[u8; 12] = b"\r\n\r\n\0\r\nQUIT\n";
-/// Addresses take 216 bytes at most; the rest are notes of the load balancer.
+/// Addresses take at most 216 bytes; the rest is room for the load balancer's metadata.
 const V2_BYTES_MAX: usize = 4 << 10;
 
-/// The client, or `None` if the load balancer speaks for itself, as it does to see whether the node runs.
+/// Reads the client's address. Returns `None` for the load balancer's own connections, such as health checks.
 pub async fn proxied_client(stream: &mut (impl AsyncRead + Unpin)) -> io::Result<Option<SocketAddr>> {
     let mut bytes = vec![0; V2_BEGIN.len()];
     stream.read_exact(&mut bytes).await?;
@@ -82,7 +82,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_client_is_read_and_what_follows_is_left() {
+    async fn the_client_address_is_read_and_the_following_data_is_left() {
         let ipv4 = [192, 0, 2, 7, 10, 0, 0, 1, 0x30, 0x39, 0x20, 0xfb];
         let mapped = [&[0; 10][..], &[0xff, 0xff, 192, 0, 2, 7], &[0; 16], &[0x30, 0x39, 0, 1]].concat();
         let client = Some("192.0.2.7:12345".parse().unwrap());
@@ -103,7 +103,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn anything_else_is_refused() {
+    async fn malformed_headers_are_refused() {
         let endless = [b"PROXY TCP4 ".as_slice(), &[b'1'; 200]].concat();
         let long = [V2_BEGIN.as_slice(), &[0x21, 0x11, 0xff, 0xff]].concat();
         for bytes in [

@@ -1,5 +1,5 @@
-//! Several addresses of one host tried beside each other, after RFC 8305: the families alternate, the next address is started after
-//! [`STAGGER`] or as soon as one has failed, and the first connection wins.
+//! Tries several addresses of one host concurrently, following RFC 8305. The families alternate, the next attempt starts after [`STAGGER`]
+//! or as soon as one has failed, and the first connection wins.
 
 use std::collections::VecDeque;
 use std::future::Future;
@@ -13,7 +13,7 @@ use futures::future::FusedFuture;
 use futures::stream::FuturesUnordered;
 use tokio::time::{Instant, sleep_until};
 
-/// RFC 8305, section 5: long enough for a handshake with a near host, too short to be felt.
+/// RFC 8305, section 5: long enough for a handshake with a nearby host, and too short to be noticeable.
 const STAGGER: Duration = Duration::from_millis(250);
 /// A round trip around the world takes a third of a second.
 const REFUSAL_GRACE: Duration = Duration::from_millis(350);
@@ -22,17 +22,17 @@ const REFUSAL_GRACE: Duration = Duration::from_millis(350);
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct Candidates {
     pub(crate) addresses: Vec<IpAddr>,
-    /// The one that worked last. If it refuses, the host is there and its process is not, whatever the other addresses do: they
-    /// have [`REFUSAL_GRACE`] to prove the opposite.
+    /// The last working address. If it refuses, the host is up and its process is not, unless another address connects within
+    /// [`REFUSAL_GRACE`].
     pub(crate) proven: Option<IpAddr>,
 }
 
-/// Why one address did not answer.
+/// Why connecting to one address failed.
 type Failure = (IpAddr, io::Error);
 
-/// The first connection, and its address. `more` brings further addresses meanwhile.
+/// Returns the first connection and its address. `more` may supply further addresses in the meantime.
 ///
-/// `ConnectionRefused` is returned only if the proven address refused, or all that can be reached from here.
+/// `ConnectionRefused` is returned only if the proven address refused, or if all addresses that are reachable from here did.
 pub(crate) async fn race<T, F>(
     candidates: Candidates,
     more: impl FusedFuture<Output = Vec<IpAddr>>,
@@ -88,7 +88,7 @@ where
     }
 }
 
-/// The proven address first, then the families in turn, beginning with that of the first address.
+/// Orders the addresses: the proven one first, then alternating families, starting with the first address's family.
 fn in_order(addresses: Vec<IpAddr>, proven: Option<IpAddr>) -> Vec<IpAddr> {
     let first = proven.filter(|proven| addresses.contains(proven));
     let begins_with_v4 = first.or(addresses.first().copied()).is_some_and(|address| address.is_ipv4());
@@ -103,9 +103,9 @@ fn in_order(addresses: Vec<IpAddr>, proven: Option<IpAddr>) -> Vec<IpAddr> {
     ordered
 }
 
-/// One error for all addresses, of the kind that says most of the host.
+/// Combines the errors of all addresses into one, with the kind that reveals most about the host.
 fn summary(mut failures: Vec<Failure>, proven: Option<IpAddr>) -> io::Error {
-    // This host has no way to addresses of that family: they say nothing of the other one.
+    // Errors that mean that this host has no route for an address family reveal nothing about the remote host.
     let is_no_way = |error: &io::Error| {
         let is_unsupported = error.raw_os_error() == Some(rustix::io::Errno::AFNOSUPPORT.raw_os_error());
         matches!(error.kind(), ErrorKind::NetworkUnreachable | ErrorKind::AddrNotAvailable) || is_unsupported

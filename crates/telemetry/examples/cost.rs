@@ -8,7 +8,7 @@ use flotilla_telemetry::{EventRun, ExportConfig, RunEnd, StepEnd, Telemetry, Tra
 use rustls::{ClientConfig, RootCertStore};
 use tokio::runtime::Handle;
 
-/// With five spans each fewer than the queue has room for.
+/// At five spans per file, this stays within the queue's capacity.
 const FILES_IN_QUEUE: u64 = 1600;
 const FILES: u64 = 100_000;
 
@@ -42,7 +42,7 @@ fn trace_one(tracer: &Tracer, number: u64) {
     run.end(RunEnd::Done);
 }
 
-/// Processor time of this thread so far.
+/// The CPU time that this thread has used so far.
 fn spent_ns() -> u64 {
     let statistics = std::fs::read_to_string("/proc/thread-self/schedstat").unwrap_or_default();
     statistics.split(' ').next().and_then(|number| number.parse().ok()).unwrap_or_default()
@@ -55,7 +55,7 @@ fn measure(what: &str, tracer: &Tracer, files: u64) {
     println!("{what}: {} ns a file", (spent_ns() - before) / files);
 }
 
-/// One thread that never waits: nothing is exported meanwhile.
+/// The single thread never yields, so nothing is exported during the measurement.
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> Result<(), flotilla_telemetry::StartError> {
     let provider = Arc::new(rustls::crypto::ring::default_provider());

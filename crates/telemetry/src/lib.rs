@@ -1,11 +1,11 @@
-//! Traces that follow a file through the cluster: from the upload on one node to the last step on another, under one id.
+//! Traces that follow a file through the cluster under one id, from the upload on one node to the last step on another.
 //!
-//! Every node works out the same ids from what the replicated state says anyway ([`Trace`]), so nothing about traces is
-//! sent between nodes and the model knows nothing of them. Spans are made by the [`Tracer`]'s named methods, wait in a
-//! bounded queue and are exported in batches by OTLP over HTTP. When a receiver is slow or away spans are lost and counted;
-//! the work that they tell of is never held up. Without an endpoint a tracer does nothing.
+//! Every node derives the same ids from the replicated state ([`Trace`]), so no trace context is sent between nodes and the model does not
+//! depend on traces. The [`Tracer`]'s methods create spans, which wait in a bounded queue and are exported in batches with OTLP over HTTP.
+//! If a receiver is slow or down, spans are dropped and counted; the traced work is never delayed. Without an endpoint, a tracer does
+//! nothing.
 //!
-//! Beside that, the node's log: how it is written ([`LogOutput`]), and its last lines ([`RecentLines`]).
+//! The crate also handles the node's log: its output ([`LogOutput`]) and its most recent lines ([`RecentLines`]).
 
 mod export;
 mod output;

@@ -1,6 +1,6 @@
-//! Where the log is written, with few calls of the system, and without waiting for whoever reads it.
+//! Writes the log with few system calls, and without blocking on its reader.
 //!
-//! A `log` step of a route writes a line for each event, and a call for each line would cost more than all else of the step.
+//! A route's `log` step writes a line for each event, and one system call per line would cost more than the rest of the step.
 
 use std::io::{self, ErrorKind, Write};
 use std::sync::Arc;
@@ -10,19 +10,21 @@ use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use tracing::Metadata;
 use tracing_subscriber::fmt::MakeWriter;
 
-/// The part of the log that routes write to: `info,flotilla::route=off` leaves it out.
+/// The log target of routes. The filter `info,flotilla::route=off` suppresses it.
 pub const ROUTE_TARGET: &str = "flotilla::route";
 
-/// Beyond this, lines that wait are written at once.
+/// Buffered lines are written immediately once they exceed this size.
 const WAITING_BYTES_MAX: usize = 64 << 10;
-/// As much is kept while nobody reads. Later lines are lost, and counted.
+/// The limit on buffered output while the reader is not reading. Further lines are dropped and counted.
 const KEPT_BYTES_MAX: usize = 1 << 20;
-/// A pipe that is ready takes so many bytes (`PIPE_BUF`, pipe(7)); more of them could wait for its reader.
+/// A ready pipe accepts this many bytes without blocking (`PIPE_BUF`, pipe(7)).
 const CALL_BYTES_MAX: usize = 4 << 10;
-/// A reader is often late by a little, and the last lines before a quiet time are not to wait for the next one. It is waited for once, until it reads again.
+/// How long to wait for a slightly late reader, so that the last lines before a quiet period do not stay buffered. After one such timeout,
+/// there is no more waiting until the reader reads again.
 const PATIENCE: Timespec = Timespec { tv_sec: 0, tv_nsec: 50_000_000 };
 
-/// Standard error. Lines of routes wait for [`LogOutput::flush`] or for the next line of another part, which is written at once.
+/// Writes to standard error. Lines from routes are buffered until [`LogOutput::flush`] or the next line from another component, which is
+/// written immediately.
 #[derive(Clone)]
 pub struct LogOutput(Arc<Mutex<Lines>>);
 
@@ -30,12 +32,13 @@ struct Lines {
     sink: Box<dyn Sink>,
     waiting: Vec<u8>,
     lost: u64,
-    /// The reader was waited for in vain.
+    /// The last wait for the reader timed out.
     is_stuck: bool,
 }
 
 trait Sink: Write + Send {
-    /// Whether it takes [`CALL_BYTES_MAX`] within this time. It does not when a program has stopped reading its pipe, or Ctrl-S a terminal.
+    /// Whether the output can accept [`CALL_BYTES_MAX`] within this time. It cannot if a program has stopped reading the pipe, or Ctrl-S
+    /// has paused the terminal.
     fn is_ready(&self, patience: &Timespec) -> bool;
 }
 
@@ -47,7 +50,7 @@ impl Sink for io::Stderr {
     }
 }
 
-/// Takes one line.
+/// The writer for one line.
 pub struct LineWriter<'a> {
     lines: MutexGuard<'a, Lines>,
     may_wait: bool,
@@ -64,14 +67,14 @@ impl LogOutput {
         Self(Arc::new(Mutex::new(Lines { sink: Box::new(sink), waiting: Vec::new(), lost: 0, is_stuck: false })))
     }
 
-    /// Writes the lines that wait.
+    /// Writes the buffered lines.
     pub fn flush(&self) {
         let mut lines = self.0.lock();
         lines.write();
         let lost = if lines.waiting.is_empty() { std::mem::take(&mut lines.lost) } else { 0 };
         drop(lines);
         if lost > 0 {
-            tracing::warn!(lines = lost, "lines of the log were lost, since nobody read standard error");
+            tracing::warn!(lines = lost, "log lines were lost because standard error was not being read");
         }
     }
 }
@@ -83,7 +86,7 @@ impl Lines {
         !self.is_stuck
     }
 
-    /// As much as is taken now. Whoever cannot write to the log has nowhere to say so.
+    /// Writes as much as the output accepts now. Errors are ignored, because there is nowhere to report them.
     fn write(&mut self) {
         let mut written = 0;
         while written < self.waiting.len() && self.is_ready() {
@@ -147,7 +150,7 @@ mod tests {
 
     use super::*;
 
-    /// Keeps what each call brought, while it is read.
+    /// A fake output that records each write while it is being read.
     #[derive(Clone, Default)]
     struct Calls(Arc<Mutex<Vec<String>>>, Arc<AtomicBool>);
 
@@ -181,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn lines_of_routes_are_written_together() {
+    fn lines_from_routes_are_written_together() {
         let calls = log(|output| {
             tracing::info!(target: ROUTE_TARGET, "one");
             tracing::info!(target: ROUTE_TARGET, "two");
@@ -192,7 +195,7 @@ mod tests {
     }
 
     #[test]
-    fn another_line_is_written_at_once_with_what_waits_before_it() {
+    fn any_other_line_is_written_immediately_after_the_buffered_lines() {
         let calls = log(|_| {
             tracing::info!(target: "node", "one");
             tracing::info!(target: ROUTE_TARGET, "two");
@@ -202,7 +205,7 @@ mod tests {
     }
 
     #[test]
-    fn what_waits_is_bounded() {
+    fn buffered_output_is_bounded() {
         let text = "x".repeat(1 << 10);
         let calls = log(|_| (0..100).for_each(|_| tracing::info!(target: ROUTE_TARGET, "{text}")));
         assert!(calls.iter().all(|call| call.ends_with('\n') && call.len() <= CALL_BYTES_MAX));
@@ -211,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn a_reader_that_stands_still_holds_nothing_up() {
+    fn a_stalled_reader_does_not_block_logging() {
         let (calls, text) = (Calls::default(), "x".repeat(1 << 10));
         calls.1.store(true, Ordering::Relaxed);
         let written = log_to(&calls, |output| {

@@ -1,4 +1,4 @@
-//! The export as a whole: started, counted, ended.
+//! Starting and stopping the export, and its counters.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -16,7 +16,7 @@ use tokio_util::sync::CancellationToken;
 use crate::export::{ExportConfig, ExportGate, Limits, Otlp, Sink, StartError, run};
 use crate::tracer::{Shared, Tracer};
 
-/// Traces of a process. One that is off has a tracer that does nothing.
+/// The tracing of a process. If it is off, its tracer does nothing.
 #[derive(Debug, Default)]
 pub struct Telemetry {
     tracer: Tracer,
@@ -31,7 +31,7 @@ impl Telemetry {
         Self::default()
     }
 
-    /// Exports on `runtime` until [`Telemetry::stop`]; `tls` says whom to trust over HTTPS. Nothing is sent before there is a span.
+    /// Exports on `runtime` until [`Telemetry::stop`]. `tls` sets the trusted CAs for HTTPS. Nothing is sent until there is a span.
     pub fn start(
         config: &ExportConfig,
         tls: ClientConfig,
@@ -51,7 +51,7 @@ impl Telemetry {
     fn with_sink(sink: impl Sink, config: &ExportConfig, limits: Limits, runtime: &Handle, loops: &Loops) -> Self {
         let (counters, stop) = (Arc::new(Counters::default()), CancellationToken::new());
         let (sender, queue) = mpsc::channel(limits.queue);
-        // Both outlive a panic; the batch in hand is lost.
+        // The sink and the queue survive a panic; only the current batch is lost.
         let ends = Arc::new(Mutex::new((sink, queue)));
         let (counted, stopped) = (Arc::clone(&counters), stop.clone());
         let export = runtime.spawn(loops.keep("traces", move || {
@@ -76,19 +76,19 @@ impl Telemetry {
         self.tracer.clone()
     }
 
-    /// Reads the counts, now or later.
+    /// Returns a function that reads the current counts.
     pub fn counts(&self) -> impl Fn() -> Counts + Send + Sync + 'static {
         let counters = Arc::clone(&self.counters);
         move || counters.counts()
     }
 
-    /// Exports what waits, and ends. Spans that end later are lost. The caller bounds the time.
+    /// Exports the queued spans and stops. Spans that end later are lost. The caller must apply a timeout.
     pub async fn stop(self) {
         self.stop.cancel();
         if let Some(export) = self.export
             && let Err(error) = export.await
         {
-            tracing::warn!(%error, "the export of traces did not end in order");
+            tracing::warn!(%error, "the export of traces did not stop cleanly");
         }
     }
 }
@@ -103,14 +103,14 @@ pub(crate) struct Counters {
     pub(crate) export_failed: AtomicU64,
 }
 
-/// Spans since the process started.
+/// Span counts since the process started.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Counts {
-    /// Taken by the receiver.
+    /// Accepted by the receiver.
     pub exported: u64,
     /// Lost because the queue was full.
     pub queue_full: u64,
-    /// Lost because the receiver was away, too slow, or refused them.
+    /// Lost because the receiver was down or too slow, or rejected them.
     pub export_failed: u64,
 }
 

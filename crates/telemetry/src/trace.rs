@@ -1,4 +1,4 @@
-//! The ids of traces, worked out from the replicated state: every node comes to the same ones without a message.
+//! Trace ids, derived from the replicated state so that all nodes compute the same ids without communicating.
 
 use std::fmt;
 
@@ -6,7 +6,7 @@ use flotilla_model::{BlobId, EventId};
 use opentelemetry::{SpanId, TraceId};
 use ring::digest::{Context, SHA256};
 
-/// These texts keep the derivations apart; a change would part the spans of one file on nodes of two versions.
+/// These strings separate the derivations. Changing them would split a file's trace between nodes with different versions.
 const EVENT_CONTEXT: &[u8] = b"flotilla trace of an event 1";
 const ROOT_CONTEXT: &[u8] = b"flotilla root span of a trace 1";
 
@@ -27,12 +27,12 @@ impl Trace {
         Self(Subject::File(blob))
     }
 
-    /// The trace of an event that an application has published. The cluster's id keeps the traces of two clusters apart.
+    /// The trace of an event that an application has published. The cluster's id keeps the traces of different clusters distinct.
     pub fn of_event(cluster_id: u128, event: EventId) -> Self {
         Self(Subject::Event { cluster_id, event })
     }
 
-    /// The one that a publisher has named, in which this event may be one of many.
+    /// A trace that the publisher specified, in which this event may be one of many.
     pub fn given(trace: u128, event: EventId) -> Self {
         Self(Subject::Given { trace, event })
     }
@@ -50,7 +50,7 @@ impl Trace {
         }
     }
 
-    /// The id of the first span, which all others of the file or event have for an ancestor.
+    /// The id of the root span, which is the ancestor of all other spans of the file or event.
     pub(crate) fn root(self) -> SpanId {
         let trace = self.id().to_bytes();
         let digest = match self.0 {
@@ -63,7 +63,7 @@ impl Trace {
     }
 }
 
-/// The id in 32 hexadecimal digits, as receivers of traces show it.
+/// Formats the id as 32 hexadecimal digits, as trace receivers show it.
 impl fmt::Display for Trace {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.id().fmt(formatter)
@@ -90,9 +90,9 @@ mod tests {
         assert_eq!(Trace::of_file(BLOB).to_string(), "0192f3a4b5c6d7e8f900112233445566");
     }
 
-    /// Nodes of different versions work in one cluster: what is derived here never changes.
+    /// Nodes with different versions work in one cluster, so the derived ids must never change.
     #[test]
-    fn derived_ids_stay() {
+    fn derived_ids_are_stable() {
         assert_eq!(Trace::of_file(BLOB).root().to_string(), "1ffae447f45633d1");
         let event = Trace::of_event(7, EventId(42));
         assert_eq!(event.to_string(), "196436e28d11aa808eed7554fbf943f8");
@@ -100,14 +100,14 @@ mod tests {
     }
 
     #[test]
-    fn events_of_one_given_trace_have_spans_of_their_own() {
+    fn events_in_a_shared_trace_have_distinct_spans() {
         let [first, second] = [1, 2].map(|event| Trace::given(7, EventId(event)));
         assert_eq!(first.id(), second.id());
         assert_ne!(first.root(), second.root());
     }
 
     #[test]
-    fn clusters_and_events_have_traces_of_their_own() {
+    fn different_clusters_and_events_have_distinct_traces() {
         let ids = |cluster| (0..10).map(move |event| Trace::of_event(cluster, EventId(event)).id());
         let traces: std::collections::HashSet<_> = (0..10).flat_map(ids).collect();
         assert_eq!(traces.len(), 100);

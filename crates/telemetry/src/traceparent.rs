@@ -1,11 +1,11 @@
-//! The W3C `traceparent` header of a client: the span of theirs that an upload belongs to.
+//! Parses a client's W3C `traceparent` header, which identifies the client's span for an upload.
 
 use opentelemetry::Context;
 use opentelemetry::propagation::{Extractor, TextMapPropagator};
 use opentelemetry::trace::{SpanContext, TraceContextExt};
 use opentelemetry_sdk::propagation::TraceContextPropagator;
 
-/// `version-trace-parent-flags` of version 0 has 55 characters; a later version may have more, not kilobytes.
+/// In version 0, `version-trace-parent-flags` has 55 characters. A later version may have more, but not kilobytes.
 const LENGTH_MAX: usize = 256;
 
 struct Header<'a>(&'a str);
@@ -35,7 +35,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn well_formed_headers_are_read_and_others_ignored() {
+    fn well_formed_headers_are_parsed_and_malformed_ones_ignored() {
         let named = parse("00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01").unwrap();
         assert_eq!(named.trace_id().to_string(), "0af7651916cd43dd8448eb211c80319c");
         assert_eq!(named.span_id().to_string(), "b7ad6b7169203331");

@@ -1,4 +1,4 @@
-//! The handle that parts of a node make spans with.
+//! The handle with which a node's components create spans.
 
 use std::sync::Arc;
 
@@ -12,7 +12,7 @@ use crate::span::{EventRun, EventSpan, Publish, Span, Upload, UploadSpan};
 use crate::telemetry::{Counters, add};
 use crate::trace::Trace;
 
-/// Makes spans and hands them over to the export. Cloned freely; without an export it does nothing and costs nothing.
+/// Creates spans and passes them to the export. It is cheap to clone, and does nothing if there is no export.
 #[derive(Clone, Debug, Default)]
 pub struct Tracer(Option<Arc<Shared>>);
 
@@ -36,22 +36,22 @@ impl Tracer {
         Self(Some(Arc::new(shared)))
     }
 
-    /// Whether spans go anywhere at all.
+    /// Whether spans are exported.
     pub fn is_on(&self) -> bool {
         self.0.is_some()
     }
 
-    /// An upload begins: the first span of its file's trace.
+    /// Starts the span of an upload, which is the root of its file's trace.
     pub fn upload(&self, upload: &Upload<'_>) -> UploadSpan {
         UploadSpan::begin(self, upload)
     }
 
-    /// An application has published an event: the first span of the event's trace.
+    /// Starts the first span of an event that an application has published.
     pub fn publish(&self, publish: &Publish<'_>) -> Span {
         publish.begin(self)
     }
 
-    /// A worker begins with an event that it has a lease of.
+    /// Starts the span of a worker's run of a leased event.
     pub fn event(&self, run: &EventRun<'_>) -> EventSpan {
         EventSpan::begin(self, run)
     }
@@ -79,7 +79,7 @@ impl Shared {
         SpanContext::new(trace, span, TraceFlags::SAMPLED, false, TraceState::NONE)
     }
 
-    /// Never waits: a span that finds no room is lost and counted.
+    /// Never blocks: if the queue is full, the span is dropped and counted.
     pub(crate) fn hand_over(&self, span: SpanData) {
         if self.queue.try_send(span).is_err() {
             add(&self.counters.queue_full, 1);

@@ -213,7 +213,6 @@ pub enum HandshakeError {
         "node {claimed:?} runs {version}, but the cluster uses the formats of {oldest}: install that release on it"
     )]
     OldRelease {
-        /// The peer's node id.
         claimed: NodeId,
         version: String,
         /// The oldest release that can take part.
@@ -222,13 +221,11 @@ pub enum HandshakeError {
     /// The peer was removed from the cluster.
     #[error("node {claimed:?} is no longer a member")]
     Barred {
-        /// The peer's node id.
         claimed: NodeId,
     },
     /// This node has reached its connection limit.
     #[error("too many connections; node {claimed:?} may try again later")]
     Busy {
-        /// The peer's node id.
         claimed: NodeId,
     },
 }

@@ -14,41 +14,34 @@ use crate::wire::refusal::CutReason;
 pub enum PeerReachability {
     /// The peer has not been reached since it was added.
     Connecting {
-        /// Since when.
         since_ms: u64,
         /// The host refused the last attempt, so no process is listening.
         refused: bool,
     },
     /// The peer responds in time.
     Connected {
-        /// Since when.
         since_ms: u64,
     },
     /// The connection broke.
     Reset {
-        /// Since when.
         since_ms: u64,
         /// The host refused a later redial, so the process is gone.
         refused_redial: bool,
     },
     /// The peer does not respond, or dialling timed out. It may be paused or cut off.
     Silent {
-        /// Since when.
         since_ms: u64,
     },
     /// The peer announced its shutdown.
     Farewell {
-        /// Since when.
         since_ms: u64,
     },
     /// The peer is running, but one side refuses the handshake.
     Rejected {
-        /// Since when.
         since_ms: u64,
     },
     /// The peer is running, but refuses us as a former member.
     Barred {
-        /// Since when.
         since_ms: u64,
     },
 }

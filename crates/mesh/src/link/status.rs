@@ -20,10 +20,8 @@ pub enum LinkState {
 /// One lane to one peer.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct LinkStatus {
-    /// The peer.
     pub peer: NodeId,
     pub address: String,
-    /// The lane.
     pub lane: Lane,
     pub state: LinkState,
     /// When the link entered this state, in milliseconds since the Unix epoch.

@@ -141,8 +141,8 @@ impl Node {
     pub(crate) fn in_short(&self) -> String {
         let role = match self.consensus.status().role {
             Role::Primary => "primary",
-            Role::Secondary | Role::Learner => "follows the primary",
-            Role::Candidate => "looks for a primary",
+            Role::Secondary | Role::Learner => "following the primary",
+            Role::Candidate => "looking for a primary",
             Role::Stopped => "its log has stopped",
         };
         format!("node {} serves: {role}", self.id)

@@ -19,6 +19,6 @@ pub(super) fn register(edges: &Edges, registry: &mut Registry) {
         }
         open.get_or_create(&vec![edge]).set(i64::from(counts.open));
     }
-    registry.register("edge_connections_open", "Open connections of partners to the Edge", open);
-    registry.register("edge_connections", "Connections of partners to the Edge", all);
+    registry.register("edge_connections_open", "Open partner connections to the Edge", open);
+    registry.register("edge_connections", "Partner connections to the Edge", all);
 }

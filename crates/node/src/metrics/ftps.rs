@@ -16,18 +16,18 @@ impl FtpsMetrics {
     pub(crate) fn register(&self, registry: &mut Registry) {
         let metrics = &self.0;
         for (name, help, value) in [
-            ("ftps_connections_accepted", "FTPS connections of partners so far", &metrics.connections.accepted),
+            ("ftps_connections_accepted", "FTPS connections accepted from partners", &metrics.connections.accepted),
             (
                 "ftps_connections_refused",
                 "FTPS connections closed because there were too many",
                 &metrics.connections.refused,
             ),
-            ("ftps_uploads", "Uploads begun over FTPS", &metrics.uploads),
-            ("ftps_downloads", "Downloads begun over FTPS", &metrics.downloads),
+            ("ftps_uploads", "Uploads started over FTPS", &metrics.uploads),
+            ("ftps_downloads", "Downloads started over FTPS", &metrics.downloads),
         ] {
             registry.register(name, help, ConstCounter::new(load(value)));
         }
         let open = ConstGauge::new(load(&metrics.connections.open));
-        registry.register("ftps_connections", "FTPS connections of partners, open now", open);
+        registry.register("ftps_connections", "Open FTPS connections from partners", open);
     }
 }

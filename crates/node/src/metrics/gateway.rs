@@ -31,32 +31,32 @@ pub(crate) struct GatewayMetrics(pub(crate) Arc<Metrics>);
 impl GatewayMetrics {
     pub(crate) fn register(&self, registry: &mut Registry) {
         let metrics = &self.0;
-        registry.register("gateway_requests", "Requests by method and class of status", self.requests());
+        registry.register("gateway_requests", "Requests by method and status class", self.requests());
         registry.register_collector(Box::new(Durations(Arc::clone(metrics))));
         let mut counter = |name: &str, help: &str, value: &AtomicU64| {
             registry.register(name, help, ConstCounter::new(load(value)));
         };
-        counter("gateway_connections_accepted", "Connections of partners so far", &metrics.connections_accepted);
+        counter("gateway_connections_accepted", "Connections accepted from partners", &metrics.connections_accepted);
         counter("gateway_handshakes_failed", "TLS handshakes that failed", &metrics.handshakes_failed);
         counter("gateway_logins_failed", "Requests with a wrong name or password", &metrics.shared.logins_failed);
         counter(
             "gateway_logins_limited",
-            "Requests refused because of too many of those",
+            "Requests refused after too many failed logins",
             &metrics.shared.logins_limited,
         );
         counter(
             "gateway_commits_repeated",
-            "Commands proposed again for their outcome",
+            "Commands proposed again because their outcome was unknown",
             &metrics.shared.commits_repeated,
         );
-        counter("gateway_events_published", "Events of applications that were taken", &metrics.events_published);
-        counter("gateway_events_repeated", "Events published again under their key", &metrics.events_repeated);
-        counter("gateway_events_refused", "Events of applications that were refused", &metrics.events_refused);
+        counter("gateway_events_published", "Application events that were accepted", &metrics.events_published);
+        counter("gateway_events_repeated", "Events published again with the same key", &metrics.events_repeated);
+        counter("gateway_events_refused", "Application events that were refused", &metrics.events_refused);
         counter("gateway_upload_parts", "Parts of resumable uploads that were stored", &metrics.upload_parts);
         let interrupted = &metrics.upload_parts_interrupted;
-        counter("gateway_upload_parts_interrupted", "Of those, parts that broke off and were kept", interrupted);
+        counter("gateway_upload_parts_interrupted", "Parts of resumable uploads that were interrupted and kept", interrupted);
         counter("gateway_uploads_resumable", "Resumable uploads that became a file", &metrics.uploads_resumable);
-        counter("gateway_slowed", "Uploads and proposals slowed as the queue is nearly full", &metrics.shared.slowed);
+        counter("gateway_slowed", "Uploads and proposals slowed down because the queue is nearly full", &metrics.shared.slowed);
         let mut gauge = |name: &str, help: &str, value: &AtomicU64| {
             registry.register(name, help, ConstGauge::new(load(value)));
         };
@@ -87,7 +87,7 @@ impl Collector for Durations {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> Result<(), std::fmt::Error> {
         let mut family = encoder.encode_descriptor(
             "gateway_request_duration_seconds",
-            "From the head of a request to the end of its answer",
+            "Time from the request header to the end of the response",
             None,
             MetricType::Histogram,
         )?;

@@ -69,7 +69,7 @@ impl IntegrationMetrics {
         );
         registry.register(
             "quarantined_files",
-            "Files in the quarantine",
+            "Files in quarantine",
             ConstGauge::new(state.quarantine.len() as i64),
         );
         registry.register(
@@ -89,8 +89,8 @@ impl IntegrationMetrics {
             }
             up.get_or_create(&IntegrationLabels { integration }).set(i64::from(health.failure.is_none()));
         }
-        registry.register("integration_up", "Whether the service answered this node last", up);
-        registry.register("integration_requests", "Questions to the service", requests);
+        registry.register("integration_up", "Whether the service answered this node's last request", up);
+        registry.register("integration_requests", "Requests to the service", requests);
         super::edges::register(&self.edges, registry);
         self.register_backlog(registry);
     }

@@ -22,8 +22,8 @@ impl MeshMetrics {
             sent.get_or_create(&labels).inc_by(traffic.sent_bytes);
             received.get_or_create(&labels).inc_by(traffic.received_bytes);
         }
-        registry.register("mesh_sent_bytes", "Bytes sent over connections that this node has made", sent);
-        registry.register("mesh_received_bytes", "Bytes received over connections that this node has made", received);
+        registry.register("mesh_sent_bytes", "Bytes sent over connections that this node opened", sent);
+        registry.register("mesh_received_bytes", "Bytes received over connections that this node opened", received);
     }
 }
 

@@ -28,9 +28,9 @@ impl SftpMetrics {
                 requests.get_or_create(&OperationLabels { operation }).inc_by(load(count));
             }
         }
-        registry.register("sftp_requests", "Requests of SFTP clients by operation", requests);
+        registry.register("sftp_requests", "SFTP requests by operation", requests);
         for (name, help, value) in [
-            ("sftp_connections_accepted", "SSH connections of partners so far", &metrics.connections.accepted),
+            ("sftp_connections_accepted", "SSH connections accepted from partners", &metrics.connections.accepted),
             (
                 "sftp_connections_refused",
                 "SSH connections closed because there were too many",
@@ -42,6 +42,6 @@ impl SftpMetrics {
             registry.register(name, help, ConstCounter::new(load(value)));
         }
         let open = ConstGauge::new(load(&metrics.connections.open));
-        registry.register("sftp_connections", "SSH connections of partners, open now", open);
+        registry.register("sftp_connections", "Open SSH connections from partners", open);
     }
 }

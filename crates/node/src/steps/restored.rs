@@ -10,7 +10,7 @@ pub(super) const REASON: &str = FormerCluster::DOUBT;
 impl Steps {
     /// The report that a non-repeatable step gets after a restore instead of running, until an operator has decided about it.
     pub(super) fn held_back(&self, work: &WorkItem, index: u32, step: &Step, worker: WorkerId) -> Option<StepReport> {
-        // The first test spares most steps a look at the state.
+        // The first check saves most steps from reading the state.
         let is_harmless = step.is_idempotent() && !step.is_automation();
         if is_harmless || !self.log.view().state.waits_after_restore(&work.event, index) {
             return None;

@@ -7,12 +7,12 @@ use flotilla_model::{BlobId, EventRecord, FileSubject, NodeId, Payload};
 use super::{StepFailure, Steps};
 
 impl Steps {
-    /// The file, for a step that makes no sense without one.
+    /// The event's file, for a step that requires one.
     pub(super) fn need_file<'a>(&self, event: &'a EventRecord) -> Result<&'a FileSubject, StepFailure> {
-        event.file().ok_or_else(|| StepFailure::permanent("the event is about no file"))
+        event.file().ok_or_else(|| StepFailure::permanent("the event has no file"))
     }
 
-    /// The same for each try of one step of one event, also before and after a restore, and different for every other one.
+    /// A key that is unique to one step of one event, and stays the same across attempts and restores.
     pub(super) fn idempotency_key(&self, event: &EventRecord, step: u32) -> String {
         let state = self.log.view().state;
         let cluster_id = state.former_cluster_of(event.id).map_or(self.cluster_id, |former| former.id);
@@ -25,14 +25,14 @@ impl Steps {
         position.map_or_else(|| key.clone(), |position| format!("{key}-{position}"))
     }
 
-    /// The whole contents, verified as they come.
+    /// The whole contents, verified as they are read.
     pub(super) async fn read(&self, file: &FileSubject) -> Result<flotilla_files::Download, StepFailure> {
         let digest = BlobDigest { sha256: file.sha256, length: file.length };
         let request = ReadRequest { blob: file.blob, digest, range: ByteRange::ALL, holders: self.holders(file.blob) };
         self.files.read(request).await.map_err(StepFailure::internal)
     }
 
-    /// The data of an application's event.
+    /// The data of an application event.
     pub(super) async fn data(&self, data: &Payload) -> Result<Bytes, StepFailure> {
         let bytes = if data.is_in_memory() {
             data.read()
@@ -43,7 +43,7 @@ impl Steps {
         bytes.map_err(|error| StepFailure::internal(format!("the data of the event cannot be read: {error}")))
     }
 
-    /// Nodes that hold the contents, this one first.
+    /// The nodes that hold the contents, starting with this one.
     fn holders(&self, blob: BlobId) -> Vec<NodeId> {
         let view = self.log.view();
         let mut holders = view.state.blobs.get(&blob).map_or_else(Vec::new, |blob| blob.holders.clone());

@@ -1,4 +1,4 @@
-//! Looks on while events run: how long they waited, how long each step took and how it ended, as spans and as metrics.
+//! Records spans and metrics for running events: how long they waited, how long each step took, and how it ended.
 
 use std::time::{Duration, Instant};
 
@@ -18,13 +18,13 @@ pub(crate) struct Watch {
     pub(crate) log_output: LogOutput,
 }
 
-/// A run that is looked at. One that is dropped was cut off.
+/// An observed run. If it is dropped, it counts as cut off.
 pub(super) struct RunWatch<'a> {
     span: EventSpan,
     time: WorkerTime<'a>,
 }
 
-/// The time of a worker on a run, which may be cut off.
+/// Measures a worker's time on a run, even if the run is cut off.
 struct WorkerTime<'a> {
     worker: WorkerId,
     started: Instant,
@@ -37,7 +37,7 @@ impl Drop for WorkerTime<'_> {
     }
 }
 
-/// A step that is looked at. One that is dropped was cut off.
+/// An observed step. If it is dropped, it counts as cut off.
 pub(super) struct StepWatch<'a> {
     kind: &'static str,
     started: Instant,
@@ -48,7 +48,7 @@ pub(super) struct StepWatch<'a> {
 impl Watch {
     pub(super) fn run(&self, work: &WorkItem, worker: WorkerId) -> RunWatch<'_> {
         let event = &work.event;
-        // A later run has waited for its turn and for the runs before it: that tells nothing of the queue.
+        // Measure only the first attempt. The wait of a later one includes earlier attempts, so it does not reflect the queue.
         let wait = (work.lease.attempt == 1).then(|| Duration::from_millis(now_ms().saturating_sub(event.created_ms)));
         if let Some(wait) = wait {
             self.metrics.waited(wait);
@@ -66,7 +66,7 @@ impl Watch {
         RunWatch { span, time: WorkerTime { worker, started: Instant::now(), metrics: &self.metrics } }
     }
 
-    /// A file has one trace, from its upload on; so has an event from its publishing on.
+    /// A file has one trace starting at its upload, and an event has one starting at its publication.
     fn trace_of(&self, event: &EventRecord) -> Trace {
         match (event.file(), event.options.as_ref().and_then(|options| options.trace_id)) {
             (Some(file), _) => Trace::of_file(file.blob),

@@ -1,4 +1,4 @@
-//! Certificates from CAs that speak ACME: orders with what the log has, and this node's answers to the CA.
+//! Certificates from ACME CAs: placing orders from the settings in the log, and answering challenges on this node.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,11 +21,11 @@ use ring::digest::{SHA256, digest};
 use tokio::sync::watch;
 use zeroize::Zeroizing;
 
-/// A node that is heard applies the log within a heartbeat; another one that is slower answers the CA a moment later, which asks again.
+/// A reachable node applies the log within a heartbeat. A slower node can answer slightly later, because the CA retries.
 const ANSWERS_WITHIN: Duration = Duration::from_secs(10);
 /// A node that has sent no heartbeat for this long is assumed not to answer the CA either.
 const SILENCE_MAX_MS: u64 = 5_000;
-/// Between tries to tell the log of a certificate that is there: it counts towards the CA's limits, and must not be lost.
+/// The pause between attempts to record an issued certificate. It counts towards the CA's rate limits, so it must not be lost.
 const TELL_AGAIN_AFTER: Duration = Duration::from_secs(2);
 
 /// The components needed to order certificates from an ACME CA.
@@ -35,7 +35,7 @@ pub(crate) struct AcmeProtocol {
     pub(crate) log: Arc<dyn ReplicatedLog>,
     pub(crate) secrets: SecretHandle,
     pub(crate) store: Store,
-    /// Tells the certificates actor.
+    /// Notifies the certificates actor.
     pub(crate) store_changed: watch::Sender<()>,
     pub(crate) beats: Beats,
     pub(crate) clock: Arc<dyn Clock>,
@@ -53,7 +53,7 @@ impl AcmeProtocol {
         key.seal(&acme_context(alias), value).map(Sealed).map_err(|error| error.to_string())
     }
 
-    /// Returns the log's index.
+    /// Records the change and returns its log index.
     async fn tell(&self, alias: &str, change: AcmeChange) -> Result<u64, String> {
         let command = Command::ChangeAcmeCertificate { alias: alias.to_owned(), change, now_ms: now_ms() };
         loop {
@@ -62,13 +62,13 @@ impl AcmeProtocol {
                     let refused = applied.answers.into_iter().find_map(Result::err);
                     return refused.map_or(Ok(applied.index), |rejection| Err(changed_meanwhile(&rejection)));
                 }
-                Err(error) => tracing::warn!(alias, %error, "the log cannot be told how the order stands; again soon"),
+                Err(error) => tracing::warn!(alias, %error, "the status of the order could not be recorded; retrying shortly"),
             }
             tokio::time::sleep(TELL_AGAIN_AFTER).await;
         }
     }
 
-    /// Whether each node that is heard has applied the log up to `index`.
+    /// Whether every reachable node has applied the log up to `index`.
     fn have_applied(&self, index: u64) -> bool {
         let (now_ms, state) = (self.clock.monotonic_ms(), self.log.view().state);
         self.beats.latest().into_iter().all(|(node, (beat, came_ms))| {
@@ -100,7 +100,7 @@ impl AcmeProtocol {
             external_account: external.as_ref().map(|(key_id, key)| ExternalAccount { key_id, key }),
         };
         let keeping = KeptInLog { protocol: self, alias, version: wanted.version };
-        // Its server is trusted as those of webhooks are: by the CAs of the host's system.
+        // As with webhooks, the server is verified against the host's system CAs.
         let http = flotilla_acme::http_client(reqwest::Client::builder()).map_err(refusal)?;
         let issued = flotilla_acme::order(&http, &request, &keeping).await.map_err(refusal)?;
         let issue = self.issue(alias, wanted, &issued).map_err(refused)?;
@@ -110,7 +110,7 @@ impl AcmeProtocol {
 
     fn issue(&self, alias: &str, wanted: &AcmeCertificate, issued: &Issued) -> Result<AcmeIssue, String> {
         let local = local(alias, &issued.chain_pem, issued.key_pem.as_bytes())?;
-        let info = local.check(now_ms()).map_err(|error| format!("the CA issued what is of no use: {error}"))?;
+        let info = local.check(now_ms()).map_err(|error| format!("the CA issued an unusable certificate: {error}"))?;
         Ok(AcmeIssue {
             directory_url: wanted.settings.directory_url.clone(),
             names: wanted.settings.names.clone(),
@@ -129,7 +129,7 @@ fn refusal(failure: OrderFailure) -> OrderRefusal {
 }
 
 fn changed_meanwhile(rejection: &Rejection) -> String {
-    format!("what is wanted was changed while the CA was asked: {rejection}")
+    format!("the settings changed while the order was in progress: {rejection}")
 }
 
 fn local(alias: &str, chain_pem: &str, key_pem: &[u8]) -> Result<LocalCertificate, String> {
@@ -145,7 +145,7 @@ impl CertificateOrders for AcmeProtocol {
 
     async fn install(&self, alias: String, issue: AcmeIssue) -> Result<(), String> {
         if alias_in_force(&self.log.view().state, self.node, TlsPort::Cluster) == alias {
-            return Err("the nodes show the certificate of this alias to each other: Cluster.Crypto.Alias".to_owned());
+            return Err("the nodes present the certificate with this alias to each other: Cluster.Crypto.Alias".to_owned());
         }
         let key_pem = self.open(&alias, &issue.key)?;
         let local = local(&alias, &issue.chain_pem, &key_pem)?;
@@ -179,7 +179,7 @@ impl Keeping for KeptInLog<'_> {
             while !self.protocol.have_applied(index) && changes.next().await.is_some() {}
         };
         if tokio::time::timeout(ANSWERS_WITHIN, everywhere).await.is_err() {
-            tracing::warn!(alias = self.alias, "a node may not know yet what the CA is to be answered");
+            tracing::warn!(alias = self.alias, "some node may not have the response to the CA's challenge yet");
         }
         Ok(())
     }

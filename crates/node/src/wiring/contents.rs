@@ -1,4 +1,4 @@
-//! Contents for a backup, from this node's disk or from another one's.
+//! Reads file contents for a backup, from this node's disk or another node's.
 
 use async_trait::async_trait;
 use flotilla_admin::{ContentSource, ContentStream, WantedContent};

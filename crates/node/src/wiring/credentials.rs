@@ -1,4 +1,4 @@
-//! The node's credentials on disk and in force, for the certificates actor.
+//! The node's stored and active credentials, for the certificates actor.
 
 use async_trait::async_trait;
 use flotilla_actors::ports::{
@@ -18,7 +18,7 @@ use super::operations::ask_other;
 use crate::setup::CLUSTER_ALIAS;
 use crate::tls_ports::PortCredentials;
 
-/// Store and handle.
+/// The credential store on disk, and the handles of the active credentials.
 #[derive(Clone)]
 pub(crate) struct NodeCredentials {
     pub(crate) node: NodeId,
@@ -31,7 +31,7 @@ fn text(error: impl std::fmt::Display) -> String {
     error.to_string()
 }
 
-/// Puts certificate and trust together and checks them.
+/// Builds and validates credentials from a certificate and the trusted CAs.
 pub(crate) fn assemble(
     store: &Store,
     alias: &Alias,
@@ -42,7 +42,7 @@ pub(crate) fn assemble(
     Credentials::new(CredentialsParts { local, trust, revoked }).map_err(text)
 }
 
-/// Issues a certificate anew that says what the former one says.
+/// Reissues a certificate with the same details.
 fn renew(store: &Store, alias: &Alias) -> Result<(), String> {
     let authority = store.load_authority().map_err(text)?.ok_or_else(|| text(StoreError::NoAuthority))?;
     let old = store.require_local(alias).map_err(text)?;
@@ -51,8 +51,8 @@ fn renew(store: &Store, alias: &Alias) -> Result<(), String> {
     store.save_local(&renewed).map_err(text)
 }
 
-/// Makes a certificate for a node of which none is usable, and tells its alias. In place of another only if this node's own CA has issued that:
-/// one of another CA may be good again when the clock is set, and its key is nowhere else.
+/// Issues a certificate for a node that has no usable one, and returns its alias. It only replaces a certificate from this node's own CA. A
+/// certificate from another CA may become valid again when the clock is corrected, and its key exists nowhere else.
 pub(crate) fn issue_usable(store: &Store) -> Result<Alias, String> {
     let aliases = store.list_local().map_err(text)?;
     let is_renewed =
@@ -71,7 +71,7 @@ pub(crate) fn issue_usable(store: &Store) -> Result<Alias, String> {
     Ok(alias)
 }
 
-/// Whether this node's CA has issued a certificate, the one that it has or a former one.
+/// Whether a certificate was issued by this node's current or former CA.
 fn is_own_issue(store: &Store, alias: &Alias) -> Result<bool, String> {
     let mut own = TrustStore::new();
     for authority in store.list_authorities().map_err(text)? {
@@ -93,7 +93,7 @@ fn trusted(trust: &Trust) -> Result<TrustStore, String> {
 }
 
 impl NodeCredentials {
-    /// Off the threads of the runtime: files are read, keys are made.
+    /// Runs work off the runtime's threads, because it reads files and generates keys.
     async fn blocking<T: Send + 'static>(
         &self,
         job: impl FnOnce(&Self) -> Result<T, String> + Send + 'static,
@@ -106,7 +106,7 @@ impl NodeCredentials {
         let alias: Alias = trust.alias.parse().map_err(|error: flotilla_pki::AliasError| error.to_string())?;
         let store = trusted(trust)?;
         let revoked: RevokedSerials = trust.revoked.iter().cloned().map(SerialNumber::from).collect();
-        // A restart without its cluster must know whom to trust, and whom to refuse.
+        // A node that restarts without its cluster needs the trusted CAs and the revocations on disk.
         self.follow_on_disk(&store)?;
         self.store.save_revoked(&revoked).map_err(text)?;
         let change = self.ports.change();
@@ -155,32 +155,32 @@ impl NodeCredentials {
             let another = another.map_or_else(|| assembled(&issue_usable(&self.store)?), Ok);
             match another {
                 Ok(another) => {
-                    tracing::warn!(expired = %current.alias(), alias = %another.alias(), "another certificate is shown to the nodes");
+                    tracing::warn!(expired = %current.alias(), alias = %another.alias(), "presenting a fallback certificate to the other nodes");
                     return Ok(another);
                 }
                 Err(error) => {
-                    tracing::warn!(error, "the certificate for the other nodes has expired, and there is no other")
+                    tracing::warn!(error, "the certificate for the other nodes has expired, and no other is available")
                 }
             }
         }
-        // The certificate stays as it is; others come and go all the same.
+        // Keep the certificate, but still update the trusted CAs and the revocations.
         let local = current.parts().local.clone();
         Credentials::new_unproven(CredentialsParts { local, trust: trust.clone(), revoked: revoked.clone() })
             .map_err(text)
     }
 
-    /// Puts a certificate that another node has renewed in the place of the one that both had.
+    /// Replaces a shared certificate with the one that another node has renewed.
     fn succeed(&self, alias: Alias, file: &[u8]) -> Result<(), String> {
         let former = self.store.require_local(&alias).map_err(text)?.info().map_err(text)?;
         let next = Bundle::read(file, None).and_then(|bundle| bundle.into_local(alias, machine_ms())).map_err(text)?;
         let info = next.info().map_err(text)?;
         if info.node_id.is_some() || info.names != former.names {
-            return Err("the other node has a certificate of that alias with other names".to_owned());
+            return Err("the other node's certificate with that alias has different names".to_owned());
         }
         self.store.add_local(&next, Replace::Yes, machine_ms()).map_err(text)
     }
 
-    /// The files of the trust become those of the log, former CAs of this node included.
+    /// Updates the trusted CAs on disk to match the log, including this node's former CAs.
     fn follow_on_disk(&self, trust: &TrustStore) -> Result<(), String> {
         self.store.save_trust(trust).map_err(text)?;
         for authority in self.store.list_authorities().map_err(text)? {
@@ -218,7 +218,7 @@ impl NodeCredentials {
     ) -> Result<StoredCertificate, String> {
         let local = self.store.require_local(alias).map_err(text)?;
         if !local.has_its_key() {
-            return Err("its key does not belong to it".to_owned());
+            return Err("its key does not match it".to_owned());
         }
         let info = local.info().map_err(text)?;
         // Look up the issuer at a time within the validity period, so that it is found for an expired certificate too.
@@ -228,7 +228,7 @@ impl NodeCredentials {
             .and_then(|issuer| trust.authorities.iter().find(|row| row.fingerprint == issuer.fingerprint.to_string()));
         Ok(StoredCertificate {
             ends_ms: issuer.map_or(info.not_after_ms, |issuer| issuer.not_after_ms.min(info.not_after_ms)),
-            // A CA of a member: whatever it issued, another member's CA may issue as well.
+            // A certificate from a member's CA may be renewed by any other member's CA.
             is_renewable: row.is_some_and(|row| row.node.is_some()),
             is_shared: info.node_id.is_none(),
             record: CertificateRecord {
@@ -274,12 +274,12 @@ impl CredentialStore for NodeCredentials {
     }
 
     async fn adopt(&self, alias: String, from: NodeId) -> Result<(), String> {
-        // The key is in clear between the nodes: the mesh encrypts, and both ends are members.
+        // The key needs no password, because the mesh is encrypted and both ends are members.
         let export = ExportCertificate { format: ExportFormat::Pem, password: None };
         let request = NodeRequest::Pki(PkiRequest::Export { alias: alias.clone(), export });
         let answer = ask_other(&self.mesh, from, &request).await.map_err(|problem| problem.detail)?;
         let NodeAnswer::Pki(PkiAnswer::Exported(exported)) = answer else {
-            return Err(format!("node {from} answered something else"));
+            return Err(format!("node {from} sent an unexpected response"));
         };
         let alias: Alias = alias.parse().map_err(|error: flotilla_pki::AliasError| error.to_string())?;
         self.blocking(move |credentials| credentials.succeed(alias, exported.file.bytes())).await

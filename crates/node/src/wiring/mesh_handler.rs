@@ -1,6 +1,7 @@
 //! The mesh's handler, which serves the requests that other nodes send to this one.
 //!
-//! The mesh listens before the parts behind it are built. Until a part is set, its callers are told that the node is starting.
+//! The mesh starts listening before the components behind it are built. Until a component is set, its callers get a refusal that the node
+//! is starting.
 
 use std::sync::{Arc, OnceLock};
 
@@ -18,12 +19,12 @@ use tokio::sync::oneshot;
 use super::state_stream;
 use crate::operations::Operations;
 
-/// First byte of a request on the control lane: who answers it.
+/// The first byte of a request on the control lane selects its handler.
 pub(super) const CONSENSUS: u8 = 1;
 pub(super) const REMOVE_BLOB: u8 = 2;
 /// Followed by JSON: see [`flotilla_admin::nodes`].
 pub(super) const OPERATION: u8 = 3;
-/// First byte of headers of streams.
+/// The first byte of a stream's header.
 const FORMAT_VERSION: u8 = 1;
 
 pub(super) const CODE_STARTING: u16 = 503;
@@ -31,7 +32,7 @@ pub(super) const CODE_MALFORMED: u16 = 400;
 const CODE_NOT_FOUND: u16 = 404;
 pub(super) const CODE_FAILED: u16 = 500;
 
-/// Header of a bulk stream that brings a blob.
+/// The header of a bulk stream that uploads a blob.
 #[derive(Debug, PartialEq, Serialize, Deserialize)]
 pub(super) struct PutHeader {
     pub(super) blob: BlobId,
@@ -49,7 +50,7 @@ impl PutHeader {
     }
 }
 
-/// Header of a bulk stream that fetches one.
+/// The header of a bulk stream that downloads a blob.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct GetHeader {
     pub(super) blob: BlobId,
@@ -59,7 +60,7 @@ pub(super) struct GetHeader {
 /// A callback for each received heartbeat; it never blocks.
 pub(crate) type HeartbeatSink = Box<dyn Fn(NodeId, Heartbeat) + Send + Sync>;
 
-/// The parts that answer, each set when it is built.
+/// The components that handle requests. Each is set once it has been built.
 #[derive(Default)]
 pub(crate) struct MeshHandler {
     pub(crate) consensus: OnceLock<Consensus>,
@@ -76,17 +77,17 @@ fn malformed(what: &str) -> Refusal {
     Refusal::new(CODE_MALFORMED, format!("{what} cannot be read"))
 }
 
-/// For what may be of another version than ours: fields are named.
+/// Encodes with named fields, for peers that may run a different version.
 pub(super) fn encode_json(value: &impl Serialize) -> Result<Bytes, serde_json::Error> {
     serde_json::to_vec(value).map(Bytes::from)
 }
 
-/// Encodes with the format's version in front.
+/// Encodes a value, prefixed with the format version.
 pub(super) fn encode(value: &impl Serialize) -> Result<Bytes, postcard::Error> {
     postcard::to_extend(value, vec![FORMAT_VERSION]).map(Bytes::from)
 }
 
-/// Reads what [`encode`] wrote.
+/// Decodes the output of [`encode`].
 pub(super) fn decode<'a, T: Deserialize<'a>>(bytes: &'a [u8], what: &str) -> Result<T, Refusal> {
     match bytes.split_first() {
         Some((&FORMAT_VERSION, body)) => postcard::from_bytes(body).map_err(|_| malformed(what)),
@@ -117,7 +118,7 @@ impl Handler for MeshHandler {
         let files = self.files.get().ok_or_else(starting)?;
         let header = PutHeader::read(&header)?;
         let (sealed, seal) = oneshot::channel();
-        // The stream ends without an error only when the sender has said that it was all.
+        // The stream ends without an error only if the sender has marked it as complete.
         let stream = futures::stream::unfold(Some((chunks, sealed)), |rest| async move {
             let (chunks, sealed) = rest?;
             match chunks.next().await {
@@ -189,7 +190,7 @@ mod tests {
 
     /// Nodes of both releases send each other copies during an upgrade.
     #[test]
-    fn headers_of_copies_go_between_releases() {
+    fn copy_headers_are_compatible_between_releases() {
         let (blob, length) = (BlobId(300), Some(5_u64));
         let former = encode(&(blob, length)).unwrap();
         assert_eq!(PutHeader::read(&former).unwrap(), PutHeader { blob, length, is_sealed: false });

@@ -1,8 +1,8 @@
-//! The joints: each port of a crate, implemented with another crate. Nothing here decides anything.
+//! The glue between crates: each crate's ports, implemented with other crates. No decisions are made here.
 //!
 //! | file | subject |
 //! |---|---|
-//! | `mesh_handler` | what other nodes may ask of this one |
+//! | `mesh_handler` | requests from other nodes |
 //! | `transport`, `replicas`, `operations`, `state_stream` | Raft, blobs, operations and states over the mesh |
 //! | `credentials`, `secrets`, `acme` | keys on disk, for the actors |
 //! | `contents`, `traces` | contents for backups; the export of traces |

@@ -12,10 +12,10 @@ use super::mesh_handler::{CODE_MALFORMED, CODE_STARTING, OPERATION, encode_json}
 use super::transport::tagged;
 use crate::operations::Operations;
 
-/// For the slowest operation: checks of names and disks that have deadlines of their own.
+/// Long enough for the slowest operation: the name and disk checks, which have their own deadlines.
 const DEADLINE: Duration = Duration::from_secs(25);
 
-/// Asks this node or another one.
+/// Sends a request to any node, including this one.
 pub(crate) struct AnyNode {
     pub(crate) own: Arc<Operations>,
     pub(crate) mesh: Mesh,
@@ -31,7 +31,7 @@ impl NodeOperations for AnyNode {
     }
 }
 
-/// Asks another node than this one.
+/// Sends a request to another node.
 pub(super) async fn ask_other(mesh: &Mesh, node: NodeId, request: &NodeRequest) -> Result<NodeAnswer, NodeProblem> {
     let body = encode_json(request).map_err(|error| NodeProblem::internal(error.to_string()))?;
     let deadline = if matches!(request, NodeRequest::TestIntegration { .. }) {
@@ -48,18 +48,18 @@ pub(super) async fn ask_other(mesh: &Mesh, node: NodeId, request: &NodeRequest) 
 fn problem(node: NodeId, error: &CallError) -> NodeProblem {
     match error {
         CallError::NotSent(_) => NodeProblem::unavailable(format!("node {node} is not reached: {error}"))
-            .mend("see flotilla status; ask it directly if only this node does not reach it"),
+            .mend("see flotilla status; if only this node cannot reach it, ask it directly"),
         CallError::Unknown(_) => NodeProblem::unknown(format!("node {node} gave no answer: {error}"))
-            .mend("see what it did before asking again"),
+            .mend("check what it did before trying again"),
         CallError::Refused(refusal) if refusal.code == CODE_STARTING => {
             NodeProblem::unavailable(format!("node {node} is starting")).mend("try again in a moment")
         }
         CallError::Refused(refusal) if refusal.code == CODE_MALFORMED => {
             NodeProblem::internal(format!("node {node} did not understand the request: {}", refusal.text))
-                .mend("bring it to the version of the other nodes")
+                .mend("upgrade it to the version of the other nodes")
         }
         CallError::Refused(refusal) => {
-            NodeProblem::internal(format!("node {node} did not carry the request out: {}", refusal.text))
+            NodeProblem::internal(format!("node {node} did not carry out the request: {}", refusal.text))
                 .mend("see its log")
         }
     }
@@ -71,7 +71,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_answer_is_read_back_and_an_unknown_request_is_not() {
+    fn a_response_survives_a_round_trip_and_an_unknown_request_is_rejected() {
         let answer: Result<NodeAnswer, NodeProblem> = Err(NodeProblem::wrong_state("busy"));
         let bytes = encode_json(&answer).unwrap();
         assert_eq!(serde_json::from_slice::<Result<NodeAnswer, NodeProblem>>(&bytes).unwrap(), answer);
@@ -81,16 +81,16 @@ mod tests {
     }
 
     #[test]
-    fn each_way_to_get_no_answer_is_told_with_its_mend() {
+    fn each_kind_of_call_failure_is_reported_with_its_remedy() {
         use flotilla_mesh::{NotSentReason, Refusal, UnknownReason};
         let refused = |code| CallError::Refused(Refusal::new(code, "unknown variant `OfTheFuture`"));
         let cases = [
             (CallError::NotSent(NotSentReason::NoSuchPeer(NodeId(3))), 503, "not among the peers", "flotilla status"),
             (CallError::NotSent(NotSentReason::Deadline), 503, "not reached", "flotilla status"),
-            (CallError::Unknown(UnknownReason::Deadline), 504, "gave no answer", "before asking again"),
+            (CallError::Unknown(UnknownReason::Deadline), 504, "gave no answer", "before trying again"),
             (refused(CODE_STARTING), 503, "is starting", "in a moment"),
             (refused(CODE_MALFORMED), 500, "did not understand the request: unknown variant", "version"),
-            (refused(CODE_FAILED), 500, "did not carry the request out", "its log"),
+            (refused(CODE_FAILED), 500, "did not carry out the request", "its log"),
         ];
         for (error, status, detail, mend) in cases {
             let told = problem(NodeId(3), &error);

@@ -1,4 +1,4 @@
-//! Blobs to and from other nodes, over the mesh's bulk lane.
+//! Transfers blobs to and from other nodes over the mesh's bulk lane.
 
 use std::time::Duration;
 
@@ -53,7 +53,7 @@ impl Replicator for Replicas {
         loop {
             let chunk = match timeout(TOGETHER, chunks.next()).await {
                 Ok(chunk) => chunk,
-                // A slow sender's bytes must not wait here until the other node takes the silence for a dead connection.
+                // Flush a slow sender's bytes, or the other node would mistake the silence for a dead connection.
                 Err(_) => {
                     stream.flush().await.map_err(|error| failure(error.into()))?;
                     chunks.next().await
@@ -99,7 +99,7 @@ mod tests {
     use flotilla_mesh::Limits;
 
     #[test]
-    fn the_mesh_has_places_for_as_many_uploads_as_may_be_allowed() {
+    fn the_mesh_allows_as_many_uploads_as_the_parameters_can() {
         let Some(Kind::Integer { max, .. }) = find("Gateway.maxUploads").map(|parameter| parameter.kind) else {
             panic!("the parameter is a number");
         };

@@ -1,4 +1,4 @@
-//! The node's cluster secrets on disk and in force, for the rotation.
+//! The node's stored and active cluster secrets, for the rotation.
 
 use async_trait::async_trait;
 use flotilla_actors::ports::SecretStore;
@@ -12,14 +12,14 @@ use flotilla_model::{
 use flotilla_pki::{ClusterSecret, Purpose, SecretHandle, SecretSet, Store};
 use flotilla_ssh_keys::{host_key_context, partner_factor_context};
 
-/// Folder and handle.
+/// The secrets on disk, and the handle of the active ones.
 pub(crate) struct Secrets {
     pub(crate) store: Store,
     pub(crate) handle: SecretHandle,
 }
 
 impl Secrets {
-    /// Changes the folder off the runtime's threads, and puts the result into force.
+    /// Changes the secrets on disk, off the runtime's threads, and activates the result.
     async fn change(
         &self,
         change: impl FnOnce(&Store) -> Result<SecretSet, flotilla_pki::StoreError> + Send + 'static,
@@ -43,7 +43,7 @@ impl SecretStore for Secrets {
         let new = self.handle.current().open_next(&rotation.sealed.0).map_err(|error| error.to_string())?;
         if new.fingerprint() != rotation.fingerprint {
             return Err(format!(
-                "what is sealed has the fingerprint {}, not {}",
+                "the sealed secret has the fingerprint {}, not {}",
                 new.fingerprint(),
                 rotation.fingerprint
             ));
@@ -81,7 +81,7 @@ impl SecretStore for Secrets {
     }
 }
 
-/// Puts the secrets of second factors under the current secret, those that are not yet.
+/// Reseals the second-factor secrets that do not use the current secret yet.
 fn second_factors_anew(state: &State, set: &SecretSet) -> Result<Vec<Command>, String> {
     let current = set.current().derive(Purpose::SealedValues);
     let keys = set.keys(Purpose::SealedValues);
@@ -92,7 +92,7 @@ fn second_factors_anew(state: &State, set: &SecretSet) -> Result<Vec<Command>, S
             continue;
         }
         let Some(opened) = keys.iter().find_map(|key| key.open(&context, &factor.secret.0).ok()) else {
-            // As with webhooks: lost before this rotation, and no reason to hold it up.
+            // As with webhooks, the value was lost before this rotation and must not block it.
             tracing::warn!(%name, "the second factor cannot be opened: have another administrator reset it");
             continue;
         };
@@ -103,7 +103,7 @@ fn second_factors_anew(state: &State, set: &SecretSet) -> Result<Vec<Command>, S
     Ok(commands)
 }
 
-/// Puts the keys of certificates from public CAs, and of the accounts with them, under the current secret.
+/// Reseals the keys of certificates from public CAs, and of the ACME accounts.
 fn acme_anew(state: &State, set: &SecretSet) -> Result<Vec<Command>, String> {
     let current = set.current().derive(Purpose::SealedValues);
     let keys = set.keys(Purpose::SealedValues);
@@ -112,7 +112,7 @@ fn acme_anew(state: &State, set: &SecretSet) -> Result<Vec<Command>, String> {
         let context = acme_context(alias);
         for former in row.sealed().filter(|sealed| current.open(&context, &sealed.0).is_err()) {
             let Some(opened) = keys.iter().find_map(|key| key.open(&context, &former.0).ok()) else {
-                // As with webhooks. The next order makes other keys.
+                // As with webhooks, this must not block the rotation. The next order creates new keys.
                 tracing::warn!(alias, "a key of a certificate from a public CA cannot be opened: order it again");
                 continue;
             };
@@ -124,7 +124,7 @@ fn acme_anew(state: &State, set: &SecretSet) -> Result<Vec<Command>, String> {
     Ok(commands)
 }
 
-/// Puts the host keys of SFTP, and the second factors of partners, under the current secret.
+/// Reseals the SFTP host keys and the partners' second factors.
 fn ssh_anew(state: &State, set: &SecretSet) -> Result<Vec<Command>, String> {
     let mut commands = Vec::new();
     for (algorithm, key) in state.ssh_host_keys.iter() {
@@ -142,7 +142,7 @@ fn ssh_anew(state: &State, set: &SecretSet) -> Result<Vec<Command>, String> {
     Ok(commands)
 }
 
-/// Puts the passwords of integrations under the current secret.
+/// Reseals the passwords of integrations.
 fn integrations_anew(state: &State, set: &SecretSet) -> Result<Vec<Command>, String> {
     let mut commands = Vec::new();
     for (name, row) in state.integrations.iter() {
@@ -154,7 +154,7 @@ fn integrations_anew(state: &State, set: &SecretSet) -> Result<Vec<Command>, Str
     Ok(commands)
 }
 
-/// The value under the current secret; `None` if it is already, or if no secret opens it.
+/// The value resealed with the current secret; `None` if it already uses that secret or cannot be decrypted.
 fn sealed_anew(context: &[u8], former: &Sealed, set: &SecretSet) -> Result<Option<Sealed>, String> {
     let current = set.current().derive(Purpose::SealedValues);
     if current.open(context, &former.0).is_ok() {
@@ -162,14 +162,14 @@ fn sealed_anew(context: &[u8], former: &Sealed, set: &SecretSet) -> Result<Optio
     }
     let keys = set.keys(Purpose::SealedValues);
     let Some(opened) = keys.iter().find_map(|key| key.open(context, &former.0).ok()) else {
-        // As with webhooks: lost before this rotation, and no reason to hold it up.
+        // As with webhooks, the value was lost before this rotation and must not block it.
         tracing::warn!(what = %String::from_utf8_lossy(context), "a sealed value cannot be opened: set it again");
         return Ok(None);
     };
     current.seal(context, &opened).map(|sealed| Some(Sealed(sealed))).map_err(|error| error.to_string())
 }
 
-/// The steps with their keys under the current secret; `None` if they are already.
+/// The steps with their keys resealed; `None` if they already use the current secret.
 fn steps_anew(route: &Route, set: &SecretSet) -> Result<Option<Vec<Step>>, String> {
     let current = set.current().derive(Purpose::SealedValues);
     let keys = set.keys(Purpose::SealedValues);
@@ -182,7 +182,7 @@ fn steps_anew(route: &Route, set: &SecretSet) -> Result<Option<Vec<Step>>, Strin
         }
         let opened = keys.iter().find_map(|key| key.open(WEBHOOK_KEY_CONTEXT, &sealed.0).ok());
         let Some(opened) = opened else {
-            // Lost before this rotation: it is for a person to set anew, and holds up nothing.
+            // The key was lost before this rotation. An operator has to set it again, and it must not block the rotation.
             tracing::warn!(url, "the key of a webhook cannot be opened: set its route again");
             continue;
         };
@@ -205,7 +205,7 @@ mod tests {
     }
 
     #[test]
-    fn second_factors_come_under_the_current_secret() {
+    fn second_factors_are_resealed_with_the_current_secret() {
         let [new, old, strange] = [(); 3].map(|()| ClusterSecret::generate().unwrap());
         let ada = AccountName::parse("ada").unwrap();
         let seal = |secret: &ClusterSecret| {
@@ -241,7 +241,7 @@ mod tests {
     }
 
     #[test]
-    fn keys_of_certificates_from_public_cas_come_under_the_current_secret() {
+    fn keys_of_certificates_from_public_cas_are_resealed_with_the_current_secret() {
         let [new, old, strange] = [(); 3].map(|()| ClusterSecret::generate().unwrap());
         let seal = |secret: &ClusterSecret, value: &[u8]| {
             Sealed(secret.derive(Purpose::SealedValues).seal(&acme_context("site"), value).unwrap())
@@ -273,7 +273,7 @@ mod tests {
     }
 
     #[test]
-    fn keys_of_webhooks_come_under_the_current_secret() {
+    fn webhook_keys_are_resealed_with_the_current_secret() {
         let [new, old, strange] = [(); 3].map(|()| ClusterSecret::generate().unwrap());
         let seal =
             |secret: &ClusterSecret| secret.derive(Purpose::SealedValues).seal(WEBHOOK_KEY_CONTEXT, b"hush").unwrap();

@@ -1,4 +1,4 @@
-//! The whole state as a stream of the bulk lane, for a node that is to be mended.
+//! Streams the whole state over the bulk lane to a node that is being repaired.
 
 use std::io::{BufWriter, Write};
 
@@ -12,16 +12,16 @@ use tokio_util::io::SyncIoBridge;
 
 use super::mesh_handler::{CODE_FAILED, decode, encode};
 
-/// First byte of the header of a stream that asks for the state. Headers of contents begin with their format's version.
+/// The first header byte of a request for the state. Headers of blob streams start with their format version instead.
 pub(super) const STATE: u8 = 16;
-/// Between the thread that encodes and the stream that sends.
+/// The size of the buffer between the encoding thread and the stream.
 const PIPE_BYTES: usize = 4 << 20;
 const PIECE_BYTES: usize = 256 << 10;
 
 /// The header that precedes the state in the stream.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct StateHeader {
-    /// The index of the log at which it was taken.
+    /// The log index of the state.
     pub(crate) index: u64,
 }
 
@@ -31,12 +31,12 @@ impl StateHeader {
     }
 }
 
-/// The header that asks for it.
+/// The header that requests the state.
 pub(crate) fn state_request() -> Bytes {
     Bytes::from_static(&[STATE])
 }
 
-/// Sends the state as it is now. Writers go on meanwhile.
+/// Sends the current state without blocking writers.
 pub(super) async fn send(consensus: &Consensus, sink: &mut ChunkWriter) -> Result<(), Refusal> {
     let failed = |error: &dyn std::fmt::Display| Refusal::new(CODE_FAILED, error.to_string());
     let view = consensus.view();
@@ -56,7 +56,7 @@ pub(super) async fn send(consensus: &Consensus, sink: &mut ChunkWriter) -> Resul
             piece.reserve(PIECE_BYTES);
         }
     }
-    // An encoding that failed has closed the pipe early: what was sent is not the whole.
+    // A failed encoding closes the pipe early, so the data that was sent is incomplete.
     encoding.await.map_err(|error| failed(&error))?.map_err(|error| failed(&error))?;
     sink.send(piece.freeze()).await.map_err(|error| failed(&error))
 }

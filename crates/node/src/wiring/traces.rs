@@ -1,4 +1,4 @@
-//! The export of traces, as the node file wants it.
+//! Sets up the export of traces as configured in the node file.
 
 use anyhow::{Context, Result};
 use flotilla_config::NodeConfig;

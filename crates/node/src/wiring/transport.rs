@@ -10,7 +10,7 @@ use flotilla_model::NodeId;
 
 use super::mesh_handler::CONSENSUS;
 
-/// Set once the mesh is there: the consensus is built before it may dial anybody.
+/// Raft's transport over the mesh. It is set once the mesh exists, because consensus is built before it may dial.
 pub(crate) struct MeshTransport(pub(crate) Mesh);
 
 #[async_trait]
@@ -36,7 +36,7 @@ impl Transport for MeshTransport {
     }
 }
 
-/// A request of the control lane, with the tag that says whose it is.
+/// A request for the control lane, prefixed with the tag that selects its handler.
 pub(super) fn tagged(tag: u8, body: &[u8]) -> Bytes {
     let mut bytes = Vec::with_capacity(body.len() + 1);
     bytes.push(tag);

@@ -1,27 +1,27 @@
-//! BER (X.690) rewritten as DER.
+//! Rewrites BER (X.690) as DER.
 //!
-//! PKCS#7 and PKCS#12 allow BER, and programs that write as they go use it: NSS, BouncyCastle, and what is built on them. They
-//! leave lengths open and cut octet strings into pieces. The parsers behind this crate read DER; the `der` crate knows open
-//! lengths, but leaves them inside of what it passes on undecoded.
+//! PKCS#7 and PKCS#12 allow BER, and streaming writers such as NSS and Bouncy Castle use it. They write indefinite lengths and split octet
+//! strings into pieces. The parsers that this crate uses read only DER. The `der` crate accepts indefinite lengths, but leaves them in the
+//! data that it passes on undecoded.
 //!
-//! What is DER already comes out byte for byte as it was, so signatures over it stay valid.
+//! Input that is already DER is preserved byte for byte, so signatures over it stay valid.
 
 use std::borrow::Cow;
 
-/// Deeper than any file that a program writes; bounds the recursion and the copies.
+/// Deeper than any real file. The limit bounds recursion and copying.
 const DEPTH_MAX: usize = 32;
 
 const CONSTRUCTED: u8 = 0x20;
 const OCTET_STRING: &[u8] = &[0x04];
 const OBJECT_IDENTIFIER: &[u8] = &[0x06];
 const SEQUENCE: &[u8] = &[0x30];
-/// `[0]`, which holds further elements.
+/// A constructed `[0]`, which contains further elements.
 const CONTEXT_0: &[u8] = &[0xa0];
-/// `[0]`, which stands for an octet string.
+/// A primitive `[0]`, which represents an octet string.
 const CONTEXT_0_PRIMITIVE: &[u8] = &[0x80];
 const END_OF_CONTENTS: [u8; 2] = [0, 0];
 
-/// The DER form of the one element that fills `bytes`; `None` if they are no such element.
+/// The DER form of `bytes`; `None` unless they are exactly one element.
 pub(crate) fn to_der(mut bytes: &[u8]) -> Option<Vec<u8>> {
     let element = Element::read(&mut bytes, 0)?;
     bytes.is_empty().then(|| {
@@ -68,8 +68,8 @@ impl<'a> Element<'a> {
         if tag == [OCTET_STRING[0] | CONSTRUCTED] && are_octets(&parts) {
             return Self { tag: OCTET_STRING, contents: concatenated(&parts) };
         }
-        // EncryptedContentInfo ::= SEQUENCE { OID, algorithm, [0] IMPLICIT OCTET STRING }: pieces of one string, too. In all
-        // other places of these formats, `[0]` holds the octet string as an element of its own.
+        // In EncryptedContentInfo ::= SEQUENCE { OID, algorithm, [0] IMPLICIT OCTET STRING }, `[0]` holds the pieces of one string.
+        // Everywhere else in these formats, it holds the octet string as a separate element.
         if let [first, second, third] = parts.as_mut_slice()
             && tag == SEQUENCE
             && first.tag == OBJECT_IDENTIFIER
@@ -108,7 +108,7 @@ fn concatenated<'a>(parts: &[Element<'_>]) -> Cow<'a, [u8]> {
     Cow::Owned(parts.iter().flat_map(|part| part.contents.iter().copied()).collect())
 }
 
-/// The pieces of an octet string that `contents` (in DER) consists of.
+/// Joins the pieces of an octet string. `contents` must be DER.
 fn octets_in(mut contents: &[u8]) -> Option<Vec<u8>> {
     let mut pieces = Vec::new();
     while !contents.is_empty() {
@@ -127,13 +127,13 @@ fn take_tag<'a>(input: &mut &'a [u8]) -> Option<&'a [u8]> {
     const NUMBER: u8 = 0x1f;
     let mut length = 1;
     if *input.first()? & NUMBER == NUMBER {
-        // A large number, in groups of seven bits; the last one has its first bit clear.
+        // A high tag number is written in groups of seven bits; the last group has its top bit clear.
         length += 1 + input[1..].iter().position(|byte| byte & 0x80 == 0)?;
     }
     take(input, length)
 }
 
-/// `Some(None)` for a length that is left open.
+/// Returns `Some(None)` for an indefinite length.
 fn take_length(input: &mut &[u8]) -> Option<Option<usize>> {
     match take(input, 1)?[0] {
         0x80 => Some(None),
@@ -153,15 +153,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn open_lengths_and_pieces_become_der() {
+    fn indefinite_lengths_and_split_strings_become_der() {
         for (ber, der) in [
-            // SEQUENCE, open: INTEGER 3.
+            // An indefinite-length SEQUENCE containing INTEGER 3.
             (&[0x30, 0x80, 2, 1, 3, 0, 0][..], &[0x30, 3, 2, 1, 3][..]),
-            // A length with a byte too many.
+            // A length with a redundant byte.
             (&[0x30, 0x82, 0, 3, 2, 1, 3], &[0x30, 3, 2, 1, 3]),
-            // An octet string in pieces, one of which is in pieces itself.
+            // A split octet string, one piece of which is split again.
             (&[0x24, 0x80, 4, 1, 7, 0x24, 4, 4, 2, 8, 9, 0, 0], &[4, 3, 7, 8, 9]),
-            // [0] EXPLICIT keeps its octet string; `[0]` of an EncryptedContentInfo is one.
+            // [0] EXPLICIT keeps its octet string, whereas the `[0]` of an EncryptedContentInfo is itself the string.
             (&[0x30, 0x80, 6, 1, 42, 0xa0, 0x80, 4, 1, 7, 0, 0, 0, 0], &[0x30, 8, 6, 1, 42, 0xa0, 3, 4, 1, 7]),
             (
                 &[0x30, 0x80, 6, 1, 42, 0x30, 0, 0xa0, 0x80, 4, 1, 7, 4, 1, 8, 0, 0, 0, 0],
@@ -175,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_element_is_refused_and_depth_is_bounded() {
+    fn malformed_input_is_rejected_and_depth_is_bounded() {
         let deep = [0x30, 0x80].repeat(30_000);
         let cases =
             [&[][..], &[0x30], &[0x30, 0x80], &[0x30, 5, 0], &[4, 0x80, 0, 0], &[5, 0, 0], &[0x3f, 0x81], &deep];
@@ -188,7 +188,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn whatever_comes_is_rewritten_once(bytes in proptest::collection::vec(any::<u8>(), 0..64)) {
+        fn rewriting_arbitrary_input_is_idempotent(bytes in proptest::collection::vec(any::<u8>(), 0..64)) {
             if let Some(der) = to_der(&bytes) {
                 prop_assert_eq!(to_der(&der), Some(der));
             }

@@ -1,4 +1,4 @@
-//! The certificates of a file that a CA or an administrator hands over: PEM, DER, or PKCS#7 (`.p7b`, `.p7c`) in either.
+//! Reads the certificates in a file from a CA or an administrator: PEM, DER, or PKCS#7 (`.p7b`, `.p7c`) in either encoding.
 
 use pkcs8::ObjectIdentifier;
 use pkcs8::der::asn1::AnyRef;
@@ -10,13 +10,13 @@ use super::content::Content;
 use super::foreign::ForeignForm;
 use crate::certificate::{CHAIN_LENGTH_MAX, CertificateError, CertificateInfo, to_pem};
 
-/// The longest chain, of certificates with large keys and many names in the longest text encoding, is smaller.
+/// Larger than the longest chain, even with large keys, many names and the widest text encoding.
 pub const CERTIFICATES_MAX_BYTES: usize = 512 * 1024;
 
 const SIGNED_DATA: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.2.840.113549.1.7.2");
 const CERTIFICATES: Tag = Tag::ContextSpecific { constructed: true, number: pkcs8::der::TagNumber(0) };
 
-/// All certificates of a file, in its order. Private keys and other things in a PEM text are passed over.
+/// All certificates in a file, in order. Private keys and other PEM blocks are ignored.
 pub fn read_certificates(file: &[u8]) -> Result<Vec<CertificateDer<'static>>, CertificateError> {
     if file.len() > CERTIFICATES_MAX_BYTES {
         return Err(CertificateError::TooLarge { length_bytes: file.len() });
@@ -35,7 +35,7 @@ pub fn read_certificates(file: &[u8]) -> Result<Vec<CertificateDer<'static>>, Ce
     }
 }
 
-/// Certificates as one PEM text, the form in which they are kept.
+/// Encodes certificates as one PEM text, the form in which they are stored.
 pub fn certificates_to_pem(certificates: &[CertificateDer<'_>]) -> String {
     certificates.iter().map(|certificate| to_pem(certificate)).collect()
 }
@@ -52,14 +52,14 @@ fn of_blocks(blocks: &[pem::Pem]) -> Result<Vec<CertificateDer<'static>>, Certif
     Ok(certificates)
 }
 
-/// The certificates in a PEM block; `None` if its label promises none.
+/// The certificates in a PEM block; `None` if its label is not a certificate label.
 pub(crate) fn in_block(block: &pem::Pem) -> Result<Option<Vec<CertificateDer<'static>>>, CertificateError> {
     match block.tag() {
         // Windows puts this label on PKCS#7, too.
         "CERTIFICATE" | "X509 CERTIFICATE" | "PKCS7" | "PKCS #7 SIGNED DATA" | "CMS" => {
             in_binary(block.contents()).map(Some)
         }
-        // OpenSSL's own form has what the certificate is trusted for behind it.
+        // OpenSSL's own format appends trust settings to the certificate.
         "TRUSTED CERTIFICATE" => {
             let mut reader = SliceReader::new(block.contents()).map_err(|_| CertificateError::Unreadable)?;
             let first = reader.tlv_bytes().map_err(|_| CertificateError::Unreadable)?;
@@ -69,7 +69,7 @@ pub(crate) fn in_block(block: &pem::Pem) -> Result<Option<Vec<CertificateDer<'st
     }
 }
 
-/// One certificate, or the certificates of PKCS#7.
+/// Reads a single certificate, or the certificates in PKCS#7.
 pub(crate) fn in_binary(bytes: &[u8]) -> Result<Vec<CertificateDer<'static>>, CertificateError> {
     if let Some(certificates) = to_der(bytes).as_deref().and_then(in_signed_data) {
         return Ok(certificates);
@@ -81,8 +81,8 @@ pub(crate) fn in_binary(bytes: &[u8]) -> Result<Vec<CertificateDer<'static>>, Ce
     }
 }
 
-/// ContentInfo ::= SEQUENCE { signedData, [0] SignedData }, whose certificates stand in another `[0]`. Its signatures, if it has
-/// any, say nothing about them: whether they are trusted is decided by who issued them.
+/// Parses ContentInfo ::= SEQUENCE { signedData, [0] SignedData }, whose certificates are in another `[0]`. Any signatures are ignored,
+/// because trust in the certificates depends only on their issuers.
 fn in_signed_data(der: &[u8]) -> Option<Vec<CertificateDer<'static>>> {
     let [kind, content] = parts(AnyRef::from_der(der).ok()?)?.try_into().ok()?;
     if kind.decode_as::<ObjectIdentifier>().ok()? != SIGNED_DATA {
@@ -91,7 +91,7 @@ fn in_signed_data(der: &[u8]) -> Option<Vec<CertificateDer<'static>>> {
     let signed_data = AnyRef::from_der(content.value()).ok()?;
     let certificates = parts(signed_data)?.into_iter().find(|part| part.tag() == CERTIFICATES);
     let Some(certificates) = certificates else { return Some(Vec::new()) };
-    // The other kinds of certificates that the standard has there carry tags of their own.
+    // The other certificate types that the standard allows here have their own tags.
     let is_certificate = |part: &AnyRef<'_>| part.tag() == Tag::Sequence;
     let certificates = parts(certificates)?.into_iter().filter(is_certificate);
     certificates.map(|part| part.to_der().ok().map(CertificateDer::from)).collect()

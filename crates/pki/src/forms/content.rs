@@ -10,7 +10,7 @@ use crate::certificate::CertificateError;
 const BEGIN: &str = "-----BEGIN ";
 const BYTE_ORDER_MARK: char = '\u{feff}';
 
-/// A file, told apart by its contents and never by its name.
+/// A file's format, detected from its contents and never from its name.
 pub(crate) enum Content {
     Pem(Vec<pem::Pem>),
     /// A sequence in DER or BER.
@@ -34,7 +34,7 @@ impl Content {
         if is_sequence(file) {
             return Ok(Self::Binary(Zeroizing::new(without_line_end(file).to_vec())));
         }
-        // Base64 without the lines around it, as key vaults hand it out.
+        // Bare Base64 without PEM markers, as key vaults provide it.
         let digits = text.map(|text| {
             let mut digits = Zeroizing::new(String::with_capacity(text.len()));
             digits.extend(text.trim_start_matches(BYTE_ORDER_MARK).split_whitespace());
@@ -49,20 +49,20 @@ fn is_sequence(bytes: &[u8]) -> bool {
     bytes.first() == Some(&0x30)
 }
 
-/// Without the end of a line that a program for text has added to a binary file. The last byte of the file itself may look like one.
+/// Strips a line ending that a text tool has appended to a binary file. The file's real last byte may also look like one.
 fn without_line_end(file: &[u8]) -> &[u8] {
     let shorter = file.trim_ascii_end();
     if shorter.len() < file.len() && to_der(file).is_none() && to_der(shorter).is_some() { shorter } else { file }
 }
 
-/// A text file: UTF-16 as Windows programs write it, with its mark or without; else what is ASCII or a superset of it.
+/// Decodes a text file: UTF-16 as written by Windows programs, with or without a byte-order mark, or else ASCII or a superset of it.
 fn text_of(file: &[u8]) -> Option<Zeroizing<String>> {
     let text = match file {
         [0xff, 0xfe, rest @ ..] => utf16(rest, u16::from_le_bytes),
         [0xfe, 0xff, rest @ ..] => utf16(rest, u16::from_be_bytes),
         [first, 0, second, 0, ..] if *first != 0 && *second != 0 => utf16(file, u16::from_le_bytes),
         [0, first, 0, second, ..] if *first != 0 && *second != 0 => utf16(file, u16::from_be_bytes),
-        // A comment may be in Latin-1; what matters is ASCII.
+        // A comment may be in Latin-1, but the relevant parts are ASCII.
         _ if file.contains(&0) => return None,
         _ => String::from_utf8_lossy(file).into_owned(),
     };
@@ -76,8 +76,8 @@ fn utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> String {
     text
 }
 
-/// Without byte-order marks, of which files that were put together have several, and without empty lines, which the parser
-/// takes for the end of a block's headers. Keys in OpenSSL's old encrypted form have such headers: they keep theirs.
+/// Removes byte-order marks, of which concatenated files have several, and empty lines, which the parser treats as the end of a block's
+/// headers. Keys in OpenSSL's legacy encrypted format have such headers, so they keep their empty line.
 fn plain_lines(text: &str) -> Zeroizing<String> {
     let has_headers = text.contains("Proc-Type:");
     let mut plain = Zeroizing::new(String::with_capacity(text.len() + 1));

@@ -1,11 +1,11 @@
-//! The forms in which other programs hand over certificates and keys. Everything behind this module sees DER.
+//! The formats in which other programs supply certificates and keys. The rest of the crate sees only DER.
 //!
 //! | file | subject |
 //! |---|---|
-//! | `content` | what a file is: PEM in whichever text encoding, or binary |
+//! | `content` | format detection: PEM in any text encoding, or binary |
 //! | `certificates` | the certificates of a file: PEM, DER, PKCS#7 |
-//! | `foreign` | forms that are recognised and not read, with the command that converts them |
-//! | `old_keys` | private keys from before PKCS#8 |
+//! | `foreign` | formats that are recognised but not supported, with the command that converts them |
+//! | `old_keys` | private key formats that predate PKCS#8 |
 //! | `ber` | the looser encoding that some programs write for PKCS#7 and PKCS#12 |
 
 pub(crate) mod ber;

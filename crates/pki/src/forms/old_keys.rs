@@ -1,4 +1,4 @@
-//! Private keys from before PKCS#8, as OpenSSL wrote them for decades and many programs still do.
+//! Private key formats that predate PKCS#8. OpenSSL wrote them for decades, and many programs still do.
 
 use pkcs8::der::asn1::{AnyRef, BitStringRef, OctetStringRef};
 use pkcs8::der::{Decode, Encode, Tag};
@@ -16,10 +16,10 @@ pub(crate) fn from_pkcs1(der: &[u8]) -> Option<PrivateKey> {
     wrapped(AlgorithmIdentifierRef { oid: RSA_KEY, parameters: Some(AnyRef::NULL) }, der)
 }
 
-/// `EC PRIVATE KEY` (RFC 5915), of a curve that has a name.
+/// `EC PRIVATE KEY` (RFC 5915) with a named curve.
 pub(crate) fn from_sec1(der: &[u8]) -> Option<PrivateKey> {
     let mut key = EcPrivateKey::from_der(der).ok()?;
-    // PKCS#8 names the curve outside of the key.
+    // PKCS#8 names the curve outside the key.
     let EcParameters::NamedCurve(curve) = key.parameters.take()?;
     let parameters = AnyRef::new(Tag::ObjectIdentifier, curve.as_bytes()).ok()?;
     let inside = Zeroizing::new(key.to_der().ok()?);

@@ -1,4 +1,4 @@
-//! Opens an encrypted container, only to look at what further work is asked for in it.
+//! Decrypts a container, only to find out how much further work its contents require.
 
 use cbc::cipher::block_padding::Pkcs7;
 use cbc::cipher::{BlockCipherDecrypt, BlockModeDecrypt, KeyInit, KeyIvInit};

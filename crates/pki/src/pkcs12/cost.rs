@@ -1,8 +1,8 @@
 //! Estimates the cost of reading a PKCS#12 file before that work is done.
 //!
-//! A file names its own iteration counts, for its MAC and for each thing that is encrypted in it, and things can be encrypted
-//! inside of what is encrypted. Whoever gives the file to us can also give its password, so a valid MAC proves nothing about
-//! its maker. The count walks all of it and opens the containers on the way.
+//! A file specifies its own iteration counts, for its MAC and for each encrypted item, and encrypted items can be nested. The user who
+//! supplies the file also supplies its password, so a valid MAC does not make the file trustworthy. The estimate walks the whole file and
+//! decrypts containers along the way.
 
 use pkcs8::ObjectIdentifier;
 use pkcs8::der::asn1::{AnyRef, OctetStringRef, UintRef};
@@ -12,19 +12,19 @@ use zeroize::Zeroizing;
 use super::{Pkcs12Error, container};
 use crate::forms::ber::to_der;
 
-/// Iterations in the whole file. OpenSSL writes 2048 to 600,000 for each of three things, keytool 10,000; this many take a few
-/// seconds.
+/// The limit on iterations in the whole file, which takes a few seconds. OpenSSL writes 2048 to 600,000 for each of three items, and
+/// keytool 10,000.
 pub(super) const ITERATIONS_MAX: u64 = 4_000_000;
-/// Deeper than any file that a program writes; bounds the recursion.
+/// Deeper than any real file. The limit bounds recursion.
 const DEPTH_MAX: usize = 32;
 
 const PBKDF2: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.2.840.113549.1.5.12");
 const SCRYPT: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.3.6.1.4.1.11591.4.11");
 const DATA: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.2.840.113549.1.7.1");
 const SHA1: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.3.14.3.2.26");
-/// Digests of SHA-2 are its children 1 to 6.
+/// The SHA-2 digests are children 1 to 6 of this OID.
 const SHA2_PREFIX: &str = "2.16.840.1.101.3.4.2.";
-/// pkcs-12PbeIds: the legacy ciphers are its children.
+/// pkcs-12PbeIds: the legacy ciphers are children of this OID.
 const PBE_PREFIX: &str = "1.2.840.113549.1.12.1.";
 
 #[derive(Default)]
@@ -33,18 +33,18 @@ struct Tally {
     containers: Vec<Container>,
 }
 
-/// Something encrypted that holds further things: algorithm (DER) and ciphertext.
+/// An encrypted container of further items: its algorithm (DER) and ciphertext.
 pub(super) struct Container {
     pub(super) algorithm: Vec<u8>,
     pub(super) ciphertext: Vec<u8>,
 }
 
-/// Refuses a file whose reading would take too long or too much memory.
+/// Rejects a file that would take too much time or memory to read.
 pub(super) fn check(file: &[u8], password: &str) -> Result<(), Pkcs12Error> {
     let mut tally = Tally::default();
     tally.walk_all(file, 0)?;
     let mut opened = 0;
-    // Opening is paid for as well: it is counted before it is done, and what is found inside is counted in turn.
+    // Decrypting also has a cost, so it is counted first. The contents are then counted in turn.
     while let Some(container) = tally.containers.pop() {
         tally.check()?;
         opened += 1;
@@ -53,7 +53,7 @@ pub(super) fn check(file: &[u8], password: &str) -> Result<(), Pkcs12Error> {
         }
         // A container that this password does not decrypt can be skipped: the parser does not read it either.
         if let Some(plain) = container::open(&container, password) {
-            // Counted as it is read: in DER.
+            // Count the contents in DER, as the parser will read them.
             let plain = to_der(&plain).map_or(plain, Zeroizing::new);
             tally.walk_all(&plain, 0)?;
         }
@@ -69,8 +69,8 @@ impl Tally {
         Ok(())
     }
 
-    /// Walks the elements that stand one behind the other in `bytes`, up to the first that is none: a salt or a digest can
-    /// begin like an encoding, and only the parser can tell whether one was meant.
+    /// Walks consecutive elements in `bytes` up to the first invalid one. A salt or a digest can look like the start of an encoding, and
+    /// only the parser knows whether it is one.
     fn walk_all(&mut self, bytes: &[u8], depth: usize) -> Result<(), Pkcs12Error> {
         let Ok(mut reader) = SliceReader::new(bytes) else { return Ok(()) };
         while !reader.is_finished() {
@@ -89,7 +89,7 @@ impl Tally {
                 self.judge(element.value())?;
                 self.walk_all(element.value(), depth + 1)
             }
-            // Octets may be the encoding of something: they are, around each safe.
+            // An octet string may contain a nested encoding, as it does around each safe.
             Tag::Set | Tag::ContextSpecific { constructed: true, .. } | Tag::OctetString => {
                 self.walk_all(element.value(), depth + 1)
             }
@@ -97,7 +97,7 @@ impl Tally {
         }
     }
 
-    /// Counts a sequence if it is one that asks for work.
+    /// Adds the cost of a sequence, if it specifies any work.
     fn judge(&mut self, value: &[u8]) -> Result<(), Pkcs12Error> {
         let Some(parts) = elements(value) else { return Ok(()) };
         let named = parts.first().and_then(|first| first.decode_as::<ObjectIdentifier>().ok());
@@ -141,7 +141,7 @@ impl Tally {
     }
 }
 
-/// All elements of an encoding; `None` if it is not one to its last byte.
+/// All elements of an encoding; `None` unless it is valid up to its last byte.
 fn elements(bytes: &[u8]) -> Option<Vec<AnyRef<'_>>> {
     let mut reader = SliceReader::new(bytes).ok()?;
     let mut elements = Vec::new();
@@ -164,7 +164,7 @@ mod tests {
     }
 
     fn shorten(element: Vec<u8>) -> Vec<u8> {
-        // DER wants the shortest form of a length.
+        // DER requires the shortest form of a length.
         match element[2..4] {
             [0, length @ 0..0x80] => [&[element[0], length], &element[4..]].concat(),
             [0, length] => [&[element[0], 0x81, length], &element[4..]].concat(),
@@ -200,8 +200,8 @@ mod tests {
     }
 
     #[test]
-    fn work_is_counted_wherever_it_is_asked_for() {
-        // 4,000,001 in one piece, in many pieces, and inside of what is encrypted.
+    fn work_is_counted_wherever_it_appears_in_the_file() {
+        // 4,000,001 iterations in one item, spread over many items, and inside an encrypted container.
         let much = pbe(&[0x3d, 0x09, 0x01]);
         let many: Vec<u8> = std::iter::repeat_n(pbe(&[0x01, 0x86, 0xa0]), 41).flatten().collect();
         let bearable: Vec<u8> = std::iter::repeat_n(pbe(&[0x01, 0x86, 0xa0]), 39).flatten().collect();
@@ -219,7 +219,7 @@ mod tests {
     }
 
     #[test]
-    fn scrypt_is_refused_also_inside_of_what_is_encrypted() {
+    fn scrypt_is_rejected_even_inside_an_encrypted_container() {
         let scrypt = sequence(&[&SCRYPT.to_der().unwrap(), &sequence(&[])]);
         for file in [scrypt.clone(), sequence(&[&container(&scrypt)])] {
             assert!(matches!(check(&file, "password"), Err(Pkcs12Error::Unsupported { .. })));
@@ -227,12 +227,12 @@ mod tests {
     }
 
     #[test]
-    fn octets_that_only_begin_like_an_encoding_are_no_damage() {
-        // A salt of eight random bytes is such a thing once in 2000 files.
+    fn octets_that_only_resemble_an_encoding_do_not_count_as_damage() {
+        // A salt of eight random bytes looks like this in one of 2000 files.
         for salt in [[0xa2, 6, 0xe6, 0xa2, 0xcf, 0xb8, 0xe4, 0xe3], [0x30, 6, 0x30, 0x7f, 1, 2, 3, 4]] {
             let work = sequence(&[&octets(&salt), &pbe(&[0x01, 0x86, 0xa0])]);
             assert_eq!(check(&work, "password"), Ok(()));
-            // And what stands before and behind the junk is counted all the same.
+            // The items before and after the junk are still counted.
             let much = sequence(&[&pbe(&[0x3d, 0x09, 0x01])]);
             let before = sequence(&[&octets(&[&much[..], &salt].concat())]);
             let behind = sequence(&[&octets(&salt), &much]);
@@ -243,7 +243,7 @@ mod tests {
     }
 
     #[test]
-    fn endless_depth_is_damage() {
+    fn excessive_nesting_counts_as_damage() {
         let mut deep = Vec::new();
         for _ in 0..100 {
             deep = sequence(&[&deep]);

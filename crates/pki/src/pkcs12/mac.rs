@@ -1,4 +1,4 @@
-//! The integrity check of a PKCS#12 file (RFC 7292, appendix B): it proves the password.
+//! The integrity check of a PKCS#12 file (RFC 7292, appendix B), which also verifies the password.
 
 use pkcs8::ObjectIdentifier;
 use pkcs12::MacData;
@@ -15,10 +15,10 @@ const SHA256: ObjectIdentifier = ObjectIdentifier::new_unwrap("2.16.840.1.101.3.
 const SHA384: ObjectIdentifier = ObjectIdentifier::new_unwrap("2.16.840.1.101.3.4.2.2");
 const SHA512: ObjectIdentifier = ObjectIdentifier::new_unwrap("2.16.840.1.101.3.4.2.3");
 
-/// Makes a key from a password, a salt, the key's purpose, the iterations and the key's length.
+/// Derives a key from a password, a salt, the key's purpose, the iteration count and the key's length.
 type DeriveKey = fn(&str, &[u8], Pkcs12KeyType, i32, usize) -> pkcs8::der::Result<Vec<u8>>;
 
-/// Its iterations must have been counted before.
+/// The iteration count must have been checked first.
 pub(super) fn verify(mac: &MacData, password: &str, contents: &[u8]) -> Result<(), Pkcs12Error> {
     let digest = mac.mac.algorithm.oid;
     let (algorithm, derive): (_, DeriveKey) = match digest {

@@ -1,9 +1,7 @@
-//! PKCS#12 (`.p12`, `.pfx`): a certificate with its chain and key under a password, as OpenSSL, Java's keytool and browsers
-//! exchange it.
+//! PKCS#12 (`.p12`, `.pfx`): a password-protected certificate with its chain and key, as exchanged by OpenSSL, Java's keytool and browsers.
 //!
-//! `p12-keystore` reads and writes the format, in DER. What is done here before it reads a file: what the file asks for is
-//! counted (`cost`), its MAC is verified (`mac`), and BER becomes DER (`plain`). Whether what came out makes one certificate with
-//! its key is judged in `crate::bundle`.
+//! `p12-keystore` reads and writes the format in DER. Before it reads a file, this module estimates the cost (`cost`), verifies the MAC
+//! (`mac`), and converts BER to DER (`plain`). `crate::bundle` then checks that the result is one certificate with its key.
 
 mod container;
 mod cost;
@@ -24,29 +22,29 @@ use crate::key_file::PrivateKey;
 
 pub(crate) use plain::is_pfx;
 
-/// A key with a chain of several certificates is a tenth of it.
+/// About ten times the size of a key with a chain of several certificates.
 pub(crate) const FILE_MAX_BYTES: usize = 64 * 1024;
 /// The minimum password length for exports, so that both OpenSSL and Java read them; shorter passwords protect nothing.
 const PASSWORD_MIN: usize = 6;
 const PASSWORD_MAX: usize = 256;
-/// For files that we write: about what OWASP asks of PBKDF2 with HMAC-SHA-256 would make Java take seconds; passwords of
-/// exports are for a transport.
+/// The iteration count for files that we write. The count that OWASP recommends for PBKDF2 with HMAC-SHA-256 would take Java seconds, and
+/// an export's password only protects it in transit.
 const ITERATIONS: u32 = 100_000;
 
 /// Which ciphers an exported file uses.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Pkcs12Profile {
-    /// AES-256 under PBKDF2 with HMAC-SHA-256; MAC with SHA-256. OpenSSL 1.1 or later, Java 8u301 or later, Windows 10.
+    /// AES-256 with PBKDF2 and HMAC-SHA-256, and a SHA-256 MAC. Requires OpenSSL 1.1, Java 8u301, Windows 10 or later.
     #[default]
     Modern,
     /// 3DES and SHA-1, for old programs and Apple's keychain. Weak: use a long random password and delete the file.
     Legacy,
 }
 
-/// Why a PKCS#12 file was not read or written.
+/// Why a PKCS#12 file could not be read or written.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Pkcs12Error {
-    /// Not PKCS#12, cut off, or altered.
+    /// The file is not PKCS#12, is truncated, or was altered.
     #[error("the file is damaged, or not a PKCS#12 file; transfer it again in binary mode")]
     Damaged,
     /// The MAC does not verify.
@@ -58,7 +56,7 @@ pub enum Pkcs12Error {
     /// The file has no MAC: neither its password nor its contents can be verified.
     #[error("the file has no integrity check (MAC); export it again with one")]
     NoMac,
-    /// Its iteration counts would keep us busy for long.
+    /// The file's iteration counts would take too long to process.
     #[error("opening the file would take {iterations} iterations, more than {max}; export it again with fewer", max = cost::ITERATIONS_MAX)]
     TooCostly {
         /// The number of iterations that the file requires.
@@ -67,15 +65,14 @@ pub enum Pkcs12Error {
     /// A cipher or digest that is not implemented.
     #[error("the file uses {what}, which is not supported; export it again with AES-256 and SHA-256")]
     Unsupported {
-        /// Which.
         what: String,
     },
-    /// Too short, too long, or with characters that programs encode differently.
+    /// The password is too short, too long, or has characters that programs encode differently.
     #[error(
-        "the password of an exported file needs {PASSWORD_MIN} to {PASSWORD_MAX} characters of printable ASCII, which every program reads alike"
+        "the password of an exported file needs {PASSWORD_MIN} to {PASSWORD_MAX} characters of printable ASCII, so that every program can read it"
     )]
     Password,
-    /// Making the file failed.
+    /// Creating the file failed.
     #[error("the PKCS#12 file cannot be written: {what}")]
     Write {
         /// The library's error message.
@@ -83,7 +80,7 @@ pub enum Pkcs12Error {
     },
 }
 
-/// All keys and certificates of a file.
+/// Reads all keys and certificates from a file.
 pub(crate) fn read(file: &[u8], password: &str) -> Result<Found, Pkcs12Error> {
     let file = plain::open(file, password)?;
     let archive = Pkcs12Archive::from_pkcs12(&file, password).map_err(read_error)?;
@@ -113,13 +110,13 @@ fn read_error(error: Error) -> Pkcs12Error {
 
 fn of_der(error: &pkcs8::der::Error) -> Pkcs12Error {
     match error.kind() {
-        // An algorithm that the parser has no name for.
+        // The algorithm is unknown to the parser.
         ErrorKind::OidUnknown { oid } => Pkcs12Error::Unsupported { what: format!("the algorithm {oid}") },
         _ => Pkcs12Error::Damaged,
     }
 }
 
-/// A file with one key and its chain. `name` is the alias that keytool shows.
+/// Writes a file with one key and its chain. `name` is the alias that keytool shows.
 pub(crate) fn write(
     name: &str,
     chain: &[CertificateDer<'static>],
@@ -140,7 +137,7 @@ pub(crate) fn write(
     store.add_entry(name, KeyStoreEntry::PrivateKeyChain(chain));
     let (cipher, mac) = match profile {
         Pkcs12Profile::Modern => (EncryptionAlgorithm::PbeWithHmacSha256AndAes256, MacAlgorithm::HmacSha256),
-        // RC2 with 40 bits, the other legacy cipher, is not written: whatever reads it reads 3DES as well.
+        // 40-bit RC2, the other legacy cipher, is never written, because every program that reads it also reads 3DES.
         Pkcs12Profile::Legacy => (EncryptionAlgorithm::PbeWithShaAnd3KeyTripleDesCbc, MacAlgorithm::HmacSha1),
     };
     let writer = store.writer(password).encryption_algorithm(cipher).mac_algorithm(mac);

@@ -1,8 +1,8 @@
-//! A PKCS#12 file as its parser wants it: in DER throughout, verified, its encrypted containers opened.
+//! Prepares a PKCS#12 file for the parser: converts it to DER, verifies it, and decrypts its containers.
 //!
-//! The standard allows BER at each layer, and the MAC covers the contents as they were written. So a file is first rewritten
-//! for counting what it asks for, then its MAC is verified over the original, and only then are the containers opened, whose
-//! contents may be BER again. Keys stay encrypted: the parser opens them.
+//! The standard allows BER at each layer, and the MAC covers the contents as they were written. The file is therefore first rewritten to
+//! estimate its cost, then its MAC is verified over the original bytes, and only then are the containers decrypted, whose contents may
+//! again be BER. Keys stay encrypted for the parser to decrypt.
 
 use cms::encrypted_data::EncryptedData;
 use pkcs8::ObjectIdentifier;
@@ -19,13 +19,13 @@ use crate::forms::ber::to_der;
 const DATA: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.2.840.113549.1.7.1");
 const ENCRYPTED_DATA: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.2.840.113549.1.7.6");
 
-/// Whether the bytes begin as a PKCS#12 file does: a version, then its contents.
+/// Whether the bytes start like a PKCS#12 file: a version, followed by the contents.
 pub(crate) fn is_pfx(file: &[u8]) -> bool {
     let Some(file) = to_der(file) else { return false };
     AnyRef::from_der(&file).is_ok_and(|pfx| pfx.value().starts_with(&[0x02, 0x01, 0x03, 0x30]))
 }
 
-/// The file without its MAC, which has been verified.
+/// Verifies the MAC and returns the file without it.
 pub(super) fn open(file: &[u8], password: &str) -> Result<Zeroizing<Vec<u8>>, Pkcs12Error> {
     let file = to_der(file).ok_or(Pkcs12Error::Damaged)?;
     let mut pfx = Pfx::from_der(&file).map_err(|error| of_der(&error))?;
@@ -47,7 +47,7 @@ pub(super) fn open(file: &[u8], password: &str) -> Result<Zeroizing<Vec<u8>>, Pk
         mac::verify(&mac, password, &original)?;
     }
     for safe in safes.iter_mut().filter(|safe| safe.content_type == ENCRYPTED_DATA) {
-        // The parser names the cipher of one that does not open.
+        // A container that cannot be decrypted is left to the parser, whose error names the cipher.
         if let Some(plain) = opened(&safe.content, password) {
             (safe.content_type, safe.content) = (DATA, data(&plain)?);
         }

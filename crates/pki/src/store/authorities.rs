@@ -1,7 +1,7 @@
-//! The CAs of a node: its own, its own former ones (`trust/ca-old-<serial>.pem`), and those of others.
+//! The CAs in a node's store: its own, its former ones (`trust/ca-old-<serial>.pem`), and external ones.
 //!
-//! A renewed CA has a new key, and the old one is wiped: verifying the certificates that it signed needs the certificate of the
-//! CA only, which stays trusted until someone removes it.
+//! A renewed CA has a new key, and the old key is wiped. Verifying the certificates that it signed needs only the old CA certificate, which
+//! stays trusted until an operator removes it.
 
 use std::path::PathBuf;
 
@@ -21,11 +21,10 @@ const FORMER_PREFIX: &str = "ca-old-";
 /// A CA that the store trusts.
 #[derive(Clone, Debug)]
 pub struct StoredAuthority {
-    /// `ca`, `ca-old-<serial>`, or the name of its file below `trust/`.
+    /// `ca`, `ca-old-<serial>`, or the name of the CA's file in `trust/`.
     pub name: String,
-    /// Its certificate.
     pub certificate: CertificateDer<'static>,
-    /// The facts of it.
+    /// The parsed fields of the certificate.
     pub info: CertificateInfo,
     /// Whether this is the node's own CA, whose key is in this store.
     pub is_own: bool,
@@ -37,19 +36,19 @@ impl StoredAuthority {
         format!("{FORMER_PREFIX}{serial}")
     }
 
-    /// Whether it was this node's own before a renewal.
+    /// Whether this was the node's own CA before a renewal.
     pub fn is_former(&self) -> bool {
         self.name.starts_with(FORMER_PREFIX)
     }
 
-    /// Its certificate as PEM.
+    /// The certificate as PEM.
     pub fn to_pem(&self) -> String {
         to_pem(&self.certificate)
     }
 }
 
 impl Store {
-    /// Writes the internal CA. What was there before is lost; [`Store::renew_authority`] keeps its certificate.
+    /// Writes the internal CA, overwriting any previous one. [`Store::renew_authority`] keeps the previous certificate.
     pub fn save_authority(&self, authority: &Authority) -> Result<(), StoreError> {
         self.write_pair(OWN, &authority.certificate_pem(), authority.key())
     }
@@ -64,7 +63,7 @@ impl Store {
         Authority::from_parts(certificate, key).map(Some).map_err(|source| StoreError::Authority { path, source })
     }
 
-    /// Makes the first internal CA of a node.
+    /// Creates the first internal CA of a node.
     pub fn create_authority(&self, parameters: &AuthorityParameters) -> Result<Authority, StoreError> {
         let refused = |present: Authority| StoreError::AuthorityPresent { fingerprint: present.fingerprint() };
         if let Some(present) = self.load_authority()? {
@@ -79,16 +78,16 @@ impl Store {
         Ok(authority)
     }
 
-    /// Replaces the internal CA by a new one with a new key; the old one stays trusted as `ca-old-<serial>`.
+    /// Replaces the internal CA with a new one that has a new key. The old CA stays trusted as `ca-old-<serial>`.
     pub fn renew_authority(&self, parameters: &AuthorityParameters) -> Result<Authority, StoreError> {
-        // An RSA key takes seconds: made before others have to wait.
+        // Generating an RSA key takes seconds, so do it before taking the lock.
         let renewed = self.make_authority(parameters)?;
         let _turn = self.turn();
         let old = self.load_authority()?.ok_or(StoreError::NoAuthority)?;
         let path = self.folder.join("ca.pem");
         let info =
             CertificateInfo::read(old.certificate()).map_err(|source| StoreError::Certificate { path, source })?;
-        // First the trust in the old one: a crash must not leave certificates that nobody vouches for.
+        // Save the old CA as trusted first, so that a crash cannot leave certificates without a trusted issuer.
         let name = StoredAuthority::former_name(&info.serial);
         self.write_public(&format!("trust/{name}.pem"), &old.certificate_pem())?;
         self.save_authority(&renewed)?;
@@ -112,7 +111,7 @@ impl Store {
                 let path = self.folder.join(relative_path(&name, is_own));
                 let info =
                     CertificateInfo::read(&certificate).map_err(|source| StoreError::Certificate { path, source })?;
-                // The own CA is in `trust/` under its fingerprint as well, as the log lists it.
+                // The node's own CA is also in `trust/` under its fingerprint, because the log lists it.
                 if let Some(known) = found.iter_mut().find(|known| known.info.fingerprint == info.fingerprint) {
                     if !known.is_own && name.starts_with(FORMER_PREFIX) {
                         known.name.clone_from(&name);
@@ -125,7 +124,7 @@ impl Store {
         Ok(found)
     }
 
-    /// The CA of this name or fingerprint.
+    /// Finds a CA by name or fingerprint.
     pub fn find_authority(&self, name: &str) -> Result<StoredAuthority, StoreError> {
         let fingerprint = name.parse::<Fingerprint>().ok();
         let found = self
@@ -135,7 +134,7 @@ impl Store {
         found.ok_or_else(|| StoreError::UnknownAuthority { name: name.to_owned() })
     }
 
-    /// Trusts all CAs of a file (PEM, DER, PKCS#7); none if one of them is refused.
+    /// Trusts all CAs in a file (PEM, DER, PKCS#7), or none if any is rejected.
     pub fn import_authorities(&self, file: &[u8]) -> Result<Vec<Fingerprint>, StoreError> {
         let _turn = self.turn();
         let mut trust = TrustStore::new();
@@ -146,7 +145,7 @@ impl Store {
         Ok(added)
     }
 
-    /// Trusts a CA no longer, whatever its files are called. For the node's own one the key goes as well.
+    /// Stops trusting a CA, regardless of its file names. For the node's own CA, the key is removed too.
     pub fn remove_authority(&self, fingerprint: Fingerprint) -> Result<(), StoreError> {
         let _turn = self.turn();
         let is_it = |chain: &[CertificateDer<'static>]| chain.iter().any(|one| Fingerprint::of(one) == fingerprint);
@@ -159,7 +158,7 @@ impl Store {
             let name = format!("trust/{stem}.pem");
             let Some(chain) = self.read_chain(&name)?.filter(|chain| is_it(chain)) else { continue };
             is_found = true;
-            // Someone may have put several CAs into one file by hand: the others stay.
+            // A file may have been edited to contain several CAs. Keep the others.
             let kept: String =
                 chain.iter().filter(|one| Fingerprint::of(one) != fingerprint).map(|one| to_pem(one)).collect();
             if kept.is_empty() {
@@ -171,14 +170,14 @@ impl Store {
         if is_found { Ok(()) } else { Err(StoreError::UnknownAuthority { name: fingerprint.to_string() }) }
     }
 
-    /// Writes the trusted CAs: adds what is new and removes what is no longer there.
+    /// Writes the trusted CAs, adding new ones and removing those that are no longer in `trust`.
     pub fn save_trust(&self, trust: &TrustStore) -> Result<(), StoreError> {
         let _turn = self.turn();
         for (info, certificate) in trust.list().zip(trust.certificates()) {
             self.write_public(&format!("trust/{}.pem", info.fingerprint), &to_pem(certificate))?;
         }
         for stem in self.stems("trust")? {
-            // A CA that an operator put here under another name is kept: it is not in `trust` by its file name.
+            // Keep files that an operator has added, whose names are not fingerprints.
             let Ok(fingerprint) = stem.parse::<Fingerprint>() else { continue };
             if !trust.contains(fingerprint) {
                 remove_if_present(&self.folder.join(format!("trust/{stem}.pem")))?;
@@ -187,7 +186,7 @@ impl Store {
         Ok(())
     }
 
-    /// Reads the trusted CAs: every `.pem` below `trust/`, and the node's own CA.
+    /// Reads the trusted CAs: every `.pem` in `trust/`, and the node's own CA.
     pub fn load_trust(&self) -> Result<TrustStore, StoreError> {
         let _turn = self.turn();
         let mut trust = TrustStore::new();

@@ -4,23 +4,22 @@ use super::{Store, StoreError};
 use crate::alias::Alias;
 use crate::local::LocalCertificate;
 
-/// Whether a certificate may take the place of another one of its alias.
+/// Whether a certificate may replace an existing one with the same alias.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Replace {
-    /// Refused: the operator may not know of the other one.
+    /// Fail, because the operator may be unaware of the existing certificate.
     No,
-    /// Asked for.
+    /// The operator has asked for the replacement.
     Yes,
 }
 
 impl Store {
-    /// Writes a local certificate under its alias, whatever was there. For certificates that come from people see
-    /// [`Store::add_local`].
+    /// Writes a local certificate under its alias, overwriting any existing one. For certificates from operators, use [`Store::add_local`].
     pub fn save_local(&self, local: &LocalCertificate) -> Result<(), StoreError> {
         self.write_pair(&format!("local/{}", local.alias), &local.chain_pem(), &local.key)
     }
 
-    /// Judges a certificate and writes it under its alias. `now_ms` are milliseconds since the Unix epoch.
+    /// Validates a certificate and writes it under its alias. `now_ms` is in milliseconds since the Unix epoch.
     pub fn add_local(&self, local: &LocalCertificate, replace: Replace, now_ms: u64) -> Result<(), StoreError> {
         let _turn = self.turn();
         local.check(now_ms)?;
@@ -30,19 +29,18 @@ impl Store {
         self.save_local(local)
     }
 
-    /// Reads a local certificate; `None` when there is none of this alias. Whether key and certificate are a pair is
-    /// judged when credentials are made of them.
+    /// Reads a local certificate; `None` if the alias does not exist. Whether the key matches is checked later, when credentials are built.
     pub fn load_local(&self, alias: &Alias) -> Result<Option<LocalCertificate>, StoreError> {
         let pair = self.read_pair(&format!("local/{alias}"))?;
         Ok(pair.map(|(chain, key)| LocalCertificate { alias: alias.clone(), chain, key }))
     }
 
-    /// Reads a local certificate that has to be there.
+    /// Reads a local certificate that must exist.
     pub fn require_local(&self, alias: &Alias) -> Result<LocalCertificate, StoreError> {
         self.load_local(alias)?.ok_or_else(|| StoreError::UnknownAlias { alias: alias.clone() })
     }
 
-    /// Removes certificate and key.
+    /// Removes a certificate and its key.
     pub fn delete_local(&self, alias: &Alias) -> Result<(), StoreError> {
         if !self.list_local()?.contains(alias) {
             return Err(StoreError::UnknownAlias { alias: alias.clone() });

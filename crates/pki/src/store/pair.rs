@@ -1,8 +1,8 @@
-//! A certificate and its key, replaced together.
+//! Replaces a certificate and its key together.
 //!
-//! Two files cannot be renamed at once, and a node that dies between two writes must not come back with the key of one
-//! certificate beside another: it could not even start. So the new key waits beside the old one until the certificate is
-//! written: `x.key.next`, then `x.pem`, then `x.key.next` becomes `x.key`. A reader takes the key that fits.
+//! Two files cannot be renamed atomically, and a node that crashes between two writes could not start with a mismatched key and
+//! certificate. The new key is therefore kept next to the old one until the certificate is written: first `x.key.next`, then `x.pem`, and
+//! then `x.key.next` is renamed to `x.key`. A reader uses the key that matches.
 
 use std::fs;
 use std::io;
@@ -13,7 +13,7 @@ use super::{Store, StoreError, remove_if_present};
 use crate::credentials::key_matches;
 use crate::key_file::PrivateKey;
 
-/// Certificates and the key of the first.
+/// A certificate chain and the key of its leaf.
 pub(super) type Pair = (Vec<CertificateDer<'static>>, PrivateKey);
 
 impl Store {
@@ -29,8 +29,8 @@ impl Store {
             .map_err(|source| StoreError::Write { path, source })
     }
 
-    /// Reads them; `None` when there is no certificate. Whether they are a pair is for the caller to judge, except that a key
-    /// which waits in `<stem>.key.next` is taken if it is the one that fits.
+    /// Reads a certificate and its key; `None` if there is no certificate. A pending key in `<stem>.key.next` is used if it matches.
+    /// Otherwise the caller has to check that the two match.
     pub(super) fn read_pair(&self, stem: &str) -> Result<Option<Pair>, StoreError> {
         let _turn = self.turn();
         let Some(chain) = self.read_chain(&format!("{stem}.pem"))? else { return Ok(None) };
@@ -49,7 +49,7 @@ impl Store {
         Ok(Some((chain, key.ok_or_else(missing)?)))
     }
 
-    /// Removes both, the key first: a certificate without key says what is missing, a key without certificate says nothing.
+    /// Removes both files, the key first. After a crash, a leftover certificate shows what is missing, whereas a leftover key would not.
     pub(super) fn remove_pair(&self, stem: &str) -> Result<(), StoreError> {
         let _turn = self.turn();
         for ending in ["key.next", "key", "pem"] {

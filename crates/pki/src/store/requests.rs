@@ -1,4 +1,4 @@
-//! Certificate requests that wait for their reply: `requests/<alias>.csr` and the key beside it, which stays here.
+//! Pending certificate requests: `requests/<alias>.csr` and its key, which never leaves the node.
 
 use super::{Store, StoreError, remove_if_present};
 use crate::alias::Alias;
@@ -10,18 +10,18 @@ use crate::request::CertificateRequest;
 use crate::usable::UnusableCertificate;
 
 impl Store {
-    /// Keeps a request until its reply comes. One for an alias that has a certificate renews it.
+    /// Stores a request until its reply arrives. If the alias already has a certificate, the request renews it.
     pub fn add_request(&self, alias: &Alias, request: &CertificateRequest) -> Result<(), StoreError> {
         let _turn = self.turn();
         if self.load_request(alias)?.is_some() {
             return Err(StoreError::RequestPending { alias: alias.clone() });
         }
-        // The key first: a request without a key would be sent, paid for and useless.
+        // Write the key first. Otherwise a request could be sent and paid for although its key is lost.
         self.write_key(&format!("requests/{alias}.key"), &request.key)?;
         self.write_public(&format!("requests/{alias}.csr"), &request.request_pem)
     }
 
-    /// A request that waits.
+    /// Reads a pending request.
     pub fn load_request(&self, alias: &Alias) -> Result<Option<CertificateRequest>, StoreError> {
         let _turn = self.turn();
         let Some(request_pem) = self.read_text(&format!("requests/{alias}.csr"))? else { return Ok(None) };
@@ -30,7 +30,7 @@ impl Store {
         Ok(Some(CertificateRequest { key, request_pem: request_pem.as_str().to_owned() }))
     }
 
-    /// The aliases of all requests that wait, sorted.
+    /// The aliases of all pending requests, sorted.
     pub fn list_requests(&self) -> Result<Vec<Alias>, StoreError> {
         let stems = self.stems_with("requests", ".csr")?;
         let mut aliases: Vec<Alias> = stems.iter().filter_map(|stem| stem.parse().ok()).collect();
@@ -38,7 +38,7 @@ impl Store {
         Ok(aliases)
     }
 
-    /// Gives a request up, with its key.
+    /// Deletes a request and its key.
     pub fn delete_request(&self, alias: &Alias) -> Result<(), StoreError> {
         let _turn = self.turn();
         if !self.list_requests()?.contains(alias) {
@@ -47,8 +47,8 @@ impl Store {
         self.remove_request(alias)
     }
 
-    /// Reads the CA's reply to a request (PEM, DER or PKCS#7, with the chain in any order): the certificate that it makes, which
-    /// is not stored yet.
+    /// Reads the CA's reply to a request (PEM, DER or PKCS#7, with the chain in any order). Returns the resulting certificate without
+    /// storing it.
     pub fn read_reply(&self, alias: &Alias, reply: &[u8]) -> Result<LocalCertificate, StoreError> {
         let request = self.load_request(alias)?.ok_or_else(|| StoreError::NoRequest { alias: alias.clone() })?;
         let certificates = read_certificates(reply).map_err(StoreError::Import)?;
@@ -62,7 +62,7 @@ impl Store {
         Ok(LocalCertificate { alias: alias.clone(), chain, key: request.key })
     }
 
-    /// Takes the CA's reply and makes it the local certificate of the request's alias. The request is done with then.
+    /// Stores the CA's reply as the local certificate with the request's alias, and removes the request.
     pub fn import_reply(&self, alias: &Alias, reply: &[u8], now_ms: u64) -> Result<LocalCertificate, StoreError> {
         let _turn = self.turn();
         let local = self.read_reply(alias, reply)?;

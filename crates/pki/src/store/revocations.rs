@@ -1,4 +1,4 @@
-//! The serial numbers that the cluster refuses, one a line: a node that starts without its cluster must know them.
+//! The revoked serial numbers, one per line. A node needs them when it starts without its cluster.
 
 use super::{Store, StoreError};
 use crate::revocation::{RevokedSerials, SerialNumber};
@@ -6,7 +6,7 @@ use crate::revocation::{RevokedSerials, SerialNumber};
 const FILE: &str = "revoked";
 
 impl Store {
-    /// Writes the serial numbers if they are others than before.
+    /// Writes the serial numbers if they have changed.
     pub fn save_revoked(&self, revoked: &RevokedSerials) -> Result<(), StoreError> {
         let _turn = self.turn();
         if self.load_revoked()? == *revoked {
@@ -16,7 +16,7 @@ impl Store {
         self.write_public(FILE, &lines)
     }
 
-    /// Reads them; none when nothing was ever refused.
+    /// Reads the serial numbers. The set is empty if nothing was ever revoked.
     pub fn load_revoked(&self) -> Result<RevokedSerials, StoreError> {
         let text = self.read_text(FILE)?;
         let lines = text.iter().flat_map(|text| text.lines());

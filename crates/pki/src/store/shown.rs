@@ -1,6 +1,6 @@
 //! `admin-port.pem` holds the certificate that the admin port presents. The command line on the node's host reads it to trust the node.
 //!
-//! The certificate in force need not be in `local/`: one that was replaced there by an unusable one stays in force.
+//! The active certificate may not be in `local/`: it stays active if an unusable one has replaced it there.
 
 use rustls_pki_types::CertificateDer;
 
@@ -10,7 +10,7 @@ use crate::certificate::to_pem;
 const FILE: &str = "admin-port.pem";
 
 impl Store {
-    /// Writes the certificate that the port is about to show, and the one that it shows until then: a handshake may still be under way.
+    /// Writes the certificate that the port is about to present, and the current one, which a handshake in progress may still use.
     pub fn save_shown<'a>(
         &self,
         certificates: impl IntoIterator<Item = &'a CertificateDer<'static>>,
@@ -23,7 +23,7 @@ impl Store {
         self.write_public(FILE, &text)
     }
 
-    /// The certificates that the port shows, or has shown a moment ago; none if the node has not told.
+    /// The port's current and previous certificates; empty if the node has not written them.
     pub fn load_shown(&self) -> Result<Vec<CertificateDer<'static>>, StoreError> {
         Ok(self.read_chain(FILE)?.unwrap_or_default())
     }

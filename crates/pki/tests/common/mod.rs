@@ -63,7 +63,7 @@ pub(crate) type Ends = (ClientConnection, ServerConnection);
 /// The client's and the server's error from a handshake that failed.
 pub(crate) type Refusals = Box<(Option<rustls::Error>, Option<rustls::Error>)>;
 
-/// Runs a handshake to its end in memory; returns both ends, or what each end said.
+/// Runs a handshake in memory. Returns both ends, or their errors.
 pub(crate) fn handshake(client: ClientConfig, server: ServerConfig, name: &str) -> Result<Ends, Refusals> {
     let name = ServerName::try_from(name.to_owned()).unwrap();
     let mut client = ClientConnection::new(Arc::new(client), name).unwrap();

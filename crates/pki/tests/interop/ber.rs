@@ -7,7 +7,7 @@ use crate::programs::{Bench, certificate, now_ms};
 const PASSWORD: &str = "changeit-7";
 const OPEN_LENGTH: u8 = 0x80;
 
-/// Reads `written.p12` of the bench, which must hold `local`, and refuses it under another password or with a change in it.
+/// Checks that `written.p12` contains `local`, and that it is rejected with another password or after a modification.
 fn check(bench: &Bench, local: &flotilla_pki::LocalCertificate) {
     let file = bench.read("written.p12");
     assert_eq!(file[1], OPEN_LENGTH, "the program writes BER");
@@ -17,7 +17,7 @@ fn check(bench: &Bench, local: &flotilla_pki::LocalCertificate) {
     assert_eq!(read.chain[0], local.chain[0]);
     assert_eq!(read.key.to_pem(), local.key.to_pem());
     assert_eq!(Bundle::read(&file, Some("changeit-8")).unwrap_err(), Pkcs12Error::WrongPassword.into());
-    // A change within the encrypted certificates, which the MAC alone notices. Between them are lengths of their pieces.
+    // Modify the encrypted certificates, which only the MAC detects. Their pieces are interleaved with length fields.
     let altered = |position: usize| {
         let mut altered = file.clone();
         altered[position] ^= 1;

@@ -1,4 +1,4 @@
-//! Certificates and keys in each form in which people have them.
+//! Certificates and keys in all the formats that operators have.
 
 use flotilla_pki::{Bundle, BundleError, CERTIFICATES_MAX_BYTES, CertificateError, KeyAlgorithm, read_certificates};
 
@@ -10,7 +10,7 @@ fn utf16(text: &str, unit: fn(u16) -> [u8; 2], mark: &[u8]) -> Vec<u8> {
     mark.iter().copied().chain(text.encode_utf16().flat_map(unit)).collect()
 }
 
-/// The same text as editors and shells store it, most of them on Windows.
+/// The same text in the encodings that editors and shells use, mostly on Windows.
 fn encodings(text: &str) -> Vec<(&'static str, Vec<u8>)> {
     const MARK: &str = "\u{feff}";
     vec![
@@ -29,7 +29,7 @@ fn encodings(text: &str) -> Vec<(&'static str, Vec<u8>)> {
 }
 
 #[test]
-fn certificates_are_read_in_every_form() {
+fn certificates_are_read_in_every_format() {
     let (_, local) = certificate(KeyAlgorithm::EcdsaP256);
     let bench = Bench::new();
     bench.write("chain.pem", local.chain_pem().as_bytes());
@@ -38,7 +38,7 @@ fn certificates_are_read_in_every_form() {
     bench.openssl("x509 -in chain.pem -outform der -out one.cer");
     bench.openssl("x509 -in chain.pem -trustout -addtrust serverAuth -out trusted.pem");
     let armoured = String::from_utf8(bench.read("chain.p7b")).unwrap();
-    // As Windows' CA labels it.
+    // The Windows CA uses this label.
     let mislabelled = armoured.replace("PKCS7-----", "CERTIFICATE-----");
     let bare: String = armoured.lines().filter(|line| !line.starts_with('-')).collect();
     let sorted = |chain: Vec<CertificateDer<'_>>| {
@@ -58,7 +58,7 @@ fn certificates_are_read_in_every_form() {
     for file in ["one.cer", "trusted.pem"] {
         assert_eq!(read_certificates(&bench.read(file)).unwrap(), local.chain[..1], "{file}");
     }
-    // Signed PKCS#7 in BER, written as a stream: the certificates of the signer are in it.
+    // Signed PKCS#7 in streamed BER, which contains the signer's certificates.
     bench.write("key.pem", local.key.to_pem().as_bytes());
     bench.openssl("cms -sign -in key.pem -signer chain.pem -inkey key.pem -outform der -stream -nodetach -out s.p7m");
     let signed = bench.read("s.p7m");
@@ -67,7 +67,7 @@ fn certificates_are_read_in_every_form() {
 }
 
 #[test]
-fn a_file_of_another_kind_is_named_with_the_command_that_converts_it() {
+fn the_error_for_an_unsupported_format_names_the_conversion_command() {
     let (_, local) = certificate(KeyAlgorithm::Rsa2048);
     let bench = Bench::new();
     bench.write("in.pem", local.to_pem(None).unwrap().as_bytes());
@@ -88,7 +88,7 @@ fn a_file_of_another_kind_is_named_with_the_command_that_converts_it() {
     says(bundle(&with_chain("old.key")), ["old encrypted form", "openssl pkcs8 -topk8"]);
     says(bundle(&with_chain("ssh.key")), ["OpenSSH", "ssh-keygen -p -m PKCS8"]);
     says(bundle(&bench.read("a.jks")), ["JKS", "keytool -importkeystore"]);
-    // Certificates alone, in DER and in PKCS#7.
+    // Only certificates, in DER and in PKCS#7.
     bench.openssl("x509 -in in.pem -outform der -out one.cer");
     bench.openssl("crl2pkcs7 -nocrl -certfile in.pem -outform der -out chain.p7b");
     for file in ["one.cer", "chain.p7b"] {
@@ -103,7 +103,7 @@ fn a_file_of_another_kind_is_named_with_the_command_that_converts_it() {
 }
 
 #[test]
-fn keys_from_before_pkcs8_are_taken() {
+fn key_formats_that_predate_pkcs8_are_accepted() {
     for algorithm in [KeyAlgorithm::Rsa2048, KeyAlgorithm::EcdsaP256, KeyAlgorithm::EcdsaP384] {
         let (_, local) = certificate(algorithm);
         let bench = Bench::new();

@@ -1,4 +1,4 @@
-//! Java's keytool. Its EC keys lack their public half, its legacy files use RC2 for certificates.
+//! Java's keytool. Its EC keys lack their public half, and its legacy files use RC2 for certificates.
 
 use flotilla_pki::{Bundle, KeyAlgorithm, Pkcs12Profile};
 
@@ -23,7 +23,7 @@ fn keytool_reads_what_we_export() {
 }
 
 #[test]
-fn we_read_what_keytool_makes() {
+fn we_read_what_keytool_exports() {
     for kind in ["-keyalg EC -groupname secp256r1", "-keyalg RSA -keysize 2048", "-keyalg Ed25519"] {
         for legacy in ["", "-J-Dkeystore.pkcs12.legacy "] {
             let bench = Bench::new();
@@ -48,7 +48,7 @@ fn we_read_what_keytool_makes() {
 }
 
 #[test]
-fn a_key_store_with_two_keys_asks_which_is_meant() {
+fn a_key_store_with_two_keys_is_rejected_as_ambiguous() {
     let bench = Bench::new();
     for alias in ["first", "second"] {
         bench.keytool(&format!(

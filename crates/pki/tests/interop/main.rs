@@ -1,5 +1,5 @@
-//! Files exchanged with the programs that operators have: OpenSSL and Java's keytool, both ways; NSS and BouncyCastle. The programs are started; a
-//! missing one is a failure that names its package.
+//! Exchanges files with OpenSSL and Java's keytool in both directions, and reads files from NSS and Bouncy Castle. The tests run the real
+//! programs. If one is missing, the test fails and names its package.
 //!
 //! | file | subject |
 //! |---|---|

@@ -10,7 +10,7 @@ use crate::programs::{Bench, PASSWORD, certificate, now_ms};
 const KINDS: [KeyAlgorithm; 4] =
     [KeyAlgorithm::EcdsaP256, KeyAlgorithm::EcdsaP384, KeyAlgorithm::Ed25519, KeyAlgorithm::Rsa2048];
 
-/// The public key that OpenSSL sees in a key file, and the one in a certificate file.
+/// The public keys that OpenSSL finds in a key file and in a certificate file.
 fn public_keys(bench: &Bench, file: &str) -> (String, String) {
     (bench.openssl(&format!("pkey -in {file} -pubout")), bench.openssl(&format!("x509 -in {file} -pubkey -noout")))
 }
@@ -44,7 +44,7 @@ fn openssl_reads_what_we_export() {
             assert_eq!(key, own, "{algorithm} {profile:?}: key and certificate are a pair");
             bench.write("ca.pem", authority.certificate_pem().as_bytes());
             assert!(bench.openssl("verify -CAfile ca.pem out.pem").contains("OK"));
-            // And back again, as OpenSSL wrote it in clear.
+            // Read back the unencrypted file that OpenSSL wrote.
             let read = Bundle::read(&bench.read("out.pem"), None).unwrap();
             same(&read.into_local(local.alias.clone(), now_ms()).unwrap(), &local);
         }
@@ -52,7 +52,7 @@ fn openssl_reads_what_we_export() {
 }
 
 #[test]
-fn containers_that_went_through_programs_for_text_are_read() {
+fn containers_modified_by_text_tools_can_be_read() {
     let (_, local) = certificate(KeyAlgorithm::EcdsaP256);
     let file = local.to_pkcs12(PASSWORD, Pkcs12Profile::Modern).unwrap();
     let text = base64::engine::general_purpose::STANDARD.encode(&file);
@@ -80,7 +80,7 @@ fn we_read_what_openssl_exports() {
         for flags in [
             "",
             " -legacy",
-            // RC2 for nothing but the certificates, as before OpenSSL 3, is what `-legacy` does; here for both.
+            // `-legacy` uses RC2 only for the certificates, as OpenSSL did before version 3. Here it is used for the key too.
             " -legacy -keypbe PBE-SHA1-RC2-40 -certpbe PBE-SHA1-RC2-40",
             " -certpbe NONE -macalg sha512 -iter 600000",
             " -descert -legacy -macalg sha1",
@@ -97,7 +97,7 @@ fn we_read_what_openssl_exports() {
 }
 
 #[test]
-fn each_fault_of_a_file_has_its_error() {
+fn each_defect_of_a_file_has_its_own_error() {
     let (_, local) = certificate(KeyAlgorithm::EcdsaP256);
     let (_, other) = certificate(KeyAlgorithm::EcdsaP256);
     let bench = Bench::new();
@@ -124,7 +124,7 @@ fn each_fault_of_a_file_has_its_error() {
     assert_eq!(read(&file("-in in.pem -nomac")).unwrap_err(), Pkcs12Error::NoMac.into());
     bench.openssl("pkey -in in.pem -out only.key");
     assert_eq!(read(&file("-inkey only.key -nocerts")).unwrap_err(), BundleError::MissingCertificate);
-    // OpenSSL refuses to pair them itself; PEM can hold anything.
+    // OpenSSL refuses to export a mismatched pair, but a PEM file can contain anything.
     let mixed = [other.key.to_pem().as_bytes(), local.chain_pem().as_bytes()].concat();
     let text = read(&mixed).unwrap_err().to_string();
     assert!(text.contains("does not belong to the certificate of CN=node"), "{text}");
@@ -139,7 +139,7 @@ fn each_fault_of_a_file_has_its_error() {
 }
 
 #[test]
-fn encrypted_pem_goes_both_ways() {
+fn encrypted_pem_is_exchanged_in_both_directions() {
     let (_, local) = certificate(KeyAlgorithm::Rsa2048);
     let bench = Bench::new();
     bench.write("out.pem", local.to_pem(Some(PASSWORD)).unwrap().as_bytes());

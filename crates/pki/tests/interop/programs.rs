@@ -1,4 +1,4 @@
-//! Starts programs; what they say is part of a failure.
+//! Runs external programs, and includes their output in test failures.
 
 use std::io::Write;
 use std::path::PathBuf;
@@ -14,7 +14,7 @@ pub(crate) fn now_ms() -> u64 {
     flotilla_clock::machine_ms()
 }
 
-/// A folder with files of one test.
+/// A folder for the files of one test.
 pub(crate) struct Bench {
     folder: tempfile::TempDir,
 }
@@ -43,7 +43,7 @@ impl Bench {
         said
     }
 
-    /// Whether it succeeded, and what it said on both streams.
+    /// Returns whether the program succeeded, and its output from both streams.
     pub(crate) fn attempt(&self, program: &str, package: &str, arguments: &[&str]) -> (bool, String) {
         let mut command = Command::new(program);
         command.args(arguments).current_dir(self.folder.path()).env("LC_ALL", "C");
@@ -61,7 +61,7 @@ impl Bench {
     }
 
     pub(crate) fn keytool(&self, line: &str) -> String {
-        // The compiler of the second stage costs more than it saves in so short a run.
+        // The second-tier JIT compiler costs more than it saves in such a short run.
         let quick = ["-J-XX:TieredStopAtLevel=1", "-J-XX:+UseSerialGC"].into_iter();
         let arguments: Vec<String> = quick.chain(line.split(' ')).map(str::to_owned).collect();
         self.run("keytool", "default-jre-headless", &arguments.iter().map(String::as_str).collect::<Vec<_>>())

@@ -1,4 +1,4 @@
-//! Certificate requests, judged and signed by OpenSSL, and the certificates that must not become local ones.
+//! Certificate requests that OpenSSL verifies and signs, and certificates that must be rejected as local certificates.
 
 use flotilla_pki::{
     Bundle, BundleError, CertificateRequest, Credentials, CredentialsParts, KeyAlgorithm, RevokedSerials, Store,
@@ -35,7 +35,7 @@ fn a_company_ca_signs_a_request_and_the_reply_becomes_the_certificate() {
         }
         make_authority(&bench);
         sign(&bench, "a.csr", "20", "subjectAltName=DNS:a.example\nextendedKeyUsage=serverAuth,clientAuth\n");
-        // The chain in the wrong order, as it happens.
+        // The chain is in the wrong order, as sometimes happens.
         let reply = [bench.read("ca.pem"), bench.read("leaf.pem")].concat();
         let store = Store::open(bench.path("pki")).unwrap();
         let local = store.import_reply(&alias(), &reply, now_ms()).unwrap();
@@ -48,7 +48,7 @@ fn a_company_ca_signs_a_request_and_the_reply_becomes_the_certificate() {
 }
 
 #[test]
-fn a_reply_to_another_request_is_refused_and_the_request_goes_on_waiting() {
+fn a_reply_to_another_request_is_refused_and_the_request_stays_pending() {
     let bench = Bench::new();
     let store = Store::open(bench.path("pki")).unwrap();
     let request = || CertificateRequest::generate("a.example", &[], KeyAlgorithm::default()).unwrap();
@@ -61,7 +61,7 @@ fn a_reply_to_another_request_is_refused_and_the_request_goes_on_waiting() {
     assert!(matches!(store.import_reply(&alias(), b"junk", now_ms()), Err(StoreError::Import(_))));
     assert_eq!(store.list_requests().unwrap(), [alias()]);
     assert!(store.load_local(&alias()).unwrap().is_none());
-    // One certificate in DER is a form in which CAs reply, too.
+    // CAs may also reply with a single certificate in DER.
     bench.write("waiting.csr", store.load_request(&alias()).unwrap().unwrap().request_pem.as_bytes());
     sign(&bench, "waiting.csr", "20", "subjectAltName=DNS:a.example\n");
     bench.openssl("x509 -in leaf.pem -outform der -out leaf.der");
@@ -72,7 +72,7 @@ fn a_reply_to_another_request_is_refused_and_the_request_goes_on_waiting() {
 }
 
 #[test]
-fn certificates_that_cannot_serve_are_refused_with_the_reason() {
+fn unusable_certificates_are_refused_with_the_reason() {
     let bench = Bench::new();
     make_authority(&bench);
     bench.openssl(
@@ -98,7 +98,7 @@ fn certificates_that_cannot_serve_are_refused_with_the_reason() {
     }
     sign(&bench, "leaf.csr", "20", "basicConstraints=CA:TRUE\n");
     assert!(matches!(import(now_ms()), Some(UnusableCertificate::IsAuthority { .. })));
-    // As public CAs issue them.
+    // Public CAs issue server-only certificates like this one.
     sign(&bench, "leaf.csr", "20", "subjectAltName=DNS:a\nextendedKeyUsage=serverAuth\n");
     assert_eq!(import(now_ms()), None);
     let file = [bench.read("leaf.key"), bench.read("leaf.pem")].concat();

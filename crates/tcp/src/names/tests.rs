@@ -7,7 +7,7 @@ use super::*;
 const OLD: [u8; 4] = [10, 0, 0, 1];
 const NEW: [u8; 4] = [10, 0, 0, 2];
 
-/// A name says what its server does.
+/// A fake resolver whose behaviour is selected by the name.
 fn resolve(name: String) -> BoxFuture<'static, io::Result<Vec<IpAddr>>> {
     async move {
         match name.split('.').next().unwrap_or_default() {
@@ -36,7 +36,7 @@ fn only(address: [u8; 4], proven: bool) -> Candidates {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_name_that_was_never_reached_has_to_be_found() {
+async fn a_name_without_a_known_address_waits_for_its_lookup() {
     let names = Names::with(resolve);
     let refused = LookupError::Refused("Name or service not known".to_owned());
     for (name, expected) in [
@@ -51,7 +51,7 @@ async fn a_name_that_was_never_reached_has_to_be_found() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_address_that_worked_serves_while_no_name_server_answers() {
+async fn the_last_working_address_is_used_while_dns_is_unavailable() {
     let names = Names::with(resolve);
     for (name, expected) in [
         // The host has moved, and the name server returns its new address.
@@ -64,13 +64,13 @@ async fn an_address_that_worked_serves_while_no_name_server_answers() {
         names.prove(name, OLD.into());
         assert_eq!(ask(&names, name).await, expected, "{name}");
     }
-    // A lookup goes on though nobody waits for it, and serves the next one.
+    // The lookup continues without a waiting caller, and the next caller gets its result.
     sleep(Duration::from_secs(5)).await;
     assert_eq!(ask(&names, "slow.test").await, (Ok((only(NEW, false), true)), 0.25));
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_is_remembered_is_bounded_and_told() {
+async fn remembered_addresses_are_bounded_and_changes_are_signalled() {
     let (names, prefix) = (Names::with(resolve), "n");
     let mut changes = names.changes();
     for number in 0..=NAMES_MAX {

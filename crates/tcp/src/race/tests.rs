@@ -51,7 +51,7 @@ async fn outcome(hosts: &[(&str, Host)], proven: Option<&str>) -> (Result<String
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_silent_address_costs_a_quarter_of_a_second() {
+async fn an_unresponsive_address_costs_a_quarter_of_a_second() {
     let connects = |address: &str| Ok(address.to_owned());
     let (refused, late) = (Err(ErrorKind::ConnectionRefused), Err(ErrorKind::TimedOut));
     for (hosts, proven, expected) in [
@@ -59,11 +59,11 @@ async fn a_silent_address_costs_a_quarter_of_a_second() {
         (&[("10.0.0.1", Drops), ("10.0.0.2", Answers(5))], None, (connects("10.0.0.2"), 255)),
         (&[("fd00::1", Drops), ("fd00::2", Drops), ("10.0.0.1", Answers(5))], None, (connects("10.0.0.1"), 255)),
         (&[("fd00::1", Drops), ("10.0.0.1", Answers(5))], Some("10.0.0.1"), (connects("10.0.0.1"), 5)),
-        // A slow one is not given up for the sake of the next.
+        // A slow attempt is not cancelled when the next one starts.
         (&[("fd00::1", Answers(300)), ("10.0.0.1", Drops)], None, (connects("fd00::1"), 300)),
         (&[("fd00::1", Refuses(1)), ("10.0.0.1", Answers(5))], None, (connects("10.0.0.1"), 6)),
         (&[("fd00::1", HasNoWay), ("10.0.0.1", Answers(5))], None, (connects("10.0.0.1"), 5)),
-        // Whether the process is gone: only who served before, or all, can say.
+        // The process counts as gone only if the proven address refuses, or all addresses do.
         (&[("10.0.0.1", Refuses(1))], None, (refused.clone(), 1)),
         (&[("fd00::1", Refuses(1)), ("10.0.0.1", Refuses(1))], None, (refused.clone(), 2)),
         (&[("fd00::1", HasNoWay), ("10.0.0.1", Refuses(1))], None, (refused.clone(), 1)),
@@ -80,7 +80,7 @@ async fn a_silent_address_costs_a_quarter_of_a_second() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn addresses_that_come_late_take_part() {
+async fn addresses_that_arrive_late_are_also_tried() {
     let hosts = [("10.0.0.1", Drops), ("10.0.0.2", Answers(5))];
     let known = || Candidates { addresses: vec![address("10.0.0.1")], proven: None };
     let more = async {
@@ -91,7 +91,7 @@ async fn addresses_that_come_late_take_part() {
     let connected = race(known(), Box::pin(more.fuse()), |wanted| dial(&hosts, wanted)).await.unwrap();
     assert_eq!((connected.0, begun.elapsed().as_millis()), (address("10.0.0.2"), 5005));
 
-    // A refusal by the proven address does not wait for a name server that is silent.
+    // A refusal by the proven address does not wait for an unresponsive name server.
     let hosts = [("10.0.0.1", Refuses(1))];
     let proven = Candidates { proven: Some(address("10.0.0.1")), ..known() };
     let refused = race::<(), _>(proven, pending().fuse(), |wanted| dial(&hosts, wanted)).await;
@@ -99,7 +99,7 @@ async fn addresses_that_come_late_take_part() {
 }
 
 #[test]
-fn families_take_turns() {
+fn address_families_alternate() {
     for (addresses, proven, expected) in [
         (&["fd00::1", "fd00::2", "10.0.0.1"][..], None, &["fd00::1", "10.0.0.1", "fd00::2"][..]),
         (&["10.0.0.1", "10.0.0.2", "fd00::1"], None, &["10.0.0.1", "fd00::1", "10.0.0.2"]),

@@ -1,4 +1,4 @@
-//! From the queue to the receiver, one batch at a time.
+//! Exports spans from the queue to the receiver, one batch at a time.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,11 +13,11 @@ use crate::telemetry::{Counters, add};
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Limits {
-    /// Spans that wait. A span has about 1 KiB, so this is some 8 MiB, and what 1000 files a second make in a second.
+    /// The capacity of the queue. At about 1 KiB per span this is some 8 MiB, or one second's worth at 1000 files a second.
     pub(crate) queue: usize,
-    /// Spans in one request: what OpenTelemetry's own batches have.
+    /// The number of spans in one request, as in OpenTelemetry's own batches.
     pub(crate) batch: usize,
-    /// How long a span waits for company.
+    /// How long a span waits for its batch to fill.
     pub(crate) linger: Duration,
 }
 
@@ -27,7 +27,7 @@ impl Default for Limits {
     }
 }
 
-/// Exports until `stop`, then what is left. Ends early when the receiver fails after that: nobody waits for it any longer.
+/// Exports until `stop`, and then drains the queue. The drain is abandoned if the receiver fails.
 pub(crate) async fn run(
     sink: &mut impl Sink,
     queue: &mut mpsc::Receiver<SpanData>,
@@ -42,13 +42,13 @@ pub(crate) async fn run(
             Ok(()) => {
                 add(&counters.exported, spans);
                 if std::mem::take(&mut failing) {
-                    tracing::info!(lost = counters.counts().export_failed, "traces are exported again");
+                    tracing::info!(lost = counters.counts().export_failed, "traces are being exported again");
                 }
             }
             Err(reason) => {
                 add(&counters.export_failed, spans);
                 if !std::mem::replace(&mut failing, true) {
-                    tracing::warn!(reason, "traces cannot be exported and are lost until they can");
+                    tracing::warn!(reason, "traces cannot be exported and are being dropped");
                 }
                 if stop.is_cancelled() {
                     queue.close();
@@ -62,7 +62,7 @@ pub(crate) async fn run(
     }
 }
 
-/// A batch that is full or whose first span has waited long enough; nothing at the end.
+/// Waits until a batch is full or its first span has waited long enough. Returns `None` at the end.
 async fn next(queue: &mut mpsc::Receiver<SpanData>, limits: Limits, stop: &CancellationToken) -> Option<Vec<SpanData>> {
     let mut batch = Vec::new();
     let mut send_at: Option<Instant> = None;

@@ -1,4 +1,4 @@
-//! The way of spans out of the process.
+//! The export of spans from the process.
 
 mod batches;
 mod otlp;
@@ -11,12 +11,12 @@ use flotilla_model::{Isolated, NodeId};
 pub(crate) use batches::{Limits, run};
 pub(crate) use otlp::Otlp;
 
-/// Where spans go and what they say of this process.
+/// The destination of spans, and the attributes that describe this process.
 #[derive(Clone, Debug)]
 pub struct ExportConfig {
     /// The base URL of an OTLP receiver, without a trailing slash.
     pub endpoint: String,
-    /// The share of traces, from 0 to 1.
+    /// The fraction of traces that are sampled, from 0 to 1.
     pub sample_ratio: f64,
     pub service_name: String,
     pub software_version: &'static str,
@@ -28,7 +28,7 @@ pub struct ExportConfig {
 /// Why traces cannot be exported.
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
-    #[error("the HTTP client for traces cannot be made")]
+    #[error("the HTTP client for traces cannot be created")]
     Client(#[source] reqwest::Error),
     #[error("the export of traces cannot be set up: see telemetry.otlp_endpoint and the OTEL_EXPORTER_OTLP_ variables")]
     Exporter(#[source] opentelemetry_otlp::ExporterBuildError),
@@ -52,8 +52,8 @@ impl fmt::Debug for ExportGate {
     }
 }
 
-/// Takes batches of spans.
+/// A destination for batches of spans.
 pub(crate) trait Sink: Send + 'static {
-    /// Answers when the receiver has them, or why it has not. Takes a bounded time.
+    /// Returns when the receiver has accepted the batch or the export has failed. Always finishes in bounded time.
     fn take(&self, batch: Vec<opentelemetry_sdk::trace::SpanData>) -> impl Future<Output = Result<(), String>> + Send;
 }

@@ -1,4 +1,4 @@
-//! OTLP over HTTP with protobuf, by the OpenTelemetry project's exporter over the workspace's HTTP client.
+//! OTLP over HTTP with protobuf, using the OpenTelemetry project's exporter and the workspace's HTTP client.
 
 use std::error::Error;
 use std::sync::Arc;
@@ -15,14 +15,14 @@ use rustls::ClientConfig;
 
 use super::{ExportConfig, ExportGate, Sink, StartError};
 
-/// A receiver is near; one that cannot even be reached in this time is away.
+/// Receivers are nearby, so one that cannot be reached within this time is down.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
-/// One request. A batch is a few hundred kilobytes.
+/// The timeout for one request. A batch is a few hundred kilobytes.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
-/// A batch with its retries; the queue has to hold what is made in the meantime.
+/// The timeout for a batch, including retries. The queue has to hold the spans created in the meantime.
 const BATCH_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The exporter, and why it failed last.
+/// The exporter and the cause of its last failure.
 #[derive(Debug)]
 pub(crate) struct Otlp {
     exporter: SpanExporter,
@@ -31,7 +31,7 @@ pub(crate) struct Otlp {
 }
 
 impl Otlp {
-    /// `tls` says whom to trust over HTTPS.
+    /// `tls` sets the trusted CAs for HTTPS.
     pub(crate) fn new(config: &ExportConfig, tls: ClientConfig) -> Result<Self, StartError> {
         let client = reqwest::Client::builder()
             .tls_backend_preconfigured(tls)
@@ -79,7 +79,7 @@ fn resource(config: &ExportConfig) -> Resource {
         .build()
 }
 
-/// The client, which keeps the cause of a failure: the exporter's own error says only that there was one.
+/// An HTTP client that records the cause of a failure, because the exporter's own error does not include it.
 #[derive(Debug)]
 struct Told {
     client: reqwest::Client,
@@ -116,7 +116,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_failure_has_its_cause() {
+    async fn a_failure_includes_its_cause() {
         let port = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
         let config = ExportConfig {
             endpoint: format!("http://127.0.0.1:{port}"),

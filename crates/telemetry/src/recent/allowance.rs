@@ -1,10 +1,10 @@
-//! How many lines routes may have kept.
+//! Limits the rate at which lines from routes are kept.
 
-/// A route may write a line for each of fifty thousand events a second. They would push out what the node itself has to say, and
-/// cost a tenth of all that is done for an event.
+/// A route may write a line for each of fifty thousand events a second. Keeping them all would push out the node's own lines, and would
+/// account for a tenth of the cost of an event.
 const LINES_PER_S: u32 = 100;
 
-/// Counts anew each second.
+/// A counter that resets every second.
 #[derive(Default)]
 pub(super) struct Allowance {
     second: u64,
@@ -12,7 +12,7 @@ pub(super) struct Allowance {
 }
 
 impl Allowance {
-    /// Whether one more may be kept in this second of the wall clock.
+    /// Whether another line may be kept in this second of the wall clock.
     pub(super) fn take(&mut self, second: u64) -> bool {
         if self.second != second {
             *self = Self { second, taken: 0 };
@@ -28,7 +28,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_second_has_its_own_lines() {
+    fn the_allowance_resets_every_second() {
         let mut allowance = Allowance::default();
         let mut kept_in = |second| (0..1000).filter(|_| allowance.take(second)).count();
         assert_eq!((kept_in(7), kept_in(7), kept_in(8)), (LINES_PER_S as usize, 0, LINES_PER_S as usize));

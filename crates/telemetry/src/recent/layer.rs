@@ -1,4 +1,4 @@
-//! How lines get into the ring.
+//! The `tracing` layer that adds lines to the ring.
 
 use std::fmt;
 
@@ -12,7 +12,7 @@ use super::ring::RecentLines;
 use crate::output::ROUTE_TARGET;
 
 impl RecentLines {
-    /// Keeps every line that reaches it, of routes not too many: put it behind the filter of the log.
+    /// A layer that keeps every line that reaches it, with a rate limit for routes. Install it behind the log's filter.
     pub fn layer<S: Subscriber>(&self) -> impl Layer<S> + use<S> {
         RecentLayer(self.clone())
     }
@@ -37,7 +37,7 @@ struct Reader<'a>(&'a mut LogLine);
 impl Visit for Reader<'_> {
     fn record_str(&mut self, field: &Field, value: &str) {
         match field.name() {
-            // Records of the `log` crate say here where they come from.
+            // Records from the `log` crate carry their target in this field.
             "log.target" => self.0.target = value.to_owned().into(),
             name if name.starts_with("log.") => {}
             name => self.0.note(name, format_args!("{value}")),
@@ -60,7 +60,7 @@ mod tests {
     use crate::recent::Span;
 
     #[test]
-    fn what_is_logged_is_kept_with_its_fields() {
+    fn logged_lines_are_kept_with_their_fields() {
         let recent = RecentLines::default();
         let subscriber = tracing_subscriber::registry().with(recent.layer());
         tracing::subscriber::with_default(subscriber, || {
@@ -73,7 +73,7 @@ mod tests {
     }
 
     #[test]
-    fn a_busy_route_leaves_room_for_what_the_node_says() {
+    fn a_busy_route_leaves_room_for_the_nodes_own_lines() {
         let recent = RecentLines::default();
         let subscriber = tracing_subscriber::registry().with(recent.layer());
         tracing::subscriber::with_default(subscriber, || {

@@ -1,4 +1,4 @@
-//! One line.
+//! One log line.
 
 use std::borrow::Cow;
 use std::fmt::{self, Write};
@@ -7,9 +7,9 @@ use tracing::Level;
 
 use super::secrets::{hidden_value, without_secrets};
 
-/// How a library calls the text of a line among its fields.
+/// The name of the field in which `tracing` passes the message.
 const MESSAGE: &str = "message";
-/// Longer messages are cut: a line is to be read by people.
+/// Longer messages are truncated, since a line is meant for human readers.
 const MESSAGE_BYTES_MAX: usize = 4096;
 const VALUE_BYTES_MAX: usize = 1024;
 /// `tracing` itself allows no more.
@@ -17,28 +17,28 @@ const FIELDS_MAX: usize = 32;
 /// The approximate memory overhead of a line in bytes, in addition to its texts.
 const AROUND_THE_TEXTS: usize = 128;
 
-/// Nodes under load write a line for each event, so it is kept in few pieces.
+/// One log line. It uses few allocations, because a node under load logs a line for each event.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LogLine {
-    /// Microseconds since the Unix epoch. No two lines of a process have the same: it is the line's name on its node.
+    /// Microseconds since the Unix epoch. The value is unique within a process, so it also identifies the line on its node.
     pub at_us: u64,
     pub level: Level,
-    /// The part that says it.
+    /// The component that logged the line.
     pub target: Cow<'static, str>,
-    /// Message and values, one after the other.
+    /// The message and the field values, concatenated.
     texts: String,
-    /// Name of each, and where its text ends.
+    /// The name of each field, and the end of its value in `texts`.
     ends: Vec<(&'static str, usize)>,
 }
 
 impl LogLine {
-    /// A line without a time yet, that will have so many fields.
+    /// Creates a line without a timestamp, with room for `fields` fields.
     pub(super) fn new(level: Level, target: &'static str, fields: usize) -> Self {
         let ends = Vec::with_capacity(fields.min(FIELDS_MAX));
         Self { at_us: 0, level, target: Cow::Borrowed(target), texts: String::with_capacity(64), ends }
     }
 
-    /// Adds the message or a field. What looks like a secret is left out.
+    /// Adds the message or a field. Anything that looks like a secret is hidden.
     pub(super) fn note(&mut self, name: &'static str, value: fmt::Arguments<'_>) {
         if self.ends.len() == FIELDS_MAX {
             return;
@@ -67,7 +67,7 @@ impl LogLine {
         self.texts().find(|(name, _)| *name == MESSAGE).map_or("", |(_, text)| text)
     }
 
-    /// In the order in which they were given.
+    /// The fields, in their original order.
     pub fn fields(&self) -> impl Iterator<Item = (&'static str, &str)> {
         self.texts().filter(|(name, _)| *name != MESSAGE)
     }
@@ -76,7 +76,7 @@ impl LogLine {
         AROUND_THE_TEXTS + self.texts.capacity() + self.ends.capacity() * size_of::<(&str, usize)>()
     }
 
-    /// All of it as text, in which people search: `flotilla_node: a message name=value`.
+    /// The whole line as searchable text: `flotilla_node: a message name=value`.
     pub fn text(&self) -> String {
         let mut text = format!("{}: {}", self.target, self.message());
         for (name, value) in self.fields() {

@@ -1,7 +1,7 @@
-//! The last lines of this node's log, kept in memory: what any node can be asked for, whoever takes the log of the process.
+//! The most recent lines of this node's log, kept in memory so that they can be queried through any node, wherever the process's log goes.
 //!
-//! Lines come from a layer of `tracing`, behind the same filter as what is written to standard error. Nothing is kept on disk: a
-//! process that ends takes its lines with it, and its log is where the supervisor of the process has put it.
+//! The lines come from a `tracing` layer behind the same filter as standard error. Nothing is kept on disk, so they are lost when the
+//! process exits. The permanent log is wherever the service manager stores it.
 
 mod allowance;
 mod layer;

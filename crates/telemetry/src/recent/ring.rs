@@ -9,14 +9,14 @@ use parking_lot::Mutex;
 use super::allowance::Allowance;
 use super::line::LogLine;
 
-/// An idle node says a few lines an hour and one in trouble some in a second: hours of it, in a few megabytes. Beyond either bound the
-/// oldest line goes, and is counted.
+/// An idle node logs a few lines an hour, and a node in trouble a few a second, so the ring holds hours of lines in a few megabytes. Beyond
+/// either limit, the oldest line is dropped and counted.
 const LINES_MAX: usize = 10_000;
 const BYTES_MAX: usize = 4 << 20;
-/// The size limit of one answer, so that it fits into a message between nodes.
+/// The size limit of one response, so that it fits into a message between nodes.
 const ANSWER_BYTES_MAX: usize = 1 << 20;
 
-/// The last lines of this process; a cheap handle.
+/// A cheap handle to this process's most recent lines.
 #[derive(Clone, Default)]
 pub struct RecentLines(Arc<Mutex<Ring>>);
 
@@ -29,17 +29,17 @@ struct Ring {
     of_routes: Allowance,
 }
 
-/// Which part of the lines, and from which end.
+/// A range of lines, and the order in which to return them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Span {
-    /// Newest first, those before this time.
+    /// The lines before this time, newest first.
     Before(u64),
-    /// Oldest first, those after this time.
+    /// The lines after this time, oldest first.
     After(u64),
 }
 
 impl Span {
-    /// All, newest first.
+    /// All lines, newest first.
     pub fn newest() -> Self {
         Self::Before(u64::MAX)
     }
@@ -49,13 +49,13 @@ impl Span {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Selection {
     pub lines: Vec<LogLine>,
-    /// There are further ones that fit, behind the last.
+    /// Whether more matching lines follow the last one returned.
     pub has_more: bool,
-    /// Lines that the ring has, whether they fit or not.
+    /// The number of lines in the ring, whether or not they match.
     pub kept: u64,
-    /// Lines that had to make room since the process began, or were too many of routes.
+    /// Lines dropped since the process started, to make room or because routes exceeded their rate limit.
     pub lost: u64,
-    /// Times of the first and the last line that the ring has; 0: it has none.
+    /// The times of the first and last lines in the ring; 0 if it is empty.
     pub oldest_us: u64,
     pub newest_us: u64,
 }
@@ -70,7 +70,7 @@ impl RecentLines {
         takes
     }
 
-    /// The wall clock names the line; one that stands still or goes back is helped on.
+    /// Keeps a line, identified by its wall-clock time. The time is bumped if the clock has not advanced or has gone back.
     pub(super) fn keep(&self, mut line: LogLine) {
         let now_us = u64::try_from(since_epoch().as_micros()).unwrap_or(u64::MAX);
         let mut ring = self.0.lock();
@@ -78,7 +78,7 @@ impl RecentLines {
         ring.push(line);
     }
 
-    /// The lines of a span that are wanted.
+    /// Returns the lines in `span` that match `wanted`.
     pub fn select(&self, span: Span, limit: usize, wanted: impl Fn(&LogLine) -> bool) -> Selection {
         // Search a copy, so that threads that log do not wait for the search.
         let (lines, lost, newest_us) = {
@@ -148,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn lines_are_read_from_either_end_page_by_page() {
+    fn lines_can_be_paged_from_either_end() {
         let recent = recent((1..=5).map(|number| number.to_string()));
         let first = recent.select(Span::newest(), 2, |_| true);
         assert_eq!((messages(&first), first.has_more, first.kept, first.lost), (vec!["5", "4"], true, 5, 0));
@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn the_oldest_make_room_and_are_counted() {
+    fn the_oldest_lines_are_dropped_and_counted() {
         let many = recent((0..LINES_MAX + 3).map(|number| number.to_string())).select(Span::newest(), 1, |_| true);
         assert_eq!((many.kept, many.lost), (LINES_MAX as u64, 3));
         let large = recent((0..2000).map(|_| "x".repeat(4000)));

@@ -1,5 +1,5 @@
-//! A second look for secrets. No part logs one; should one do so by mistake, the log of the node is for those who run its host, but what
-//! is kept here is for every administrator.
+//! A second line of defence against logged secrets. No component should log one, but a mistake would matter more here: only the host's
+//! operators can read the node's log, whereas every administrator can read these lines.
 
 use std::borrow::Cow;
 use std::sync::LazyLock;
@@ -7,15 +7,15 @@ use std::sync::LazyLock;
 use aho_corasick::AhoCorasick;
 
 const HIDDEN: &str = "(hidden)";
-/// Fields that are called so hold secrets, or are refused to be told apart from them.
+/// Fields with these names are treated as secrets, whether or not they contain one.
 const SECRET_NAMES: [&str; 7] =
     ["password", "secret", "token", "authorization", "cookie", "private_key", "credentials"];
 /// Prefixes that introduce a secret. The prefix itself is shown; the value after it is hidden.
 const BEGINNINGS: [&str; 6] = ["flt_", "Bearer ", "Basic ", "password=", "token=", "secret="];
-/// From here on nothing is shown: a key goes over many lines.
+/// Everything after this marker is hidden, because a key spans many lines.
 const PRIVATE_KEY: &str = "PRIVATE KEY-----";
 
-/// Nearly all texts have no sign of a secret, and are looked through once.
+/// Almost no text contains a sign of a secret, so a single scan is usually enough.
 static SIGNS: LazyLock<AhoCorasick> = LazyLock::new(|| {
     let signs = BEGINNINGS.iter().chain([&PRIVATE_KEY]);
     AhoCorasick::new(signs).unwrap_or_else(|error| unreachable!("seven short patterns: {error}"))
@@ -26,7 +26,7 @@ pub(super) fn hidden_value(name: &str) -> Option<&'static str> {
     SECRET_NAMES.iter().any(|secret| name.eq_ignore_ascii_case(secret)).then_some(HIDDEN)
 }
 
-/// The text without what looks like a secret.
+/// The text with anything that looks like a secret hidden.
 pub(super) fn without_secrets(text: &str) -> Cow<'_, str> {
     if !SIGNS.is_match(text) {
         return Cow::Borrowed(text);
@@ -57,7 +57,7 @@ fn first_beginning(text: &str) -> Option<(usize, &'static str)> {
     BEGINNINGS.iter().filter_map(|beginning| Some((text.find(beginning)?, *beginning))).min()
 }
 
-/// Up to what no token and no value of a query has.
+/// A secret ends at the first character that cannot occur in a token or a query value.
 fn secret_length(text: &str) -> usize {
     let ends = |c: char| c.is_whitespace() || matches!(c, '"' | '\'' | '&' | ',' | ';' | ')' | '>');
     text.find(ends).unwrap_or(text.len())
@@ -68,7 +68,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_looks_like_a_secret_is_hidden() {
+    fn text_that_looks_like_a_secret_is_hidden() {
         for (text, shown) in [
             ("the node serves", "the node serves"),
             ("got flt_abc123, refused", "got flt_(hidden), refused"),

@@ -16,12 +16,12 @@ pub struct EventRun<'a> {
     pub event: EventId,
     pub kind: &'a str,
     pub account: &'a str,
-    /// The node that took the file or the event.
+    /// The node that received the file or the event.
     pub origin: NodeId,
     pub worker: WorkerId,
-    /// The number of the lease, from 1.
+    /// The number of the attempt, starting at 1.
     pub attempt: u32,
-    /// From the publishing to the first run.
+    /// The time from publishing to the first run.
     pub wait: Option<Duration>,
 }
 
@@ -44,9 +44,9 @@ pub enum StepEnd<'a> {
     OutcomeUnknown {
         reason: &'a str,
     },
-    /// Somebody else has the event now: what came of the step counts for nothing.
+    /// Another worker has the event now, so the step's result is discarded.
     LeaseLost,
-    /// The step runs again later, without having failed.
+    /// The step has not failed, but will run again later.
     Waiting,
 }
 
@@ -62,7 +62,7 @@ impl<'a> RunEnd<'a> {
 }
 
 impl<'a> StepEnd<'a> {
-    /// The name in attributes and labels.
+    /// The name used in attributes and labels.
     pub fn name(self) -> &'static str {
         self.told().0
     }
@@ -73,12 +73,12 @@ impl<'a> StepEnd<'a> {
             Self::Failed { reason } => ("failed", Some(reason)),
             Self::OutcomeUnknown { reason } => ("outcome-unknown", Some(reason)),
             Self::Waiting => ("waiting", None),
-            Self::LeaseLost => ("lease-lost", Some("the lease is not valid any more")),
+            Self::LeaseLost => ("lease-lost", Some("the lease is no longer valid")),
         }
     }
 }
 
-/// A run under way.
+/// The span of a run in progress.
 #[derive(Debug)]
 pub struct EventSpan(Span);
 
@@ -98,7 +98,7 @@ impl EventSpan {
         Self(span)
     }
 
-    /// A step begins; `kind` is its name in routes, `index` its place in this one.
+    /// Starts the span of a step. `kind` is the step's name in routes, and `index` its position in this route.
     pub fn step(&self, index: u32, kind: &'static str) -> StepSpan {
         let mut span = self.0.child("step");
         span.set("flotilla.step", i64::from(index));
@@ -111,12 +111,12 @@ impl EventSpan {
     }
 }
 
-/// A step under way.
+/// The span of a step in progress.
 #[derive(Debug)]
 pub struct StepSpan(Span);
 
 impl StepSpan {
-    /// The W3C `traceparent` header for calls that the step makes; nothing when its trace is not exported.
+    /// The W3C `traceparent` header for calls that the step makes; `None` if its trace is not exported.
     pub fn traceparent(&self) -> Option<String> {
         self.0.traceparent()
     }

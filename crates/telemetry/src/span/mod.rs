@@ -1,4 +1,4 @@
-//! Spans: each ends by itself, at the latest when it is dropped, so that work that was cut off is told of as such.
+//! Spans. A span that is dropped ends automatically, so interrupted work is reported as cut off.
 
 mod event;
 mod publish;
@@ -20,12 +20,12 @@ pub use upload::{Upload, UploadSpan};
 use crate::trace::Trace;
 use crate::tracer::Shared;
 
-/// Reasons of failures come from anywhere; of longer ones the beginning will do.
+/// Failure reasons can come from anywhere, so long ones are truncated.
 const REASON_BYTES_MAX: usize = 1024;
 
-/// Something that takes time. Nothing, when its trace is not among those that are traced.
+/// A timed operation. It is a no-op if its trace is not sampled.
 #[derive(Debug)]
-#[must_use = "a span that is dropped at once tells of work that was cut off"]
+#[must_use = "a span that is dropped immediately reports its work as cut off"]
 pub struct Span(Option<Box<Open>>);
 
 #[derive(Debug)]
@@ -43,12 +43,12 @@ struct Open {
 }
 
 impl Span {
-    /// The first span of a trace.
+    /// The root span of a trace.
     fn root(shared: &Arc<Shared>, trace: Trace, name: &'static str, kind: SpanKind, started: SystemTime) -> Self {
         Self::open(shared, trace.id(), trace.root(), (SpanId::INVALID, false), name, kind, started)
     }
 
-    /// A child of the first span of a trace, which may have been made on another node.
+    /// A child of a trace's root span, which may have been created on another node.
     fn below_root(shared: &Arc<Shared>, trace: Trace, is_remote: bool, name: &'static str, kind: SpanKind) -> Self {
         let (id, parent) = (shared.new_span_id(), (trace.root(), is_remote));
         Self::open(shared, trace.id(), id, parent, name, kind, flotilla_clock::now())
@@ -87,7 +87,7 @@ impl Span {
         }
     }
 
-    /// The W3C header that names this span to whoever is called.
+    /// The W3C header that identifies this span to a called service.
     fn traceparent(&self) -> Option<String> {
         let open = self.0.as_ref()?;
         Some(format!("00-{}-{}-01", open.trace, open.id))
@@ -151,7 +151,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn long_reasons_are_cut_between_characters() {
+    fn long_reasons_are_truncated_at_a_character_boundary() {
         assert_eq!(shortened("no answer"), "no answer");
         let long = "ä".repeat(REASON_BYTES_MAX);
         assert_eq!(shortened(&format!("x{long}")).len(), REASON_BYTES_MAX - 1);

@@ -1,5 +1,4 @@
-//! An event that an application has published: it has a trace of its own, or goes on in its publisher's. Either way this is
-//! its first span.
+//! The first span of an event that an application has published. The event either has its own trace or continues its publisher's.
 
 use std::time::{Duration, UNIX_EPOCH};
 
@@ -13,12 +12,12 @@ use crate::tracer::Tracer;
 /// The details of a published event, once the log has assigned its id.
 #[derive(Clone, Copy, Debug)]
 pub struct Publish<'a> {
-    /// The event's own, or the one that its publisher has named.
+    /// The event's own trace, or the one that its publisher specified.
     pub trace: Trace,
     pub event: EventId,
     pub kind: &'a str,
     pub account: &'a str,
-    /// When the request came, Unix time.
+    /// When the request arrived, in Unix time.
     pub started_ms: u64,
 }
 

@@ -1,4 +1,4 @@
-//! An upload: the bytes to the disks, then the command that makes the file appear.
+//! The spans of an upload: writing the bytes to the disks, then committing the command that makes the file visible.
 
 use std::fmt;
 use std::net::SocketAddr;
@@ -19,16 +19,16 @@ pub struct Upload<'a> {
     pub blob: BlobId,
     pub account: &'a str,
     pub path: &'a str,
-    /// As in the transfer log.
+    /// The protocol, as named in the transfer log.
     pub protocol: &'static str,
     pub client: Option<SocketAddr>,
-    /// The client's W3C header: becomes a link to their trace.
+    /// The client's W3C header, which becomes a link to the client's trace.
     pub traceparent: Option<&'a str>,
-    /// When the request came, Unix time.
+    /// When the request arrived, in Unix time.
     pub started_ms: u64,
 }
 
-/// An upload under way.
+/// The span of an upload in progress.
 #[derive(Debug)]
 pub struct UploadSpan(Span);
 
@@ -49,7 +49,7 @@ impl UploadSpan {
         Self(span)
     }
 
-    /// The bytes go to the disks of this node and of others.
+    /// Starts the span for writing the bytes to the disks of this node and others.
     pub fn store(&self) -> Span {
         self.0.child("store")
     }
@@ -62,12 +62,12 @@ impl UploadSpan {
         }
     }
 
-    /// The command that makes the file appear goes into the log.
+    /// Starts the span for committing the command that makes the file visible.
     pub fn commit(&self) -> Span {
         self.0.child("commit")
     }
 
-    /// The client gets its answer.
+    /// Ends the span when the client gets its response.
     pub fn end_with<T, E: fmt::Display>(self, result: &Result<T, E>) {
         self.0.end_with(result);
     }

@@ -12,7 +12,7 @@ use crate::{EventRun, Publish, RunEnd, StepEnd, Trace, Upload};
 
 const BLOB: BlobId = BlobId(0x0192_f3a4_b5c6_d7e8_f900_1122_3344_5566);
 
-/// A receiver in memory, that can be told how to behave.
+/// An in-memory receiver whose behaviour the test controls.
 #[derive(Clone, Default)]
 struct Receiver {
     spans: Arc<Mutex<Vec<SpanData>>>,
@@ -146,7 +146,7 @@ async fn a_file_has_one_trace_on_all_nodes() {
 }
 
 #[tokio::test]
-async fn an_event_of_an_application_has_a_trace_that_begins_with_its_publishing() {
+async fn the_trace_of_an_application_event_starts_at_its_publication() {
     let receiver = Receiver::default();
     let telemetry = receiver.telemetry_of(1, 1.0, Limits::default());
     let trace = Trace::of_event(7, EventId(42));
@@ -159,7 +159,7 @@ async fn an_event_of_an_application_has_a_trace_that_begins_with_its_publishing(
 }
 
 #[tokio::test]
-async fn work_that_is_dropped_was_cut_off() {
+async fn dropped_work_is_reported_as_cut_off() {
     let receiver = Receiver::default();
     let telemetry = receiver.telemetry_of(1, 1.0, Limits::default());
     {
@@ -173,7 +173,7 @@ async fn work_that_is_dropped_was_cut_off() {
 }
 
 #[tokio::test]
-async fn an_upload_that_fails_says_where_and_why() {
+async fn a_failed_upload_records_where_and_why_it_failed() {
     let receiver = Receiver::default();
     let telemetry = receiver.telemetry_of(1, 1.0, Limits::default());
     let result = Err::<(), _>("no room");
@@ -200,7 +200,7 @@ async fn a_tracer_that_is_off_does_nothing() {
 }
 
 #[tokio::test]
-async fn all_nodes_trace_the_same_share() {
+async fn all_nodes_sample_the_same_traces() {
     let receiver = Receiver::default();
     let limits = Limits { queue: 10_000, ..Limits::default() };
     let (first, second) = (receiver.telemetry_of(1, 0.25, limits), receiver.telemetry_of(2, 0.25, limits));
@@ -224,7 +224,7 @@ async fn all_nodes_trace_the_same_share() {
 
 /// The test's runtime has one thread: nothing is exported until the test waits.
 #[tokio::test]
-async fn a_full_queue_loses_spans_and_holds_up_nobody() {
+async fn a_full_queue_drops_spans_without_blocking() {
     let receiver = Receiver::default();
     *receiver.behaviour.lock() = Behaviour::Hangs;
     let telemetry = receiver.telemetry_of(1, 1.0, Limits { queue: 10, batch: 4, linger: Duration::ZERO });
@@ -235,7 +235,7 @@ async fn a_full_queue_loses_spans_and_holds_up_nobody() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_receiver_that_comes_back_gets_what_is_new() {
+async fn a_recovered_receiver_gets_new_spans() {
     let receiver = Receiver::default();
     *receiver.behaviour.lock() = Behaviour::Refuses;
     let telemetry = receiver.telemetry_of(1, 1.0, Limits::default());
@@ -252,7 +252,7 @@ async fn a_receiver_that_comes_back_gets_what_is_new() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_panic_costs_one_batch() {
+async fn a_panic_loses_only_one_batch() {
     let receiver = Receiver::default();
     *receiver.behaviour.lock() = Behaviour::Panics;
     let telemetry = receiver.telemetry_of(1, 1.0, Limits::default());
@@ -268,7 +268,7 @@ async fn a_panic_costs_one_batch() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn batches_are_full_or_their_first_span_has_waited_long_enough() {
+async fn a_batch_is_sent_when_full_or_when_its_first_span_has_waited_long_enough() {
     let receiver = Receiver::default();
     let linger = Duration::from_secs(1);
     let telemetry = receiver.telemetry_of(1, 1.0, Limits { queue: 100, batch: 4, linger });
@@ -283,7 +283,7 @@ async fn batches_are_full_or_their_first_span_has_waited_long_enough() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_stop_does_not_wait_for_a_receiver_that_fails() {
+async fn a_stop_does_not_wait_for_a_failing_receiver() {
     let receiver = Receiver::default();
     *receiver.behaviour.lock() = Behaviour::Refuses;
     let telemetry = receiver.telemetry_of(1, 1.0, Limits { queue: 100, batch: 4, linger: Duration::ZERO });

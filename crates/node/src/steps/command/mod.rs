@@ -176,7 +176,7 @@ mod tests {
             (End::Signalled(9), false, Err(unknown("ended by signal 9: said"))),
             (End::TimedOut, true, Err(failed("killed after 5 ms: said", true))),
             (End::TimedOut, false, Err(unknown("killed after 5 ms: said"))),
-            (End::InputFailed("gone".to_owned()), false, Err(unknown("killed, as its input broke off (gone): said"))),
+            (End::InputFailed("gone".to_owned()), false, Err(unknown("killed because its input was interrupted (gone): said"))),
         ] {
             let order =
                 Order { program: "p", arguments: &[], timeout: Duration::from_millis(5), idempotent, output: None };

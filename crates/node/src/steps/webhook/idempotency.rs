@@ -1,8 +1,8 @@
-//! The key by which a receiver recognises a repeat.
+//! The key by which a receiver recognises a repeated request.
 //!
-//! It is a string in quotes, as draft-ietf-httpapi-idempotency-key-header wants it. Earlier versions sent the same value bare. A
-//! receiver that compares the header as it stands would take the two forms for two requests, so all tries of one event have the form
-//! of the first: an event that was published before all nodes had this version keeps the bare one.
+//! The key is a quoted string, as draft-ietf-httpapi-idempotency-key-header requires. Earlier versions sent the same value unquoted. A
+//! receiver that compares the raw header would treat the two forms as different requests, so all attempts for one event use the same form.
+//! An event that was published before all nodes ran this version keeps the unquoted key.
 
 use flotilla_model::{EventId, State, parameter_names};
 
@@ -11,7 +11,7 @@ pub(super) fn header(state: &State, event: EventId, key: String) -> String {
     if quoted_from(state).is_some_and(|first| event >= first) { format!("\"{key}\"") } else { key }
 }
 
-/// The first event whose key is in quotes, if that is decided.
+/// The first event whose key is quoted, if that has been decided.
 pub(crate) fn quoted_from(state: &State) -> Option<EventId> {
     state.parameter(parameter_names::QUOTED_KEYS_FROM, None)?.value.parse().ok().map(EventId)
 }
@@ -23,7 +23,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_event_of_an_earlier_version_keeps_the_bare_key() {
+    fn an_event_from_an_earlier_version_keeps_the_unquoted_key() {
         let mut state = State::default();
         let header = |state: &State, event| header(state, EventId(event), "7-1-0".to_owned());
         assert_eq!(header(&state, 1), "7-1-0");

@@ -1,14 +1,14 @@
-//! The `webhook` step: an HTTP POST that tells of the file, or brings the event's data.
+//! The `webhook` step: an HTTP POST that announces the file or carries the event's data.
 //!
-//! Of a file the body is a notice in JSON. An application's data is the body as it was published; what else there is to know
-//! stands in headers: `Flotilla-Event`, `Flotilla-Kind`, `Flotilla-Account`.
+//! For a file, the body is a JSON notice. For an application event, the body is the data as it was published, and the metadata is in the
+//! headers `Flotilla-Event`, `Flotilla-Kind` and `Flotilla-Account`.
 //!
-//! A receiver that traces goes on in the event's trace: `traceparent` (W3C Trace Context) names the step's span.
+//! `traceparent` (W3C Trace Context) identifies the step's span, so that the receiver can continue the event's trace.
 //!
-//! `Idempotency-Key` is the same for every try of one step of one event, so a receiver that honours it acts once. With a key,
-//! `Flotilla-Signature: sha256=<hex>` is the HMAC-SHA-256 over `<Flotilla-Timestamp>.<body>`.
+//! `Idempotency-Key` is the same for every attempt at one step of one event, so a receiver that honours it acts only once. If a signing key
+//! is set, `Flotilla-Signature: sha256=<hex>` is the HMAC-SHA-256 of `<Flotilla-Timestamp>.<body>`.
 //!
-//! `verdict` says what an answer means, `refusal` reads why the receiver refuses and for how long.
+//! `verdict` classifies the response, and `refusal` extracts the reason and the retry delay from a refusal.
 
 mod idempotency;
 mod refusal;
@@ -30,7 +30,7 @@ pub(crate) use idempotency::quoted_from;
 use verdict::Verdict;
 
 impl Steps {
-    /// `traceparent` names the step's span to the receiver.
+    /// `traceparent` identifies the step's span to the receiver.
     pub(super) async fn webhook(
         &self,
         event: &EventRecord,
@@ -66,7 +66,7 @@ impl Steps {
         }
         let answer = match request.body(body).send().await {
             Ok(answer) => answer,
-            // Nothing was sent: no name, no connection, no TLS.
+            // Nothing was sent, because name resolution, the connection or TLS failed.
             Err(error) if error.is_connect() || error.is_builder() => {
                 return Err(StepFailure::Failed { message: self.http.explain(&error), retryable: error.is_connect() });
             }

@@ -7,20 +7,20 @@ use reqwest::header::{CONTENT_ENCODING, DATE, HeaderMap, HeaderName, LOCATION, R
 
 use crate::steps::plain_text::beginning;
 
-/// Kept of the text: enough to say why, and bounded, since it goes into the state of every node.
+/// How much of the body is kept: enough for the reason, but limited, because it is stored in every node's state.
 const TEXT_BYTES_MAX: usize = 1024;
-/// For the text alone. It follows the status at once as a rule; a receiver that dawdles must not hold a worker for it.
+/// The timeout for reading the body. It normally follows the status immediately, and a slow receiver must not tie up a worker.
 const TEXT_DEADLINE: Duration = Duration::from_secs(3);
 
-/// How long the receiver asks to be left alone, in seconds or as a date (RFC 9110, 10.2.3).
+/// The delay that the receiver requests in `Retry-After`, given in seconds or as a date (RFC 9110, 10.2.3).
 pub(super) fn retry_after(headers: &HeaderMap, now: SystemTime) -> Option<Duration> {
     let text = text_of(headers, &RETRY_AFTER)?;
     if !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit()) {
-        // Only too large a number is left to go wrong.
+        // Parsing can only fail here if the number is too large.
         return Some(Duration::from_secs(text.parse().unwrap_or(u64::MAX)));
     }
     let date = |text| httpdate::parse_http_date(text).ok();
-    // The date is by the receiver's clock, which may differ from ours.
+    // The date is relative to the receiver's clock, which may differ from ours.
     let its_now = text_of(headers, &DATE).and_then(date).unwrap_or(now);
     date(text)?.duration_since(its_now).ok()
 }
@@ -29,14 +29,14 @@ fn text_of<'a>(headers: &'a HeaderMap, name: &HeaderName) -> Option<&'a str> {
     headers.get(name)?.to_str().ok().map(str::trim)
 }
 
-/// The beginning of the answer's text, or where a redirection leads; empty if there is neither.
+/// The start of the response body, or the target of a redirect; empty if there is neither.
 pub(super) async fn text(mut answer: Response) -> String {
     if answer.status().is_redirection()
         && let Some(location) = answer.headers().get(LOCATION)
     {
         return format!("to {}", beginning(location.as_bytes(), TEXT_BYTES_MAX));
     }
-    // Nobody asked for it, and compressed it says nothing.
+    // Compression was not requested, and a compressed body would be unreadable.
     if answer.headers().contains_key(CONTENT_ENCODING) {
         return String::new();
     }
@@ -58,7 +58,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn times_are_read_in_seconds_and_as_dates() {
+    fn retry_after_is_parsed_as_seconds_or_a_date() {
         let now = httpdate::parse_http_date("Mon, 21 Dec 2026 10:00:00 GMT").unwrap();
         let after = |text: &str, date: Option<&str>| {
             let mut headers = HeaderMap::new();

@@ -1,8 +1,8 @@
 //! Classifies the HTTP status of a response: whether the receiver has acted, and whether a retry makes sense.
 //!
-//! Proxies answer in the receiver's place, also after they have forwarded the request. Envoy says 503 when the connection broke while
-//! it waited, and 408 when the receiver was silent for too long; Heroku says 503 after 30 seconds while the application goes on;
-//! Cloudflare says 520 to 524. So a status counts as a refusal only if nothing can have happened when it is sent.
+//! Proxies may respond on the receiver's behalf even after they have forwarded the request. Envoy returns 503 if the connection broke while
+//! it waited, and 408 if the receiver was silent for too long. Heroku returns 503 after 30 seconds while the application keeps running.
+//! Cloudflare returns 520 to 524. A status therefore counts as a refusal only if it guarantees that nothing has happened.
 
 use reqwest::StatusCode;
 
@@ -17,24 +17,24 @@ pub(super) enum Verdict {
     Unknown,
 }
 
-/// `names_time`: the answer says when to come again.
+/// `names_time` is true if the response specifies when to retry.
 pub(super) fn judge(status: StatusCode, names_time: bool) -> Verdict {
     match status.as_u16() {
         200..=299 => Verdict::Accepted,
-        // 407 is a proxy that forwards nothing yet. 409: at odds with what the receiver has now, for example an earlier try that it is
-        // still busy with. 425 and 429 say so by their definition.
+        // 407 comes from a proxy that has not forwarded anything. 409 is a conflict with the receiver's current state, such as an earlier
+        // attempt that is still running. 425 and 429 are temporary by definition.
         407 | 409 | 425 | 429 => Verdict::RefusedForNow,
-        // RFC 9110, 15.5.14: with a time, the limit is a temporary one.
+        // RFC 9110, 15.5.14: with a retry time, the limit is temporary.
         413 if names_time => Verdict::RefusedForNow,
-        // 499 is how nginx and others say that somebody hung up while the receiver was at work.
+        // nginx and others use 499 when a connection was closed while the receiver was working.
         408 | 499 => Verdict::Unknown,
-        // Redirections are not followed: the route has to name the right address.
+        // Redirects are not followed, so the route must have the right address.
         300..=498 => Verdict::Refused,
         _ => Verdict::Unknown,
     }
 }
 
-/// For people. Not every status has a name.
+/// Formats a status for display. Not every status has a name.
 pub(super) fn shown(status: StatusCode) -> String {
     match status.canonical_reason() {
         Some(reason) => format!("answered {} {reason}", status.as_str()),
@@ -47,7 +47,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_clear_refusal_says_that_nothing_has_happened() {
+    fn only_a_clear_refusal_proves_that_nothing_has_happened() {
         let judge = |code: u16, names_time| judge(StatusCode::from_u16(code).unwrap(), names_time);
         for code in 100..1000 {
             let expected = match code {
