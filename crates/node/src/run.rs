@@ -50,7 +50,7 @@ async fn live(config: NodeConfig, log: ProcessLog, loops: Loops) -> Result<RunEn
         tracing::error!(
             reason,
             ?aside,
-            "log and snapshots were set aside; the node will restart and fetch the primary's state"
+            "log and snapshots are set aside; the node will restart and fetch the primary's state"
         );
     }
     Ok(end)

@@ -206,7 +206,7 @@ mod tests {
         let free = TcpListener::bind(("127.0.0.1", 0)).unwrap().local_addr().unwrap().port();
         let refused = look(&place, &format!("https://127.0.0.1:{free}"), &tls()).await.unwrap_err();
         let text = refused.to_string();
-        for part in ["--cluster-port", "no-such-name.invalid does not resolve", "is not reached", "fix:"] {
+        for part in ["--cluster-port", "no-such-name.invalid does not resolve", "cannot be reached", "fix:"] {
             assert!(text.contains(part), "{part} is missing in {text}");
         }
         assert_eq!(refused.0.len(), 3, "{text}");
