@@ -36,10 +36,7 @@ pub enum Effect {
         wanted: Box<AcmeCertificate>,
     },
     /// Install the certificate in the store and return the result to the core.
-    Install {
-        alias: String,
-        issue: Box<AcmeIssue>,
-    },
+    Install { alias: String, issue: Box<AcmeIssue> },
 }
 
 #[derive(Debug)]

@@ -85,7 +85,9 @@ impl CertificatesActor {
                 Ok(CredentialReport { fingerprint, .. }) => {
                     tracing::info!(alias, fingerprint, authorities, revoked, "credentials are now active");
                 }
-                Err(error) => tracing::warn!(alias, error, "the new credentials were rejected; the previous ones remain active"),
+                Err(error) => {
+                    tracing::warn!(alias, error, "the new credentials were rejected; the previous ones remain active")
+                }
             }
             certificates.core.on_published(answer, certificates.ports.clock.machine_now());
         });

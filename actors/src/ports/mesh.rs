@@ -22,25 +22,15 @@ pub struct Peer {
 #[serde(tag = "level", rename_all = "snake_case")]
 pub enum LinkLevel {
     /// The peer has not been reached yet.
-    Connecting {
-        since_ms: u64,
-    },
+    Connecting { since_ms: u64 },
     /// The peer responds in time.
-    Connected {
-        since_ms: u64,
-    },
+    Connected { since_ms: u64 },
     /// The connection was reset and the redial was refused, so the process is gone.
-    Gone {
-        since_ms: u64,
-    },
+    Gone { since_ms: u64 },
     /// The peer announced its shutdown.
-    Left {
-        since_ms: u64,
-    },
+    Left { since_ms: u64 },
     /// The peer does not respond, for an unknown reason: it may be cut off or paused.
-    Silent {
-        since_ms: u64,
-    },
+    Silent { since_ms: u64 },
 }
 
 impl LinkLevel {

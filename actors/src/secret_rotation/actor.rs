@@ -102,7 +102,9 @@ impl Supervised for RotationActor {
         ctx.offload(async move { ports.carry_out(node, &job).await }, move |rotation, outcome, _| {
             match &outcome {
                 Ok(()) => tracing::info!(step = name(&effect), "rotating the cluster secret"),
-                Err(error) => tracing::warn!(step = name(&effect), error, "the rotation of the cluster secret is blocked"),
+                Err(error) => {
+                    tracing::warn!(step = name(&effect), error, "the rotation of the cluster secret is blocked")
+                }
             }
             rotation.core.on_done(&effect, outcome, rotation.ports.clock.now());
         });

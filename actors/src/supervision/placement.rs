@@ -14,15 +14,10 @@ use thiserror::Error;
 pub(super) enum PlacementError {
     /// The operating system could not create the thread.
     #[error("cannot start the thread of actor group {group}")]
-    Thread {
-        group: String,
-        source: io::Error,
-    },
+    Thread { group: String, source: io::Error },
     /// The thread ended before it was ready.
     #[error("the thread of actor group {group} ended before it was ready")]
-    NotReady {
-        group: String,
-    },
+    NotReady { group: String },
 }
 
 struct Group {

@@ -104,7 +104,9 @@ impl<A: Supervised> Supervision<A> {
                 tracing::error!(actor = name, reason, "a critical actor is out of restarts; the process must exit");
                 self.inside.end_process(format!("actor {name}: {reason}"));
             }
-            Weight::Ordinary => tracing::error!(actor = name, reason, "an actor is out of restarts and is suspended for a while"),
+            Weight::Ordinary => {
+                tracing::error!(actor = name, reason, "an actor is out of restarts and is suspended for a while")
+            }
         }
     }
 
@@ -173,7 +175,7 @@ impl<A: Supervised> Supervision<A> {
                     if is_late != is_unresponsive {
                         is_unresponsive = is_late;
                         self.life.change(|life| life.unresponsive = is_late);
-                        tracing::warn!(actor = self.life.get().name, is_unresponsive, "liveness of an actor changed");
+                        tracing::warn!(actor = self.life.get().name, is_unresponsive, "the responsiveness of an actor changed");
                     }
                 }
             }

@@ -47,7 +47,7 @@ impl Supervised for TickerActor {
             Some(ahead_ms) if !was_wrong => {
                 tracing::error!(
                     ahead_ms,
-                    "this node's clock is wrong, it differs from most other nodes: set it, preferably with NTP"
+                    "this node's clock is wrong: it differs from most other nodes' clocks; set it, preferably with NTP"
                 );
             }
             None if was_wrong => tracing::info!("this node's clock is in sync again"),

@@ -26,17 +26,14 @@ impl Refusal {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum NotSentReason {
     /// The node is not in the list of peers.
-    #[error("node {0:?} is not among the peers")]
+    #[error("node {0:?} is not a known peer")]
     NoSuchPeer(NodeId),
     /// There is currently no connection.
     #[error("not connected: {0}")]
     NotConnected(String),
     /// The body exceeds the lane's limit. A retry does not help.
     #[error("a body of {length_bytes} bytes exceeds the limit of {limit_bytes}")]
-    TooLong {
-        length_bytes: usize,
-        limit_bytes: usize,
-    },
+    TooLong { length_bytes: usize, limit_bytes: usize },
     /// The deadline passed while the request was waiting for capacity.
     #[error("the deadline passed before the request was sent")]
     Deadline,
@@ -107,16 +104,10 @@ impl From<RefusedBody> for CallError {
 pub enum DialError {
     /// The transport connection failed or timed out.
     #[error("{address}: {source}")]
-    Connect {
-        address: String,
-        source: io::Error,
-    },
+    Connect { address: String, source: io::Error },
     /// The handshake failed.
     #[error("{address}: {source}")]
-    Handshake {
-        address: String,
-        source: HandshakeError,
-    },
+    Handshake { address: String, source: HandshakeError },
 }
 
 impl DialError {
@@ -130,11 +121,10 @@ impl DialError {
 #[derive(Debug, thiserror::Error)]
 pub enum BindError {
     /// The listener could not bind to the address.
-    #[error("cluster listener {address}: {source}; check that the port is free and that the address belongs to this host")]
-    Listen {
-        address: String,
-        source: io::Error,
-    },
+    #[error(
+        "cluster listener {address}: {source}; check that the port is free and that the address belongs to this host"
+    )]
+    Listen { address: String, source: io::Error },
     /// TLS could not be set up.
     #[error("cannot set up TLS for the mesh: {0}")]
     Tls(#[from] rustls::Error),

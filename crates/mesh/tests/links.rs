@@ -274,7 +274,9 @@ async fn a_new_certificate_that_the_peer_refuses_does_not_break_connections() {
     parts.trust.add(cluster.authority.certificate().clone()).unwrap();
     first.credentials.publish(Credentials::new(parts).unwrap());
     // Node 1 dials with the new certificate, is refused, and keeps its existing connections.
-    let is_told = |link: &LinkStatus| link.last_error.as_ref().is_some_and(|text| text.contains("cannot replace this connection"));
+    let is_told = |link: &LinkStatus| {
+        link.last_error.as_ref().is_some_and(|text| text.contains("cannot replace this connection"))
+    };
     wait_until("a link tells of the refusal", || first.mesh.links().iter().any(is_told)).await;
     assert_eq!(asked(&first).await, [0, 0, 0]);
     first.credentials.publish(cluster.credentials(1));

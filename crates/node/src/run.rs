@@ -96,7 +96,7 @@ async fn live_until(config: NodeConfig, log: ProcessLog, loops: Loops) -> Result
     let (is_alone, is_removed) = (!matches!(end, RunEnd::Stopped), matches!(end, RunEnd::Removed(_)));
     tokio::select! {
         () = shutdown::stop(node, is_alone, is_removed) => {}
-        () = signals.end_now() => tracing::warn!("told to stop again: ending immediately"),
+        () = signals.end_now() => tracing::warn!("received a second stop signal: ending immediately"),
     }
     Ok(end)
 }

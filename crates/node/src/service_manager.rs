@@ -37,9 +37,7 @@ impl ServiceManager {
     pub(crate) fn of_this_process() -> Self {
         let socket = env::var_os("NOTIFY_SOCKET").filter(|name| !name.is_empty()).and_then(|name| {
             let connected = connect(&name);
-            connected
-                .inspect_err(|error| tracing::warn!(?name, %error, "cannot connect to the service manager"))
-                .ok()
+            connected.inspect_err(|error| tracing::warn!(?name, %error, "cannot connect to the service manager")).ok()
         });
         let variable = |name| env::var(name).ok();
         let watchdog = watchdog(variable("WATCHDOG_USEC"), variable("WATCHDOG_PID"), std::process::id());

@@ -29,7 +29,7 @@ async fn phase(name: &str, budget: Duration, work: impl Future<Output = ()>) {
     if ended {
         tracing::info!(phase = name, took_ms, "stopping");
     } else {
-        tracing::warn!(phase = name, took_ms, "stopping: cut off at the end of its budget");
+        tracing::warn!(phase = name, took_ms, "stopping: a phase exceeded its time budget and was cut off");
     }
 }
 

@@ -38,7 +38,7 @@ pub enum KeyAlgorithm {
 
 /// The text is not the name of a key type.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{text:?} is not a kind of key; there are ecdsa-p256, ecdsa-p384, ed25519, rsa-2048, rsa-3072, rsa-4096")]
+#[error("{text:?} is not a key type; use ecdsa-p256, ecdsa-p384, ed25519, rsa-2048, rsa-3072, rsa-4096")]
 pub struct KeyAlgorithmError {
     text: String,
 }

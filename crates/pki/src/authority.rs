@@ -59,14 +59,10 @@ pub enum AuthorityError {
     Sign(#[source] rcgen::Error),
     /// A name is not valid in a certificate.
     #[error("{name:?} is neither a DNS name nor an IP address; give host names in ASCII")]
-    Name {
-        name: String,
-    },
+    Name { name: String },
     /// The lifetime is zero or extends beyond the year 9999.
     #[error("a lifetime of {lifetime_s} s is not possible")]
-    Lifetime {
-        lifetime_s: u64,
-    },
+    Lifetime { lifetime_s: u64 },
     /// The certificate is unreadable or not a CA certificate.
     #[error(transparent)]
     Certificate(#[from] CertificateError),

@@ -43,9 +43,7 @@ pub enum BundleError {
     #[error(
         "the file has {length_bytes} bytes, more than {BUNDLE_MAX_BYTES}; export only one certificate with its key and chain"
     )]
-    TooLarge {
-        length_bytes: usize,
-    },
+    TooLarge { length_bytes: usize },
     /// Neither PEM nor PKCS#12.
     #[error("the file is neither PKCS#12 (.p12, .pfx) nor PEM")]
     Unrecognised,
@@ -70,7 +68,7 @@ pub enum BundleError {
     )]
     MissingKey,
     /// The file contains several keys, so the choice is ambiguous.
-    #[error("the file holds {count} private keys{names}; export the one that is meant")]
+    #[error("the file holds {count} private keys{names}; export only the one that you need")]
     SeveralKeys {
         count: usize,
         /// The keys' names, formatted for the error message.

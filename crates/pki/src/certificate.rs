@@ -57,9 +57,7 @@ pub enum CertificateError {
     Damaged,
     /// The file is too large for a certificate chain.
     #[error("the file has {length_bytes} bytes, more than {max}; leave out everything but certificates", max = crate::forms::CERTIFICATES_MAX_BYTES)]
-    TooLarge {
-        length_bytes: usize,
-    },
+    TooLarge { length_bytes: usize },
     /// The format is recognised but not supported.
     #[error(transparent)]
     Foreign(#[from] ForeignForm),
@@ -68,14 +66,10 @@ pub enum CertificateError {
     TooMany,
     /// A CA certificate was needed.
     #[error("{subject} is not a CA certificate (basic constraints)")]
-    NotAuthority {
-        subject: String,
-    },
+    NotAuthority { subject: String },
     /// The certificate names two node ids, or an invalid one.
     #[error("the node id in the certificate of {subject} is not usable")]
-    NodeId {
-        subject: String,
-    },
+    NodeId { subject: String },
 }
 
 impl CertificateInfo {

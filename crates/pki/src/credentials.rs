@@ -45,22 +45,15 @@ pub struct Credentials {
 pub enum CredentialsError {
     /// The certificate cannot be read.
     #[error("certificate {alias}: {source}")]
-    Certificate {
-        alias: Alias,
-        source: CertificateError,
-    },
+    Certificate { alias: Alias, source: CertificateError },
     /// The key is unusable or belongs to another certificate.
     #[error("certificate {alias}: the private key does not belong to it; import both again")]
-    KeyMismatch {
-        alias: Alias,
-    },
+    KeyMismatch { alias: Alias },
     /// No CA is trusted.
     #[error("certificate {alias}: no CA is trusted; import the CA certificates of the nodes")]
-    NoTrust {
-        alias: Alias,
-    },
+    NoTrust { alias: Alias },
     /// The certificate is expired, revoked, issued by an untrusted CA, or not valid for both clients and servers.
-    #[error("certificate {alias} would be refused by our own trust: {source}")]
+    #[error("certificate {alias} would be refused by our own trust settings: {source}")]
     Untrusted {
         alias: Alias,
         /// The error with which peers would refuse the certificate.
@@ -68,17 +61,12 @@ pub enum CredentialsError {
     },
     /// HTTPS clients cannot use the certificate.
     #[error("certificate {alias}: {source}")]
-    Unusable {
-        alias: Alias,
-        source: UnusableCertificate,
-    },
+    Unusable { alias: Alias, source: UnusableCertificate },
     /// HTTPS clients could not build a path from the certificate to a CA.
     #[error(
         "certificate {alias}: the CA certificates that come with it have not issued it, or have expired; import it with its chain"
     )]
-    Chain {
-        alias: Alias,
-    },
+    Chain { alias: Alias },
 }
 
 impl Credentials {

@@ -20,9 +20,7 @@ pub enum PeerCertificateError {
     Unreadable,
     /// The certificate's serial number is revoked.
     #[error("the certificate with serial {serial} is revoked")]
-    Revoked {
-        serial: String,
-    },
+    Revoked { serial: String },
     /// Unknown CA, expired, not yet valid, wrong use, bad signature.
     #[error("the certificate is not acceptable: {0}")]
     Refused(#[source] rustls::Error),

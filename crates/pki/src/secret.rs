@@ -32,10 +32,10 @@ pub enum SecretError {
     #[error("the operating system's random generator failed")]
     Random,
     /// Fewer than 32 or more than 4096 bytes.
-    #[error("a cluster secret has {LENGTH_MIN_BYTES} to {LENGTH_MAX_BYTES} bytes, this one has {length_bytes}")]
-    Length {
-        length_bytes: usize,
-    },
+    #[error(
+        "a cluster secret must have {LENGTH_MIN_BYTES} to {LENGTH_MAX_BYTES} bytes, but this one has {length_bytes}"
+    )]
+    Length { length_bytes: usize },
 }
 
 impl ClusterSecret {

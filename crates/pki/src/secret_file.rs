@@ -27,10 +27,7 @@ const FILE_MAX_BYTES: u64 = 16 * 1024;
 pub enum SecretFileError {
     /// The file is missing or unreadable.
     #[error("cluster secret {path:?} cannot be read: {source}; {mend}", path = .path, mend = mend_of(.source))]
-    Read {
-        path: PathBuf,
-        source: io::Error,
-    },
+    Read { path: PathBuf, source: io::Error },
     /// The file is readable by users other than its owner.
     #[error("cluster secret {path:?} may be read by others (mode {mode:o}); run `chmod 600` on it")]
     Permissions {
@@ -49,21 +46,13 @@ pub enum SecretFileError {
     #[error(
         "{path:?} is not a cluster secret file, which begins with the line {HEADER:?}; export it again from a member"
     )]
-    Format {
-        path: PathBuf,
-    },
+    Format { path: PathBuf },
     /// The secret is too short or too long.
     #[error("cluster secret {path:?}: {source}")]
-    Secret {
-        path: PathBuf,
-        source: SecretError,
-    },
+    Secret { path: PathBuf, source: SecretError },
     /// The file could not be written; the old file, if any, is unchanged.
     #[error("cluster secret {path:?} cannot be written: {source}")]
-    Write {
-        path: PathBuf,
-        source: io::Error,
-    },
+    Write { path: PathBuf, source: io::Error },
 }
 
 fn mend_of(error: &io::Error) -> &'static str {

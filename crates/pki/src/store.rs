@@ -58,31 +58,19 @@ pub struct Store {
 pub enum StoreError {
     /// The file or folder cannot be read.
     #[error("{path:?} cannot be read: {source}")]
-    Read {
-        path: PathBuf,
-        source: io::Error,
-    },
+    Read { path: PathBuf, source: io::Error },
     /// The file or folder cannot be written. Its previous contents are intact.
     #[error("{path:?} cannot be written: {source}; check the free space and the owner of the folder")]
-    Write {
-        path: PathBuf,
-        source: io::Error,
-    },
+    Write { path: PathBuf, source: io::Error },
     /// The secret file is unusable.
     #[error(transparent)]
     Secret(#[from] SecretFileError),
     /// A certificate file is unusable.
     #[error("{path:?}: {source}")]
-    Certificate {
-        path: PathBuf,
-        source: CertificateError,
-    },
+    Certificate { path: PathBuf, source: CertificateError },
     /// A key file is unusable.
     #[error("{path:?}: {source}")]
-    Key {
-        path: PathBuf,
-        source: KeyFileError,
-    },
+    Key { path: PathBuf, source: KeyFileError },
     /// The CA's certificate and key are unusable.
     #[error("{path:?}: {source}")]
     Authority {
@@ -94,11 +82,9 @@ pub enum StoreError {
     #[error(
         "this node has an internal CA (SHA-256 {fingerprint}); `flotilla ca renew` replaces it and keeps it trusted"
     )]
-    AuthorityPresent {
-        fingerprint: Fingerprint,
-    },
+    AuthorityPresent { fingerprint: Fingerprint },
     /// There is no internal CA.
-    #[error("this node has no internal CA; make one with `flotilla ca generate`")]
+    #[error("this node has no internal CA; create one with `flotilla ca generate`")]
     NoAuthority,
     /// There is no CA with this name.
     #[error("there is no CA {name:?} here; `flotilla ca list` shows names and fingerprints")]
@@ -111,24 +97,16 @@ pub enum StoreError {
     Import(#[source] CertificateError),
     /// The alias is already in use.
     #[error("there is a certificate with the alias {alias}; choose another alias, delete it, or import with --replace")]
-    AliasTaken {
-        alias: Alias,
-    },
+    AliasTaken { alias: Alias },
     /// The alias has no certificate.
-    #[error("there is no local certificate with the alias {alias}; `flotilla cert list` shows those that are here")]
-    UnknownAlias {
-        alias: Alias,
-    },
+    #[error("there is no local certificate with the alias {alias}; `flotilla cert list` shows the available ones")]
+    UnknownAlias { alias: Alias },
     /// A request for this alias is pending.
-    #[error("a request for the alias {alias} waits for its reply; import the reply, or delete the request")]
-    RequestPending {
-        alias: Alias,
-    },
+    #[error("a request for the alias {alias} is waiting for its reply; import the reply, or delete the request")]
+    RequestPending { alias: Alias },
     /// No request for this alias is pending.
-    #[error("no request for the alias {alias} waits for a reply; make one with `flotilla cert csr`")]
-    NoRequest {
-        alias: Alias,
-    },
+    #[error("no request for the alias {alias} is waiting for a reply; create one with `flotilla cert csr`")]
+    NoRequest { alias: Alias },
     /// The certificate is not usable as a local certificate.
     #[error(transparent)]
     Unusable(#[from] UnusableCertificate),

@@ -26,9 +26,7 @@ pub enum UnusableCertificate {
         "{subject} is a CA certificate, which clients refuse from a server; import a CA with `flotilla ca import`, and make a \
          self-signed certificate for a server with `openssl req -x509 -addext basicConstraints=critical,CA:FALSE ...`"
     )]
-    IsAuthority {
-        subject: String,
-    },
+    IsAuthority { subject: String },
     /// The certificate has expired.
     #[error("the certificate of {subject} expired at {not_after}; get a new one", not_after = instant(*not_after_ms))]
     Expired {
@@ -55,9 +53,7 @@ pub enum UnusableCertificate {
     },
     /// The key belongs to another certificate.
     #[error("the private key does not belong to the certificate of {subject}; import a matching pair")]
-    KeyMismatch {
-        subject: String,
-    },
+    KeyMismatch { subject: String },
     /// The key type is not supported for TLS.
     #[error(
         "the private key is of a kind that is not supported; use RSA with 2048 to 4096 bits, ECDSA over P-256 or P-384, or Ed25519"

@@ -33,7 +33,7 @@ pub enum LookupError {
     Refused(String),
     #[error("it has no address")]
     NoAddress,
-    #[error("no name server answers within {0:?}")]
+    #[error("no name server answered within {0:?}")]
     Silence(Duration),
 }
 
@@ -103,7 +103,7 @@ impl Names {
                 Ok((known, None))
             }
             Err(_) => {
-                self.report(name, "no name server answers in time");
+                self.report(name, "no name server answered in time");
                 Ok((known, Some(lookup)))
             }
         }

@@ -107,15 +107,10 @@ impl fmt::Display for RefusalCode {
 pub enum HandshakeError {
     /// A step took too long.
     #[error("timed out in step: {step}")]
-    Deadline {
-        step: HandshakeStep,
-    },
+    Deadline { step: HandshakeStep },
     /// The connection broke.
     #[error("connection lost in step: {step}: {source}")]
-    Lost {
-        step: HandshakeStep,
-        source: io::Error,
-    },
+    Lost { step: HandshakeStep, source: io::Error },
     /// TLS failed for a reason other than certificates, for example because the bytes are not TLS.
     #[error("the peer does not use TLS 1.3 as the mesh requires: {0}")]
     Tls(rustls::Error),
@@ -190,10 +185,7 @@ pub enum HandshakeError {
     },
     /// A node other than the dialled one answered.
     #[error("node {dialled:?} was dialled, but node {answered:?} answered; check the address in the servers list")]
-    AnotherNodeAnswered {
-        dialled: NodeId,
-        answered: NodeId,
-    },
+    AnotherNodeAnswered { dialled: NodeId, answered: NodeId },
     /// The dialling peer meant to reach a different node.
     #[error("node {claimed:?} meant to reach node {meant:?}; check its servers list")]
     MeantForAnotherNode {
@@ -220,14 +212,10 @@ pub enum HandshakeError {
     },
     /// The peer was removed from the cluster.
     #[error("node {claimed:?} is no longer a member")]
-    Barred {
-        claimed: NodeId,
-    },
+    Barred { claimed: NodeId },
     /// This node has reached its connection limit.
     #[error("too many connections; node {claimed:?} may try again later")]
-    Busy {
-        claimed: NodeId,
-    },
+    Busy { claimed: NodeId },
 }
 
 impl HandshakeError {

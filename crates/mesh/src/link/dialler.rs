@@ -227,8 +227,7 @@ impl Link {
                 Err(error) => {
                     drop(turn);
                     tracing::warn!(peer = self.peer.0, lane = ?self.lane, %error, "cannot replace this connection yet");
-                    self.progress.lock().last_error =
-                        Some(format!("cannot replace this connection: {error}"));
+                    self.progress.lock().last_error = Some(format!("cannot replace this connection: {error}"));
                     tokio::time::sleep(pause).await;
                     pause = (pause * 2).min(PAUSE_MAX);
                 }

@@ -19,9 +19,7 @@ pub enum PeerReachability {
         refused: bool,
     },
     /// The peer responds in time.
-    Connected {
-        since_ms: u64,
-    },
+    Connected { since_ms: u64 },
     /// The connection broke.
     Reset {
         since_ms: u64,
@@ -29,21 +27,13 @@ pub enum PeerReachability {
         refused_redial: bool,
     },
     /// The peer does not respond, or dialling timed out. It may be paused or cut off.
-    Silent {
-        since_ms: u64,
-    },
+    Silent { since_ms: u64 },
     /// The peer announced its shutdown.
-    Farewell {
-        since_ms: u64,
-    },
+    Farewell { since_ms: u64 },
     /// The peer is running, but one side refuses the handshake.
-    Rejected {
-        since_ms: u64,
-    },
+    Rejected { since_ms: u64 },
     /// The peer is running, but refuses us as a former member.
-    Barred {
-        since_ms: u64,
-    },
+    Barred { since_ms: u64 },
 }
 
 impl PeerReachability {

@@ -44,7 +44,7 @@ impl Ground {
         check_finished(&dir)?;
         let identity: Option<Identity> = dir.read_json(&dir.identity_file())?;
         if identity.is_none() && dir.raft().exists() {
-            return Err(Damaged(format!("{:?} is missing, but not the node's log", dir.identity_file())).into());
+            return Err(Damaged(format!("{:?} is missing, although the node's log exists", dir.identity_file())).into());
         }
         let identity = identity.with_context(|| {
             format!("{:?} is not the folder of a node: create it with 'flotilla init' or 'flotilla join'", dir.root())

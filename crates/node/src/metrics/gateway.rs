@@ -54,9 +54,17 @@ impl GatewayMetrics {
         counter("gateway_events_refused", "Application events that were refused", &metrics.events_refused);
         counter("gateway_upload_parts", "Parts of resumable uploads that were stored", &metrics.upload_parts);
         let interrupted = &metrics.upload_parts_interrupted;
-        counter("gateway_upload_parts_interrupted", "Parts of resumable uploads that were interrupted and kept", interrupted);
+        counter(
+            "gateway_upload_parts_interrupted",
+            "Parts of resumable uploads that were interrupted and kept",
+            interrupted,
+        );
         counter("gateway_uploads_resumable", "Resumable uploads that became a file", &metrics.uploads_resumable);
-        counter("gateway_slowed", "Uploads and proposals slowed down because the queue is nearly full", &metrics.shared.slowed);
+        counter(
+            "gateway_slowed",
+            "Uploads and proposals slowed down because the queue is nearly full",
+            &metrics.shared.slowed,
+        );
         let mut gauge = |name: &str, help: &str, value: &AtomicU64| {
             registry.register(name, help, ConstGauge::new(load(value)));
         };

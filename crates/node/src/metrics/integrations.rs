@@ -67,11 +67,7 @@ impl IntegrationMetrics {
             "Entries of the tracking feed that the reader does not have yet",
             lag,
         );
-        registry.register(
-            "quarantined_files",
-            "Files in quarantine",
-            ConstGauge::new(state.quarantine.len() as i64),
-        );
+        registry.register("quarantined_files", "Files in quarantine", ConstGauge::new(state.quarantine.len() as i64));
         registry.register(
             "stored_objects",
             "Contents with a copy in an object store",

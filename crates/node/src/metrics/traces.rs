@@ -27,7 +27,11 @@ impl TraceMetrics {
         for (reason, spans) in [("queue-full", counts.queue_full), ("export-failed", counts.export_failed)] {
             lost.get_or_create(&LossLabels { reason }).inc_by(spans);
         }
-        registry.register("trace_spans_exported", "Spans that the receiver accepted", ConstCounter::new(counts.exported));
+        registry.register(
+            "trace_spans_exported",
+            "Spans that the receiver accepted",
+            ConstCounter::new(counts.exported),
+        );
         registry.register("trace_spans_dropped", "Spans that were lost", lost);
     }
 }

@@ -66,7 +66,11 @@ impl WorkMetrics {
 
     pub(crate) fn register(&self, registry: &mut Registry) {
         registry.register("step_duration_seconds", "How long steps took on this node", self.steps.clone());
-        registry.register("event_wait_seconds", "Time from publishing to the first run, on this node", self.waits.clone());
+        registry.register(
+            "event_wait_seconds",
+            "Time from publishing to the first run, on this node",
+            self.waits.clone(),
+        );
         registry.register("gmp_worker_runs", "Event runs that a worker has finished", self.worker_runs.clone());
         let help = "Time that a worker has spent on finished runs";
         registry.register("gmp_worker_busy_seconds", help, self.worker_seconds.clone());

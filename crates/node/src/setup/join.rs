@@ -59,7 +59,7 @@ pub enum JoinError {
     #[error(transparent)]
     Trust(#[from] TrustError),
     #[error(
-        "{0}: a join by hand needs the cluster secret and the CAs of the others first: 'flotilla taeh import --dir …', \
+        "{0}: a join by hand needs the cluster secret and the other nodes' CAs first: 'flotilla taeh import --dir …', \
          'flotilla ca import --dir …'; or join with a token"
     )]
     Unprepared(String),

@@ -102,7 +102,7 @@ fn ports(place: &Place) -> Vec<Obstacle> {
         // The service that runs the node may have a permission that this user lacks.
         if error.kind() != ErrorKind::PermissionDenied {
             found.push(Obstacle {
-                what: format!("{option}: {address} cannot be listened on: {error}"),
+                what: format!("{option}: cannot listen on {address}: {error}"),
                 mend: "stop the program that listens there, or choose another port or --bind address",
             });
         }

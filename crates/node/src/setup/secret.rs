@@ -20,7 +20,7 @@ pub enum FolderSecretError {
     #[error("{folder:?} has no secret that could be replaced: check --dir, or omit --replace")]
     NothingToReplace { folder: std::path::PathBuf },
     #[error(
-        "{folder:?} has the secret {theirs} already, and this one is {new}: add --replace if the other nodes have this one"
+        "{folder:?} already has the secret {theirs}, and the new one is {new}: add --replace if the other nodes have the new one"
     )]
     Another { folder: std::path::PathBuf, theirs: String, new: String },
 }

@@ -72,7 +72,9 @@ impl From<ProposalError> for StepFailure {
 pub(super) fn log(work: &WorkItem, outcome: &WorkOutcome) {
     let (message, reason) = match &outcome.end {
         WorkEnd::Done | WorkEnd::Returned | WorkEnd::Waiting { .. } => return,
-        WorkEnd::OutcomeUnknown { reason, .. } => ("the outcome of a step is unknown: an operator has to decide", reason),
+        WorkEnd::OutcomeUnknown { reason, .. } => {
+            ("the outcome of a step is unknown: an operator has to decide", reason)
+        }
         WorkEnd::Failed { reason, .. } | WorkEnd::FailedInternally { reason } | WorkEnd::Postponed { reason, .. } => {
             ("a step failed", reason)
         }

@@ -62,7 +62,9 @@ impl AcmeProtocol {
                     let refused = applied.answers.into_iter().find_map(Result::err);
                     return refused.map_or(Ok(applied.index), |rejection| Err(changed_meanwhile(&rejection)));
                 }
-                Err(error) => tracing::warn!(alias, %error, "the status of the order could not be recorded; retrying shortly"),
+                Err(error) => {
+                    tracing::warn!(alias, %error, "the status of the order could not be recorded; retrying shortly")
+                }
             }
             tokio::time::sleep(TELL_AGAIN_AFTER).await;
         }
@@ -145,7 +147,9 @@ impl CertificateOrders for AcmeProtocol {
 
     async fn install(&self, alias: String, issue: AcmeIssue) -> Result<(), String> {
         if alias_in_force(&self.log.view().state, self.node, TlsPort::Cluster) == alias {
-            return Err("the nodes present the certificate with this alias to each other: Cluster.Crypto.Alias".to_owned());
+            return Err(
+                "the nodes present the certificate with this alias to each other: Cluster.Crypto.Alias".to_owned()
+            );
         }
         let key_pem = self.open(&alias, &issue.key)?;
         let local = local(&alias, &issue.chain_pem, &key_pem)?;

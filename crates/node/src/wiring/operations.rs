@@ -85,7 +85,7 @@ mod tests {
         use flotilla_mesh::{NotSentReason, Refusal, UnknownReason};
         let refused = |code| CallError::Refused(Refusal::new(code, "unknown variant `OfTheFuture`"));
         let cases = [
-            (CallError::NotSent(NotSentReason::NoSuchPeer(NodeId(3))), 503, "not among the peers", "flotilla status"),
+            (CallError::NotSent(NotSentReason::NoSuchPeer(NodeId(3))), 503, "not a known peer", "flotilla status"),
             (CallError::NotSent(NotSentReason::Deadline), 503, "not reached", "flotilla status"),
             (CallError::Unknown(UnknownReason::Deadline), 504, "gave no answer", "before trying again"),
             (refused(CODE_STARTING), 503, "is starting", "in a moment"),

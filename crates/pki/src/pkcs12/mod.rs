@@ -64,9 +64,7 @@ pub enum Pkcs12Error {
     },
     /// A cipher or digest that is not implemented.
     #[error("the file uses {what}, which is not supported; export it again with AES-256 and SHA-256")]
-    Unsupported {
-        what: String,
-    },
+    Unsupported { what: String },
     /// The password is too short, too long, or has characters that programs encode differently.
     #[error(
         "the password of an exported file needs {PASSWORD_MIN} to {PASSWORD_MAX} characters of printable ASCII, so that every program can read it"

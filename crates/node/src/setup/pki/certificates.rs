@@ -79,8 +79,9 @@ pub(super) fn keep(
 fn check_bound(local: &LocalCertificate, around: &Surroundings<'_>) -> Result<(), NodeProblem> {
     let info = local.info().map_err(|error| of_store(StoreError::Import(error)))?;
     let Some(bound) = info.node_id.filter(|bound| around.node != Some(*bound)) else { return Ok(()) };
-    let this =
-        around.node.map_or_else(|| "a folder that does not belong to a member yet".to_owned(), |node| format!("node {node}"));
+    let this = around
+        .node
+        .map_or_else(|| "a folder that does not belong to a member yet".to_owned(), |node| format!("node {node}"));
     let problem = format!("the certificate of {} is bound to node {bound}, and this is {this}", info.subject);
     Err(NodeProblem::with_code(400, "wrong-usage", problem)
         .mend("create a shared one: flotilla cert generate --shared --alias …"))

@@ -62,8 +62,8 @@ fn view(alias: &Alias, request: CertificateRequest, around: &Surroundings<'_>) -
     let missing = around.name.as_ref().filter(|host| !names.iter().any(|name| stands_for(name, host)));
     let warning = missing.map(|host| {
         format!(
-            "the request does not name {host}: its certificate will do for the partners' port, and not where operators call {host}; \
-             --san replaces the names of the node, so repeat it: --san {host}"
+            "the request does not name {host}: its certificate will work for the partners' port, but not where operators use {host}; \
+             --san replaces the node's names, so add it again: --san {host}"
         )
     });
     RequestView { node: None, alias: alias.as_str().to_owned(), request_pem: request.request_pem, names, warning }

@@ -64,7 +64,7 @@ pub enum RecoverError {
     Unfinished { folder: PathBuf },
     #[error("{new:?} overlaps {old:?}, which must stay unchanged: choose another --dir")]
     Overlap { new: PathBuf, old: PathBuf },
-    #[error("{folder:?} leads through a folder that does not exist: write --dir without '..'")]
+    #[error("{folder:?} passes through a folder that does not exist: write --dir without '..'")]
     Roundabout { folder: PathBuf },
     #[error(transparent)]
     Secret(#[from] StoreError),

@@ -64,7 +64,7 @@ impl Steps {
             Err(error) => return Err(not_started(&error, &program)),
         };
         if run.leaked > 0 {
-            progress.leaked(format!("{} left {} processes running, they were killed", order.program, run.leaked));
+            progress.leaked(format!("{} left {} processes running; they were killed", order.program, run.leaked));
         }
         judge(&run, order)
     }
@@ -120,10 +120,10 @@ fn not_started(error: &std::io::Error, program: &std::path::Path) -> StepFailure
     let shown = program.display();
     match error.kind() {
         ErrorKind::NotFound => StepFailure::permanent(format!(
-            "there is no {shown} on this node, or what its first line names: put it on every node"
+            "there is no {shown} on this node, or its interpreter is missing: put it on every node"
         )),
         ErrorKind::PermissionDenied => {
-            StepFailure::permanent(format!("{shown} may not be run: make it executable for the user of the node"))
+            StepFailure::permanent(format!("{shown} may not be run: make it executable for the node's user"))
         }
         ErrorKind::InvalidInput | ErrorKind::ArgumentListTooLong => {
             StepFailure::permanent(format!("{shown} cannot be started with these arguments: {error}"))
@@ -176,7 +176,11 @@ mod tests {
             (End::Signalled(9), false, Err(unknown("ended by signal 9: said"))),
             (End::TimedOut, true, Err(failed("killed after 5 ms: said", true))),
             (End::TimedOut, false, Err(unknown("killed after 5 ms: said"))),
-            (End::InputFailed("gone".to_owned()), false, Err(unknown("killed because its input was interrupted (gone): said"))),
+            (
+                End::InputFailed("gone".to_owned()),
+                false,
+                Err(unknown("killed because its input was interrupted (gone): said")),
+            ),
         ] {
             let order =
                 Order { program: "p", arguments: &[], timeout: Duration::from_millis(5), idempotent, output: None };
