@@ -1,4 +1,4 @@
-//! Whether the company's services answer this node.
+//! Whether this node can reach the company's services.
 
 use std::sync::Arc;
 
@@ -67,11 +67,7 @@ impl IntegrationMetrics {
             "Entries of the tracking feed that the reader does not have yet",
             lag,
         );
-        registry.register(
-            "quarantined_files",
-            "Files in the quarantine",
-            ConstGauge::new(state.quarantine.len() as i64),
-        );
+        registry.register("quarantined_files", "Files in quarantine", ConstGauge::new(state.quarantine.len() as i64));
         registry.register(
             "stored_objects",
             "Contents with a copy in an object store",
@@ -89,8 +85,8 @@ impl IntegrationMetrics {
             }
             up.get_or_create(&IntegrationLabels { integration }).set(i64::from(health.failure.is_none()));
         }
-        registry.register("integration_up", "Whether the service answered this node last", up);
-        registry.register("integration_requests", "Questions to the service", requests);
+        registry.register("integration_up", "Whether the service answered this node's last request", up);
+        registry.register("integration_requests", "Requests to the service", requests);
         super::edges::register(&self.edges, registry);
         self.register_backlog(registry);
     }
