@@ -1,7 +1,7 @@
-//! Silent packet loss on a node's network cable: all packets of one direction, or a share of all packets.
+//! Silent packet loss on a node's network cable: all packets in one direction, or a percentage of all packets.
 //!
-//! The rules are those of nftables, at the bridge's end of the cable: nobody is told of a packet that is dropped there, while
-//! a program whose own host drops its packets gets errors.
+//! The nftables rules sit at the bridge's end of the cable. A packet dropped there causes no error at the sender, whereas a packet dropped
+//! by the sender's own host does.
 
 use std::io::Write;
 use std::net::Ipv4Addr;
@@ -19,12 +19,12 @@ pub enum Packets {
     Both,
 }
 
-/// Rules of one kind at one cable; the kinds do not touch each other's.
+/// One kind of rules on one cable. Rules of different kinds are independent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Rules {
-    /// All that goes between the node and other nodes; `except` is the address of this machine, whose programs still reach it.
+    /// Drops all traffic between this node and the other nodes. `except` is the host's address, so its programs still reach the node.
     Block { packets: Packets, except: Ipv4Addr },
-    /// So many of a hundred packets, in each direction.
+    /// Drops this percentage of the packets in each direction.
     Lose { percent: u8 },
 }
 
@@ -50,13 +50,13 @@ impl Rules {
         }
     }
 
-    /// Puts the rules in force at a port of the bridge, in place of former ones of the same kind.
+    /// Installs the rules on a bridge port, replacing any earlier rules of the same kind.
     pub(crate) fn apply(self, port: &str) -> Result<()> {
         let table = format!("netdev {port}{}", self.kind());
         let rule =
             |condition: Option<String>| condition.map_or(String::new(), |condition| format!("{condition} drop;"));
         let [to_node, from_node] = self.conditions().map(rule);
-        // A packet that leaves the bridge comes to the node. The first line makes the second one possible.
+        // A packet that leaves the bridge goes to the node. The first line creates the table if needed, so that deleting it cannot fail.
         nft(&format!(
             "table {table}\ndelete table {table}\ntable {table} {{\n\
              chain to_node {{ type filter hook egress device \"{port}\" priority 0; {to_node} }}\n\
@@ -64,7 +64,7 @@ impl Rules {
         ))
     }
 
-    /// Lifts the rules of this kind, if there are any.
+    /// Removes the rules of this kind, if there are any.
     pub(crate) fn lift(self, port: &str) -> Result<()> {
         let table = format!("netdev {port}{}", self.kind());
         nft(&format!("table {table}\ndelete table {table}\n"))
@@ -75,10 +75,10 @@ fn nft(script: &str) -> Result<()> {
     let mut command = Command::new("nft");
     command.args(["-f", "-"]).stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::piped());
     let mut child = command.spawn().context("cannot run nft (install nftables)")?;
-    child.stdin.take().context("nft reads nothing")?.write_all(script.as_bytes())?;
+    child.stdin.take().context("cannot open the standard input of nft")?.write_all(script.as_bytes())?;
     let output = child.wait_with_output()?;
     if !output.status.success() {
-        bail!("nft refuses a rule: {}", String::from_utf8_lossy(&output.stderr).trim());
+        bail!("nft rejected a rule: {}", String::from_utf8_lossy(&output.stderr).trim());
     }
     Ok(())
 }

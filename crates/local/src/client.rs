@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 
-/// TLS of a client that trusts all CAs of the files given (PEM), and nothing else.
+/// A TLS client configuration that trusts only the CAs in the given PEM files.
 pub fn tls_client_config(authorities: &[impl AsRef<Path>]) -> Result<rustls::ClientConfig> {
     let mut roots = rustls::RootCertStore::empty();
     for file in authorities {

@@ -1,4 +1,4 @@
-//! The cluster: made by `init` and `join`, started, stopped, started again, and extended while it runs.
+//! Creates a cluster with `init` and `join`, starts and stops it, and adds nodes while it runs.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -15,7 +15,7 @@ use crate::place::Place;
 use crate::program::{place_arguments, run_command, run_with_input, strings};
 use crate::wait::wait_until;
 
-/// How long a node may take until it is ready. A loaded machine with a debug build needs many seconds.
+/// How long a node may take to become ready. A debug build on a busy machine needs many seconds.
 const READY_DEADLINE: Duration = Duration::from_secs(60);
 const STOP_DEADLINE: Duration = Duration::from_secs(30);
 
@@ -33,7 +33,7 @@ pub struct LocalCluster {
     pub dir: PathBuf,
     pub layout: Layout,
     pub nodes: Vec<LocalNode>,
-    /// After the nodes, so that a network of their own goes after them.
+    /// Declared after the nodes, so that their private network is dropped after them.
     pub(crate) place: Place,
     pub(crate) binary: PathBuf,
     environment: Vec<(String, String)>,
@@ -47,8 +47,8 @@ struct InitAnswer {
 }
 
 impl LocalCluster {
-    /// Starts the cluster of `dir` on the loopback interface; sets it up first when the folder is new. `environment` goes to
-    /// every node's process.
+    /// Starts the cluster in `dir` on the loopback interface, and sets it up first if the folder is new. `environment` is passed to every
+    /// node's process.
     pub async fn start(
         binary: &Path,
         dir: &Path,
@@ -60,8 +60,8 @@ impl LocalCluster {
         Self::start_at(Place::Loopback, binary, dir, nodes, base_port, environment, progress).await
     }
 
-    /// The same at any place. A cluster that is set up already has its addresses in its configuration: it must be started
-    /// again at the same place.
+    /// Like [`Self::start`], at any [`Place`]. An existing cluster has its addresses in its configuration, so it must be restarted at the
+    /// same place.
     pub async fn start_at(
         place: Place,
         binary: &Path,
@@ -80,7 +80,7 @@ impl LocalCluster {
             && let Some(port) = (1..=size).find_map(|number| NodePorts::of(first, number).first_busy())
         {
             let way_out = if resumed { "" } else { ", or choose another --base-port" };
-            bail!("port {port} is in use: end the program that listens there{way_out}");
+            bail!("port {port} is in use: stop the program that listens on it{way_out}");
         }
         let layout = match known {
             Some(layout) => layout,
@@ -113,10 +113,10 @@ impl LocalCluster {
         let mut layout =
             Layout { nodes, base_port, administrator: String::new(), administrator_password: String::new() };
         let node_dir = Layout::node_dir(dir, 1);
-        // Cluster.json is written last: a folder without it holds at most an unfinished attempt.
+        // `cluster.json` is written last, so a folder without it holds at most an unfinished setup.
         if node_dir.exists() {
             bail!(
-                "{} is left from an attempt that was cut off: remove {} and try again",
+                "{} is left over from an interrupted setup: remove {} and try again",
                 node_dir.display(),
                 dir.display()
             );
@@ -159,7 +159,7 @@ impl LocalCluster {
         Ok(())
     }
 
-    /// Makes the client anew, after nodes have come or gone.
+    /// Rebuilds the client after nodes have been added or removed.
     pub fn trust_all(&mut self) -> Result<()> {
         let authorities: Vec<_> = self.nodes.iter().map(LocalNode::authority_file).collect();
         self.client = https_client(&authorities)?;
@@ -175,17 +175,17 @@ impl LocalCluster {
         self.start_node_with(index, &[])
     }
 
-    /// The same, with more variables in the environment of this one process.
+    /// Starts a node with extra environment variables for this process only.
     pub fn start_node_with(&mut self, index: usize, environment: &[(String, String)]) -> Result<()> {
         self.nodes[index].start(&[&self.environment, environment].concat())
     }
 
-    /// The program that commands and further nodes run from now on.
+    /// Sets the binary that commands and new nodes run from now on.
     pub fn use_program(&mut self, binary: &Path) {
         binary.clone_into(&mut self.binary);
     }
 
-    /// Waits until a node serves.
+    /// Waits until a node is ready to serve requests.
     pub async fn wait_ready(&mut self, index: usize) -> Result<()> {
         let what = format!("node {} is ready", index + 1);
         let client =
@@ -201,12 +201,12 @@ impl LocalCluster {
         };
         match wait_until(&what, READY_DEADLINE, ask).await {
             Ok(Ok(())) => Ok(()),
-            Ok(Err(status)) => bail!("node {} ended with {status}; its log says:\n{}", index + 1, node.log_tail(15)),
+            Ok(Err(status)) => bail!("node {} exited with {status}; the last lines of its log:\n{}", index + 1, node.log_tail(15)),
             Err(error) => bail!("{error:#}; the last lines of its log:\n{}", node.log_tail(15)),
         }
     }
 
-    /// Stops all nodes in order: the last one of the list first, the first one last.
+    /// Stops all nodes gracefully, in reverse list order.
     pub async fn stop(&mut self) -> Result<()> {
         let mut problems = Vec::new();
         for node in self.nodes.iter_mut().rev() {
@@ -216,25 +216,25 @@ impl LocalCluster {
             }
             match node.stop(STOP_DEADLINE).await {
                 Ok(status) if status.success() => {}
-                Ok(status) => problems.push(format!("node {} ended with {status}", node.number)),
+                Ok(status) => problems.push(format!("node {} exited with {status}", node.number)),
                 Err(error) => problems.push(format!("{error:#}")),
             }
         }
         if problems.is_empty() { Ok(()) } else { bail!(problems.join("; ")) }
     }
 
-    /// The program, where that node is.
+    /// A command that runs the program on that node's network.
     pub(crate) fn program(&self, index: usize) -> Command {
         self.place.command(self.nodes[index].number, &self.binary)
     }
 
-    /// Runs a command of the program against node `index` (0-based) and gives its JSON. The future borrows nothing, so the
-    /// cluster may change while the command runs.
+    /// Runs a CLI command against node `index` (0-based) and returns its JSON output. The future borrows nothing, so the cluster may change
+    /// while the command runs.
     pub fn command(&self, index: usize, arguments: &[&str]) -> impl Future<Output = Result<Value>> + Send + use<> {
         self.command_with_input(index, arguments, "")
     }
 
-    /// The same, with `input` on its standard input (for passwords).
+    /// Like [`Self::command`], with `input` on standard input (for passwords).
     pub fn command_with_input(
         &self,
         index: usize,
@@ -253,12 +253,12 @@ struct TokenAnswer {
 }
 
 impl LocalCluster {
-    /// Takes a further node in, through the first one that runs, and waits until it serves. Gives its index.
+    /// Adds a node through the first running node and waits until it is ready. Returns its index.
     pub async fn add_node(&mut self) -> Result<usize> {
         self.add_node_numbered(self.next_number()).await
     }
 
-    /// The same with a number, and so with ports, of the caller's choice: those of a removed node stay its own.
+    /// Like [`Self::add_node`], but the caller picks the number and thus the ports. A removed node's ports stay reserved for it.
     pub async fn add_node_numbered(&mut self, number: u16) -> Result<usize> {
         let index = self.place_node_numbered(number)?;
         self.join_through(index, 0, "full").await?;
@@ -268,7 +268,7 @@ impl LocalCluster {
         Ok(index)
     }
 
-    /// Takes a witness in; it has no port for partners to wait for.
+    /// Adds a witness. A witness has no partner port to wait for.
     pub async fn add_witness(&mut self) -> Result<usize> {
         let index = self.place_node()?;
         self.join_through(index, 0, "witness").await?;
@@ -280,7 +280,7 @@ impl LocalCluster {
         self.nodes.iter().map(|node| node.number).max().unwrap_or(0) + 1
     }
 
-    /// Gives a further node its folder, ports and network, and returns its index. It is neither a member nor running yet.
+    /// Assigns a folder, ports and a network to a new node, and returns its index. The node is not yet a member and is not running.
     pub fn place_node(&mut self) -> Result<usize> {
         self.place_node_numbered(self.next_number())
     }
@@ -292,8 +292,7 @@ impl LocalCluster {
         Ok(self.nodes.len() - 1)
     }
 
-    /// Makes a node a member, through another one that runs. The future borrows nothing, so the cluster may change
-    /// meanwhile.
+    /// Joins a node to the cluster through a running node. The future borrows nothing, so the cluster may change in the meantime.
     pub fn join_through(
         &self,
         index: usize,

@@ -1,4 +1,4 @@
-//! The folders and ports of a local cluster, and what has to be known to resume it.
+//! The folders and ports of a local cluster, and the settings needed to restart it.
 
 use std::fs;
 use std::net::{Ipv4Addr, TcpListener};
@@ -39,7 +39,7 @@ impl Layout {
         }
     }
 
-    /// Keeps it, readable by the owner alone: it holds a password.
+    /// Saves the layout. Only the owner may read the file, because it contains a password.
     pub fn save(&self, dir: &Path) -> Result<()> {
         use std::io::Write;
         use std::os::unix::fs::OpenOptionsExt;
@@ -75,13 +75,13 @@ impl NodePorts {
     /// Leaves room for the blocks of all nodes.
     pub const BASE_PORT_MAX: u16 = 65_000;
 
-    /// Ports of the node counted from 1: a block of ten for each, ending as the usual ports do (8443, 8444).
+    /// The ports of node `number` (1-based). Each node has a block of ten, with the same last digits as the default ports (8443, 8444).
     pub fn of(base_port: u16, number: u16) -> Self {
         let first = base_port + (number - 1) * 10;
         Self { cluster: first + 1, admin: first + 4, transfer: first + 3, sftp: first + 2 }
     }
 
-    /// Derived, since folders of earlier releases do not name it.
+    /// Computed rather than stored, because layouts saved by earlier releases lack this port.
     pub fn ftps(self) -> u16 {
         self.sftp + 3
     }
@@ -90,23 +90,23 @@ impl NodePorts {
         [self.cluster, self.admin, self.transfer, self.sftp, self.ftps()]
     }
 
-    /// Ports of a block on which nothing listens now; the first busy one otherwise.
+    /// Returns the first port of the block that is in use, or `None` if all are free.
     pub fn first_busy(self) -> Option<u16> {
         self.all().into_iter().find(|port| TcpListener::bind((Ipv4Addr::LOCALHOST, *port)).is_err())
     }
 }
 
-/// A base port whose blocks are free for `nodes` nodes, and stay this process's until it ends: another that asks is given
-/// others, whether or not somebody listens yet. Below the range from which systems draw ports for outgoing connections.
+/// Finds a base port with free blocks for `nodes` nodes and reserves them until this process exits. Other callers get different blocks even
+/// if nothing listens on these yet. The ports lie below the ephemeral port range.
 pub fn free_base_port(nodes: u16) -> Result<u16> {
-    // Processes begin at different places.
+    // Each process starts its search at a different block.
     let first = std::process::id();
     let bases = (0..100).map(|step| 20_000 + (first.wrapping_add(step) % 100) as u16 * 100);
     for base in bases {
         if let Some(marks) = reserve(base, nodes)
             && (1..=nodes).all(|number| NodePorts::of(base, number).first_busy().is_none())
         {
-            // Never closed by us.
+            // The reservation lasts until the process exits.
             marks.leak();
             return Ok(base);
         }
@@ -114,8 +114,8 @@ pub fn free_base_port(nodes: u16) -> Result<u16> {
     bail!("no free block of ports between 20000 and 30000")
 }
 
-/// Marks each hundred ports that the nodes need as taken, by listening on its tenth, which no node uses: the system lets
-/// go of it with the process, however that ends.
+/// Reserves each range of a hundred ports that the nodes need by listening on its tenth port, which no node uses. The operating system
+/// releases that port however the process exits.
 fn reserve(base_port: u16, nodes: u16) -> Option<Vec<TcpListener>> {
     let hundreds = (0..nodes).step_by(10).map(|node| base_port + node * 10);
     hundreds.map(|hundred| TcpListener::bind((Ipv4Addr::LOCALHOST, hundred + 9)).ok()).collect()
@@ -126,7 +126,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_block_is_given_once_though_nobody_listens_there() -> Result<()> {
+    fn a_block_is_handed_out_once_even_if_nothing_listens_on_it() -> Result<()> {
         let base = free_base_port(11)?;
         assert!(reserve(base, 1).is_none() && reserve(base + 100, 1).is_none());
         assert_eq!(NodePorts::of(base, 1).first_busy(), None);

@@ -1,13 +1,13 @@
-//! A cluster of real processes on this machine, set up as an administrator would: by the program's own commands.
+//! A cluster of real processes on this machine, set up with the program's own commands, as an administrator would.
 //!
-//! Used by `flotilla demo`, by the black-box tests and by the load harness. It knows the command line and the two HTTPS
-//! ports, nothing of the inside.
+//! Used by `flotilla demo`, by the black-box tests and by the load harness. It uses only the command line and the two HTTPS
+//! ports, and depends on no internals.
 //!
 //! | file | subject |
 //! |---|---|
 //! | `cluster`, `node`, `layout` | processes, their folders and ports |
 //! | `program`, `client`, `wait` | commands, HTTPS clients, waiting for conditions |
-//! | `place`, `namespaces`, `cable`, `name_server`, `network_turn` | a network of their own, and its faults |
+//! | `place`, `namespaces`, `cable`, `name_server`, `network_turn` | a private network for the nodes, and its faults |
 
 mod cable;
 mod client;

@@ -1,4 +1,4 @@
-//! A name server for the nodes of a network of their own, and a silent one beside it, which takes questions and never answers.
+//! Two name servers for the nodes' private network: one answers queries, the other accepts them and never answers.
 
 use std::net::{Ipv4Addr, SocketAddr, UdpSocket};
 use std::sync::Arc;
@@ -9,9 +9,9 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 
 const PORT: u16 = 53;
-/// A question of a resolver without extensions has at most so many bytes (RFC 1035).
+/// Maximum size of a DNS query without extensions (RFC 1035).
 const QUESTION_BYTES_MAX: usize = 512;
-/// How soon the server notices that it is to end.
+/// How often the server checks whether it should stop.
 const LOOK_EVERY: Duration = Duration::from_millis(200);
 const HEADER_BYTES: usize = 12;
 /// Type A, class IN.
@@ -22,7 +22,7 @@ const ADDRESS: [u8; 4] = [0, 1, 0, 1];
 pub(crate) struct NameServer {
     stop: Arc<AtomicBool>,
     thread: Option<JoinHandle<()>>,
-    /// Open, so that the system does not tell clients that nobody listens; never read.
+    /// Never read. Kept open so that the kernel does not report the port as unreachable.
     _silent: UdpSocket,
 }
 
@@ -63,12 +63,12 @@ impl Drop for NameServer {
 
 fn answer(socket: &UdpSocket, question: &[u8], client: SocketAddr, address_of: &impl Fn(&str) -> Option<Ipv4Addr>) {
     if let Some(answer) = reply(question, address_of) {
-        // A lost answer is asked for again.
+        // The client retries if the answer is lost.
         let _ = socket.send_to(&answer, client);
     }
 }
 
-/// The answer to a message with one question; nothing if it is none.
+/// Builds the reply to a query with one question. Returns `None` for any other message.
 fn reply(message: &[u8], address_of: &impl Fn(&str) -> Option<Ipv4Addr>) -> Option<Vec<u8>> {
     let (id, mut rest) = (message.get(..2)?, message.get(HEADER_BYTES..)?);
     let mut labels = Vec::new();
@@ -86,14 +86,14 @@ fn reply(message: &[u8], address_of: &impl Fn(&str) -> Option<Ipv4Addr>) -> Opti
     let question = &message[HEADER_BYTES..message.len() - rest.len() + ADDRESS.len()];
     let address = address_of(&labels.join("."));
     let answers = address.filter(|_| kind == ADDRESS);
-    // A name that exists has no error, also when it has no record of the kind that is asked for.
+    // An existing name is not an error, even if it has no record of the requested type.
     let code = if address.is_some() { 0 } else { 3 };
     let mut reply = id.to_vec();
     // A response with recursion; one question, no authority, nothing additional.
     reply.extend([0x85, 0x80 | code, 0, 1, 0, u8::from(answers.is_some()), 0, 0, 0, 0]);
     reply.extend(question);
     if let Some(address) = answers {
-        // The name of the question again, good for no time at all, four bytes.
+        // A pointer to the question's name, a TTL of zero, and a length of four bytes.
         reply.extend([0xc0, 12]);
         reply.extend(ADDRESS);
         reply.extend([0, 0, 0, 0, 0, 4]);
@@ -117,12 +117,12 @@ mod tests {
     }
 
     #[test]
-    fn names_have_addresses_and_anything_else_is_no_question() {
+    fn known_names_resolve_and_malformed_queries_are_ignored() {
         let known = |name: &str| (name == "node-1.flotilla.test").then_some(Ipv4Addr::new(198, 18, 0, 1));
         let answer = reply(&question("Node-1.flotilla.test", 1), &known).unwrap();
         assert_eq!((&answer[..2], answer[3] & 15, answer[7]), (&[7, 9][..], 0, 1));
         assert_eq!(answer[answer.len() - 4..], [198, 18, 0, 1]);
-        // No IPv6 address, but the name is there.
+        // The name exists, but has no IPv6 address.
         let answer = reply(&question("node-1.flotilla.test", 28), &known).unwrap();
         assert_eq!((answer[3] & 15, answer[7]), (0, 0));
         let answer = reply(&question("node-2.flotilla.test", 1), &known).unwrap();

@@ -1,7 +1,7 @@
-//! A network of the cluster's own: each node in a Linux network namespace, all on one bridge of this machine. A node can be
-//! cut off from it without a word: nothing is refused and no connection is reset, as when a cable is pulled behind a switch.
+//! A private network for the cluster: each node has a Linux network namespace, and all share one bridge on this machine. A node can be
+//! disconnected silently: nothing is refused and no connection is reset, as when a cable is pulled behind a switch.
 //!
-//! Needs the rights of root and `ip` (iproute2); `nft` (nftables) for cables that drop a part of the packets.
+//! Needs root and `ip` (iproute2), and `nft` (nftables) to drop only some of the packets.
 
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
@@ -16,28 +16,28 @@ use crate::cable::{Packets, Rules};
 use crate::name_server::NameServer;
 use crate::network_turn::NetworkTurn;
 
-/// Blocks of 256 addresses for benchmarks of network devices (RFC 2544), which no network uses: 198.18.0.0/15.
+/// The number of 256-address blocks in 198.18.0.0/15. This range is reserved for benchmarks (RFC 2544), so no real network uses it.
 const BLOCKS: u32 = 512;
 const FIRST_BLOCK: u32 = u32::from_be_bytes([198, 18, 0, 0]);
 /// The machine's own address in its block.
 const HOST: u32 = 254;
-/// Where a name server takes questions and does not answer.
+/// The address of the name server that never answers.
 const SILENT: u32 = 253;
-/// A domain for tests, which no public name server knows (RFC 2606).
+/// A domain reserved for tests, which no public name server resolves (RFC 2606).
 const DOMAIN: &str = "flotilla.test";
 
-/// The name servers that a node knows.
+/// The name servers that a node is configured with.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum NameServers {
     /// A single name server that answers.
     Answering,
-    /// A silent one before it.
+    /// A silent name server, followed by one that answers.
     FirstSilent,
-    /// Only a silent one.
+    /// Only a silent name server.
     Silent,
 }
 
-/// Removed with all that is in it when this is dropped; the processes must have ended by then.
+/// Dropping this value removes the network and everything in it. The processes must have exited by then.
 #[derive(Debug)]
 pub struct Namespaces {
     /// The name of the bridge, and the prefix of all other names.
@@ -45,16 +45,16 @@ pub struct Namespaces {
     block: u32,
     /// Numbers of the nodes that have a namespace.
     nodes: Mutex<BTreeSet<u16>>,
-    /// Whether some cable has, or had, rules: they outlive it.
+    /// Whether any cable ever had nftables rules. The rules outlive the cable.
     has_rules: AtomicBool,
     names: Option<NameServer>,
     _turn: NetworkTurn,
 }
 
 impl Namespaces {
-    /// A network for nodes 1 to `nodes`; more can be added. With `named` the nodes reach each other by names.
+    /// Creates a network for nodes 1 to `nodes`; more can be added later. With `named`, the nodes reach each other by name.
     pub fn make(nodes: u16, named: bool) -> Result<Self> {
-        // Callers of one process take turns, and processes begin at different places.
+        // Each call, and each process, starts its search at a different block.
         static TURN: AtomicU32 = AtomicU32::new(0);
         let first = std::process::id().wrapping_add(TURN.fetch_add(1, Ordering::Relaxed));
         let (mut last, turn) = (None, NetworkTurn::for_interfaces()?);
@@ -74,7 +74,7 @@ impl Namespaces {
             }
         }
         let error = last.context("there is no free block of addresses")?;
-        Err(error.context("networks of their own for the nodes need the rights of root, and Linux"))
+        Err(error.context("network namespaces for the nodes require Linux and root"))
     }
 
     fn build(&mut self, named: bool) -> Result<()> {
@@ -92,10 +92,10 @@ impl Namespaces {
         Ok(())
     }
 
-    /// Gives a node its namespace and its cable, if it has none yet.
+    /// Creates a node's namespace and cable, unless they already exist.
     pub(crate) fn add(&self, number: u16) -> Result<()> {
         if u32::from(number) >= SILENT {
-            bail!("node {number} does not fit the block of addresses");
+            bail!("node {number} does not fit in the address block");
         }
         if !self.nodes.lock().unwrap_or_else(PoisonError::into_inner).insert(number) {
             return Ok(());
@@ -135,7 +135,7 @@ impl Namespaces {
         self.names.as_ref().map(|_| format!("node-{number}.{DOMAIN}"))
     }
 
-    /// Where nodes reach programs of this machine.
+    /// The address at which nodes reach programs on this machine.
     pub(crate) fn outside(&self) -> Ipv4Addr {
         self.address(HOST)
     }
@@ -143,12 +143,12 @@ impl Namespaces {
     /// Runs a program as if on that node's machine.
     pub fn command(&self, number: u16, program: &Path) -> Command {
         let mut command = Command::new("ip");
-        // `ip` gives its process to the program.
+        // `ip` replaces itself with the program, so the process id stays the same.
         command.args(["netns", "exec", &self.namespace(number)]).arg(program);
         command
     }
 
-    /// Nothing reaches the node and nothing comes from it, until it is joined again.
+    /// Stops all traffic to and from the node until it is reconnected.
     pub(crate) fn cut(&self, number: u16) -> Result<()> {
         ip(&["link", "set", &self.port(number), "nomaster"])
     }
@@ -157,13 +157,13 @@ impl Namespaces {
         ip(&["link", "set", &self.port(number), "master", &self.name])
     }
 
-    /// Drops packets between a node and the others until it is called with none.
+    /// Drops packets between a node and the other nodes. `None` removes the block.
     pub(crate) fn block(&self, number: u16, packets: Option<Packets>) -> Result<()> {
         let rules = Rules::Block { packets: packets.unwrap_or(Packets::Both), except: self.outside() };
         self.change_rules(number, rules, packets.is_some())
     }
 
-    /// Drops so many of a hundred packets at a node's cable.
+    /// Drops a percentage of the packets on a node's cable.
     pub(crate) fn lose(&self, number: u16, percent: u8) -> Result<()> {
         self.change_rules(number, Rules::Lose { percent }, percent > 0)
     }
@@ -173,10 +173,10 @@ impl Namespaces {
         if are_in_force { rules.apply(&self.port(number)) } else { rules.lift(&self.port(number)) }
     }
 
-    /// Changes what a node's processes find in `/etc/resolv.conf`, also those that run.
+    /// Changes a node's `/etc/resolv.conf`, including for processes that are already running.
     pub(crate) fn resolve_through(&self, number: u16, servers: NameServers) -> Result<()> {
         if self.names.is_none() {
-            bail!("the nodes of this network reach each other by address: no name server matters to them");
+            bail!("the nodes of this network reach each other by address and use no name server");
         }
         let line = |host| format!("nameserver {}\n", self.address(host));
         let text = match servers {
@@ -185,8 +185,8 @@ impl Namespaces {
             NameServers::Silent => line(SILENT),
         };
         let folder = self.settings(number);
-        std::fs::create_dir_all(&folder).with_context(|| format!("cannot make {}", folder.display()))?;
-        // Written in place: processes that run have this very file mounted.
+        std::fs::create_dir_all(&folder).with_context(|| format!("cannot create {}", folder.display()))?;
+        // Write in place, because running processes have this inode mounted.
         let file = folder.join("resolv.conf");
         std::fs::write(&file, text).with_context(|| format!("cannot write {}", file.display()))
     }

@@ -1,17 +1,18 @@
-//! Keeps browsers and new networks of this machine apart in time. Chromium aborts its requests when an interface comes or goes.
+//! Keeps browsers and network namespaces from being used at the same time on this machine. Chromium aborts its requests when a network
+//! interface is added or removed.
 
 use std::fs::File;
 
 use anyhow::{Context, Result};
 
-/// Many processes can have turns of one kind, while none has a turn of the other kind.
+/// A machine-wide lock. Many processes can hold one kind of turn, as long as none holds the other kind.
 #[derive(Debug)]
 pub struct NetworkTurn {
     _lock: File,
 }
 
 impl NetworkTurn {
-    /// Waits until no network namespaces are in use. A process that uses some itself would wait forever.
+    /// Waits until no network namespaces are in use. A process that uses namespaces itself would wait forever.
     pub fn for_browser() -> Result<Self> {
         Self::wait("browsers", "interfaces")
     }
@@ -35,7 +36,7 @@ impl NetworkTurn {
 
 fn open(kind: &str) -> Result<File> {
     let path = std::env::temp_dir().join(format!("flotilla-{kind}.lock"));
-    // Reading suffices for a lock, and the file may be another user's.
+    // Read access is enough for a lock, and the file may belong to another user.
     let opened = File::open(&path).or_else(|_| File::options().create(true).append(true).open(&path));
     opened.with_context(|| format!("cannot open {}", path.display()))
 }

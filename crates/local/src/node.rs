@@ -50,12 +50,12 @@ impl LocalNode {
         format!("https://{}:{}", self.place.host(self.number), self.ports.transfer)
     }
 
-    /// The address at which it listens, and from which its requests come.
+    /// The address that the node listens on and sends its requests from.
     pub fn host(&self) -> IpAddr {
         self.place.address(self.number)
     }
 
-    /// Process id while it runs.
+    /// The process id, if the node is running.
     pub fn process_id(&self) -> Option<u32> {
         self.child.as_ref().map(Child::id)
     }
@@ -76,12 +76,12 @@ impl LocalNode {
     /// Starts the process; its log goes to `node.log` in its folder.
     pub fn start(&mut self, environment: &[(String, String)]) -> Result<()> {
         if self.child.is_some() && self.has_ended()?.is_none() {
-            bail!("node {} runs already", self.number);
+            bail!("node {} is already running", self.number);
         }
         if self.place.is_loopback()
             && let Some(port) = self.ports.first_busy()
         {
-            bail!("port {port} is in use: end the program that listens there");
+            bail!("port {port} is in use: stop the program that listens on it");
         }
         let log =
             File::options().create(true).append(true).open(self.log_file()).context("cannot write the node's log")?;
@@ -99,13 +99,13 @@ impl LocalNode {
         }
         command.envs(environment.iter().cloned());
         command.stdin(Stdio::null()).stdout(log.try_clone()?).stderr(log);
-        // A group of its own: Ctrl-C on the terminal reaches the parent alone, which stops the nodes in order.
+        // Use a separate process group, so that Ctrl-C reaches only the parent, which then stops the nodes gracefully.
         std::os::unix::process::CommandExt::process_group(&mut command, 0);
         self.child = Some(command.spawn().with_context(|| format!("cannot start {}", self.binary.display()))?);
         Ok(())
     }
 
-    /// Whether the process has ended by itself.
+    /// Returns the exit status if the process has exited on its own.
     pub fn has_ended(&mut self) -> Result<Option<ExitStatus>> {
         match &mut self.child {
             Some(child) => Ok(child.try_wait()?),
@@ -114,12 +114,12 @@ impl LocalNode {
     }
 
     fn signal(&self, signal: Signal) -> Result<()> {
-        let id = self.process_id().with_context(|| format!("node {} does not run", self.number))?;
+        let id = self.process_id().with_context(|| format!("node {} is not running", self.number))?;
         let pid = Pid::from_raw(i32::try_from(id)?).context("no process id")?;
         kill_process(pid, signal).with_context(|| format!("cannot signal node {}", self.number))
     }
 
-    /// Ends the process at once, as a power cut would (what is in the page cache stays).
+    /// Kills the process immediately, like a power cut, except that the page cache survives.
     pub fn kill(&mut self) -> Result<()> {
         self.signal(Signal::KILL)?;
         if let Some(mut child) = self.child.take() {
@@ -133,52 +133,52 @@ impl LocalNode {
         self.signal(Signal::STOP)
     }
 
-    /// Lets a frozen process go on.
+    /// Resumes a frozen process.
     pub fn resume(&self) -> Result<()> {
         self.signal(Signal::CONT)
     }
 
-    /// Cuts the process off from all others, silently: no connection is reset. Not on the loopback interface.
+    /// Silently disconnects the node from everything else: no connection is reset. Not available on loopback.
     pub fn cut(&self) -> Result<()> {
         self.place.network()?.cut(self.number)
     }
 
-    /// Lets it hear the others again.
+    /// Reconnects the node.
     pub fn join(&self) -> Result<()> {
         self.place.network()?.join(self.number)
     }
 
-    /// Drops packets between the node and the others, without a word, until it is called with none. Programs of this machine
-    /// still reach it. Not on the loopback interface.
+    /// Silently drops packets between the node and the other nodes; `None` removes the block. Programs on this machine still reach the
+    /// node. Not available on loopback.
     pub fn block(&self, packets: Option<Packets>) -> Result<()> {
         self.place.network()?.block(self.number, packets)
     }
 
-    /// From now on so many of a hundred packets to and from the node are lost. Not on the loopback interface.
+    /// Drops a percentage of the packets to and from the node. Not available on loopback.
     pub fn lose_packets(&self, percent: u8) -> Result<()> {
         self.place.network()?.lose(self.number, percent)
     }
 
-    /// Changes the name servers that the node asks; in [`Place::named_namespaces`] alone.
+    /// Changes the node's name servers. Available only in [`Place::named_namespaces`].
     pub fn resolve_through(&self, servers: NameServers) -> Result<()> {
         self.place.network()?.resolve_through(self.number, servers)
     }
 
-    /// The program that the next start runs.
+    /// Sets the binary for the next start.
     pub fn use_program(&mut self, binary: &Path) {
         binary.clone_into(&mut self.binary);
     }
 
-    /// Asks the process to stop in order; [`Self::has_ended`] says when it has.
+    /// Requests a graceful shutdown. [`Self::has_ended`] reports when it is complete.
     pub fn terminate(&self) -> Result<()> {
         self.signal(Signal::TERM)
     }
 
-    /// Asks the process to stop in order and waits for it.
+    /// Requests a graceful shutdown and waits for the process to exit.
     pub async fn stop(&mut self, deadline: Duration) -> Result<ExitStatus> {
         self.terminate()?;
         let number = self.number;
-        let child = self.child.as_mut().with_context(|| format!("node {number} does not run"))?;
+        let child = self.child.as_mut().with_context(|| format!("node {number} is not running"))?;
         let what = format!("node {number} stops");
         let ask = async || Ok(child.try_wait()?);
         let status = wait_until(&what, deadline, ask).await?;
@@ -198,14 +198,14 @@ impl LocalNode {
 impl Drop for LocalNode {
     fn drop(&mut self) {
         if let Some(mut child) = self.child.take() {
-            // Nothing is left to tell when even this fails.
+            // There is nowhere to report an error during drop.
             let _ = child.kill();
             let _ = child.wait();
         }
     }
 }
 
-/// Former releases refuse to start with a variable that they do not know.
+/// Earlier releases refuse to start if an unknown environment variable is set.
 fn options_of_init(program: &Path) -> Result<String> {
     let help = Command::new(program).args(["init", "--help"]).output();
     let help = help.with_context(|| format!("cannot run {}", program.display()))?;

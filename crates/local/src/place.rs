@@ -11,24 +11,24 @@ use crate::namespaces::Namespaces;
 
 #[derive(Clone, Debug)]
 pub enum Place {
-    /// All on the loopback interface, each with ports of its own.
+    /// All nodes run on the loopback interface, each with its own ports.
     Loopback,
-    /// Each in a network namespace of its own, so that it can be cut off.
+    /// Each node runs in its own network namespace, so that it can be disconnected.
     Namespaces(Arc<Namespaces>),
 }
 
 impl Place {
-    /// Room for nodes 1 to `nodes`, each on a network of their own. Needs the rights of root.
+    /// Creates a network namespace for each of the nodes 1 to `nodes`. Needs root.
     pub fn namespaces(nodes: u16) -> Result<Self> {
         Ok(Self::Namespaces(Arc::new(Namespaces::make(nodes, false)?)))
     }
 
-    /// The same; the nodes reach each other by names, which a name server of this process knows.
+    /// Like [`Self::namespaces`], but the nodes reach each other by name, using a name server in this process.
     pub fn named_namespaces(nodes: u16) -> Result<Self> {
         Ok(Self::Namespaces(Arc::new(Namespaces::make(nodes, true)?)))
     }
 
-    /// Where nodes reach programs that run on this machine, such as a receiver of webhooks.
+    /// The address at which nodes reach programs on this machine, such as a webhook receiver.
     pub fn outside(&self) -> IpAddr {
         match self {
             Self::Loopback => Ipv4Addr::LOCALHOST.into(),
@@ -36,7 +36,7 @@ impl Place {
         }
     }
 
-    /// Makes room for a further node.
+    /// Prepares the network for another node.
     pub(crate) fn add(&self, number: u16) -> Result<()> {
         match self {
             Self::Loopback => Ok(()),
@@ -56,7 +56,7 @@ impl Place {
         self.address(number).to_string()
     }
 
-    /// The name by which other nodes reach it, when that is not its [`Self::host`].
+    /// The name by which other nodes reach a node, if it differs from [`Self::host`].
     pub(crate) fn host_name(&self, number: u16) -> Option<String> {
         match self {
             Self::Loopback => None,
@@ -64,7 +64,7 @@ impl Place {
         }
     }
 
-    /// Runs a program where a node is.
+    /// Runs a program on a node's network.
     pub(crate) fn command(&self, number: u16, program: &Path) -> Command {
         match self {
             Self::Loopback => Command::new(program),
@@ -76,10 +76,10 @@ impl Place {
         matches!(self, Self::Loopback)
     }
 
-    /// The network of the nodes, to do something to it.
+    /// The nodes' network, for injecting faults.
     pub(crate) fn network(&self) -> Result<&Namespaces> {
         match self {
-            Self::Loopback => bail!("the nodes share the loopback interface: none of them can be cut off"),
+            Self::Loopback => bail!("the nodes share the loopback interface, so none of them can be disconnected"),
             Self::Namespaces(network) => Ok(network),
         }
     }

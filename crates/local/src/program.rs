@@ -13,7 +13,7 @@ pub(crate) fn strings(words: &[&str]) -> Vec<String> {
     words.iter().map(|word| (*word).to_owned()).collect()
 }
 
-/// Where `init` and `join` put a node.
+/// The arguments of `init` and `join` that set a node's folder and addresses.
 pub(crate) fn place_arguments(place: &Place, dir: &Path, layout: &Layout, number: u16) -> Vec<String> {
     let ports = layout.ports(number);
     let mut arguments = strings(&["--dir"]);
@@ -26,12 +26,12 @@ pub(crate) fn place_arguments(place: &Place, dir: &Path, layout: &Layout, number
     arguments
 }
 
-/// Runs a command to its end and gives its JSON.
+/// Runs a command to completion and returns its JSON output.
 pub(crate) async fn run_command(program: Command, arguments: Vec<String>) -> Result<Value> {
     run_with_input(program, arguments, String::new()).await
 }
 
-/// The same, with `input` on its standard input.
+/// Like [`run_command`], with `input` on standard input.
 pub(crate) async fn run_with_input(mut command: Command, mut arguments: Vec<String>, input: String) -> Result<Value> {
     arguments.push("--json".to_owned());
     tokio::task::spawn_blocking(move || {
@@ -41,7 +41,7 @@ pub(crate) async fn run_with_input(mut command: Command, mut arguments: Vec<Stri
         let program = command.get_program().to_owned();
         let mut child = command.spawn().with_context(|| format!("cannot start {}", program.display()))?;
         if let Some(mut stdin) = child.stdin.take() {
-            // A command that reads nothing may have closed it already.
+            // A command that reads no input may already have closed the pipe.
             let _ = stdin.write_all(input.as_bytes());
         }
         let output = child.wait_with_output()?;

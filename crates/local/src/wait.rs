@@ -1,4 +1,4 @@
-//! Waiting for a condition, never for a time.
+//! Waits for conditions instead of sleeping for a fixed time.
 
 use std::time::{Duration, Instant};
 
@@ -7,12 +7,12 @@ use anyhow::{Result, bail};
 const PAUSE_MIN: Duration = Duration::from_millis(20);
 const PAUSE_MAX: Duration = Duration::from_millis(200);
 
-/// Asks again and again until the answer is `Some`. `what` names the condition in the error when `deadline` has passed.
+/// Polls `ask` until it returns `Some`. `what` names the condition in the error that is returned after `deadline`.
 pub async fn wait_until<T>(what: &str, deadline: Duration, ask: impl AsyncFnMut() -> Result<Option<T>>) -> Result<T> {
     poll(what, deadline, pause, ask).await
 }
 
-/// The same for a wait whose duration is measured: its pauses do not grow.
+/// Like [`wait_until`], but the polling interval does not grow. Use it when the duration of the wait is measured.
 pub async fn wait_closely<T>(what: &str, deadline: Duration, ask: impl AsyncFnMut() -> Result<Option<T>>) -> Result<T> {
     poll(what, deadline, |_, _| PAUSE_MIN, ask).await
 }
@@ -41,7 +41,7 @@ async fn poll<T>(
     }
 }
 
-/// Long waits and slow questions pause longer, which leaves the processors to the nodes.
+/// The interval grows with the time waited and with the cost of a poll, which leaves CPU time for the nodes.
 fn pause(waited: Duration, question: Duration) -> Duration {
     (waited / 10).max(question).clamp(PAUSE_MIN, PAUSE_MAX)
 }
@@ -51,7 +51,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_pause_grows_with_the_wait_and_with_the_cost_of_asking() {
+    fn the_polling_interval_grows_with_the_wait_and_the_cost_of_a_poll() {
         for (waited_ms, question_ms, pause_ms) in [(0, 1, 20), (900, 1, 90), (100, 70, 70), (60_000, 1, 200)] {
             let pause = pause(Duration::from_millis(waited_ms), Duration::from_millis(question_ms));
             assert_eq!(pause.as_millis(), pause_ms);

@@ -9,7 +9,7 @@ use tempfile::TempDir;
 
 use crate::process::{Daemon, reserve_port, write_certificates};
 
-/// A text that counts as the virus `Flotilla.Test.UNOFFICIAL` anywhere in a file.
+/// A string that is detected as the virus `Flotilla.Test.UNOFFICIAL` anywhere in a file.
 pub const VIRUS: &str = "FLOTILLA-TEST-VIRUS-7f3a";
 
 pub struct ClamAv {

@@ -1,4 +1,4 @@
-//! Real servers of other makers on loopback, for tests. Each ends when it is dropped. `cargo xtask test` installs them.
+//! Real third-party servers on loopback, for tests. Each stops when it is dropped. `cargo xtask test` installs them.
 //!
 //! | file | subject |
 //! |---|---|
@@ -8,7 +8,7 @@
 //! | `clamav` | ClamAV, with c-icap in front |
 //! | `smtp` | a mail server |
 //! | `postgres`, `rsyslog` | readers of the tracking feed |
-//! | `process` | ports, certificates, start |
+//! | `process` | ports, certificates, process startup |
 
 pub mod clamav;
 pub mod habits;

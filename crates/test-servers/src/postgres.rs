@@ -44,7 +44,7 @@ impl Postgres {
         Ok(server)
     }
 
-    /// Ends the server without a checkpoint, as in a crash.
+    /// Stops the server without a checkpoint, as in a crash.
     pub fn stop(&mut self) {
         self.daemon = None;
     }

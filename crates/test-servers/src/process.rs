@@ -1,4 +1,4 @@
-//! Ports, certificates and the start of a server.
+//! Ports, certificates and process startup for the test servers.
 
 use std::fs;
 use std::net::{TcpListener, TcpStream, UdpSocket};
@@ -18,10 +18,10 @@ pub(crate) fn reserve_port() -> Result<(u16, UdpSocket)> {
     reserved.context("no free port between 17000 and 18000")
 }
 
-/// A server's process, ended on drop.
+/// A server process, stopped on drop.
 pub(crate) struct Daemon {
     child: Child,
-    /// The signal that ends it. With `KILL`, some servers leave child processes and shared memory behind.
+    /// The signal that stops the server. With `KILL`, some servers leave child processes and shared memory behind.
     pub(crate) signal: &'static str,
 }
 
@@ -55,7 +55,7 @@ impl Drop for Daemon {
     }
 }
 
-/// The Python that has moto and aiosmtpd.
+/// The Python interpreter that has moto and aiosmtpd installed.
 pub(crate) fn python() -> Command {
     Command::new(Path::new(env!("CARGO_MANIFEST_DIR")).join("../../target/tools/services/bin/python"))
 }

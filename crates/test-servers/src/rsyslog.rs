@@ -19,7 +19,7 @@ pub struct Rsyslog {
 }
 
 impl Rsyslog {
-    /// `authentication` is `anon`, or `x509/certvalid` to require certificates of clients.
+    /// `authentication` is `anon`, or `x509/certvalid` to require client certificates.
     pub async fn start(authentication: &str) -> Result<Self> {
         let (folder, port) = (tempfile::tempdir()?, reserve_port()?);
         let (path, number) = (folder.path().display(), port.0);

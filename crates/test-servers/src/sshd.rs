@@ -1,4 +1,4 @@
-//! OpenSSH's server. Its user exists only in a mount namespace of its own.
+//! The OpenSSH server. Its user exists only in a private mount namespace.
 
 use std::net::UdpSocket;
 use std::os::unix::fs::MetadataExt;

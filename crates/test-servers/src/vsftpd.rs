@@ -1,4 +1,4 @@
-//! vsftpd with explicit TLS. Its user exists only in a mount namespace of its own, and cannot leave the home folder. Needs root.
+//! vsftpd with explicit TLS. Its user exists only in a private mount namespace and cannot leave the home folder. Needs root.
 
 use std::net::UdpSocket;
 use std::path::PathBuf;

@@ -8,7 +8,7 @@ pub enum Operation {
     /// SFTP only.
     Open,
     Read,
-    /// For S3, also the upload of a part.
+    /// For S3, this includes uploading a part.
     Write,
     /// SFTP only.
     Close,
@@ -51,29 +51,29 @@ pub enum Habit {
     Times(Distortion),
     /// SFTP: entries have no permissions, and so no type.
     OmitsTypes,
-    /// SFTP: permissions lack the bits of the type.
+    /// SFTP: permissions lack the file type bits.
     OmitsTypeBits,
     /// SFTP: folders and links are described as regular files.
     CallsEverythingAFile,
-    /// The habits above show only in listings.
+    /// The habits above affect only listings.
     HonestStat,
-    /// A mailbox: a file vanishes when anybody opens it for reading, its sender included.
+    /// Mailbox behaviour: a file vanishes as soon as any client opens it for reading, even its sender.
     VanishesAtOpening,
-    /// SFTP: the same when the reader closes it.
+    /// SFTP: a file vanishes when a reader closes it.
     VanishesAtClosing,
-    /// The partner takes each file as soon as it is written, whatever its name.
+    /// The partner collects each file as soon as it is written, whatever its name.
     CollectsAtClosing,
-    /// The partner takes each file as soon as it is complete under a name that is not temporary.
+    /// The partner collects each file as soon as it is complete and has a non-temporary name.
     CollectsFinalNames,
-    /// For S3, a missing right. Without the right to list, a free name is forbidden instead of missing.
+    /// For S3, a missing permission. Without the list permission, a nonexistent key is reported as forbidden instead of missing.
     Forbids(Operation),
-    /// Folders below the base can be neither made nor listed.
+    /// Folders below the base cannot be created or listed.
     ForbidsSubfolders,
     /// New names must not begin with a dot, nor end in `.part`, `.filepart` or `.tmp`.
     ForbidsTemporaryNames,
     /// SFTP: a read returns only a part of the requested bytes.
     ShortReads,
-    /// The first renaming is never answered, and takes effect only after so many further requests.
+    /// The first rename is never answered, and takes effect only after the given number of further requests.
     SlowRename {
         requests: u32,
     },
@@ -92,17 +92,17 @@ pub enum Habit {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Fault {
     pub operation: Operation,
-    /// Requests that succeed first.
+    /// How many requests succeed first.
     pub after: u32,
     pub times: u32,
-    /// Whether the request is carried out although it seems to fail.
+    /// Whether the request takes effect although it appears to fail.
     pub takes_effect: bool,
     pub answer: FaultAnswer,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum FaultAnswer {
-    /// The connection ends. A download over HTTP that takes effect ends in the middle of its body.
+    /// The connection is closed. An HTTP download that takes effect is cut off in the middle of its body.
     Disconnect,
     /// An HTTP status, and for S3 its code. SFTP answers with a general failure.
     Error(u16, &'static str),

@@ -15,7 +15,7 @@ pub(super) struct WebRequest {
     /// Decoded, without outer slashes.
     pub path: Vec<u8>,
     pub query: BTreeMap<String, Vec<u8>>,
-    /// By names in lower case.
+    /// Keyed by lower-case name.
     pub headers: BTreeMap<String, String>,
     pub body: Vec<u8>,
 }
@@ -48,7 +48,7 @@ impl WebAnswer {
         Self { status, body: body.into(), ..Self::default() }
     }
 
-    /// No answer comes, and the connection stays open.
+    /// Sends no response and keeps the connection open.
     pub(super) fn silence() -> Self {
         Self { ending: Ending::Silence, ..Self::default() }
     }
@@ -83,7 +83,7 @@ pub(super) fn date(seconds: u64) -> String {
     httpdate::fmt_http_date(UNIX_EPOCH + Duration::from_secs(seconds))
 }
 
-/// Carries a request out, unless a fault prevents that. `fail` makes an error from its status, its code, and whether it is embedded.
+/// Executes a request unless a fault prevents it. `fail` builds an error from a status, a code, and whether the error is embedded.
 pub(super) fn with_faults(
     state: &mut ServerState,
     operation: Operation,

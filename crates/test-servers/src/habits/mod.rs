@@ -1,13 +1,13 @@
 //! Imitations of partners' servers, with habits that can be combined. They run inside the test and keep their files in memory.
 //!
-//! Paths begin at the top of the server, without a slash. The site's address names the folder [`HabitServer::BASE`].
+//! Paths are relative to the server's root, without a leading slash. The site's address names the folder [`HabitServer::BASE`].
 //!
 //! | file | subject |
 //! |---|---|
 //! | `habit` | the habits, and single faults |
 //! | `state` | the files, the logins, and the ledger |
 //! | `ssh`, `sftp`, `sftp_packets` | the login, the requests of SFTP, and their encoding |
-//! | `http` | as much of HTTP/1.1 as the next two need |
+//! | `http` | the subset of HTTP/1.1 that `webdav` and `s3` need |
 //! | `webdav`, `s3` | the requests of these protocols |
 
 mod habit;
@@ -44,7 +44,7 @@ pub struct HabitServer {
     kind: ServerKind,
     port: u16,
     state: SharedState,
-    /// Owns the connections, and ends with this value.
+    /// Owns the connections. The task ends when the server is dropped.
     listener: JoinHandle<()>,
 }
 
@@ -56,7 +56,7 @@ impl Drop for HabitServer {
 
 impl HabitServer {
     pub const BASE: &str = "box";
-    /// For S3, the id of the key. Signatures are not checked: the tests with moto do that.
+    /// For S3, the access key id. Signatures are not checked here; the tests with moto cover them.
     pub const USER: &str = "partner";
     pub const PASSWORD: &str = "correct-horse";
     /// The key that [`Habit::RequiresKms`] requires.
@@ -108,14 +108,14 @@ impl HabitServer {
         state.create(path.as_ref(), contents.into());
     }
 
-    /// Makes a symbolic link, which only SFTP shows.
+    /// Creates a symbolic link, which is visible only over SFTP.
     pub fn link(&self, path: &str, target: &str) {
         let mut state = self.state.lock();
         state.make_parents(path.as_bytes());
         state.entries.insert(path.into(), Entry::Link(target.into()));
     }
 
-    /// Carries out a renaming that is still delayed, and returns all that has happened.
+    /// Completes any delayed rename and returns the record of everything that happened.
     pub fn ledger(&self) -> Ledger {
         self.state.lock().ledger()
     }

@@ -1,4 +1,4 @@
-//! The requests of S3 on one bucket, as Amazon's reference of the API describes them.
+//! Handles S3 requests for one bucket, following Amazon's API reference.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,7 @@ use super::state::{Entry, ServerState, modified_seconds};
 use super::{Habit, HabitServer, Operation};
 
 pub(super) const BUCKET: &str = "bucket";
-/// Few, so that most listings have several pages.
+/// Small, so that most listings have several pages.
 const PAGE_KEYS: usize = 3;
 
 /// The status, the code and the message of an error.
@@ -66,7 +66,7 @@ pub(super) fn answer(state: &mut ServerState, request: &WebRequest) -> WebAnswer
 }
 
 fn carry_out(state: &mut ServerState, request: &WebRequest, key: &[u8], operation: Operation) -> Outcome {
-    // HEAD needs the right to read, and all parts of an upload need the right to write.
+    // HEAD needs the read permission, and every step of an upload needs the write permission.
     let right = match operation {
         Operation::Stat => Operation::Read,
         Operation::BeginUpload | Operation::CompleteUpload => Operation::Write,
@@ -107,20 +107,20 @@ fn carry_out(state: &mut ServerState, request: &WebRequest, key: &[u8], operatio
         }
         _ if is_of_upload => upload(state, request).map(Option::take).map(|_| WebAnswer::new(204, "")),
         _ => {
-            // Deleting a free name succeeds.
+            // Deleting a nonexistent key succeeds.
             let _ = state.remove(key);
             Ok(WebAnswer::new(204, ""))
         }
     }
 }
 
-/// The place of the open upload that a request names.
+/// The slot of the open upload that a request refers to.
 fn upload<'a>(state: &'a mut ServerState, request: &WebRequest) -> Outcome<&'a mut Option<OpenUpload>> {
     let place = number(request, "uploadId").and_then(|id| state.uploads.get_mut(id));
     place.filter(|place| place.is_some()).ok_or(NO_UPLOAD)
 }
 
-/// Only a bucket with Object Lock compares the checksum here, which takes long without optimisation.
+/// The checksum is verified only for a bucket with Object Lock, because that is slow in an unoptimised build.
 fn check_body(state: &ServerState, request: &WebRequest) -> Outcome<()> {
     match request.header("content-md5") {
         _ if !state.has(Habit::ObjectLock) => Ok(()),
@@ -171,7 +171,7 @@ fn read(state: &ServerState, request: &WebRequest, key: &[u8], operation: Operat
     Ok(state.files[file].metadata.iter().fold(answer, |answer, (name, value)| answer.with(name, value)))
 }
 
-/// One page of the objects and folders directly below a prefix. The token is the last key of the page before.
+/// One page of the objects and folders directly below a prefix. The token is the last key of the previous page.
 fn list(state: &ServerState, request: &WebRequest) -> WebAnswer {
     let prefix = request.query.get("prefix").map_or(&[][..], Vec::as_slice);
     let token = request.query.get("continuation-token").and_then(|token| BASE64_STANDARD.decode(token).ok());

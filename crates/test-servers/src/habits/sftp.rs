@@ -12,7 +12,7 @@ const OPEN_CREATE: u32 = 0x08;
 const OPEN_TRUNCATE: u32 = 0x10;
 const OPEN_EXCLUSIVE: u32 = 0x20;
 const SHORT_READ_BYTES: usize = 5000;
-/// Few, so that most listings take several answers.
+/// Small, so that most listings need several responses.
 const NAMES_IN_ANSWER: usize = 3;
 
 type Outcome<T = AnswerPacket> = Result<T, SftpStatus>;
@@ -102,7 +102,7 @@ fn absolute_name(path: &[u8]) -> AnswerPacket {
     AnswerPacket::new(packet::NAME).u32(1).string(&path).string(&path).attributes(&ReportedAttributes::default())
 }
 
-/// One request that is being carried out.
+/// A request in progress.
 struct Turn<'a> {
     state: &'a mut ServerState,
     /// A handle is an index, in decimal digits.

@@ -1,4 +1,4 @@
-//! An SSH connection with a login by password and the subsystem `sftp`.
+//! An SSH connection with password login and the `sftp` subsystem.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -43,7 +43,7 @@ struct PartnerConnection {
     state: SharedState,
     channel: Option<Channel<Msg>>,
     subsystems: JoinSet<()>,
-    /// Closes the socket without a farewell.
+    /// Closes the socket without an SSH disconnect message.
     cut: Arc<Notify>,
 }
 

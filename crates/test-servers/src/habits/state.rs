@@ -1,4 +1,4 @@
-//! The files and logins of a server, and the ledger that tests judge by.
+//! A server's files and logins, and the ledger that tests check.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,15 +7,15 @@ use super::{Fault, Habit, HabitServer, Operation};
 
 const WRONG_PASSWORDS_MAX: u32 = 3;
 const LINKS_MAX: u32 = 8;
-/// The time of the first file, in 2023. Each further file is a second younger.
+/// The modification time of the first file, in 2023. Each later file is one second newer.
 const FIRST_SECOND: u64 = 1_700_000_000;
 
-/// The truth about a server.
+/// A record of what actually happened on a server.
 #[derive(Debug, Clone, Default)]
 pub struct Ledger {
     /// Files that are still there, by path.
     pub remaining: BTreeMap<Vec<u8>, Vec<u8>>,
-    /// Paths and contents that the partner has taken.
+    /// Paths and contents of the files that the partner has collected.
     pub collected: Vec<(Vec<u8>, Vec<u8>)>,
     /// Paths of files that vanished because they were read.
     pub handed_out: BTreeSet<Vec<u8>>,
@@ -24,15 +24,15 @@ pub struct Ledger {
     pub rejected_logins: u32,
     pub is_locked: bool,
     pub requests: BTreeMap<Operation, u32>,
-    /// Requests that met a [`Fault`].
+    /// Requests that hit a [`Fault`].
     pub faults: u32,
-    /// S3: uploads in parts that were neither completed nor aborted.
+    /// S3: multipart uploads that were neither completed nor aborted.
     pub open_uploads: usize,
 }
 
 #[derive(Clone)]
 pub(super) enum Entry {
-    /// An index of `files`, so that an open file survives its renaming or removal.
+    /// An index into `files`, so that an open file survives being renamed or removed.
     File(usize),
     Folder,
     Link(Vec<u8>),
@@ -63,7 +63,7 @@ pub(super) struct ServerState {
     habits: Vec<Habit>,
     pub entries: BTreeMap<Vec<u8>, Entry>,
     pub files: Vec<StoredFile>,
-    /// By id. An upload that has ended is `None`.
+    /// Indexed by upload id. A finished upload is `None`.
     pub uploads: Vec<Option<OpenUpload>>,
     ledger: Ledger,
     wrong_passwords: u32,
@@ -104,7 +104,7 @@ impl ServerState {
         is_accepted
     }
 
-    /// Counts a request, and returns the fault that it meets.
+    /// Counts a request, and returns the fault that applies to it.
     pub(super) fn begin(&mut self, operation: Operation) -> Option<Fault> {
         match &mut self.delayed {
             Some(DelayedRename { requests_left: 0, .. }) => self.finish_delayed(),
@@ -132,7 +132,7 @@ impl ServerState {
         if is_forbidden || self.has(Habit::Forbids(operation)) { Err(Refusal::Forbidden) } else { Ok(()) }
     }
 
-    /// Tells whether the habits about sizes, times and types show in an answer.
+    /// Whether the habits that distort sizes, times and types apply to this operation.
     pub(super) fn distorts(&self, operation: Operation) -> bool {
         operation == Operation::List || !self.has(Habit::HonestStat)
     }
@@ -148,7 +148,7 @@ impl ServerState {
         })
     }
 
-    /// Returns the path without dots and links. The last name need not exist.
+    /// Resolves dots and links in a path. The last component need not exist.
     pub(super) fn resolve(&self, path: &[u8], follows_last: bool) -> Result<Vec<u8>, Refusal> {
         let names_of = |path: &[u8]| -> Vec<Vec<u8>> {
             path.rsplit(|byte| *byte == b'/').filter(|name| !matches!(*name, b"" | b".")).map(Vec::from).collect()

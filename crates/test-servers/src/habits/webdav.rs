@@ -1,4 +1,4 @@
-//! The requests of WebDAV (RFC 4918), with a login by password.
+//! Handles WebDAV requests (RFC 4918), with password login.
 
 use base64::prelude::{BASE64_STANDARD, Engine};
 
@@ -91,7 +91,7 @@ fn is_forbidden_by_nextcloud(name: &[u8]) -> bool {
         || name.len() > NEXTCLOUD_NAME_BYTES_MAX
 }
 
-/// The resource, and in a listing its members.
+/// Returns the resource and, for a listing, its members.
 fn described(state: &ServerState, path: &[u8], operation: Operation) -> Result<Vec<(Vec<u8>, Entry)>, Refusal> {
     let members = if operation == Operation::List { state.children(path) } else { Vec::new() };
     Ok([vec![(path.to_vec(), state.entry(path)?)], members].concat())
@@ -102,7 +102,7 @@ fn multistatus(responses: impl Iterator<Item = String>) -> WebAnswer {
     WebAnswer::new(207, format!(r#"<?xml version="1.0"?><d:multistatus xmlns:d="DAV:">{responses}</d:multistatus>"#))
 }
 
-/// Properties without a value are listed apart, with the status 404.
+/// Properties without a value are listed separately, with status 404.
 fn properties(state: &ServerState, path: &[u8], entry: &Entry, operation: Operation) -> String {
     let group = |inner: &str, status| {
         format!("<d:propstat><d:prop>{inner}</d:prop><d:status>HTTP/1.1 {status}</d:status></d:propstat>")
