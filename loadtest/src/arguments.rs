@@ -29,10 +29,10 @@ pub(crate) struct ClusterArguments {
 /// Options for the number and length of the measurement runs.
 #[derive(Clone, Debug, Args)]
 pub(crate) struct RunArguments {
-    /// Runs of each measurement; the median is the figure.
+    /// Number of runs per measurement; the median is reported.
     #[arg(long, default_value_t = 5, value_parser = clap::value_parser!(u32).range(1..=100))]
     pub(crate) runs: u32,
-    /// Seconds that each run of a rate takes.
+    /// Duration of each run of a rate measurement, in seconds.
     #[arg(long, default_value_t = 5, value_parser = clap::value_parser!(u64).range(1..=600))]
     pub(crate) seconds: u64,
 }
@@ -40,7 +40,7 @@ pub(crate) struct RunArguments {
 /// Options for publishing events through the stream.
 #[derive(Clone, Debug, Args)]
 pub(crate) struct StreamArguments {
-    /// Events on the way at the same time, all connections together.
+    /// Number of events in flight, across all connections.
     #[arg(long, value_delimiter = ',', default_values_t = [1, 64, 512], value_parser = clap::value_parser!(u64).range(1..=65_536))]
     pub(crate) windows: Vec<u64>,
     /// Size of each event's data, a JSON string, without its quotes.
@@ -55,7 +55,7 @@ pub(crate) struct StreamArguments {
     /// The method that keeps published events in the queue while the publishing rate is measured.
     #[arg(long, value_enum, default_value_t = Hold::Lane)]
     pub(crate) hold: Hold,
-    /// GMP workers of each node while events are worked off.
+    /// GMP workers per node while events are being processed.
     #[arg(long, default_value_t = 16, value_parser = clap::value_parser!(u64).range(4..=1000))]
     pub(crate) threads: u64,
 }
@@ -72,9 +72,9 @@ pub(crate) enum Through {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Hold {
-    /// The account's lane is paused, and worked off after each run
+    /// The account's lane is paused, and drained after each run
     Lane,
-    /// Nothing: there is no route for the kind
+    /// No hold: there is no route for the event kind
     None,
 }
 
@@ -94,7 +94,7 @@ impl ClusterArguments {
         self.binary.path()
     }
 
-    /// The folder to use, and what removes it when it is a temporary one.
+    /// Returns the folder to use and, if it is temporary, the guard that removes it.
     pub(crate) fn folder(&self) -> Result<(PathBuf, Option<tempfile::TempDir>)> {
         if let Some(dir) = &self.dir {
             return Ok((dir.clone(), None));

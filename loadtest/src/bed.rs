@@ -38,8 +38,8 @@ impl Bed {
         Ok(bed)
     }
 
-    /// Waits until every node votes, one of them leads, and all that run say so: one that was cut off or frozen may think for a
-    /// while that it leads still.
+    /// Waits until every node is a voter, one is the primary, and all running nodes agree. A node that was disconnected or frozen may still
+    /// consider itself the primary for a while.
     pub(crate) async fn settled(&self) -> Result<ClusterStatus> {
         let running: Vec<usize> =
             (0..self.cluster.nodes.len()).filter(|index| self.cluster.nodes[*index].process_id().is_some()).collect();
@@ -66,14 +66,14 @@ impl Bed {
         let status = self.settled().await?;
         let primary = status.nodes.iter().find(|node| node.role == NodeRole::Primary).context("no primary")?;
         let index = self.cluster.nodes.iter().position(|node| node.admin_url() == primary.admin_url);
-        index.context("the primary is none of ours")
+        index.context("the primary is not one of the local nodes")
     }
 
     pub(crate) fn node(&self, index: usize) -> &LocalNode {
         &self.cluster.nodes[index % self.cluster.nodes.len()]
     }
 
-    /// A client of its own, so that its connections are its own.
+    /// A new client with its own connection pool.
     pub(crate) fn client(&self) -> Result<reqwest::Client> {
         let authorities: Vec<_> = self.cluster.nodes.iter().map(LocalNode::authority_file).collect();
         https_client(&authorities)
@@ -81,7 +81,7 @@ impl Bed {
 
     /// User and system time of a node's process.
     pub(crate) fn process_cpu_s(&self, index: usize) -> Result<f64> {
-        process_cpu_s(self.node(index).process_id().context("the node does not run")?)
+        process_cpu_s(self.node(index).process_id().context("the node is not running")?)
     }
 
     pub(crate) fn process_ids(&self) -> Vec<u32> {
@@ -95,7 +95,7 @@ impl Bed {
         Ok(Client::new(&node.admin_url(), tls, Login::Local(LocalToken::load(&node.dir)?))?)
     }
 
-    /// Each node in turn: stopped in order, started, and the seconds until it says that it is ready.
+    /// Restarts each node gracefully in turn, and returns the seconds that each needed to report ready.
     pub(crate) async fn restart_each(&mut self) -> Result<Vec<f64>> {
         let mut seconds = Vec::new();
         for index in 0..self.cluster.nodes.len() {
@@ -110,7 +110,7 @@ impl Bed {
     }
 
     pub(crate) fn resident_mib(&self, index: usize) -> Result<f64> {
-        let id = self.node(index).process_id().context("the node does not run")?;
+        let id = self.node(index).process_id().context("the node is not running")?;
         let status = std::fs::read_to_string(format!("/proc/{id}/status"))?;
         let line = status.lines().find(|line| line.starts_with("VmRSS:")).context("no VmRSS")?;
         let kib: f64 = line.split_whitespace().nth(1).context("no VmRSS")?.parse()?;

@@ -1,4 +1,4 @@
-//! Gathers figures, and shows each when it is there.
+//! Collects figures and prints each as soon as it is available.
 
 use anyhow::Result;
 
@@ -17,7 +17,7 @@ impl Collector {
         self.figures.push(figure);
     }
 
-    /// Adds one figure of a list of runs: what `value` takes of each.
+    /// Adds one figure for a list of runs. `value` extracts it from each run.
     pub(crate) fn add_of<R>(&mut self, name: impl Into<String>, unit: &str, runs: &[R], value: impl Fn(&R) -> f64) {
         self.add(Figure::of(name, unit, runs.iter().map(value).collect()));
     }
@@ -27,7 +27,7 @@ impl Collector {
     }
 }
 
-/// Says what is being done.
+/// Prints a progress message.
 #[expect(clippy::print_stderr, reason = "live progress of a command")]
 pub(crate) fn progress(text: impl AsRef<str>) {
     eprintln!("… {}", text.as_ref());

@@ -1,4 +1,4 @@
-//! The load harness: drives a cluster of real processes through the interfaces that users have, and says how fast it is.
+//! The load harness: drives a cluster of real processes through the interfaces that users have, and measures its performance.
 //!
 //! | file | subject |
 //! |---|---|
@@ -34,7 +34,7 @@ use anyhow::{Context, Result, anyhow};
 use clap::{Parser, Subcommand};
 use tokio::signal::unix::{SignalKind, signal};
 
-/// Load tests of a Flotilla cluster.
+/// Load tests for a Flotilla cluster.
 #[derive(Debug, Parser)]
 #[command(name = "flotilla-loadtest", version)]
 struct Cli {
@@ -44,31 +44,31 @@ struct Cli {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Load a cluster as a scenario says, verify that nothing that was acknowledged is lost, and write a report.
+    /// Run a scenario against a cluster, verify that nothing acknowledged was lost, and write a report.
     Run(run::RunScenarioArguments),
-    /// Go through random rounds of faults and changes on clusters of this machine, and verify every promise after each.
+    /// Run random rounds of faults and changes on local clusters, and verify every guarantee after each round.
     ///
-    /// Needs root, iproute2, nftables and libfaketime. Ends with 1 if a promise was broken.
+    /// Needs root, iproute2, nftables and libfaketime. Exits with 1 if a guarantee was violated.
     Chaos(chaos::ChaosArguments),
-    /// Play random histories of puts, appends, resumes, renames and deletions over SFTP, FTPS and HTTPS against three local nodes
-    /// that are killed and frozen, and compare each answer with a reference.
+    /// Run random histories of puts, appends, resumes, renames and deletions over SFTP, FTPS and HTTPS against three local nodes that are
+    /// killed and frozen, and compare each response with a reference model.
     Histories(histories::HistoriesArguments),
-    /// List the scenarios that come with this program, or print one, to begin a scenario of your own with.
+    /// List the built-in scenarios, or print one as a starting point for your own.
     Scenarios {
-        /// The one to print.
+        /// The scenario to print.
         name: Option<String>,
     },
     /// Measure a fresh cluster of three local nodes: uploads, parameter writes, events, failover, idle cost, start-up.
     Figures(figures::FiguresArguments),
     /// Measure the event queue of a fresh cluster of three local nodes, through the stream that applications publish to.
     Events(events::EventsArguments),
-    /// Measure a cluster of three local nodes that has very many files and accounts, in turns with one that has few.
+    /// Measure a cluster of three local nodes with many files and accounts, alternating with a cluster that has few.
     Growth(growth::GrowthArguments),
-    /// Draw where the processors' time goes under a load: flame graphs of three local nodes. Needs `perf`.
+    /// Draw flame graphs of the CPU time of three local nodes under load. Needs `perf`.
     Flames(flames::FlamesArguments),
-    /// Measure Flotilla and its rivals in turns (NATS JetStream, RabbitMQ, etcd, nginx, OpenSSH), and give the ratios.
+    /// Measure Flotilla and its rivals (NATS JetStream, RabbitMQ, etcd, nginx, OpenSSH) alternately, and print the ratios.
     Compare(compare::CompareArguments),
-    /// Make the page and the tables of a run anew, and sum it up.
+    /// Regenerate the page and the tables of a run, and print a summary.
     Report(report::ReportArguments),
     /// Compare two runs: rates, latencies and failures of each load, processor time and memory of each node.
     Difference(report::difference::DifferenceArguments),
@@ -80,23 +80,23 @@ fn main() -> ExitCode {
     ExitCode::FAILURE
 }
 
-#[expect(clippy::print_stderr, reason = "this is where the process speaks to its caller")]
+#[expect(clippy::print_stderr, reason = "the process reports its final error here")]
 fn report_error(error: &anyhow::Error) {
     eprintln!("flotilla-loadtest: {error:#}");
 }
 
-/// A signal drops the work, and with it every server that was started.
+/// A signal drops the future, which stops every server that it started.
 async fn unless_ended(work: impl Future<Output = Result<()>>) -> Result<()> {
     let mut terminate = signal(SignalKind::terminate())?;
     tokio::select! {
         done = work => done,
         interrupted = tokio::signal::ctrl_c() => Err(interrupted.map_or_else(Into::into, |()| anyhow!("interrupted"))),
-        _ = terminate.recv() => Err(anyhow!("told to end")),
+        _ = terminate.recv() => Err(anyhow!("terminated by a signal")),
     }
 }
 
 fn carry_out(cli: Cli) -> Result<()> {
-    // Fails only when one is set already, which is as well.
+    // This fails only if a provider is already installed, which is fine.
     let _ = rustls::crypto::ring::default_provider().install_default();
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().context("no runtime")?;
     match cli.command {

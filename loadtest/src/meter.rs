@@ -2,7 +2,7 @@
 
 use anyhow::{Context, Result, ensure};
 
-/// USER_HZ on every Linux that runs this.
+/// `USER_HZ`, which is the same on every Linux that this program runs on.
 const TICKS_PER_SECOND: f64 = 100.0;
 
 pub(crate) struct Meter {
@@ -12,37 +12,37 @@ pub(crate) struct Meter {
     machine: Machine,
 }
 
-/// Processor time from one moment to another.
+/// CPU time used during an interval.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Usage {
     /// Seconds used by all nodes together.
     pub(crate) nodes_s: f64,
     /// Seconds used by this program.
     pub(crate) client_s: f64,
-    /// Share of the machine that is neither; above a few percent, the figure is not to be trusted.
+    /// Share of the machine used by other processes. Above a few percent, the measurement is unreliable.
     pub(crate) others_percent: f64,
 }
 
-/// The whole machine since it was started.
+/// CPU time of the whole machine since boot.
 struct Machine {
     all_s: f64,
     busy_s: f64,
 }
 
 impl Usage {
-    /// Microseconds of processor time of all nodes for each of `count` events.
+    /// CPU time of all nodes per event, in microseconds, for `count` events.
     pub(crate) fn nodes_us_each(&self, count: u64) -> f64 {
         self.nodes_s * 1e6 / count as f64
     }
 
-    /// The same of this program.
+    /// CPU time of this program per event, in microseconds.
     pub(crate) fn client_us_each(&self, count: u64) -> f64 {
         self.client_s * 1e6 / count as f64
     }
 }
 
 impl Meter {
-    /// `nodes` are their process ids.
+    /// `nodes` holds the nodes' process ids.
     pub(crate) fn start(nodes: Vec<u32>) -> Result<Self> {
         let client_s = process_cpu_s(std::process::id())?;
         Ok(Self { nodes_s: sum(&nodes)?, nodes, client_s, machine: Machine::read()? })
@@ -54,7 +54,7 @@ impl Meter {
         let client_s = process_cpu_s(std::process::id())? - self.client_s;
         let all_s = (machine.all_s - self.machine.all_s).max(1.0 / TICKS_PER_SECOND);
         let others_s = machine.busy_s - self.machine.busy_s - nodes_s - client_s;
-        // The sums are of whole ticks: a quiet machine comes out slightly below nothing.
+        // The sums are rounded to whole ticks, so a quiet machine can come out slightly negative.
         let others_percent = (others_s / all_s * 100.0).max(0.0);
         Ok(Usage { nodes_s, client_s, others_percent })
     }
@@ -68,7 +68,7 @@ fn sum(processes: &[u32]) -> Result<f64> {
 pub(crate) fn process_cpu_s(id: u32) -> Result<f64> {
     let file = format!("/proc/{id}/stat");
     let stat = std::fs::read_to_string(&file).with_context(|| format!("cannot read {file}"))?;
-    // The name of the program, in parentheses, may hold anything.
+    // The program name, in parentheses, may contain any character.
     let fields: Vec<&str> = stat.rsplit(')').next().unwrap_or_default().split_whitespace().collect();
     ensure!(fields.len() > 13, "unexpected {file}");
     Ok((fields[11].parse::<f64>()? + fields[12].parse::<f64>()?) / TICKS_PER_SECOND)
@@ -78,7 +78,7 @@ impl Machine {
     fn read() -> Result<Self> {
         let stat = std::fs::read_to_string("/proc/stat").context("cannot read /proc/stat")?;
         let line = stat.lines().next().context("unexpected /proc/stat")?;
-        // user nice system idle iowait irq softirq steal; guest time is within user's.
+        // The fields are user, nice, system, idle, iowait, irq, softirq and steal. Guest time is included in user.
         let fields: Vec<f64> = line.split_whitespace().skip(1).take(8).map(str::parse).collect::<Result<_, _>>()?;
         ensure!(fields.len() == 8, "unexpected /proc/stat");
         let all: f64 = fields.iter().sum();
@@ -91,7 +91,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn this_machine_can_be_read() {
+    fn cpu_times_of_this_machine_can_be_read() {
         let (first, begun) = (Machine::read().unwrap(), process_cpu_s(std::process::id()).unwrap());
         let second = Machine::read().unwrap();
         assert!(second.all_s >= first.all_s && second.busy_s <= second.all_s);

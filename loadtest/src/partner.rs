@@ -1,4 +1,4 @@
-//! A partner of the cluster: uploads and downloads through one node, over connections of its own.
+//! A partner that uploads and downloads through one node, over its own connections.
 
 use anyhow::{Result, ensure};
 use bytes::Bytes;
@@ -13,7 +13,7 @@ pub(crate) struct Partner {
 }
 
 impl Partner {
-    /// Through the node with this index; beyond the last one they begin anew.
+    /// Connects through the node with this index, wrapping around after the last node.
     pub(crate) fn of(bed: &Bed, index: usize, account: &'static str) -> Result<Self> {
         Ok(Self { client: bed.client()?, base: bed.node(index).transfer_url(), account })
     }
@@ -27,16 +27,16 @@ impl Partner {
         Ok(())
     }
 
-    /// The contents.
+    /// Downloads a file and returns its contents.
     pub(crate) async fn get(&self, path: &str) -> Result<Bytes> {
         let request = self.client.get(format!("{}/files/{path}", self.base));
         let answer = request.basic_auth(self.account, Some(PASSWORD)).send().await?;
         let (status, contents) = (answer.status(), answer.bytes().await?);
-        ensure!(status.is_success(), "{path} did not come back: {status}");
+        ensure!(status.is_success(), "the download of {path} failed: {status}");
         Ok(contents)
     }
 
-    /// Asks for a file that is not there: connection and login are made.
+    /// Requests a nonexistent file, which opens the connection and logs in.
     pub(crate) async fn warm_up(&self) -> Result<()> {
         let request = self.client.head(format!("{}/files/warm-up", self.base));
         request.basic_auth(self.account, Some(PASSWORD)).send().await?;

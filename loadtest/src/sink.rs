@@ -1,9 +1,9 @@
-//! A receiver of webhooks that answers each request after a fixed time: a step of I/O of known length.
+//! A webhook receiver that responds to each request after a fixed delay, to simulate an I/O step of known duration.
 //!
-//! Plain HTTP/1.1, connections kept. It runs beside the servers that it measures, so it does little: a request is
-//! cut off the stream and not parsed further, and as every answer has the same delay, those that are due stand in one line.
-//! A thread of its own waits for the first of them: the runtime's timer rounds up to whole milliseconds, which is a part of
-//! 50 ms that no server could make up for.
+//! It speaks plain HTTP/1.1 with persistent connections. It shares the machine with the servers that it measures, so it does little:
+//! requests are split off the stream without further parsing, and because all have the same delay, one FIFO queue orders the responses. A
+//! dedicated thread waits for the first of them, because the runtime's timer rounds up to whole milliseconds. That error would be a
+//! noticeable part of 50 ms, and no server could make up for it.
 
 mod request;
 
@@ -22,7 +22,7 @@ pub(crate) use request::Requests;
 const ANSWER: &[u8] = b"HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n";
 const READ_BYTES: usize = 16 * 1024;
 
-/// The running receiver; it ends when this is dropped.
+/// The running receiver. It stops when this value is dropped.
 pub(crate) struct Sink {
     pub(crate) url: String,
     counters: Arc<Counters>,
@@ -32,7 +32,7 @@ pub(crate) struct Sink {
 #[derive(Default)]
 struct Counters {
     answered: AtomicU64,
-    /// From the end of a request to its answer, summed up.
+    /// The total time between the end of each request and its response.
     held_us: AtomicU64,
     broken: AtomicU64,
 }
@@ -42,11 +42,11 @@ struct Counters {
 pub(crate) struct Seen {
     pub(crate) answered: u64,
     pub(crate) held_us: u64,
-    /// Connections that ended within a request or sent what is none, and answers that could not be given.
+    /// Connections that closed in the middle of a request or sent an invalid one, plus responses that could not be written.
     pub(crate) broken: u64,
 }
 
-/// A request whose answer waits for its time.
+/// A request whose response is not due yet.
 struct Waiting {
     arrived: Instant,
     stream: Arc<TcpStream>,
@@ -62,10 +62,10 @@ impl Sink {
         listener.set_nonblocking(true)?;
         let url = format!("http://{}/", listener.local_addr()?);
         let counters = Arc::new(Counters::default());
-        // Bounded by the connections: each waits for its answer before it asks again.
+        // Bounded by the number of connections, because each waits for its response before sending again.
         let (sender, receiver) = mpsc::channel();
         let shared = Arc::clone(&counters);
-        // Ends when the readers and the acceptor, which hold the senders, have ended.
+        // The thread ends when the readers and the acceptor, which hold the senders, have ended.
         std::thread::Builder::new()
             .name("sink-answers".to_owned())
             .spawn(move || answer_when_due(&receiver, delay, &shared))?;
@@ -76,7 +76,7 @@ impl Sink {
             runtime.block_on(async {
                 tokio::select! {
                     ended = accept(listener, sender, shared) => report(&ended),
-                    // The handle is gone.
+                    // The handle was dropped.
                     _ = stopped => {}
                 }
             });
@@ -91,10 +91,10 @@ impl Sink {
     }
 }
 
-#[expect(clippy::print_stderr, reason = "the measurement fails for want of answers; this says why")]
+#[expect(clippy::print_stderr, reason = "explains why the measurement is about to fail for lack of responses")]
 fn report(ended: &Result<()>) {
     if let Err(error) = ended {
-        eprintln!("the receiver of webhooks ended: {error:#}");
+        eprintln!("the webhook receiver stopped: {error:#}");
     }
 }
 
@@ -104,7 +104,7 @@ async fn accept(listener: std::net::TcpListener, line: mpsc::Sender<Waiting>, co
         let (stream, _) = listener.accept().await.context("cannot accept")?;
         stream.set_nodelay(true)?;
         let (line, counters) = (line.clone(), Arc::clone(&counters));
-        // Ends with its connection.
+        // The task ends when its connection closes.
         tokio::spawn(async move {
             if read_requests(Arc::new(stream), line).await.is_err() {
                 counters.broken.fetch_add(1, Ordering::Relaxed);
@@ -116,7 +116,7 @@ async fn accept(listener: std::net::TcpListener, line: mpsc::Sender<Waiting>, co
 async fn read_requests(stream: Arc<TcpStream>, line: mpsc::Sender<Waiting>) -> Result<()> {
     let mut requests = Requests::default();
     let mut buffer = vec![0; READ_BYTES];
-    // So that an answer can be written without waiting.
+    // Wait for writability now, so that a response can later be written without waiting.
     stream.writable().await?;
     loop {
         stream.readable().await?;
@@ -133,17 +133,17 @@ async fn read_requests(stream: Arc<TcpStream>, line: mpsc::Sender<Waiting>) -> R
 }
 
 fn answer_when_due(line: &mpsc::Receiver<Waiting>, delay: Duration, counters: &Counters) {
-    // In the order of their arrival, which is the order of their times.
+    // Requests are due in the order in which they arrived.
     for Waiting { arrived, stream } in line {
         let mut left = delay.saturating_sub(arrived.elapsed());
         while !left.is_zero() {
             std::thread::park_timeout(left);
             left = delay.saturating_sub(arrived.elapsed());
         }
-        // Counted first: who has the answer may ask for the counters.
+        // Count before writing, because a client may read the counters as soon as it has the response.
         counters.answered.fetch_add(1, Ordering::Relaxed);
         counters.held_us.fetch_add(arrived.elapsed().as_micros() as u64, Ordering::Relaxed);
-        // A client that has gone, or that reads nothing, sees to itself.
+        // Do not wait for a client that has disconnected or is not reading.
         if stream.try_write(ANSWER).ok() != Some(ANSWER.len()) {
             counters.broken.fetch_add(1, Ordering::Relaxed);
         }
@@ -167,7 +167,7 @@ mod tests {
                 let mut stream = TcpStream::connect(address).await.unwrap();
                 for _ in 0..5 {
                     let begun = Instant::now();
-                    // In two pieces, with a body.
+                    // Send a request with a body in two pieces.
                     stream.write_all(b"POST / HTTP/1.1\r\nHost: a\r\ncontent-").await.unwrap();
                     stream.write_all(b"length: 4\r\n\r\nbody").await.unwrap();
                     let mut answer = vec![0; ANSWER.len()];

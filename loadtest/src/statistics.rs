@@ -3,7 +3,7 @@
 use hdrhistogram::Histogram;
 use serde::Serialize;
 
-/// One figure: its runs, in the order they were taken.
+/// One figure, with the value of each run in the order measured.
 #[derive(Clone, Debug, Serialize)]
 pub(crate) struct Figure {
     pub(crate) name: String,
@@ -41,7 +41,7 @@ impl Figure {
     }
 }
 
-/// Three significant digits.
+/// Formats a value with three significant digits.
 pub(crate) fn short(value: f64) -> String {
     match value.abs() {
         size if size >= 100.0 => format!("{value:.0}"),
@@ -52,7 +52,7 @@ pub(crate) fn short(value: f64) -> String {
 
 /// Latencies of one run, in microseconds.
 pub(crate) fn latencies() -> Histogram<u64> {
-    // A bound of one minute at three digits is always valid.
+    // A bound of one minute with three significant digits is always valid.
     Histogram::new_with_bounds(1, 60_000_000, 3).expect("valid bounds")
 }
 
@@ -66,7 +66,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn medians() {
+    fn the_median_is_the_middle_of_the_runs() {
         assert_eq!(Figure::of("a", "", vec![3.0, 1.0, 2.0]).median, 2.0);
         assert_eq!(Figure::of("a", "", vec![4.0, 1.0, 2.0, 3.0]).median, 2.5);
     }

@@ -1,11 +1,11 @@
-//! Texts and tables for the terminal.
+//! Text and tables for the terminal.
 
 use std::io::{self, Write};
 
 use anyhow::Result;
 use comfy_table::{CellAlignment, ContentArrangement, Table, TableComponent, presets};
 
-/// Prints text; a reader that has gone away is no error.
+/// Prints text. A closed pipe is not an error.
 pub(crate) fn print(text: &str) -> Result<()> {
     let mut out = io::stdout().lock();
     match out.write_all(text.as_bytes()).and_then(|()| out.flush()) {
@@ -24,7 +24,7 @@ pub(crate) fn printable(text: &str) -> String {
     shown
 }
 
-/// A line below the header, and no other; all columns but the first `left` ones are numbers, set to the right.
+/// Formats a table with a single rule below the header. All columns after the first `left` are numbers, and are right-aligned.
 pub(crate) fn table<const COLUMNS: usize>(
     header: [&str; COLUMNS],
     left: usize,
@@ -52,12 +52,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn control_characters_are_shown_not_sent() {
+    fn control_characters_are_escaped() {
         assert_eq!(printable("a\u{1b}[2J\nb"), "a\\u{1b}[2J\nb");
     }
 
     #[test]
-    fn numbers_are_set_to_the_right() {
+    fn numbers_are_right_aligned() {
         let text = table(["load", "count"], 1, [["a".to_owned(), "1".to_owned()], ["b".to_owned(), "1000".to_owned()]]);
         let lines: Vec<&str> = text.lines().collect();
         assert_eq!((lines[0], lines[2], lines[3]), ("load   count", "a          1", "b       1000"), "{text}");

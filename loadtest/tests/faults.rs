@@ -1,10 +1,10 @@
-//! Random rounds of faults against real nodes. They need network namespaces, and so root, as all tests with `cable` in their names.
+//! Random rounds of faults against real nodes. Like all tests with `cable` in their names, they need network namespaces and thus root.
 
 use std::path::Path;
 use std::process::Command;
 
 #[test]
-fn rounds_of_chaos_pass_with_every_cable_in_danger() {
+fn chaos_rounds_with_cable_faults_pass() {
     let program = Path::new(env!("CARGO_BIN_EXE_flotilla-loadtest"));
     assert!(program.with_file_name("flotilla").exists(), "build the workspace's programs first");
     let folder = tempfile::tempdir().unwrap();

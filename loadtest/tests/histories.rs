@@ -3,7 +3,7 @@
 use std::process::Command;
 
 #[test]
-fn drawn_histories_agree_with_the_reference_while_nodes_fail() {
+fn random_histories_agree_with_the_reference_while_nodes_fail() {
     let mut command = Command::new(env!("CARGO_BIN_EXE_flotilla-loadtest"));
     let output = command.args(["histories", "--count", "40", "--seed", "1"]).output().unwrap();
     let (shown, errors) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));

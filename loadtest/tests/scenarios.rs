@@ -1,4 +1,4 @@
-//! The harness against real nodes: scenarios pass, their reports are there, and what must not pass fails.
+//! Runs the harness against real nodes: good scenarios pass and leave reports, and bad ones fail.
 
 #![expect(clippy::unwrap_used, reason = "only tests")]
 
@@ -96,13 +96,13 @@ fn nothing_is_lost_when_the_primary_is_killed_and_frozen() {
     assert_eq!(run, serde_json::from_slice::<Value>(&output.stdout).unwrap());
     let marks: Vec<&str> = run["marks"].as_array().unwrap().iter().map(|mark| mark["text"].as_str().unwrap()).collect();
     assert!(marks.len() == 2 && marks[0].starts_with("kill -9") && marks[1].starts_with("freeze"), "{marks:?}");
-    // The killed node was seen to be down.
+    // The samples show that the killed node was down.
     let is_down = |node: &Value| node["samples"].as_array().unwrap().iter().any(|sample| sample["is_up"] == false);
     assert!(run["nodes"].as_array().unwrap().iter().any(is_down));
 }
 
 #[test]
-fn a_limit_that_is_not_kept_fails_the_run_and_a_bad_scenario_is_told() {
+fn an_exceeded_limit_fails_the_run_and_a_bad_scenario_is_reported() {
     let folder = tempfile::tempdir().unwrap();
     let report = folder.path().join("report");
     let scenario = folder.path().join("strict.toml");
@@ -111,7 +111,7 @@ fn a_limit_that_is_not_kept_fails_the_run_and_a_bad_scenario_is_told() {
     std::fs::write(&scenario, format!("{load}expect = {{ p50_ms = 0.001, failed = 0 }}\n")).unwrap();
     let output = run(scenario.to_str().unwrap(), &report, &[]);
     assert_eq!(output.status.code(), Some(1));
-    assert!(String::from_utf8_lossy(&output.stderr).contains("the run has failed: up: p50"));
+    assert!(String::from_utf8_lossy(&output.stderr).contains("the run failed: up: p50"));
     let failed = failed_checks(&report_of(&output, &report));
     assert!(failed.len() == 1 && failed[0].contains("up: p50"), "{failed:?}");
 
@@ -122,7 +122,7 @@ fn a_limit_that_is_not_kept_fails_the_run_and_a_bad_scenario_is_told() {
     let output = run(scenario.to_str().unwrap(), &report, &[]);
     assert_eq!(output.status.code(), Some(1));
     let failed = failed_checks(&report_of(&output, &report));
-    assert!(failed.iter().any(|check| check.contains("before what was due at 0.6 s")), "{failed:?}");
+    assert!(failed.iter().any(|check| check.contains("before the action due at 0.6 s")), "{failed:?}");
 
     std::fs::write(&scenario, format!("{load}speed = 3\n")).unwrap();
     let output = run(scenario.to_str().unwrap(), &folder.path().join("other"), &[]);

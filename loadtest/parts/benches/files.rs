@@ -1,4 +1,5 @@
-//! The blob store of one node: a small file alone, many at once that share syncs, a large one past the page cache.
+//! Benchmarks one node's blob store: a single small file, many concurrent files that share syncs, and a large file that bypasses the page
+//! cache.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -43,7 +44,7 @@ pub(crate) fn measure(criterion: &mut Criterion) {
     group.finish();
 }
 
-/// Written, hashed on the way, synced; then taken away, so that the disk does not fill.
+/// Writes, hashes and syncs a blob, then removes it so that the disk does not fill up.
 async fn put(store: BlobStore, chunks: Vec<Bytes>) {
     let blob = BlobId(u128::from(BLOBS.fetch_add(1, Ordering::Relaxed)));
     let length = chunks.iter().map(Bytes::len).sum::<usize>() as u64;

@@ -1,4 +1,4 @@
-//! The road that all writes climb, on one node with a real disk: appended, synced, committed, applied.
+//! Benchmarks the write path on one node with a real disk: append, sync, commit, apply.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -28,7 +28,7 @@ pub(crate) fn measure(criterion: &mut Criterion) {
     runtime.block_on(consensus.shutdown());
 }
 
-/// Alone, it has nobody to call.
+/// A stub network: a single node has no peers to call.
 struct Nobody;
 
 #[async_trait]
@@ -49,12 +49,12 @@ async fn start(dir: &std::path::Path) -> Consensus {
     consensus
 }
 
-/// So many at the same time: they share entries and syncs as they come.
+/// Commits `count` commands concurrently, so that they share log entries and syncs.
 async fn commit(consensus: &Consensus, count: usize) {
     let mut tasks = tokio::task::JoinSet::new();
     for _ in 0..count {
         let consensus = consensus.clone();
-        // Rows are replaced, so that the state stays as large as it is.
+        // Each command replaces a row, so the state does not grow.
         tasks.spawn(async move { consensus.propose(state::set_parameter()).await.unwrap().outcome.unwrap() });
     }
     while let Some(done) = tasks.join_next().await {

@@ -1,7 +1,7 @@
-//! How long the parts take, each by itself and through its public interface.
+//! Benchmarks each part in isolation, through its public interface.
 //!
-//! Absolute times belong to a machine and an hour. `reference` is work that no change of ours makes faster or slower: the ratio
-//! to it is what `cargo xtask parts` holds against the recorded one.
+//! Absolute times vary with the machine and its load. `reference` measures work that our changes cannot affect, and
+//! `cargo xtask parts` compares the ratio to it with the recorded ratio.
 //!
 //! | file | subject |
 //! |---|---|
@@ -22,7 +22,7 @@ use std::time::Duration;
 use criterion::Criterion;
 
 const RECORD_BYTES: usize = 1024;
-/// As many records as one entry of the log has under load.
+/// The number of records in one log entry under load.
 const BATCH: usize = 512;
 
 /// A runtime like the one that the daemon's parts share.

@@ -69,7 +69,7 @@ async fn node(number: u64, authority: &Authority, secret: &ClusterSecret) -> Mes
     Mesh::bind(config, credentials, secrets, Arc::new(Service)).await.unwrap()
 }
 
-/// Sends requests back, and counts the bytes of streams.
+/// Echoes requests, and counts the bytes of streams.
 struct Service;
 
 #[async_trait]

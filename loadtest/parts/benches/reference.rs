@@ -57,7 +57,7 @@ pub(crate) fn measure(criterion: &mut Criterion) {
     group.finish();
 }
 
-/// A connection whose other end sends everything back.
+/// A connection whose other end echoes everything.
 async fn echo() -> TcpStream {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let stream = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
@@ -67,7 +67,7 @@ async fn echo() -> TcpStream {
     }
     tokio::spawn(async move {
         let mut buffer = [0; RECORD_BYTES];
-        // Ends with the connection.
+        // The task ends when the connection closes.
         while other.read_exact(&mut buffer).await.is_ok() && other.write_all(&buffer).await.is_ok() {}
     });
     stream

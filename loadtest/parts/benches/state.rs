@@ -11,7 +11,7 @@ use crate::{BATCH, RECORD_BYTES};
 const NOW_MS: u64 = 1_700_000_000_000;
 const NODE: NodeId = NodeId(1);
 const SESSION: SessionId = SessionId(1);
-/// In the queue before anything is measured: trees are as deep as they are in use.
+/// Events queued before the measurement starts, so that the trees have a realistic depth.
 const BACKLOG: usize = 20 * BATCH;
 
 pub(crate) fn measure(criterion: &mut Criterion) {
@@ -40,7 +40,7 @@ pub(crate) fn measure(criterion: &mut Criterion) {
     group.finish();
 }
 
-/// A cluster of one node, an account, a route.
+/// Commands that set up a single-node cluster with one account and one route.
 pub(crate) fn setup() -> Vec<Command> {
     vec![
         Command::CreateCluster { id: 1, name: "parts".to_owned(), parameters: Vec::new(), now_ms: NOW_MS },
@@ -112,7 +112,7 @@ fn claim_command() -> Command {
     Command::Claim { node: NODE, session: SESSION, count: BATCH as u32, steal_after_ms: 0, now_ms: NOW_MS }
 }
 
-/// Claims a batch; what its workers would report.
+/// Claims a batch and returns the command that its workers would report.
 fn claim(state: &mut State) -> Command {
     let Outcome::Claimed { leases, .. } = state.apply(&claim_command()).unwrap() else { panic!("nothing was claimed") };
     assert_eq!(leases.len(), BATCH);

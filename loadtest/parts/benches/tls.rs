@@ -1,4 +1,4 @@
-//! A handshake of the mesh, both ends in memory: certificates of both sides made sure of.
+//! Benchmarks the mesh handshake with both ends in memory, including the verification of both certificates.
 
 use std::time::Duration;
 

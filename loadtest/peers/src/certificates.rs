@@ -1,4 +1,4 @@
-//! An authority, a certificate for the servers and one for the client, made for one measurement.
+//! Generates a CA, a server certificate and a client certificate for one measurement.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -8,7 +8,7 @@ use rcgen::{
     BasicConstraints, CertificateParams, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair, KeyUsagePurpose,
 };
 
-/// Files in PEM.
+/// Paths of the PEM files.
 pub(crate) struct Certificates {
     pub(crate) authority: PathBuf,
     pub(crate) server: Pair,

@@ -1,5 +1,5 @@
-//! The rivals that `flotilla-loadtest compare` measures: starts three servers of one on loopback with mutual TLS, loads them as
-//! Flotilla is loaded, stops them, and prints the figures as one JSON document.
+//! Runs the rivals for `flotilla-loadtest compare`. Starts three servers of one rival on loopback with mutual TLS, applies the same load as
+//! to Flotilla, stops them, and prints the figures as one JSON document.
 
 mod certificates;
 mod etcd;
@@ -28,9 +28,9 @@ struct Cli {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Install the servers: Debian's packages with apt (as root), others into the folder.
+    /// Install the servers: Debian packages with apt (as root), the rest into the given folder.
     Install {
-        /// Folder for what is not a Debian package.
+        /// Folder for servers that are not Debian packages.
         #[arg(long)]
         programs: PathBuf,
     },
@@ -47,14 +47,14 @@ enum Command {
         #[command(flatten)]
         plan: PlanArguments,
     },
-    /// etcd: puts of three members.
+    /// etcd: puts to a cluster of three members.
     Etcd {
         #[command(flatten)]
         plan: PlanArguments,
-        /// Interval of heartbeats, in milliseconds.
+        /// Heartbeat interval, in milliseconds.
         #[arg(long, default_value_t = 100)]
         heartbeat_ms: u32,
-        /// Timeout of elections, in milliseconds.
+        /// Election timeout, in milliseconds.
         #[arg(long, default_value_t = 1000)]
         election_ms: u32,
     },
@@ -62,16 +62,16 @@ enum Command {
 
 #[derive(Debug, clap::Args)]
 struct PlanArguments {
-    /// Folder that `install` has filled.
+    /// Folder that was passed to `install`.
     #[arg(long)]
     programs: PathBuf,
-    /// Seconds that each rate takes.
+    /// Duration of each rate measurement, in seconds.
     #[arg(long, default_value_t = 3)]
     seconds: u64,
-    /// Records on the way at the same time.
+    /// Number of records in flight.
     #[arg(long, value_delimiter = ',', default_values_t = [1, 64, 512])]
     windows: Vec<usize>,
-    /// Kill the leader so many times, instead of taking rates.
+    /// Kill the leader this many times instead of measuring rates.
     #[arg(long)]
     kills: Option<u32>,
 }
@@ -86,7 +86,7 @@ impl PlanArguments {
 }
 
 fn main() -> Result<()> {
-    // Fails only when one is set already, which is as well.
+    // This fails only if a provider is already installed, which is fine.
     let _ = rustls::crypto::ring::default_provider().install_default();
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build()?;
     let command = Cli::parse().command;
@@ -108,7 +108,7 @@ async fn measure(command: Command) -> Result<Measured> {
     }
 }
 
-/// Standard input ends with whoever has called, however that ends: then the servers are stopped, and nothing is left behind.
+/// Standard input closes when the caller exits, however it exits. The servers are then stopped, so nothing is left behind.
 async fn unless_abandoned(work: impl Future<Output = Result<Measured>>) -> Result<Measured> {
     let (ended, input_ended) = tokio::sync::oneshot::channel();
     std::thread::spawn(move || {
@@ -118,12 +118,12 @@ async fn unless_abandoned(work: impl Future<Output = Result<Measured>>) -> Resul
     });
     tokio::select! {
         measured = work => measured,
-        _ = input_ended => bail!("standard input has ended: keep it open while it measures"),
+        _ = input_ended => bail!("standard input was closed: keep it open during the measurement"),
     }
 }
 
-#[expect(clippy::print_stdout, reason = "this is what the program is called for")]
+#[expect(clippy::print_stdout, reason = "the figures are the program's output")]
 fn print(measured: &Measured) -> Result<()> {
-    println!("{}", serde_json::to_string(measured).context("figures without JSON")?);
+    println!("{}", serde_json::to_string(measured).context("cannot serialise the figures as JSON")?);
     Ok(())
 }

@@ -10,25 +10,25 @@ pub(crate) trait Peer {
 
     fn servers(&mut self) -> &mut [Server; 3];
 
-    /// The index of the server that leads; an error while the cluster is not whole.
+    /// Returns the index of the leader, or an error until the cluster is fully up.
     async fn leader(&self) -> Result<usize>;
 
-    /// Connected to one server, for as many records on the way as `window` says.
+    /// Connects a writer to one server, sized for `window` records in flight.
     async fn writer(&self, server: usize, window: usize) -> Result<Self::Writer>;
 
-    /// Throws away what was written.
+    /// Discards everything that was written.
     async fn clear(&self) -> Result<()>;
 }
 
-/// Writes records, each acknowledged for itself.
+/// Writes records, each acknowledged individually.
 pub(crate) trait Writer: Clone + Send + Sync + 'static {
     fn write(&self, record: Vec<u8>) -> impl Future<Output = Result<()>> + Send;
 }
 
-/// A rival that hands records on.
+/// A rival that delivers records to consumers.
 pub(crate) trait Queue: Peer {
-    /// Receives and acknowledges records through `server`; `wanted` says how many, once that is known. Ends when so many
-    /// are acknowledged.
+    /// Receives and acknowledges records through `server`. `wanted` supplies the total once it is known. Returns when that many records
+    /// have been acknowledged.
     fn consume(
         &self,
         server: usize,

@@ -1,4 +1,4 @@
-//! One server process of a rival, in a process group of its own.
+//! One server process of a rival, in its own process group.
 
 use std::fs::{self, File};
 use std::net::{SocketAddr, TcpStream};
@@ -13,7 +13,7 @@ use rustix::process::{Pid, Signal, kill_process_group};
 const START_DEADLINE: Duration = Duration::from_secs(90);
 const STOP_DEADLINE: Duration = Duration::from_secs(20);
 const LOOK_AGAIN: Duration = Duration::from_millis(50);
-/// USER_HZ on every Linux that runs this.
+/// `USER_HZ`, which is the same on every Linux that this program runs on.
 const TICKS_PER_SECOND: f64 = 100.0;
 
 pub(crate) struct Server {
@@ -25,7 +25,7 @@ pub(crate) struct Server {
 }
 
 impl Server {
-    /// `command` starts it; it is up when it listens on `port`.
+    /// `command` starts the server, which counts as up once it listens on `port`.
     pub(crate) fn new(name: String, log: PathBuf, port: u16, command: impl Fn() -> Command + Send + 'static) -> Self {
         Self { name, command: Box::new(command), port, log, child: None }
     }
@@ -50,7 +50,7 @@ impl Server {
         Ok(())
     }
 
-    /// `kill -9`, of all its processes at once.
+    /// Sends `SIGKILL` to the whole process group.
     pub(crate) fn kill(&mut self) -> Result<()> {
         self.signal(Signal::KILL)?;
         if let Some(mut child) = self.child.take() {
@@ -59,7 +59,7 @@ impl Server {
         Ok(())
     }
 
-    /// Asks it to end, and kills what does not.
+    /// Asks the server to stop, and kills it if it does not.
     fn stop(&mut self) -> Result<()> {
         self.signal(Signal::TERM)?;
         let begun = Instant::now();
@@ -100,7 +100,7 @@ impl Server {
         let mut sum = 0.0;
         for entry in fs::read_dir("/proc")? {
             let Ok(stat) = fs::read_to_string(entry?.path().join("stat")) else { continue };
-            // The name of the program, in parentheses, may hold anything.
+            // The program name, in parentheses, may contain any character.
             let fields: Vec<&str> = stat.rsplit(')').next().unwrap_or_default().split_whitespace().collect();
             if fields.get(2).is_some_and(|field| *field == group.to_string()) {
                 sum += ticks(&fields)?;
@@ -110,7 +110,7 @@ impl Server {
     }
 }
 
-/// Starts all at once, then waits for each.
+/// Starts all servers, then waits for each.
 pub(crate) async fn start_all(servers: &mut [Server]) -> Result<()> {
     for server in &mut *servers {
         server.start()?;
@@ -123,21 +123,21 @@ pub(crate) async fn start_all(servers: &mut [Server]) -> Result<()> {
 
 impl Drop for Server {
     fn drop(&mut self) {
-        // Nobody is there any more to be told; what is left over is killed with the group.
+        // Errors cannot be reported during drop. Any remaining processes are killed with the group.
         if self.stop().is_err() {
             let _ = self.kill();
         }
     }
 }
 
-/// The first line of what a program says of itself.
+/// The first line of a program's version output.
 pub(crate) fn version(program: &Path, flag: &str) -> Result<String> {
     let output = Command::new(program).arg(flag).output();
-    let output = output.with_context(|| format!("cannot run {}: call install first", program.display()))?;
+    let output = output.with_context(|| format!("cannot run {}: run install first", program.display()))?;
     Ok(String::from_utf8_lossy(&output.stdout).lines().next().unwrap_or_default().to_owned())
 }
 
-/// Processor time that this program has used so far, in seconds.
+/// CPU time that this program has used so far, in seconds.
 pub(crate) fn own_cpu_s() -> Result<f64> {
     let stat = fs::read_to_string("/proc/self/stat")?;
     let fields: Vec<&str> = stat.rsplit(')').next().unwrap_or_default().split_whitespace().collect();

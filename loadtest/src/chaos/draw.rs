@@ -1,4 +1,4 @@
-//! The rounds: each follows from the seed and its number alone, and is a scenario that `flotilla-loadtest run` takes.
+//! Generates the rounds. Each round depends only on the seed and its number, and is a valid scenario for `flotilla-loadtest run`.
 
 use std::fmt::Write;
 
@@ -9,9 +9,10 @@ use rand_chacha::ChaCha8Rng;
 
 use super::faults::{Company, Fault};
 
-/// Places of nodes in a cluster of three.
+/// Positions of the nodes in a three-node cluster.
 const PLACES: [usize; 3] = [1, 2, 3];
-/// With faults that last a few seconds no client waits longer for an answer, unless the cluster waits for something else.
+/// The longest that a client may wait for a response. Faults last a few seconds, so a longer wait means that the cluster is stuck on
+/// something else.
 const GAP_MAX_MS: u32 = 18_000;
 
 /// The faults and the scenario of one round.
@@ -26,7 +27,7 @@ impl Plan {
     }
 }
 
-/// Failures are tried again soon, and no number of deaths makes an event a dead letter.
+/// Failures are retried quickly, and no number of crashes turns an event into a dead letter.
 const PARAMETERS: &str = r#"
 [cluster]
 nodes = 3
@@ -40,7 +41,7 @@ nodes = 3
 "Files.uploadLifetime" = "600"
 "#;
 
-/// The loads of a round: name, kind, operations a second, and further lines.
+/// The loads of a round: name, kind, operations per second, and extra TOML lines.
 const LOADS: [(&str, &str, f64, &str); 7] = [
     ("uploads", "upload", 10.0, "size = { median = '8 KiB', sigma = 1.5, max = '1 MiB' }\nwork = 'checksum'\nGAP"),
     ("renames", "rename", 3.0, ""),
@@ -52,11 +53,11 @@ const LOADS: [(&str, &str, f64, &str); 7] = [
 ];
 const ORDERS: &str = "ordering_keys = 10\n\
     work = { webhooks = { steps = 2, idempotent = true, ms = 10, slow_every = 41, slow_ms = 3500, unanswered_every = 83 } }";
-/// Histories a second. Each lasts several seconds, so several of them meet each fault.
+/// Histories per second. Each lasts several seconds, so every fault overlaps several of them.
 const HISTORY_RATE: f64 = 1.0;
 /// Each load must have an operation in the shortest round.
 const RATE_MIN: f64 = 0.5;
-/// Up to this rate operations come evenly, since random arrivals could leave a round without any.
+/// Up to this rate, operations are evenly spaced, because random arrivals could leave a round without any.
 const EVEN_UP_TO: f64 = 2.0;
 
 /// How much load the rounds have.
@@ -80,13 +81,13 @@ impl Workload {
     }
 }
 
-/// A scenario for its parameters, which every cluster of the rounds has.
+/// A scenario that holds only the parameters shared by the clusters of all rounds.
 pub(super) fn settings() -> String {
     let loads = Workload { rate: 1.0, has_histories: false }.loads("");
     format!("description = 'parameters'\nduration_s = 1\n{PARAMETERS}{loads}")
 }
 
-/// Each fault comes first in its turn, so that none is left out; its company is drawn.
+/// The faults take turns as a round's first fault, so that none is left out. The other faults of the round are random.
 pub(super) fn plan(seed: u64, number: u32, faults: &[Fault], workload: Workload) -> Plan {
     let mut random = ChaCha8Rng::seed_from_u64(seed);
     let mut order = faults.to_vec();
@@ -98,7 +99,7 @@ pub(super) fn plan(seed: u64, number: u32, faults: &[Fault], workload: Workload)
     let mut places = PLACES;
     places.shuffle(&mut random);
     let mut moments = String::new();
-    // The changes that wait for others come last, as they would hold up what follows.
+    // Changes that wait for other faults to end come last, because they would delay everything after them.
     let mut sorted = faults.clone();
     sorted.sort_by_key(|fault| (*fault == Fault::JoinAndLeave, fault.company() == Company::Alone));
     for (index, fault) in sorted.iter().enumerate() {
@@ -151,7 +152,7 @@ mod tests {
     use crate::scenario::Scenario;
 
     #[test]
-    fn every_round_is_a_scenario_and_follows_from_its_number() {
+    fn every_round_is_a_valid_scenario_determined_by_its_number() {
         let faults = Fault::value_variants();
         let mut seen = BTreeSet::new();
         for number in 1..=500 {

@@ -18,7 +18,7 @@ pub(super) fn keep(
     round: &Round,
     breaches: &[Check],
 ) -> Result<()> {
-    std::fs::create_dir_all(folder).with_context(|| format!("cannot make {}", folder.display()))?;
+    std::fs::create_dir_all(folder).with_context(|| format!("cannot create {}", folder.display()))?;
     let write = |name: &str, text: &str| {
         let file = folder.join(name);
         std::fs::write(&file, text).with_context(|| format!("cannot write {}", file.display()))
@@ -39,7 +39,7 @@ pub(super) fn keep(
     let Some(own) = &ground.site.cluster else { return Ok(()) };
     let logs = own.with(|cluster| cluster.nodes.iter().map(|node| (node.number, node.log_file())).collect::<Vec<_>>());
     for (node, log) in logs {
-        // A node that never started has none.
+        // A node that never started has no log.
         if log.exists() {
             std::fs::copy(&log, folder.join(format!("node-{node}.log")))?;
         }

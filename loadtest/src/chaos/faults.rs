@@ -1,4 +1,4 @@
-//! The faults and changes of a round, and how each stands in a scenario.
+//! The faults and changes of a round, and the scenario lines for each.
 
 use clap::ValueEnum;
 use rand::Rng;
@@ -15,33 +15,33 @@ pub(crate) enum Fault {
     Freeze,
     /// A node's cable is pulled
     Cut,
-    /// A node hears no other node
+    /// A node receives no packets from other nodes
     Deaf,
-    /// A node is heard by no other node
+    /// A node's packets reach no other node
     Mute,
-    /// A node is cut off from the others, and not from clients and receivers
+    /// A node is cut off from the other nodes, but not from clients and receivers
     Isolated,
     /// 5 to 30 % of a node's packets are lost
     PacketLoss,
-    /// A node runs with a late clock
+    /// A node runs with a clock that is behind
     LateClock,
     /// A node runs with a clock that is ahead
     FastClock,
-    /// The first name server takes questions and does not answer
+    /// The first name server accepts queries but does not answer
     FirstDnsSilent,
     /// No name server answers
     DnsSilent,
-    /// A node's log loses its end while it is down
+    /// A node's log is truncated while the node is down
     LogShortened,
-    /// A bit of a node's log changes while it is down
+    /// A bit in a node's log is flipped while the node is down
     LogFlipped,
-    /// All nodes go back to copies that were taken one after the other
+    /// All nodes are restored from copies that were taken one after another
     RestoreAll,
-    /// One node goes back to an old copy
+    /// One node is restored from an old copy
     RestoreOne,
-    /// A node joins, and another one leaves in order
+    /// A node joins, and another one leaves gracefully
     JoinAndLeave,
-    /// A node dies with its disk and is replaced
+    /// A node and its disk are lost, and the node is replaced
     Replace,
     /// The cluster gets a new secret
     Secret,
@@ -49,19 +49,19 @@ pub(crate) enum Fault {
     Authority,
     /// A node gets a new certificate
     Certificate,
-    /// The primary hands over
+    /// The primary hands its role to another node
     HandOver,
-    /// Each node is restarted in order
+    /// Each node is restarted gracefully
     RollingRestart,
     /// Each node is restarted with the newer program
     Upgrade,
 }
 
-/// Which faults may meet.
+/// Which other faults may occur in the same round.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Company {
     Any,
-    /// A disk is lost: a second one at the same time may have the only other copy of a file.
+    /// The fault loses a disk. A second disk lost at the same time could hold the only other copy of a file.
     NoOtherDisk,
     /// The fault undoes the effects of other faults, or the manual forbids other faults at the same time.
     Alone,
@@ -85,7 +85,7 @@ impl Fault {
         matches!(self, Self::LogShortened | Self::LogFlipped | Self::RestoreOne | Self::RestoreAll)
     }
 
-    /// Its lines in a scenario: what is done to the node at place `node`, beginning at `s`.
+    /// The scenario lines that apply this fault to the node at position `node`, starting at second `s`.
     pub(super) fn moments(self, node: usize, s: f64, random: &mut ChaCha8Rng) -> String {
         let for_s = random.random_range(10..=35_u32) as f64 / 10.0;
         let on_node = |deed: &str| moment(s, &format!("{deed}\nnode = {node}"));
@@ -97,13 +97,13 @@ impl Fault {
             Self::Cut => lasting("do = 'cut'"),
             Self::Deaf => lasting("do = 'block'\npackets = 'incoming'"),
             Self::Mute => lasting("do = 'block'\npackets = 'outgoing'"),
-            // Long enough for the others to take over what it has begun.
+            // Long enough for the other nodes to take over its work in progress.
             Self::Isolated => {
                 moment(s, &format!("do = 'block'\npackets = 'both'\nnode = {node}\nfor_s = {}", for_s + 3.0))
             }
             Self::PacketLoss => lasting(&format!("do = 'lose-packets'\npercent = {}", random.random_range(5..=30_u32))),
             Self::LateClock => {
-                // Certificates are valid from an hour before they were made: a later clock shuts its node out.
+                // Certificates are valid from one hour before they were issued. A clock that is further behind would lock its node out.
                 let by_s = [-120, -900, -3000].choose(random).copied().unwrap_or_default();
                 lasting(&format!("do = 'shift-clock'\nby_s = {by_s}"))
             }
@@ -111,7 +111,7 @@ impl Fault {
                 let by_s = [120, 3600].choose(random).copied().unwrap_or_default();
                 lasting(&format!("do = 'shift-clock'\nby_s = {by_s}"))
             }
-            // So long that a cluster that waits for it is noticed; see `GAP_MAX_MS`.
+            // Long enough to detect a cluster that waits for the silent name server; see `GAP_MAX_MS`.
             Self::FirstDnsSilent => moment(s, "do = 'silence-dns'\nservers = 'first'\nfor_s = 20"),
             Self::DnsSilent => moment(s, &format!("do = 'silence-dns'\nservers = 'all'\nfor_s = {for_s}")),
             Self::LogShortened => on_node("do = 'damage-log'\ndamage = 'shorten'"),
@@ -132,20 +132,20 @@ impl Fault {
     }
 }
 
-/// Those of the names given, or all that can be done. Release 0.1, with which clusters with a previous program begin, takes a shortened
-/// log or an older copy for its own.
+/// Returns the faults in `only`, or else all applicable faults. Clusters with a previous program start on release 0.1, which does not
+/// detect a truncated log or an older copy.
 pub(super) fn choose(only: &[Fault], has_previous: bool) -> Vec<Fault> {
     let can = |fault: &Fault| if has_previous { !fault.damages_log() } else { *fault != Fault::Upgrade };
     let chosen = if only.is_empty() { Fault::value_variants() } else { only };
     chosen.iter().copied().filter(can).collect()
 }
 
-/// Beside whatever goes on.
+/// An action that may overlap those in progress.
 fn moment(s: f64, deed: &str) -> String {
     format!("\n[[at]]\ns = {s:.1}\noverlaps = true\n{deed}\n")
 }
 
-/// When all that goes on is over.
+/// An action that waits until those in progress have finished.
 fn after(s: f64, deed: &str) -> String {
     format!("\n[[at]]\ns = {s:.1}\n{deed}\n")
 }

@@ -1,16 +1,17 @@
-//! Random rounds: one to three faults or changes at once under load, then peace, then the question whether every promise was kept.
+//! Random rounds. Each applies one to three simultaneous faults or changes under load, lets the cluster recover, and checks that every
+//! guarantee held.
 //!
-//! Each round is a scenario as people write them, drawn from the seed and the round's number. One that finds a breach leaves it in a
-//! folder, together with the logs, and the next round gets a new cluster.
+//! A round is an ordinary scenario, generated from the seed and the round's number. If a round finds a breach, the evidence and the logs
+//! are saved in a folder, and the next round gets a new cluster.
 //!
-//! | file | what is in it |
+//! | file | subject |
 //! |---|---|
-//! | `draw` | the rounds |
-//! | `evidence` | what is kept of a breach |
-//! | `faults` | the faults, and how each stands in a scenario |
-//! | `peace` | what must hold when a round is over, beside what every scenario verifies |
-//! | `server_logs` | errors in the nodes' logs, and those that have an explanation |
-//! | `summary` | the end: a line for each fault, a table of breaches |
+//! | `draw` | generation of the rounds |
+//! | `evidence` | the files saved after a breach |
+//! | `faults` | the faults, and the scenario lines for each |
+//! | `peace` | checks after a round, in addition to those of every scenario |
+//! | `server_logs` | errors in the nodes' logs, and which of them are expected |
+//! | `summary` | the final summary: a line for each fault, and a table of breaches |
 
 mod draw;
 mod evidence;
@@ -36,25 +37,25 @@ use faults::Fault;
 use peace::Peace;
 use summary::Summary;
 
-/// Rounds that share a cluster, as long as none finds a breach.
+/// Number of rounds that share a cluster, unless one of them finds a breach.
 const ROUNDS_OF_A_CLUSTER: u32 = 5;
 const NODES: u16 = 3;
 const STARTS_MAX: u32 = 3;
-/// "A part of the node that it cannot do without has failed; the cluster takes over": see the command line's exit codes.
+/// The exit status of a node that stops because an essential component failed, so that the cluster takes over. See the CLI's exit codes.
 const TAKEN_OVER: &str = "exit status: 70";
 
 #[derive(Debug, Args)]
 pub(crate) struct ChaosArguments {
-    /// Rounds to go through.
+    /// Number of rounds to run.
     #[arg(long, default_value_t = 200, value_parser = clap::value_parser!(u32).range(1..=100_000))]
     rounds: u32,
-    /// Seed of all that is left to chance.
+    /// Seed for all random choices.
     #[arg(long, default_value_t = 1)]
     seed: u64,
-    /// Number of the first round, to repeat one that has found something.
+    /// Number of the first round. Use it to repeat a round that found a breach.
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=1_000_000))]
     first: u32,
-    /// An older program: clusters begin with it, and upgrades are among the changes.
+    /// An older binary. Clusters start on it, and the rounds include upgrades.
     #[arg(long)]
     previous: Option<PathBuf>,
     /// Only these faults and changes. [default: all]
@@ -65,13 +66,13 @@ pub(crate) struct ChaosArguments {
     rate: f64,
     #[command(flatten)]
     binary: Binary,
-    /// Folder for what breaches leave; each gets a folder of its own there. [default: chaos-SEED]
+    /// Folder for the evidence, with a subfolder for each breach. [default: chaos-SEED]
     #[arg(long)]
     report: Option<PathBuf>,
 }
 
 impl ChaosArguments {
-    /// The command that goes through one round again: which one it is depends on the faults that may be drawn, too.
+    /// The command line that repeats one round. A round also depends on the set of faults that may be drawn.
     fn repeat(&self, number: u32) -> String {
         let mut command = format!("flotilla-loadtest chaos --seed {} --first {number} --rounds 1", self.seed);
         if !self.only.is_empty() {
@@ -88,7 +89,7 @@ impl ChaosArguments {
     }
 }
 
-/// A cluster, as long as it lasts.
+/// A cluster that is shared by consecutive rounds.
 struct Ground {
     site: Site,
     peace: Peace,
@@ -102,7 +103,7 @@ struct Ground {
 
 pub(crate) async fn run(arguments: &ChaosArguments) -> Result<()> {
     ensure!(arguments.rate > 0.0 && arguments.rate <= 1000.0, "--rate must be above 0 and at most 1000");
-    // Older programs do not keep the promises about appends and resumes.
+    // Older releases lack the guarantees for appending and resuming.
     let workload = Workload { rate: arguments.rate, has_histories: arguments.previous.is_none() };
     let binary = arguments.binary.path()?;
     let report = arguments.report.clone().unwrap_or_else(|| format!("chaos-{}", arguments.seed).into());
@@ -141,7 +142,7 @@ pub(crate) async fn run(arguments: &ChaosArguments) -> Result<()> {
     summary.histories.check_minima()
 }
 
-/// A process that ended by itself, other than to let the cluster take over.
+/// Detects a process that exited on its own, except to let the cluster take over.
 fn died(run: &Run) -> Option<Check> {
     let mut ends = run.marks.iter().map(|mark| &mark.text).filter(|text| text.contains(ENDED_BY_ITSELF));
     let detail = ends.find(|text| !text.ends_with(TAKEN_OVER))?.clone();
@@ -150,7 +151,7 @@ fn died(run: &Run) -> Option<Check> {
 
 /// The outcome of a round.
 struct Round {
-    /// Why it could not be gone through, which is a breach too.
+    /// An error means that the round could not be completed, which also counts as a breach.
     run: Result<Run>,
     peace: Vec<Check>,
 }
@@ -160,7 +161,7 @@ impl Round {
         let checks = match &self.run {
             Ok(run) => run.checks.iter().cloned().chain(died(run)).collect(),
             Err(error) => {
-                let name = "the round can be gone through".to_owned();
+                let name = "the round can be completed".to_owned();
                 vec![Check { name, passed: false, detail: format!("{error:#}") }]
             }
         };
@@ -169,7 +170,7 @@ impl Round {
 }
 
 impl Ground {
-    /// A machine that is busy with something else may fail a start, which is no finding.
+    /// Startup may fail on a machine that is busy with other work. That is not a finding.
     async fn new(binary: &Path, previous: Option<&Path>) -> Result<Self> {
         for _ in 1..STARTS_MAX {
             match Self::start(binary, previous).await {
@@ -181,7 +182,7 @@ impl Ground {
     }
 
     async fn start(binary: &Path, previous: Option<&Path>) -> Result<Self> {
-        progress("a new cluster is started");
+        progress("starting a new cluster");
         let folder = tempfile::tempdir()?;
         let place = Place::named_namespaces(NODES)?;
         let dir = folder.path().join("cluster");
@@ -205,16 +206,16 @@ impl Ground {
     }
 
     async fn go_through(&mut self, plan: &Plan) -> Result<Run> {
-        let scenario = Scenario::parse("chaos", &plan.scenario).context("a round that was drawn badly")?;
+        let scenario = Scenario::parse("chaos", &plan.scenario).context("the generated round is invalid")?;
         let (run, loads) = trial(&self.site, &scenario).await;
         self.loads = loads;
         run
     }
 
-    /// Its end shows nothing more: processes that do not stop in order are killed.
+    /// Shutdown is not part of the checks. Processes that do not stop gracefully are killed.
     async fn end(mut self) {
         if let Err(error) = self.site.close().await {
-            progress(format!("the cluster did not stop in order: {error:#}"));
+            progress(format!("the cluster did not stop gracefully: {error:#}"));
         }
         drop(self.folder);
     }

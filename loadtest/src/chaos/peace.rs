@@ -12,9 +12,9 @@ use super::server_logs::ServerLogs;
 use crate::report::run::Check;
 use crate::run::{OwnCluster, Site, settled, state_and_memory};
 
-/// For what mends itself.
+/// How long to wait for the cluster to repair itself.
 const PATIENCE: Duration = Duration::from_secs(60);
-/// Several times what a node has after hours of such rounds.
+/// Several times the memory that a node uses after hours of these rounds.
 const RESIDENT_MIB_MAX: f64 = 512.0;
 const DESCRIPTORS_MAX: usize = 1000;
 const EXAMPLES: usize = 3;
@@ -68,22 +68,22 @@ async fn serving(site: &Site) -> Result<String> {
 async fn copies(site: &Site) -> Result<String> {
     wait_until("no file has too few copies", PATIENCE, async || {
         let files = site.target.ask(Client::status).await?.files;
-        ensure!(files.under_replicated == 0, "{} have too few", files.under_replicated);
+        ensure!(files.under_replicated == 0, "{} files have too few copies", files.under_replicated);
         Ok(Some(()))
     })
     .await?;
-    Ok("none has too few".to_owned())
+    Ok("no file has too few copies".to_owned())
 }
 
 fn footprint(site: &Site, own: &OwnCluster) -> Result<String> {
     let (mut memory, mut descriptors) = (0.0_f64, 0);
     for node in site.target.entrances() {
-        let process = own.node(node.number, |node| node.process_id().context("a node does not run"))?;
+        let process = own.node(node.number, |node| node.process_id().context("a node is not running"))?;
         let (_, resident_mib) = state_and_memory(process)?;
         let open = std::fs::read_dir(format!("/proc/{process}/fd"))?.count();
-        ensure!(resident_mib <= RESIDENT_MIB_MAX, "node {} has {resident_mib:.0} MiB in memory", node.number);
+        ensure!(resident_mib <= RESIDENT_MIB_MAX, "node {} uses {resident_mib:.0} MiB of memory", node.number);
         ensure!(open <= DESCRIPTORS_MAX, "node {} has {open} descriptors open", node.number);
         (memory, descriptors) = (memory.max(resident_mib), descriptors.max(open));
     }
-    Ok(format!("at most {memory:.0} MiB and {descriptors} descriptors a node"))
+    Ok(format!("at most {memory:.0} MiB and {descriptors} descriptors per node"))
 }

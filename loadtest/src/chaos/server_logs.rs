@@ -1,4 +1,4 @@
-//! Errors in the nodes' logs. An administrator looks after each, so a node that says one without need is wrong too.
+//! Finds errors in the nodes' logs. An administrator has to investigate each one, so logging an error without need is a bug too.
 
 use std::collections::BTreeMap;
 use std::io::{Read, Seek, SeekFrom};
@@ -10,30 +10,30 @@ const LEVEL: &str = " ERROR ";
 
 /// Expected errors: a substring of the log line, and the reason why it is acceptable.
 const EXPLAINED: &[(&str, &str)] = &[
-    ("openraft::raft::raft_inner", "release 0.1 lets openraft call an ordered stop an error"),
-    ("the first step error", "openraft lost the lead before a change of voters began; the next primary makes it"),
-    ("the second step error", "the same between its two steps; the next primary ends it"),
-    ("this node's clock is wrong", "a fault has set it so"),
+    ("openraft::raft::raft_inner", "in release 0.1, openraft logs a graceful stop as an error"),
+    ("the first step error", "openraft lost leadership before a change of voters began; the next primary makes the change"),
+    ("the second step error", "openraft lost leadership between the two steps of a change of voters; the next primary completes it"),
+    ("this node's clock is wrong", "a fault shifted the clock"),
     ("failed actor=\"gmp-pool\"", "a node that was removed has no more work to ask for"),
 ];
 
-/// The same, after the log of a node was damaged or went back to a copy.
+/// Additional expected errors after a node's log was damaged or restored from a copy.
 const EXPLAINED_BY_DAMAGE: &[(&str, &str)] = &[
-    ("the node cannot go on", "it refuses the damaged log"),
-    ("a copy on this node is damaged", "its contents are older than what the cluster knows"),
+    ("the node cannot go on", "the node rejects the damaged log"),
+    ("a copy on this node is damaged", "the node's contents are older than the cluster's state"),
     ("the disk has lost a stored blob", "the same"),
-    ("log and snapshots are set aside", "its copy is newer than the primary's, whose state it takes"),
-    ("two nodes have different states", "the same, until it has that state; the states are compared again at the end"),
+    ("log and snapshots are set aside", "the node's copy is newer than the primary's, so it adopts the primary's state"),
+    ("two nodes have different states", "expected until the node has adopted that state; the states are compared again at the end"),
 ];
 
-/// How far each log was read.
+/// The read position in each log.
 #[derive(Default)]
 pub(super) struct ServerLogs {
     read: BTreeMap<PathBuf, u64>,
 }
 
 impl ServerLogs {
-    /// Errors since the last call that have no explanation.
+    /// Returns the unexpected errors logged since the last call.
     pub(super) fn errors(&mut self, files: &[PathBuf], is_damaged: bool) -> Result<Vec<String>> {
         let mut errors = Vec::new();
         for file in files {
@@ -68,7 +68,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_error_is_told_once_unless_it_is_explained() {
+    fn each_error_is_reported_once_unless_it_is_expected() {
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join("node.log");
         std::fs::write(&file, "t  INFO a: ERRORS none\nt ERROR openraft::raft::raft_inner: x\nt ERROR b: broken\n")

@@ -1,4 +1,4 @@
-//! The end: a line for each fault, and a table of breaches.
+//! The final summary: a line for each fault, and a table of breaches.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -26,7 +26,7 @@ pub(super) struct Summary {
 struct Line {
     rounds: u32,
     breached: u32,
-    /// Longest time without an acknowledged upload, of each round.
+    /// For each round, the longest time without an acknowledged upload.
     gaps_ms: Vec<f64>,
 }
 

@@ -7,15 +7,15 @@ use serde::Serialize;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, ValueEnum, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Group {
-    /// Records of 1 KiB published durably, and worked off
+    /// Publish 1 KiB records durably, and process them
     Events,
-    /// Values of configuration written one by one
+    /// Write configuration values one at a time
     Parameters,
-    /// The leader killed
+    /// Kill the leader
     Failover,
-    /// Files uploaded and downloaded
+    /// Upload and download files
     Files,
-    /// The same over SFTP, with AES-GCM, synced by all
+    /// Upload and download files over SFTP with AES-GCM; every server syncs
     Sftp,
 }
 
@@ -24,13 +24,13 @@ pub(crate) enum Group {
 pub(crate) enum Rival {
     /// NATS JetStream with three replicas, which syncs every two minutes
     Nats,
-    /// The same, which syncs before it acknowledges
+    /// NATS JetStream with three replicas, which syncs before it acknowledges
     NatsSyncAlways,
     /// RabbitMQ with a quorum queue
     Rabbitmq,
     /// etcd
     Etcd,
-    /// The same with timers of 20 and 200 ms
+    /// etcd with timers of 20 and 200 ms
     EtcdTuned,
     /// nginx with DAV over TLS: one server, one copy, no sync
     Nginx,

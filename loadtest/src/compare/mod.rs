@@ -1,9 +1,9 @@
-//! Flotilla and its rivals in turns on this machine: absolute figures differ between machines and hours, the ratio of
-//! figures that were taken minutes apart does not.
+//! Measures Flotilla and its rivals alternately on this machine. Absolute figures vary between machines and over time, but
+//! the ratio of figures taken minutes apart is stable.
 //!
 //! | file | subject |
 //! |---|---|
-//! | `contender`, `subject` | who is compared, and in what |
+//! | `contender`, `subject` | the contenders and the metrics |
 //! | `ours`, `peers`, `files` | one round of Flotilla, or of a rival |
 //! | `report` | the result |
 
@@ -35,13 +35,13 @@ pub(crate) struct CompareArguments {
     /// The groups of measurements to compare. [default: all]
     #[arg(long, value_enum, value_delimiter = ',')]
     only: Vec<Group>,
-    /// Kills of the leader in each round.
+    /// Number of times the leader is killed in each round.
     #[arg(long, default_value_t = 5, value_parser = clap::value_parser!(u32).range(1..=100))]
     kills: u32,
     /// The program that starts and loads NATS, RabbitMQ and etcd. [default: `flotilla-loadtest-peers` beside this program]
     #[arg(long)]
     peers_program: Option<PathBuf>,
-    /// Folder for the rivals' servers that are no packages of the system. [default: `peers` beside this program]
+    /// Folder for rival servers that are not system packages. [default: `peers` beside this program]
     #[arg(long)]
     programs: Option<PathBuf>,
     /// Folder for the report: compare.json and compare.md.
@@ -55,10 +55,10 @@ pub(crate) struct CompareArguments {
     stream: StreamArguments,
 }
 
-/// A rival whose own cluster stumbles, at an election for example, costs a round and not the comparison.
+/// A rival's cluster may fail, for example during an election. Its round is then repeated instead of aborting the comparison.
 const RIVAL_TRIES: u32 = 3;
 
-/// Figures of one round by their names.
+/// The figures of one round, by name.
 type Values = BTreeMap<String, f64>;
 
 /// The rounds of every contender, in the same order.
@@ -94,7 +94,7 @@ pub(crate) async fn run(arguments: &CompareArguments) -> Result<()> {
     let windows = &arguments.stream.windows;
     let mut peers = None;
     if !arguments.groups().iter().all(|group| group.has_files()) {
-        progress("the rivals' servers are installed where they are missing");
+        progress("installing any missing rival servers");
         peers = Some(Peers::prepare(program, programs, windows, arguments.run.seconds, arguments.kills).await?);
     }
     let (dir, _temporary) = arguments.cluster.folder()?;
@@ -141,7 +141,7 @@ impl Stage<'_> {
         let rivals = self.arguments.rivals().into_iter().filter(|rival| rival.groups().contains(&group));
         let mut order: Vec<Contender> =
             std::iter::once(Contender::Flotilla).chain(rivals.map(Contender::Rival)).collect();
-        ensure!(order.len() > 1, "{group:?} has no rival among those that were named");
+        ensure!(order.len() > 1, "none of the selected rivals takes part in {group:?}");
         let mut rounds = Rounds::new();
         let runs = self.arguments.run.runs;
         for round in 1..=runs {
@@ -153,13 +153,13 @@ impl Stage<'_> {
                 self.about.insert(*contender, measured.about);
                 rounds.entry(*contender).or_default().push(measured.values);
             }
-            // Nobody always comes first.
+            // Rotate, so that no contender always runs first.
             order.rotate_left(1);
         }
         Ok(rounds)
     }
 
-    /// A rival that fails is begun anew; what fails of ours ends the comparison.
+    /// Retries a rival that fails. A failure of Flotilla aborts the comparison.
     async fn measure_patiently(&mut self, contender: Contender, group: Group, round: u32) -> Result<Measured> {
         let tries = if contender == Contender::Flotilla { 1 } else { RIVAL_TRIES };
         let mut attempt = 1;

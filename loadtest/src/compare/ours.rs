@@ -19,7 +19,7 @@ pub(super) async fn about(binary: &Path) -> Result<String> {
     Ok(format!("{version}: three nodes, mutual TLS, synced on a majority before an acknowledgement"))
 }
 
-/// The cluster is gone afterwards: its rival finds the machine to itself.
+/// Stops the cluster afterwards, so that the rival has the machine to itself.
 pub(super) async fn measure(
     binary: &Path,
     dir: &Path,
@@ -37,7 +37,7 @@ pub(super) async fn measure(
         }
     };
     bed.cluster.stop().await?;
-    // Files stay until the end: the file system makes new ones slowly for minutes after many were deleted.
+    // Keep the files until the end: after many deletions, the file system is slow to create files for several minutes.
     if !group.has_files() {
         std::fs::remove_dir_all(dir).with_context(|| format!("cannot remove {}", dir.display()))?;
     }
@@ -89,6 +89,6 @@ async fn of_parameters(bed: &Bed, arguments: &CompareArguments) -> Result<Values
 async fn of_failover(bed: &mut Bed, kills: u32) -> Result<Values> {
     let mut gaps_ms = figures::kill_primaries(bed, kills).await?;
     gaps_ms.sort_by(f64::total_cmp);
-    let worst = gaps_ms.last().copied().context("nobody was killed")?;
+    let worst = gaps_ms.last().copied().context("no node was killed")?;
     Ok(Values::from([("failover_ms".to_owned(), gaps_ms[gaps_ms.len() / 2]), ("failover_worst_ms".to_owned(), worst)]))
 }

@@ -1,4 +1,4 @@
-//! The rivals that need clients of their own: the program beside this one starts, loads and stops them.
+//! Measures the rivals that need their own client libraries. `flotilla-loadtest-peers` starts, loads and stops them.
 
 use std::path::PathBuf;
 use std::process::Stdio;
@@ -12,7 +12,7 @@ use super::{Measured, Values};
 
 pub(super) struct Peers {
     program: PathBuf,
-    /// Where it puts servers that are no packages of the system.
+    /// The folder for servers that are not system packages.
     programs: PathBuf,
     windows: Vec<u64>,
     seconds: u64,
@@ -36,7 +36,7 @@ impl Peers {
     ) -> Result<Self> {
         ensure!(program.is_file(), "{} is missing: build it in loadtest/peers", program.display());
         let status = Command::new(&program).arg("install").arg("--programs").arg(&programs).status().await?;
-        ensure!(status.success(), "{} install ended with {status}", program.display());
+        ensure!(status.success(), "{} install exited with {status}", program.display());
         Ok(Self { program, programs, windows: windows.to_vec(), seconds, kills })
     }
 
@@ -48,7 +48,7 @@ impl Peers {
             Rival::Rabbitmq => &["rabbitmq"],
             Rival::Etcd => &["etcd"],
             Rival::EtcdTuned => &["etcd", "--heartbeat-ms", "20", "--election-ms", "200"],
-            Rival::Nginx | Rival::Openssh => bail!("{} is not the peers' program's", rival.title()),
+            Rival::Nginx | Rival::Openssh => bail!("{} is not measured by flotilla-loadtest-peers", rival.title()),
         };
         command.args(flags).arg("--programs").arg(&self.programs).args(["--seconds", &self.seconds.to_string()]);
         if group == Group::Failover {
@@ -64,8 +64,8 @@ impl Peers {
         let output = child.wait_with_output().await?;
         drop(held_open);
         let errors = String::from_utf8_lossy(&output.stderr);
-        ensure!(output.status.success(), "{} ended with {}: {}", rival.title(), output.status, errors.trim());
-        let answer: Answer = serde_json::from_slice(&output.stdout).context("no figures came back")?;
+        ensure!(output.status.success(), "{} exited with {}: {}", rival.title(), output.status, errors.trim());
+        let answer: Answer = serde_json::from_slice(&output.stdout).context("the program printed no figures")?;
         Ok(Measured { about: answer.about, values: answer.figures })
     }
 }
@@ -86,7 +86,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn figures_and_failures_come_back() {
+    async fn figures_and_failures_are_passed_to_the_caller() {
         let (folder, good) = program("echo \"{\\\"about\\\": \\\"$*\\\", \\\"figures\\\": {\\\"a\\\": 3.5}}\"");
         let peers = Peers::prepare(good, folder.path().join("programs"), &[1, 64], 7, 2).await.unwrap();
         let measured = peers.measure(Rival::NatsSyncAlways, Group::Events).await.unwrap();

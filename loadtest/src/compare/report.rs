@@ -1,4 +1,4 @@
-//! The medians, how many times better Flotilla is, and what is needed to repeat the comparison.
+//! The report: medians, Flotilla's ratio to each rival, and the details needed to repeat the comparison.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -37,7 +37,7 @@ impl Report {
     }
 
     pub(super) fn write(&self, dir: &Path) -> Result<()> {
-        fs::create_dir_all(dir).with_context(|| format!("cannot make {}", dir.display()))?;
+        fs::create_dir_all(dir).with_context(|| format!("cannot create {}", dir.display()))?;
         for (name, text) in [("compare.json", self.json()?), ("compare.md", self.markdown())] {
             let file = dir.join(name);
             fs::write(&file, text).with_context(|| format!("cannot write {}", file.display()))?;
@@ -93,7 +93,7 @@ struct Against {
     figure: Figure,
     /// Ratio of the medians; above 1, Flotilla is better.
     times_better: f64,
-    /// The rounds' own ratios.
+    /// The ratio in each round.
     rounds: Figure,
     #[serde(skip_serializing_if = "Option::is_none")]
     goal: Option<f64>,
@@ -104,7 +104,7 @@ impl Table {
         Ok(Self { group, rows: subjects.iter().map(|subject| row(rounds, subject)).collect::<Result<_>>()? })
     }
 
-    /// For people, and for the book: a line for each thing and rival.
+    /// Renders the table for the terminal and the manual, with one row per metric and rival.
     pub(super) fn markdown(&self) -> String {
         let mut text = "| what | Flotilla | against | theirs | times better | of the rounds | goal |\n".to_owned();
         text.push_str("|---|---|---|---|---|---|---|\n");
@@ -170,7 +170,7 @@ mod tests {
     }
 
     #[test]
-    fn better_is_above_one_for_rates_and_for_costs() {
+    fn a_ratio_above_one_means_better_for_both_rates_and_costs() {
         let subjects = subject::of(Group::Events, &[512]);
         let rounds = |rounds: [(f64, f64); 3]| rounds.map(|(rate, cost)| values(&subjects, rate, cost)).to_vec();
         let all = BTreeMap::from([

@@ -3,7 +3,7 @@
 use super::contender::{Group, Rival};
 use Rival::{Etcd, EtcdTuned, Nats, NatsSyncAlways, Nginx, Openssh, Rabbitmq};
 
-/// One thing that all contenders of a group measure.
+/// A metric that is measured for all contenders of a group.
 pub(super) struct Subject {
     pub(super) what: String,
     /// Key of this metric in each contender's figures.
@@ -19,7 +19,7 @@ impl Subject {
     }
 }
 
-/// In the order of the table.
+/// The metrics of a group, in table order.
 pub(super) fn of(group: Group, windows: &[u64]) -> Vec<Subject> {
     match group {
         Group::Events => events(windows),

@@ -1,4 +1,4 @@
-//! A queue with very many events that wait: memory, rates on top of it, and the time of a restart.
+//! Measures a queue with a large backlog: memory, rates while the backlog exists, and restart time.
 
 use std::time::Duration;
 
@@ -15,10 +15,10 @@ use crate::statistics::Figure;
 /// Due time of the backlog's events: far enough ahead that they wait throughout the measurement.
 const NOT_BEFORE: &str = "2100-01-01T00:00:00Z";
 const FILL_WINDOW: u64 = 2048;
-/// Published between two words on the progress.
+/// Number of events published between two progress messages.
 const PORTION: u64 = 100_000;
 
-/// How many events, and how large.
+/// The number and size of the events in the backlog.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Backlog {
     pub(super) count: u64,
@@ -38,8 +38,8 @@ pub(super) async fn measure(
     let before = queue.statistics().await?.queue.waiting;
     fill(&queue, &driver, backlog, collector).await?;
     let waiting = queue.statistics().await?.queue.waiting;
-    // Those of the warm-up of each connection wait too.
-    ensure!(waiting - before >= backlog.count, "{} events wait instead of {}", waiting - before, backlog.count);
+    // Each connection's warm-up events are queued too.
+    ensure!(waiting - before >= backlog.count, "{} events are queued instead of {}", waiting - before, backlog.count);
     collector.add(queue.resident_mib(&format!("backlog: the same with {} events", backlog.count))?);
     let full = rates(&queue, &driver, run, stream).await?;
     collector.add(queue.resident_mib("backlog: the same after the rates on top of it")?);
@@ -47,7 +47,7 @@ pub(super) async fn measure(
     collector.add(Figure::of("backlog: start of each node until it is ready", "s", bed.restart_each().await?));
     let queue = Queue::of(bed)?;
     let after = queue.statistics().await?.queue.waiting;
-    ensure!(after == waiting, "{after} events wait after the restarts instead of {waiting}");
+    ensure!(after == waiting, "{after} events are queued after the restarts instead of {waiting}");
     collector.add(queue.resident_mib("backlog: resident memory of each node after its restart")?);
     Ok(())
 }
@@ -91,7 +91,7 @@ async fn fill(queue: &Queue<'_>, driver: &Driver, backlog: Backlog, collector: &
         rates.push(driven.published.rate());
         let memory = queue.resident_mib("")?;
         progress(format!(
-            "{done} events wait; the last were published at {:.0}/s; resident MiB: {:.0?}",
+            "{done} events queued; the latest were published at {:.0}/s; resident MiB: {:.0?}",
             driven.published.rate(),
             memory.runs
         ));

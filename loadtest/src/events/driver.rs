@@ -1,4 +1,4 @@
-//! Publishes to the cluster under test: connections opened and warm, processor time taken meanwhile.
+//! Publishes to the cluster under test. Opens and warms up the connections, and measures CPU time during the run.
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
@@ -14,26 +14,26 @@ use crate::bed::{ACCOUNT, Bed, PASSWORD};
 use crate::meter::{Meter, Usage};
 use crate::publisher::{Connection, EventLines, Published, Target, Until, closed_loop, on_own_thread, paced};
 
-/// Published and not counted, on each connection: the log-in is checked, buffers have their size.
+/// Uncounted events published on each connection, so that the login is verified and the buffers have grown before the run.
 const WARM_UP: u64 = 64;
 
-/// Publishes as [`StreamArguments`] say.
+/// Publishes events as configured by [`StreamArguments`].
 pub(crate) struct Driver {
     targets: Vec<Target>,
     processes: Vec<u32>,
 }
 
-/// One run.
+/// The result of one run.
 pub(crate) struct Driven {
     /// When the first counted event was issued.
     pub(crate) begun: Instant,
     pub(crate) published: Published,
     pub(crate) usage: Usage,
-    /// With those that do not count.
+    /// Includes the uncounted events.
     pub(crate) acknowledged: u64,
 }
 
-/// How the counted events follow each other.
+/// How the counted events are paced.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Pace {
     Window { size: u64, until: Until },
@@ -70,7 +70,7 @@ impl Driver {
             let (meter, begun) = (Meter::start(processes)?, Instant::now());
             let mut tasks = JoinSet::new();
             for ((mut connection, mut lines), (_, pace)) in connections.into_iter().zip(shares) {
-                // Joined below.
+                // The tasks are joined below.
                 tasks.spawn(async move {
                     let published = match pace {
                         Pace::Window { size, until } => closed_loop(&mut connection, &mut lines, size, until).await,
@@ -127,7 +127,7 @@ mod tests {
     use crate::publisher::tests::server::{Behaviour, Server};
 
     #[tokio::test]
-    async fn a_run_counts_what_follows_the_warm_up() {
+    async fn a_run_counts_only_events_after_the_warm_up() {
         for (pace, count, lead_in) in [
             (Pace::Window { size: 64, until: Until::Count(1000) }, 1000, 0),
             (Pace::Fixed { period: Duration::from_millis(1), count: 30 }, 30, 40),
@@ -142,7 +142,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn connections_share_a_window_without_rest() {
+    async fn the_window_is_split_among_connections_without_remainder() {
         let server = Server::start(Behaviour::Shredded).await.unwrap();
         let targets = vec![server.target.clone(); 3];
         let split = |size, count| {

@@ -1,4 +1,4 @@
-//! Publishing and working off at the same time: events completed over the time until the last of them is.
+//! Publishes and processes events concurrently. The rate is the number of events divided by the time until the last one completes.
 
 use std::time::Duration;
 
@@ -11,9 +11,9 @@ use crate::collector::Collector;
 use crate::publisher::{EventLines, Until};
 
 pub(crate) struct EndToEnd {
-    /// Completed a second.
+    /// Events completed per second.
     pub(crate) rate: f64,
-    /// Published a second meanwhile.
+    /// Events published per second during the run.
     pub(crate) publish_rate: f64,
     pub(crate) others_percent: f64,
 }

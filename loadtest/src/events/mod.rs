@@ -2,7 +2,7 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `publish`, `pace`, `end_to_end`, `workers`, `backlog` | a measurement each |
+//! | `publish`, `pace`, `end_to_end`, `workers`, `backlog` | one measurement each |
 //! | `driver`, `queue` | publishing, and the queue under test |
 
 mod backlog;
@@ -25,14 +25,14 @@ use crate::arguments::{ClusterArguments, RunArguments, StreamArguments};
 use crate::bed::Bed;
 use crate::collector::Collector;
 
-/// The kind of the events that are worked off by the cheapest step there is.
+/// The kind of the events that are processed by the cheapest available step.
 const KIND: &str = "load.test";
 const CHEAPEST_STEP: &str = "log=load";
 const WEBHOOK_KIND: &str = "load.webhook";
-/// No route has it.
+/// An event kind that has no route.
 const UNROUTED_KIND: &str = "load.unrouted";
 const END_TO_END_WINDOW: u64 = 512;
-/// How long it may take to work off what one run has published.
+/// Time limit for processing the events that one run has published.
 const DRAIN_DEADLINE: Duration = Duration::from_secs(300);
 
 #[derive(Debug, Args)]
@@ -49,23 +49,23 @@ pub(crate) struct EventsArguments {
     /// Workers in the whole cluster, shared evenly by its three nodes.
     #[arg(long, value_delimiter = ',', default_values_t = [12, 96, 384], value_parser = clap::value_parser!(u64).range(12..=3000))]
     workers: Vec<u64>,
-    /// Events of the backlog.
+    /// Number of events in the backlog.
     #[arg(long, default_value_t = 1_000_000, value_parser = clap::value_parser!(u64).range(1..=9_000_000))]
     backlog_events: u64,
-    /// Size of the data of each event of the backlog.
+    /// Size of each backlog event's data.
     #[arg(long, default_value_t = 1024, value_parser = clap::value_parser!(u32).range(1..=60_000))]
     backlog_data_bytes: u32,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 enum Measurement {
-    /// Events published a second with each window, latencies, processor time
+    /// Events published per second with each window, latencies, CPU time
     Publish,
-    /// Events published, claimed and completed a second
+    /// Events published, claimed and completed per second
     EndToEnd,
-    /// Latency of a publish at 200 a second
+    /// Publish latency at 200 events per second
     Paced,
-    /// Steps of 50 ms of I/O that the workers complete a second
+    /// Steps with 50 ms of I/O that the workers complete per second
     Workers,
     /// Memory, rates and restarts with very many queued events
     Backlog,
@@ -77,7 +77,7 @@ impl EventsArguments {
     }
 }
 
-/// Measures what was asked for on a fresh cluster.
+/// Runs the selected measurements on a fresh cluster.
 pub(crate) async fn run(arguments: &EventsArguments) -> Result<()> {
     for workers in &arguments.workers {
         ensure!(workers % 3 == 0, "{workers} workers cannot be shared evenly by three nodes");
@@ -124,7 +124,7 @@ pub(crate) async fn stream_figures(
     Queue::of(bed)?.reset_workers().await
 }
 
-/// Routes, workers and room in the queue.
+/// Sets up routes and workers, and raises the queue's limits.
 pub(crate) async fn prepare(bed: &Bed, stream: &StreamArguments) -> Result<()> {
     let queue = Queue::of(bed)?;
     queue.raise_bounds().await?;

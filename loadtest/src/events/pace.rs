@@ -1,4 +1,4 @@
-//! How long a publish takes when nothing else goes on: an open loop at a fixed rate.
+//! Measures publish latency on an otherwise idle cluster, with an open loop at a fixed rate.
 
 use std::time::Duration;
 
@@ -19,7 +19,7 @@ pub(crate) struct Paced {
     pub(crate) others_percent: f64,
 }
 
-/// The events are worked off meanwhile.
+/// The events are processed during the run.
 pub(crate) async fn run(
     queue: &Queue<'_>,
     driver: &Driver,

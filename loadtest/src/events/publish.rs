@@ -1,4 +1,4 @@
-//! Publishing: how many events a second become durable, how long each takes, and what it costs.
+//! Measures publishing: durable events per second, their latency, and their CPU cost.
 
 use std::time::{Duration, Instant};
 
@@ -19,11 +19,11 @@ pub(crate) struct Publishing {
     pub(crate) nodes_us: f64,
     pub(crate) client_us: f64,
     pub(crate) others_percent: f64,
-    /// Events a second that the workers completed afterwards, when they had been held.
+    /// If the events were held, the rate per second at which the workers completed them afterwards.
     pub(crate) drain_rate: Option<f64>,
 }
 
-/// One run with a window; the events are worked off before it returns.
+/// One run with the given window. All events are processed before this returns.
 pub(crate) async fn run(
     queue: &Queue<'_>,
     driver: &Driver,

@@ -1,6 +1,6 @@
-//! The event queue of the cluster under test, through the commands and the REST interface that administrators have.
+//! Controls the event queue of the cluster under test through the CLI and the REST interface.
 //!
-//! The one place that knows their words.
+//! The other event measurements use this module and do not depend on command or parameter names.
 
 use std::time::Duration;
 
@@ -17,7 +17,7 @@ const EVENTS_MAX: &str = "EventQueue.maxEvents";
 const EVENTS_MAX_VALUE: &str = "10000000";
 const BYTES_MAX: &str = "EventQueue.maxBytes";
 const BYTES_MAX_VALUE: &str = "68719476736";
-/// A change of a parameter is live within a second; a loaded machine gets more.
+/// A parameter change takes effect within a second. This allows extra time for a busy machine.
 const SETTLE_DEADLINE: Duration = Duration::from_secs(30);
 
 pub(crate) struct Queue<'a> {
@@ -32,7 +32,7 @@ impl<'a> Queue<'a> {
         Ok(Self { bed, clients })
     }
 
-    /// The route of a kind: one step.
+    /// Sets a single-step route for an event kind.
     pub(crate) async fn set_route(&self, kind: &str, step: &str, flags: &[&str]) -> Result<()> {
         let mut words = vec!["route", "set", ACCOUNT, "--kind", kind, "--step", step];
         words.extend_from_slice(flags);
@@ -51,7 +51,7 @@ impl<'a> Queue<'a> {
         Ok(())
     }
 
-    /// Gives each node's pool this size, and waits until it has it.
+    /// Sets the size of each node's worker pool, and waits until the pools have been resized.
     pub(crate) async fn set_workers(&self, of_each_node: u64) -> Result<()> {
         self.clients[0].set_parameter(WORKERS, Some(&of_each_node.to_string()), None).await?;
         wait_until("the pools have their size", SETTLE_DEADLINE, async || {
@@ -70,11 +70,11 @@ impl<'a> Queue<'a> {
         Ok(())
     }
 
-    /// Makes room for measurements that do not end at the bounds of the queue.
+    /// Raises the queue's limits, so that measurements do not run into them.
     pub(crate) async fn raise_bounds(&self) -> Result<()> {
         let known = self.clients[0].parameters().await?;
         for (name, value) in [(EVENTS_MAX, EVENTS_MAX_VALUE), (BYTES_MAX, BYTES_MAX_VALUE)] {
-            // An older program has fewer bounds.
+            // Older releases lack some of these limits.
             if known.iter().any(|parameter| parameter.name == name) {
                 let set = self.clients[0].set_parameter(name, Some(value), None).await;
                 set.with_context(|| format!("cannot set {name}"))?;
@@ -87,7 +87,7 @@ impl<'a> Queue<'a> {
         Ok(self.clients[0].event_statistics().await?)
     }
 
-    /// Waits until this many events were completed since the cluster was made; every one of them must have ended well.
+    /// Waits until `goal` events have been completed since the cluster was created. All of them must have succeeded.
     pub(crate) async fn wait_completed(&self, goal: u64, deadline: Duration) -> Result<()> {
         let what = format!("{goal} events are completed");
         let after = wait_closely(&what, deadline, async || {

@@ -1,4 +1,4 @@
-//! How many steps of I/O the workers carry out: W workers on a step of 50 ms can complete W / 0.05 s a second.
+//! Measures how many I/O-bound steps the workers complete. With a 50 ms step, W workers can complete W / 0.05 steps per second.
 
 use std::time::{Duration, Instant};
 
@@ -13,7 +13,7 @@ use crate::publisher::{EventLines, Until};
 use crate::sink::Sink;
 
 const STEP: Duration = Duration::from_millis(50);
-/// Workers reach their pace within it.
+/// Time for the workers to reach a steady rate.
 const WARM_UP: Duration = Duration::from_secs(1);
 /// Extra work to queue, as time at the ideal rate: the queue must not run dry before the measurement ends.
 const RESERVE: Duration = Duration::from_secs(3);
@@ -39,7 +39,7 @@ pub(crate) async fn run(
     duration: Duration,
 ) -> Result<Working> {
     let sink = Sink::start(STEP)?;
-    // The receiver honours the idempotency key as far as it matters: it forgets every request.
+    // The receiver keeps no state, so it can safely be declared idempotent.
     queue.set_route(WEBHOOK_KIND, &format!("webhook={}", sink.url), &["--webhook-idempotent"]).await?;
     let ideal = workers as f64 / STEP.as_secs_f64();
     let count = (ideal * (WARM_UP + duration + RESERVE).as_secs_f64()) as u64;
@@ -56,7 +56,7 @@ pub(crate) async fn run(
     let (usage, elapsed, to, seen_later) = (meter.stop()?, begun.elapsed(), queue.statistics().await?, sink.seen());
     ensure!(to.queue.ready > 0, "the queue ran dry: {:?}", to.queue);
     queue.wait_completed(before.completed_total + driven.acknowledged, DRAIN_DEADLINE).await?;
-    ensure!(sink.seen().broken == 0, "{} webhooks broke off", sink.seen().broken);
+    ensure!(sink.seen().broken == 0, "{} webhook requests were interrupted", sink.seen().broken);
 
     let completed = to.completed_total - from.completed_total;
     let rate = completed as f64 / elapsed.as_secs_f64();

@@ -1,4 +1,4 @@
-//! The primary is killed (`kill -9`), frozen (`SIGSTOP`) or cut off from the network: how long until a write that was issued after that is acknowledged.
+//! Kills (`kill -9`), freezes (`SIGSTOP`) or disconnects the primary, and measures the time until a later write is acknowledged.
 
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -11,7 +11,7 @@ use crate::bed::{Bed, PASSWORD, PLAIN_ACCOUNT};
 use crate::collector::Collector;
 use crate::statistics::Figure;
 
-/// A write each this often on each surviving node, as in the peers' measurement.
+/// Interval between writes to each surviving node. The rivals are measured with the same interval.
 pub(super) const PERIOD: Duration = Duration::from_millis(10);
 const DEADLINE: Duration = Duration::from_secs(30);
 
@@ -21,11 +21,11 @@ enum Fate {
     Killed,
     /// The primary stops responding, but its connections stay open.
     Frozen,
-    /// Nothing reaches it any more, and nothing is reset.
+    /// The primary becomes unreachable, and no connection is reset.
     CutOff,
 }
 
-/// Does it to the primary again and again; in between the cluster is made whole.
+/// Injects each fault into the primary repeatedly, and restores the cluster in between.
 pub(super) async fn measure(bed: &mut Bed, arguments: &FiguresArguments, collector: &mut Collector) -> Result<()> {
     for (fate, name) in [(Fate::Killed, "kill -9 of the primary"), (Fate::Frozen, "freeze of the primary")] {
         let gaps_ms = gaps_ms(bed, fate, arguments.kills).await?;
@@ -34,7 +34,7 @@ pub(super) async fn measure(bed: &mut Bed, arguments: &FiguresArguments, collect
     Ok(())
 }
 
-/// The same on a cluster in network namespaces, whose primary is cut off.
+/// Measures failover on a cluster in network namespaces, by disconnecting the primary.
 pub(super) async fn measure_cuts(
     binary: &Path,
     dir: &Path,
@@ -47,7 +47,7 @@ pub(super) async fn measure_cuts(
     bed.cluster.stop().await
 }
 
-/// `kill -9` of the primary, so many times: milliseconds until the next acknowledgement.
+/// Kills the primary `kills` times with `kill -9`. Returns the milliseconds until the next acknowledgement for each kill.
 pub(crate) async fn kill_primaries(bed: &mut Bed, kills: u32) -> Result<Vec<f64>> {
     gaps_ms(bed, Fate::Killed, kills).await
 }
@@ -63,7 +63,7 @@ async fn gaps_ms(bed: &mut Bed, fate: Fate, times: u32) -> Result<Vec<f64>> {
 async fn gap(bed: &mut Bed, fate: Fate, round: u32) -> Result<Duration> {
     let primary = bed.primary().await?;
     let survivors: Vec<usize> = (0..bed.cluster.nodes.len()).filter(|index| *index != primary).collect();
-    // Clients are connected and logged in before it happens.
+    // Connect and log in before the fault.
     let mut clients = Vec::new();
     for index in &survivors {
         let client = bed.client()?;
@@ -87,7 +87,7 @@ async fn gap(bed: &mut Bed, fate: Fate, round: u32) -> Result<Duration> {
     gap
 }
 
-/// Issues a write every period on every survivor; the first that is acknowledged ends it.
+/// Sends a write to every surviving node once per period, until the first write is acknowledged.
 async fn first_write(clients: &[(reqwest::Client, String)], round: u32, begun: Instant) -> Result<Duration> {
     let (sender, mut receiver) = tokio::sync::mpsc::channel(1);
     let mut writers = tokio::task::JoinSet::new();
@@ -105,7 +105,7 @@ async fn first_write(clients: &[(reqwest::Client, String)], round: u32, begun: I
                     let name = format!("round-{round}-{index}-{number}");
                     writers.spawn(async move {
                         if put(&client, &base, &name).await.is_ok() {
-                            // Only the first one counts.
+                            // Only the first acknowledgement counts.
                             let _ = sender.try_send(begun.elapsed());
                         }
                     });

@@ -1,4 +1,4 @@
-//! The lead is handed over on purpose while every node is written to: how long nothing is acknowledged, and what fails.
+//! Hands over the primary role while clients write to every node. Measures the gap in acknowledgements and counts the failed writes.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -14,7 +14,7 @@ use crate::bed::Bed;
 use crate::collector::Collector;
 use crate::statistics::Figure;
 
-/// Writes before and after, so that the hand-over is surrounded by acknowledgements.
+/// How long to write before and after the hand-over, so that there are acknowledgements on both sides of it.
 const AROUND: Duration = Duration::from_millis(500);
 
 /// Acknowledgements and failures that the writers observed.
@@ -42,7 +42,7 @@ async fn hand_over(bed: &Bed, round: u32) -> Result<Seen> {
     let mut writers = JoinSet::new();
     for (index, node) in bed.cluster.nodes.iter().enumerate() {
         let (client, url) = (bed.client()?, node.transfer_url());
-        // Connected and logged in before it begins.
+        // Connect and log in before the hand-over.
         put(&client, &url, &format!("before-{round}-{index}")).await?;
         writers.spawn(write(client, url, format!("hand-over-{round}-{index}"), stopped.clone(), Arc::clone(&seen)));
     }
@@ -57,7 +57,7 @@ async fn hand_over(bed: &Bed, round: u32) -> Result<Seen> {
     Ok(std::mem::take(&mut *seen.lock()))
 }
 
-/// An open loop: a write each period, however long the answers take.
+/// An open loop: sends one write per period, regardless of response times.
 async fn write(
     client: reqwest::Client,
     url: String,

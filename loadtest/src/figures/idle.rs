@@ -9,7 +9,7 @@ use crate::bed::Bed;
 use crate::collector::Collector;
 use crate::statistics::Figure;
 
-/// Resident memory and share of one core, over each run's seconds, for all three nodes.
+/// Measures resident memory and CPU usage (as a share of one core) of all three nodes in each run.
 pub(super) async fn measure(bed: &Bed, arguments: &FiguresArguments, collector: &mut Collector) -> Result<()> {
     let (mut memory, mut cpu) = (Vec::new(), Vec::new());
     for _ in 0..arguments.run.runs {
@@ -30,7 +30,7 @@ pub(super) async fn measure(bed: &Bed, arguments: &FiguresArguments, collector: 
     Ok(())
 }
 
-/// From the start of a secondary's process until it says that it is ready.
+/// Measures the time from starting a secondary's process until it reports ready.
 pub(super) async fn start_up(bed: &mut Bed, arguments: &FiguresArguments, collector: &mut Collector) -> Result<()> {
     let mut runs = Vec::new();
     for _ in 0..arguments.run.runs {

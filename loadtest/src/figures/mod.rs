@@ -1,10 +1,10 @@
-//! The figures of a release: each measured several times on one fresh cluster, TLS and fsync on.
+//! The performance figures of a release. Each is measured several times on one fresh cluster, with TLS and fsync enabled.
 //!
 //! | file | subject |
 //! |---|---|
 //! | `parameters`, `uploads`, `upload_events`, `rest` | rates, and the connection for REST |
 //! | `failover`, `hand_over` | time without a primary |
-//! | `idle` | a node at rest, and its start |
+//! | `idle` | an idle node, and its startup time |
 
 mod failover;
 mod hand_over;
@@ -36,7 +36,7 @@ pub(crate) struct FiguresArguments {
     run: RunArguments,
     #[command(flatten)]
     stream: StreamArguments,
-    /// Kills of the primary, freezes of it, cuts of its network, and hand-overs.
+    /// Number of times the primary is killed, frozen, disconnected, and asked to hand over.
     #[arg(long, default_value_t = 10)]
     kills: u32,
     /// Size of the large upload in MiB.
@@ -54,21 +54,21 @@ impl FiguresArguments {
     }
 }
 
-/// On a cluster of its own; among all figures only where it can be made.
+/// Uses a separate cluster, which needs root. Without root it is skipped, unless `--only` selects it.
 async fn cuts(arguments: &FiguresArguments, dir: &Path, collector: &mut Collector) -> Result<()> {
     if arguments.only.is_none() && !rustix::process::geteuid().is_root() {
-        progress("cut: not measured, since network namespaces need the rights of root");
+        progress("cut: not measured, because network namespaces require root");
         return Ok(());
     }
     failover::measure_cuts(&arguments.cluster.binary()?, &dir.join("cut"), arguments, collector).await
 }
 
-/// Measures everything that was asked for.
+/// Runs the selected measurements.
 pub(crate) async fn run(arguments: &FiguresArguments) -> Result<()> {
     let (dir, _temporary) = arguments.cluster.folder()?;
     let mut collector = Collector::default();
     let mut bed = Bed::start(&arguments.cluster.binary()?, &dir).await?;
-    // Idle first: nothing has been done yet. Kills last: they end what was measured before.
+    // Measure idle cost first, before any load. Kill nodes last, because that disturbs the other measurements.
     if arguments.wants("idle") {
         idle::measure(&bed, arguments, &mut collector).await?;
     }

@@ -1,4 +1,4 @@
-//! Parameter writes: each its own REST request to the primary, answered when it is committed and applied.
+//! Measures parameter writes. Each is a separate REST request to the primary, which responds once the write is committed and applied.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -17,13 +17,13 @@ const PATH: &str = "/api/v2.0/configurations/options/EventQueue.internalRetryDel
 
 /// Results of writing parameters for a fixed time.
 pub(crate) struct Written {
-    /// Writes a second.
+    /// Writes per second.
     pub(crate) rate: f64,
     pub(crate) latencies: Histogram<u64>,
     pub(crate) usage: Usage,
 }
 
-/// Writes by 1, 64 and 512 writers.
+/// Measures the write rate with 1, 64 and 512 writers.
 pub(super) async fn measure(bed: &Bed, arguments: &FiguresArguments, collector: &mut Collector) -> Result<()> {
     for writers in [1usize, 64, 512] {
         let mut runs = Vec::new();
@@ -39,7 +39,7 @@ pub(super) async fn measure(bed: &Bed, arguments: &FiguresArguments, collector: 
 
 /// Each writer writes again when its last write is acknowledged.
 pub(crate) async fn write_parameters(bed: &Bed, writers: usize, duration: Duration) -> Result<Written> {
-    // As many connections as etcd's client has: 1, 4, 8. Writers share them, as there.
+    // Use as many connections as the etcd client does (1, 4 or 8), and share them among the writers in the same way.
     let connections = match writers {
         1 => 1,
         2..=64 => 4,
@@ -56,7 +56,7 @@ pub(crate) async fn write_parameters(bed: &Bed, writers: usize, duration: Durati
         let (client, start) = (clients[writer % connections].clone(), Arc::clone(&start));
         tasks.push(tokio::spawn(async move {
             let put = |value: u64| client.put(PATH, format!(r#"{{"value":"{value}"}}"#).into());
-            // The barrier first: a writer that fails before it would keep the others waiting for ever.
+            // Wait at the barrier before checking the result. A writer that returned early would block the others forever.
             let first = put(1).await;
             start.wait().await;
             first?;

@@ -1,4 +1,4 @@
-//! One connection of HTTP/2 to the REST interface of a node, shared by many writers: a request of each may be under way.
+//! One HTTP/2 connection to a node's REST interface. Many writers share it, each with one request in flight.
 
 use std::sync::Arc;
 
@@ -24,7 +24,7 @@ pub(super) struct Rest {
     _driver: Arc<Driver>,
 }
 
-/// Moves the bytes of the connection; ends with the last clone.
+/// The task that drives the connection. It ends when the last clone is dropped.
 struct Driver(JoinHandle<()>);
 
 impl Drop for Driver {
@@ -39,13 +39,13 @@ impl Rest {
         let mut tls = tls_client_config(&[node.authority_file()])?;
         tls.alpn_protocols = vec![b"h2".to_vec()];
         let url = node.admin_url();
-        let authority = url.strip_prefix("https://").context("the URL is not of HTTPS")?;
+        let authority = url.strip_prefix("https://").context("the URL does not use HTTPS")?;
         let host = authority.rsplit_once(':').context("the URL has no port")?.0.to_owned();
         let socket = TcpStream::connect(authority).await.with_context(|| format!("cannot connect to {url}"))?;
         socket.set_nodelay(true)?;
         let stream = TlsConnector::from(Arc::new(tls)).connect(ServerName::try_from(host)?, socket).await?;
         let (requests, connection) = h2::client::handshake(stream).await?;
-        // A connection that broke fails the requests on it, which say so.
+        // If the connection breaks, its requests fail and report the error.
         let driver = tokio::spawn(async move { drop(connection.await) });
         let token = std::fs::read_to_string(node.dir.join("admin.token"))?;
         Ok(Self {

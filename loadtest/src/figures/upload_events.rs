@@ -1,4 +1,4 @@
-//! Events of files: published by uploads of 1 KiB, claimed and completed by GMP workers on all nodes.
+//! Measures file events: 1 KiB uploads publish them, and GMP workers on all nodes claim and complete them.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -14,11 +14,11 @@ use crate::partner::Partner;
 use crate::statistics::Figure;
 
 const PUBLISHERS: usize = 64;
-/// GMP workers of each node.
+/// GMP workers per node.
 const WORKERS: u64 = 32;
 const DRAIN_DEADLINE: Duration = Duration::from_secs(120);
 
-/// Events published a second, and events completed a second over publishing and draining together.
+/// Measures events published per second, and events completed per second over the whole run, including the drain.
 pub(super) async fn measure(bed: &Bed, arguments: &FiguresArguments, collector: &mut Collector) -> Result<()> {
     let queue = Queue::of(bed)?;
     queue.set_workers(WORKERS).await?;
@@ -45,7 +45,7 @@ async fn publish_for(bed: &Bed, run: u32, duration: Duration) -> Result<u64> {
         let (partner, body, start) = (Partner::of(bed, index, ACCOUNT)?, body.clone(), Arc::clone(&start));
         tasks.push(tokio::spawn(async move {
             let first = partner.warm_up().await;
-            // Behind the barrier: a client that fails before it would keep the others waiting for ever.
+            // Wait at the barrier before checking the result. A client that returned early would block the others forever.
             start.wait().await;
             first?;
             let end = Instant::now() + duration;

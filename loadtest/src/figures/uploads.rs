@@ -1,4 +1,4 @@
-//! Uploads: many small files, and one large one. Each is acknowledged for itself when two nodes have it on disk.
+//! Measures uploads of many small files and of one large file. Each is acknowledged individually once two nodes have it on disk.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -21,12 +21,12 @@ const CHUNK_BYTES: usize = 1 << 20;
 static NAMES: AtomicU64 = AtomicU64::new(0);
 
 fn next_name() -> String {
-    // Folders of a thousand, as partners' folders are not endless.
+    // Put a thousand files in each folder, because partners' folders are of limited size too.
     let number = NAMES.fetch_add(1, Ordering::Relaxed);
     format!("{}/{number}.bin", number / 1000)
 }
 
-/// 64 KiB files by 1 and by 32 clients, spread over the nodes, connections kept.
+/// Uploads 64 KiB files with 1 and with 32 clients, spread over the nodes, on persistent connections.
 pub(super) async fn small_files(bed: &Bed, arguments: &FiguresArguments, collector: &mut Collector) -> Result<()> {
     for clients in [1usize, 32] {
         let (mut rates, mut medians, mut tails) = (Vec::new(), Vec::new(), Vec::new());
@@ -44,7 +44,7 @@ pub(super) async fn small_files(bed: &Bed, arguments: &FiguresArguments, collect
     Ok(())
 }
 
-/// Uploads a second, and how long each took.
+/// Returns uploads per second and their latencies.
 pub(crate) async fn upload_small_files(bed: &Bed, clients: usize, duration: Duration) -> Result<(f64, Histogram<u64>)> {
     let body = Bytes::from((0..SMALL_BYTES).map(|at| (at * 31 % 251) as u8).collect::<Vec<u8>>());
     let mut tasks = Vec::new();
@@ -52,9 +52,9 @@ pub(crate) async fn upload_small_files(bed: &Bed, clients: usize, duration: Dura
     for index in 0..clients {
         let (partner, body, start) = (Partner::of(bed, index, PLAIN_ACCOUNT)?, body.clone(), Arc::clone(&start));
         tasks.push(tokio::spawn(async move {
-            // The first one makes the connection and is not counted.
+            // The first upload opens the connection and is not counted.
             let first = partner.put(&next_name(), body.clone()).await;
-            // Behind the barrier: a client that fails before it would keep the others waiting for ever.
+            // Wait at the barrier before checking the result. A client that returned early would block the others forever.
             start.wait().await;
             first?;
             let end = Instant::now() + duration;
@@ -76,7 +76,7 @@ pub(crate) async fn upload_small_files(bed: &Bed, clients: usize, duration: Dura
     Ok((all.len() as f64 / begun.elapsed().as_secs_f64(), all))
 }
 
-/// One large file, and its download through another node.
+/// Uploads one large file and downloads it through another node.
 pub(super) async fn large_file(bed: &Bed, arguments: &FiguresArguments, collector: &mut Collector) -> Result<()> {
     let total = arguments.large_mib << 20;
     let chunk = Bytes::from((0..CHUNK_BYTES).map(|at| (at * 131 % 241) as u8).collect::<Vec<u8>>());
@@ -103,7 +103,7 @@ pub(super) async fn large_file(bed: &Bed, arguments: &FiguresArguments, collecto
         while let Some(bytes) = answer.chunk().await? {
             length += bytes.len() as u64;
         }
-        ensure!(length == total, "{length} bytes came back of {total}");
+        ensure!(length == total, "downloaded {length} of {total} bytes");
         down.push(total as f64 / 1e6 / begun.elapsed().as_secs_f64());
         let answer = client.delete(&url).basic_auth(PLAIN_ACCOUNT, Some(PASSWORD)).send().await?;
         answer.error_for_status().context("the file could not be removed")?;

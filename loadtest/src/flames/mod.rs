@@ -1,4 +1,4 @@
-//! Where the processors' time goes under a load: `perf` samples the nodes, and a flame graph is drawn of its stacks.
+//! Profiles CPU time under load: samples the nodes with `perf` and draws a flame graph of the stacks.
 
 mod perf;
 mod picture;
@@ -18,7 +18,7 @@ use crate::events::{self, Driver, Queue, publish};
 use crate::figures;
 use crate::terminal;
 
-/// Caches are warm and connections made when the first sample is taken.
+/// Time to warm up caches and open connections before sampling starts.
 const WARM_UP: Duration = Duration::from_secs(2);
 const UPLOADERS: usize = 32;
 const WRITERS: usize = 64;
@@ -33,10 +33,10 @@ pub(crate) struct FlamesArguments {
     cluster: ClusterArguments,
     #[command(flatten)]
     stream: StreamArguments,
-    /// Seconds in which samples are taken.
+    /// Sampling time, in seconds.
     #[arg(long, default_value_t = 8, value_parser = clap::value_parser!(u64).range(1..=120))]
     seconds: u64,
-    /// Folder for the pictures: publish.svg, small-files.svg, parameters.svg.
+    /// Folder for the flame graphs: publish.svg, small-files.svg, parameters.svg.
     #[arg(long, default_value = ".")]
     out: PathBuf,
 }
@@ -51,7 +51,7 @@ enum Load {
     Parameters,
 }
 
-/// One picture.
+/// One flame graph.
 #[derive(Debug, Serialize)]
 struct Drawn {
     load: String,
@@ -93,15 +93,15 @@ fn window(stream: &StreamArguments) -> u64 {
     stream.windows.last().copied().unwrap_or(1)
 }
 
-/// Each load on a fresh cluster.
+/// Profiles each load on a fresh cluster.
 pub(crate) async fn run(arguments: &FlamesArguments) -> Result<()> {
     perf::check().await?;
-    std::fs::create_dir_all(&arguments.out).with_context(|| format!("cannot make {}", arguments.out.display()))?;
+    std::fs::create_dir_all(&arguments.out).with_context(|| format!("cannot create {}", arguments.out.display()))?;
     let loads = if arguments.loads.is_empty() { Load::value_variants() } else { &arguments.loads };
     let (dir, _temporary) = arguments.cluster.folder()?;
     let mut pictures = Vec::new();
     for load in loads {
-        let name = load.to_possible_value().context("a load without a name")?.get_name().to_owned();
+        let name = load.to_possible_value().context("the load has no name")?.get_name().to_owned();
         let file = arguments.out.join(format!("{name}.svg"));
         let samples = draw(*load, arguments, &dir.join(&name), &file).await?;
         progress(format!("{}: {samples} samples", file.display()));
@@ -113,7 +113,7 @@ pub(crate) async fn run(arguments: &FlamesArguments) -> Result<()> {
     Ok(())
 }
 
-/// Says how many samples are in the picture.
+/// Returns the number of samples in the flame graph.
 async fn draw(load: Load, arguments: &FlamesArguments, dir: &Path, picture: &Path) -> Result<u64> {
     let title = load.title(&arguments.stream);
     progress(&title);

@@ -1,4 +1,4 @@
-//! Linux' `perf`: samples of processes, and the stacks of them.
+//! Samples processes with Linux `perf` and extracts their stacks.
 
 use std::path::Path;
 use std::process::Stdio;
@@ -7,9 +7,9 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use tokio::process::Command;
 
-/// Away from round numbers, at which timers fire.
+/// Not a round number, to avoid sampling in lockstep with timers.
 const FREQUENCY_HZ: u32 = 499;
-/// Stacks of asynchronous programs are deep.
+/// Async programs have deep stacks.
 const STACK_BYTES: u32 = 16 * 1024;
 
 pub(super) async fn check() -> Result<()> {
@@ -18,7 +18,7 @@ pub(super) async fn check() -> Result<()> {
     Ok(())
 }
 
-/// Samples these processes for so long.
+/// Samples the given processes for `time`.
 pub(super) async fn record(processes: &[u32], time: Duration, file: &Path) -> Result<()> {
     let processes: Vec<String> = processes.iter().map(ToString::to_string).collect();
     let mut command = Command::new("perf");
@@ -27,7 +27,7 @@ pub(super) async fn record(processes: &[u32], time: Duration, file: &Path) -> Re
     command.args(["--", "sleep", &time.as_secs().to_string()]).kill_on_drop(true).stdout(Stdio::null());
     let output = command.stdin(Stdio::null()).stderr(Stdio::piped()).output().await.context("cannot run perf")?;
     let errors = String::from_utf8_lossy(&output.stderr);
-    ensure!(output.status.success(), "perf record ended with {}: {}", output.status, errors.trim());
+    ensure!(output.status.success(), "perf record exited with {}: {}", output.status, errors.trim());
     Ok(())
 }
 
@@ -41,6 +41,6 @@ pub(super) async fn stacks(file: &Path) -> Result<Vec<u8>> {
         .kill_on_drop(true);
     let output = command.stdin(Stdio::null()).output().await.context("cannot run perf")?;
     let errors = String::from_utf8_lossy(&output.stderr);
-    ensure!(output.status.success(), "perf script ended with {}: {}", output.status, errors.trim());
+    ensure!(output.status.success(), "perf script exited with {}: {}", output.status, errors.trim());
     Ok(output.stdout)
 }

@@ -1,4 +1,4 @@
-//! A flame graph of stacks: as wide as its share of the samples, the callers below.
+//! Draws a flame graph. A frame's width is its share of the samples, and its callers are below it.
 
 use std::io::{BufWriter, Cursor};
 use std::path::Path;
@@ -13,7 +13,7 @@ use super::symbol::short;
 /// Narrower frames cannot be seen, and make the file large.
 const WIDTH_PERCENT_MIN: f64 = 0.5;
 
-/// Writes the picture; says how many samples are in it. `script` is what `perf script` printed.
+/// Writes the flame graph and returns its number of samples. `script` is the output of `perf script`.
 pub(super) fn draw(title: &str, script: &[u8], file: &Path) -> Result<u64> {
     let mut folded = Vec::new();
     Folder::default().collapse(Cursor::new(script), &mut folded).context("the stacks cannot be read")?;
@@ -21,11 +21,11 @@ pub(super) fn draw(title: &str, script: &[u8], file: &Path) -> Result<u64> {
     let mut lines: Vec<String> = folded.lines().map(shortened).collect();
     lines.sort_unstable();
     let count = lines.iter().filter_map(|line| line.rsplit_once(' ')?.1.parse::<u64>().ok()).sum();
-    ensure!(count > 0, "there are no samples: may this user sample processes (kernel.perf_event_paranoid)?");
+    ensure!(count > 0, "no samples were recorded: check that kernel.perf_event_paranoid lets this user sample processes");
 
     let mut options = Options::default();
     options.title = title.to_owned();
-    options.subtitle = Some(format!("{count} samples; by thread; click on a frame to look closer"));
+    options.subtitle = Some(format!("{count} samples, by thread; click a frame to zoom in"));
     options.count_name = "samples".to_owned();
     options.min_width = WIDTH_PERCENT_MIN;
     options.hash = true;
@@ -68,7 +68,7 @@ gateway 10/11 100.6: cpu-clock:ppp:
     }
 
     #[test]
-    fn no_samples_are_an_error() {
+    fn a_profile_without_samples_is_an_error() {
         let dir = tempfile::tempdir().unwrap();
         let error = draw("none", b"", &dir.path().join("flames.svg")).unwrap_err().to_string();
         assert!(error.contains("no samples"), "{error}");

@@ -1,6 +1,6 @@
-//! Names of functions, short enough for a picture.
+//! Shortens function names to fit a flame graph.
 
-/// Drops the parameters of generic types, which are most of a name, and of `<Type as Trait>::function` the trait.
+/// Drops generic parameters, which make up most of a name, and the trait in `<Type as Trait>::function`.
 pub(super) fn short(name: &str) -> String {
     let mut kept = String::with_capacity(name.len());
     let mut depth = 0usize;
@@ -31,7 +31,7 @@ pub(super) fn short(name: &str) -> String {
     if kept.is_empty() { name.to_owned() } else { kept }
 }
 
-/// Where the bracket closes that was opened just before `text`.
+/// Finds the bracket that closes the one opened just before `text`.
 fn end_of_brackets(text: &str) -> Option<usize> {
     let mut depth = 1usize;
     let mut previous = ' ';
@@ -54,7 +54,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_generic_is_left_out() {
+    fn generic_parameters_are_removed() {
         for (name, expected) in [
             ("do_syscall_64", "do_syscall_64"),
             ("tokio::runtime::task::raw::poll", "tokio::runtime::task::raw::poll"),

@@ -1,4 +1,4 @@
-//! Very many accounts.
+//! Creates a large number of accounts.
 
 use anyhow::Result;
 use flotilla_client::api::AccountChange;
@@ -7,10 +7,10 @@ use flotilla_credentials::{Limits, Passwords};
 use super::shares::share_out;
 use crate::bed::{Bed, PASSWORD};
 
-/// Each change of an account is a commit of its own: together they share them.
+/// Each account change needs a commit. Concurrent clients let several changes share one.
 const CLIENTS: usize = 32;
 
-/// Through all nodes. Their password is hashed once: 100,000 hashes would take half an hour.
+/// Creates the accounts through all nodes. Their password is hashed only once, because 100,000 hashes would take half an hour.
 pub(super) async fn add(bed: &Bed, count: u64) -> Result<()> {
     let hash = Passwords::new(Limits::default())?.hash(PASSWORD).await?;
     let clients = (0..CLIENTS).map(|index| bed.administrator(index));

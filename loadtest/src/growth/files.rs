@@ -1,4 +1,4 @@
-//! Very many files of 1 KiB in folders of a thousand; and their uploads and downloads by 32 clients at all nodes.
+//! Creates many 1 KiB files in folders of a thousand, and measures uploads and downloads by 32 clients across all nodes.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
@@ -13,7 +13,7 @@ use crate::partner::Partner;
 const FILE_BYTES: usize = 1024;
 const CLIENTS: usize = 32;
 const CLIENTS_WHILE_IT_GROWS: usize = 128;
-/// Steps through the files in an order that no cache foresees.
+/// Visits the files in an order that defeats caching.
 const STRIDE: u64 = 7_919;
 
 /// Counter for the files uploaded during measurements, so that no name is used twice.
@@ -40,25 +40,25 @@ pub(super) async fn add(bed: &Bed, count: u64) -> Result<()> {
     .await
 }
 
-/// Uploads a second.
+/// Returns uploads per second.
 pub(super) async fn upload_for(bed: &Bed, duration: Duration) -> Result<f64> {
     let next = |_| path("measured", MEASURED.fetch_add(1, Ordering::Relaxed));
     let body = contents();
     by_all(bed, duration, next, async |partner, path| partner.put(&path, body.clone()).await).await
 }
 
-/// Downloads a second, of files all over the `count` that were added.
+/// Returns downloads per second, spread over all `count` files that were added.
 pub(super) async fn download_for(bed: &Bed, count: u64, duration: Duration) -> Result<f64> {
     let next = move |turn: u64| path("grown", turn.wrapping_mul(STRIDE) % count);
     let body = contents();
     let get = async |partner: Partner, path: String| {
-        ensure!(partner.get(&path).await? == body, "{path} did not come back as it was sent");
+        ensure!(partner.get(&path).await? == body, "the download of {path} differs from the upload");
         Ok(())
     };
     by_all(bed, duration, next, get).await
 }
 
-/// Each client asks again when its last request is answered.
+/// Each client sends its next request when the previous one has been answered.
 async fn by_all(
     bed: &Bed,
     duration: Duration,
@@ -68,7 +68,7 @@ async fn by_all(
     let partners = partners(bed, CLIENTS).collect::<Result<Vec<_>>>()?;
     let turns = AtomicU64::new(0);
     let turn = || turns.fetch_add(1, Ordering::Relaxed);
-    // The first one of each makes the connection and is not counted.
+    // Each client's first request opens the connection and is not counted.
     futures::future::try_join_all(partners.iter().map(|partner| ask(partner.clone(), next(turn())))).await?;
     let begun = Instant::now();
     let counts = futures::future::try_join_all(partners.iter().map(async |partner| {

@@ -1,4 +1,4 @@
-//! Whether the work costs more when there is much already: one cluster grows, another stays small, and both are measured in turns.
+//! Measures whether operations get slower as data accumulates. One cluster grows, another stays small, and they are measured alternately.
 
 mod accounts;
 mod files;
@@ -17,17 +17,17 @@ use crate::statistics::Figure;
 const FEW_FILES: u64 = 1000;
 const FEW_ACCOUNTS: u64 = 10;
 
-/// How large to make it.
+/// Options for the size of the large cluster.
 #[derive(Debug, clap::Args)]
 pub(crate) struct GrowthArguments {
     #[command(flatten)]
     cluster: ClusterArguments,
     #[command(flatten)]
     run: RunArguments,
-    /// Files of the cluster that grows; the other one has 1,000.
+    /// Number of files in the large cluster; the small one has 1,000.
     #[arg(long, default_value_t = 1_000_000, value_parser = clap::value_parser!(u64).range(FEW_FILES..))]
     files: u64,
-    /// Accounts of the cluster that grows; the other one has 10.
+    /// Number of accounts in the large cluster; the small one has 10.
     #[arg(long, default_value_t = 100_000, value_parser = clap::value_parser!(u64).range(FEW_ACCOUNTS..))]
     accounts: u64,
 }

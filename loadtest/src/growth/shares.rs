@@ -1,4 +1,4 @@
-//! Work in numbered pieces, shared out among clients.
+//! Distributes numbered work items among clients.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -8,11 +8,12 @@ use anyhow::Result;
 
 use crate::collector::progress;
 
-/// How often a word is said on the progress of work that takes longer than a moment.
+/// Number of progress messages printed during long-running work.
 const WORDS: u64 = 20;
 const MOMENT: Duration = Duration::from_secs(5);
 
-/// Each client does the next number when it is done with its last, until `count` are done. `what` they are is for the progress.
+/// Each client takes the next number when it finishes the previous one, until `count` are done. `what` names the items in progress
+/// messages.
 pub(super) async fn share_out<C, W>(
     what: &str,
     count: u64,
@@ -58,7 +59,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn each_number_is_done_once() {
+    async fn each_item_is_processed_once() {
         let done = Arc::new(Mutex::new(Vec::new()));
         let noted = Arc::clone(&done);
         let work = move |client: Arc<usize>, number| {
@@ -76,7 +77,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_failure_ends_it() {
+    async fn a_failure_stops_the_work() {
         let work = |_: Arc<()>, number| async move { if number == 7 { bail!("the seventh") } else { Ok(()) } };
         let error = share_out("pieces", 100, [Ok(())], work).await.unwrap_err().to_string();
         assert_eq!(error, "the seventh");

@@ -1,4 +1,4 @@
-//! The steps of a history. They follow from the seed and the history's number alone.
+//! Generates the steps of a history. They depend only on the seed and the history's number.
 
 use rand::seq::IndexedRandom;
 use rand::{Rng, SeedableRng};
@@ -7,7 +7,7 @@ use rand_chacha::ChaCha8Rng;
 use super::clients::Protocol;
 use super::reference::{Name, SOURCE_BYTES_MAX, Source, TransferId};
 
-/// Rounds of drawing. Each adds one operation, or a failing one and the client's reaction to it.
+/// Number of random draws. Each adds either one operation, or a failing operation and the client's reaction to it.
 const DRAWS: usize = 8;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -15,11 +15,11 @@ pub(super) enum Action {
     Put,
     /// A put that SFTP opens without truncating.
     PutInPlace,
-    /// A put of the bytes of the name's latest put.
+    /// A put that repeats the bytes of the latest put to this name.
     Repeat,
-    /// Without a size question.
+    /// An append without a size query.
     Append,
-    /// After a size question.
+    /// An append after a size query.
     AppendAtSize,
     /// Asks for the size and sends the rest of the name's latest put.
     Resume,
@@ -37,9 +37,9 @@ pub(super) struct UploadPlan {
     pub(super) action: Action,
     pub(super) name: Name,
     pub(super) choice: Choice,
-    /// The bytes to send, unless the action takes those of an earlier put.
+    /// The bytes to send, unless the action reuses those of an earlier put.
     pub(super) source: Source,
-    /// After a size question: `APPE` or the append flag, instead of an offset alone.
+    /// After a size query, use `APPE` or the append flag instead of only an offset.
     pub(super) has_append_flag: bool,
 }
 
@@ -52,10 +52,10 @@ pub(super) enum Step {
         id: TransferId,
         percent: usize,
     },
-    /// Sends the rest and waits for the receipt.
+    /// Sends the rest and waits for the acknowledgement.
     Finish(TransferId),
     Break(TransferId),
-    /// All open transfers are silent for more than a second.
+    /// All open transfers stay idle for more than a second.
     Pause,
     Rename(Name, Choice),
     Delete(Name, Choice),
@@ -75,7 +75,7 @@ pub(super) fn steps(seed: u64, number: u64, has_quota: bool) -> Vec<Step> {
     let mut random = ChaCha8Rng::seed_from_u64(seed);
     random.set_stream(number);
     let mut drawing = Drawing { random, steps: Vec::new(), held: Vec::new(), uploads: 0 };
-    // The other histories begin with a free name.
+    // The remaining histories start without a file.
     if drawing.random.random_bool(0.7) {
         drawing.complete(Action::Put, 0);
     }
@@ -91,7 +91,7 @@ pub(super) fn steps(seed: u64, number: u64, has_quota: bool) -> Vec<Step> {
 
 impl Drawing {
     fn operation(&mut self, has_quota: bool) {
-        // Most operations meet on one name.
+        // Most operations use the same name, so that they interact.
         let name = Name::from(self.random.random_bool(0.15));
         let action =
             self.pick(&[(Action::Put, 8), (Action::PutInPlace, 2), (Action::Append, 6), (Action::AppendAtSize, 4)]);
@@ -123,7 +123,7 @@ impl Drawing {
 
     /// Adds the first step of an upload.
     fn prepare(&mut self, action: Action, name: Name) -> TransferId {
-        // Files that travel in the log, files in segments, and files of their own are stored in different ways.
+        // Cover all three storage paths: files carried in the log, files in segments, and standalone files.
         let (least, most) =
             self.pick(&[((16, 16 << 10), 9), ((16 << 10, 128 << 10), 9), ((256 << 10, SOURCE_BYTES_MAX), 2)]);
         let source = Source { number: self.uploads, length: self.random.random_range(least..most) };
@@ -170,11 +170,11 @@ impl Drawing {
         self.react(action, name);
     }
 
-    /// The transfer stays open and silent during the next operations. It is finished or broken afterwards.
+    /// The transfer stays open and idle during the next operations. It is finished or interrupted afterwards.
     fn hold(&mut self, action: Action, name: Name) {
         let id = self.prepare(action, name);
         let mut later = self.beginning(id);
-        // Some clients wait between the size question and the upload.
+        // Some clients wait between the size query and the upload.
         if !matches!(action, Action::Resume | Action::AppendAtSize) || self.random.random_bool(0.6) {
             self.steps.append(&mut later);
         }
@@ -186,7 +186,7 @@ impl Drawing {
         }
     }
 
-    /// The quota shrinks before the upload or in its middle.
+    /// The quota shrinks before or during the upload.
     fn over_quota(&mut self, action: Action, name: Name) {
         let is_limited_first = self.random.random_bool(0.6);
         self.steps.extend(is_limited_first.then_some(Step::LimitQuota));
@@ -197,7 +197,7 @@ impl Drawing {
         self.react(action, name);
     }
 
-    /// Adds the client's reaction to a failed upload. A resume may fail in its turn.
+    /// Adds the client's reaction to a failed upload. A resume may itself fail.
     fn react(&mut self, failed: Action, name: Name) {
         if matches!(failed, Action::Append | Action::AppendAtSize) {
             return self.complete(failed, name);
@@ -226,7 +226,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_history_follows_from_its_number_and_ends_every_transfer() {
+    fn a_history_is_determined_by_its_number_and_ends_every_transfer() {
         for number in 0..500 {
             let drawn = steps(7, number, true);
             assert_eq!(drawn, steps(7, number, true));

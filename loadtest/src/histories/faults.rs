@@ -1,4 +1,4 @@
-//! The node failures of a run. One failure meets all histories that are under way.
+//! The node failures of a run. A failure affects all histories in progress.
 
 use std::time::{Duration, Instant};
 
@@ -15,7 +15,7 @@ use crate::scenario::{Deed, Moment, Role, Which};
 
 const RECOVERY_DEADLINE: Duration = Duration::from_secs(120);
 
-/// The deeds of one failure, which overlap. Each kind comes once in five failures.
+/// The overlapping actions that make up one failure. Each kind occurs once in every five failures.
 fn draw(seed: u64, number: u64) -> Vec<Deed> {
     let mut random = ChaCha8Rng::seed_from_u64(seed);
     let mut kinds = [0, 1, 2, 3, 4];
@@ -31,7 +31,7 @@ fn draw(seed: u64, number: u64) -> Vec<Deed> {
         1 => vec![pause(secondary)],
         2 => vec![Deed::Kill { node: secondary, for_s }],
         3 => vec![pause(primary)],
-        // The third node has no majority, and must not deny files.
+        // The third node loses the majority, and must not report existing files as missing.
         _ => vec![pause(Which::Number(first)), pause(Which::Number(first % 3 + 1))],
     }
 }
@@ -47,7 +47,7 @@ pub(super) async fn cause(site: &Site, period: &Period, seed: u64, number: u64) 
     Ok(marks.into_iter().map(|mark| mark.text).collect::<Vec<_>>().join(", "))
 }
 
-/// Waits until all nodes serve, see each other, and name the same primary.
+/// Waits until all nodes are serving, see each other, and agree on the primary.
 pub(super) async fn recovered(target: &Target) -> Result<()> {
     wait_until("all nodes have recovered", RECOVERY_DEADLINE, async || {
         let mut primaries = Vec::new();

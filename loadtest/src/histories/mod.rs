@@ -1,12 +1,12 @@
-//! The model-based test of files: drawn histories of puts, appends, resumes, renames and deletions over SFTP, FTPS and HTTPS,
-//! with broken connections, quota refusals and node failures. Each answer is compared with a reference.
+//! The model-based test of files: random histories of puts, appends, resumes, renames and deletions over SFTP, FTPS and HTTPS,
+//! with broken connections, quota refusals and node failures. Each response is compared with a reference model.
 //!
-//! A history has two names of its own, so many histories run side by side. Scenarios use them as the load `history`.
+//! Each history has its own two file names, so many can run concurrently. Scenarios use them as the load `history`.
 //!
 //! | file | subject |
 //! |---|---|
 //! | `draw` | the steps of a history |
-//! | `history` | the steps performed, and their answers judged |
+//! | `history` | performs the steps and checks the responses |
 //! | `reference` | the states that the names may be in |
 //! | `clients`, `partner` | the protocols; an account and its connections |
 //! | `faults` | node failures |
@@ -41,7 +41,7 @@ pub(crate) use tally::Tally;
 
 const NODES: u16 = 3;
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
-/// For the last verification of a history, which may have to wait for the end of a node failure.
+/// Time limit for a history's final verification, which may have to wait until a node failure is over.
 const VERIFY_DEADLINE: Duration = Duration::from_secs(300);
 const LOG_LINES: usize = 15;
 
@@ -50,19 +50,19 @@ pub(crate) struct HistoriesArguments {
     /// Number of histories.
     #[arg(long, default_value_t = 2000, value_parser = clap::value_parser!(u64).range(1..=1_000_000))]
     count: u64,
-    /// Seed of the histories and of the node failures.
+    /// Seed for the histories and the node failures.
     #[arg(long, default_value_t = 1)]
     seed: u64,
-    /// Number of the first history, to repeat one that has failed.
+    /// Number of the first history. Use it to repeat a failed history.
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..=1_000_000_000))]
     first: u64,
-    /// Histories that run at the same time, each with an account of its own.
+    /// Number of histories that run concurrently, each with its own account.
     #[arg(long, default_value_t = 12, value_parser = clap::value_parser!(u64).range(1..=48))]
     concurrency: u64,
     /// Do not kill or freeze nodes.
     #[arg(long)]
     no_faults: bool,
-    /// Stop after so many histories have failed.
+    /// Stop after this many histories have failed.
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..=10_000))]
     failures_max: u64,
     #[command(flatten)]
@@ -92,7 +92,7 @@ struct Campaign<'a> {
 
 pub(crate) async fn run(arguments: &HistoriesArguments) -> Result<()> {
     let folder = tempfile::tempdir()?;
-    progress(format!("a cluster of {NODES} nodes is started"));
+    progress(format!("starting a cluster of {NODES} nodes"));
     let site =
         Site::start_own(Place::Loopback, &arguments.binary.path()?, &folder.path().join("cluster"), NODES).await?;
     let (faults, started) = (Arc::new(Period::default()), watch::Sender::new(0));
@@ -121,7 +121,7 @@ fn print_logs(site: &Site) -> Result<()> {
     let Some(own) = &site.cluster else { return Ok(()) };
     for number in 1..=NODES {
         let tail = own.node(number, |node| Ok(node.log_tail(LOG_LINES)))?;
-        terminal::print(&format!("\nThe end of the log of node {number}:\n{tail}\n"))?;
+        terminal::print(&format!("\nLast lines of the log of node {number}:\n{tail}\n"))?;
     }
     Ok(())
 }
@@ -135,7 +135,7 @@ impl Campaign<'_> {
         continues.then_some(self.arguments.first + started)
     }
 
-    /// Plays histories one after the other. Each is verified again after the next one, since a wrong part may appear late.
+    /// Runs histories in sequence. Each is verified again after the next one, because a wrong part may appear late.
     async fn play(&self, partner: &Arc<FilePartner>) -> Result<()> {
         let mut unverified = VecDeque::new();
         while let Some(number) = self.next() {
@@ -177,8 +177,8 @@ impl Campaign<'_> {
         terminal::print(&format!("\n{}{}", history.report(&breach), self.arguments.repeat(number)))
     }
 
-    /// Causes node failures while histories remain, and returns their number. The cluster is healthy between two failures, until
-    /// as many histories have begun as run at the same time.
+    /// Causes node failures while histories remain, and returns the number of failures. Between two failures the cluster stays healthy
+    /// until `concurrency` more histories have started.
     async fn disturb(&self, site: &Site) -> Result<u64> {
         let HistoriesArguments { count, seed, concurrency, no_faults, .. } = *self.arguments;
         let (mut started, mut caused) = (self.started.subscribe(), 0);

@@ -1,4 +1,4 @@
-//! An account with its connections, and the knowledge of when the cluster was disturbed.
+//! An account with its connections, and a record of when the cluster had faults.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -14,13 +14,13 @@ use crate::run::Target;
 
 /// A healthy cluster answers within this time, even on a busy machine.
 const HEALTHY_PATIENCE: Duration = Duration::from_secs(60);
-/// How long a node that gave no answer is avoided.
+/// How long to avoid a node that did not respond.
 const AVOIDED_FOR: Duration = Duration::from_secs(1);
 
-/// A condition that comes and goes: a fault, or a tight quota.
+/// A temporary condition: a fault, or a tight quota.
 #[derive(Default)]
 pub(crate) struct Period {
-    /// Whether it holds now, and when it last ended.
+    /// Whether the condition is active, and when it last ended.
     state: Mutex<(bool, Option<Instant>)>,
 }
 
@@ -37,7 +37,7 @@ impl Period {
         *self.state.lock() = (false, Some(at));
     }
 
-    /// Whether it has held at any time since then.
+    /// Whether the condition was active at any time after `since`.
     pub(super) fn touches(&self, since: Instant) -> bool {
         let (holds, ended) = *self.state.lock();
         holds || ended.is_some_and(|ended| ended >= since)
@@ -47,9 +47,9 @@ impl Period {
 pub(super) struct Connection {
     pub(super) client: Client,
     pub(super) way: Way,
-    /// When it was last known to work. A fault since then may have ended it.
+    /// When the connection was last known to work. A later fault may have closed it.
     pub(super) since: Instant,
-    /// Names whose size it has asked for. The server takes its next append to one of them for a resume.
+    /// Names whose size this connection has queried. The server treats its next append to one of them as a resume.
     pub(super) asked: BTreeSet<String>,
 }
 
@@ -58,7 +58,7 @@ pub(crate) struct FilePartner {
     account: String,
     pub(super) faults: Arc<Period>,
     pub(super) tight_quota: Period,
-    /// Never more for each way than were in use at the same time.
+    /// For each protocol and node, holds no more connections than were in use at the same time.
     idle: Mutex<Vec<Connection>>,
     silent_nodes: Mutex<BTreeMap<u16, Instant>>,
 }
@@ -73,7 +73,7 @@ impl FilePartner {
         self.target.entrances().iter().map(|entrance| entrance.number).collect()
     }
 
-    /// The chosen node, or the next one that has not been silent lately.
+    /// The chosen node, or the next one if it recently failed to respond.
     pub(super) fn way(&self, choice: Choice) -> Way {
         let (nodes, silent) = (self.nodes(), self.silent_nodes.lock());
         let in_turn = || nodes.iter().copied().cycle().skip(choice.node).take(nodes.len());
@@ -102,7 +102,7 @@ impl FilePartner {
         answer
     }
 
-    /// An idle connection, or a new one. It has never asked for the size of `unasked`.
+    /// Returns an idle or new connection that has never queried the size of `unasked`.
     pub(super) async fn connect(&self, way: Way, unasked: Option<&str>, patience: Duration) -> Answer<Connection> {
         let fits = |idle: &Connection| idle.way == way && unasked.is_none_or(|name| !idle.asked.contains(name));
         let found = {

@@ -1,4 +1,4 @@
-//! Counts of what the histories have achieved. A server that refuses everything breaks no rule of the reference, but fails here.
+//! Counts the successful operations of the histories. A server that refuses everything satisfies the reference, but fails here.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -10,7 +10,7 @@ pub(super) enum Counted {
     Histories,
     Puts,
     Appends,
-    /// Only resumes of a part that had bytes count.
+    /// Only resumes of a non-empty part count.
     Resumes,
     Renames,
     Deletions,
@@ -39,9 +39,9 @@ impl Counted {
     }
 }
 
-/// Among fewer histories, chance may leave out a kind of operation.
+/// With fewer histories, a kind of operation may be missing by chance.
 const JUDGED_FROM: u64 = 40;
-/// Successes in 100 histories: a fraction of what a correct cluster reaches under faults.
+/// Required successes per 100 histories: a fraction of what a correct cluster achieves under faults.
 const MINIMA: [(Counted, u64); 5] = [
     (Counted::Puts, 50),
     (Counted::Appends, 30),

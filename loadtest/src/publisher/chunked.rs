@@ -8,7 +8,7 @@ const SIZE_LINE_BYTES_MAX: usize = 1024;
 #[derive(Default)]
 pub(crate) struct ChunkedDecoder {
     state: State,
-    /// The line that is being read, without its end.
+    /// The line being read, without its line ending.
     line: Vec<u8>,
 }
 
@@ -19,14 +19,14 @@ enum State {
     Data {
         left: usize,
     },
-    /// The end of line behind the data.
+    /// The line ending after the data.
     DataEnd,
     Trailer,
     Ended,
 }
 
 impl ChunkedDecoder {
-    /// The next piece of the body, of those that `bytes` hold; `None` when they are used up or the body has ended.
+    /// Returns the next piece of the body from `bytes`, or `None` when they are used up or the body has ended.
     pub(crate) fn next<'a>(&mut self, bytes: &mut &'a [u8]) -> Result<Option<&'a [u8]>> {
         while !bytes.is_empty() && self.state != State::Ended {
             if let State::Data { left } = self.state {
@@ -49,7 +49,7 @@ impl ChunkedDecoder {
         self.state == State::Ended
     }
 
-    /// Whether the line is whole now.
+    /// Returns whether the line is now complete.
     fn take_line(&mut self, bytes: &mut &[u8]) -> Result<bool> {
         let end = bytes.iter().position(|byte| *byte == b'\n');
         let taken = end.unwrap_or(bytes.len());
@@ -67,7 +67,7 @@ impl ChunkedDecoder {
                 left => State::Data { left },
             },
             State::DataEnd if line.is_empty() => State::Size,
-            State::DataEnd => bail!("a chunk is longer than its size says"),
+            State::DataEnd => bail!("a chunk is longer than its declared size"),
             State::Trailer if line.is_empty() => State::Ended,
             other => other,
         })
@@ -79,7 +79,7 @@ fn chunk_size(line: &[u8]) -> Result<usize> {
     let digits = text.split(';').next().unwrap_or_default().trim();
     match usize::from_str_radix(digits, 16) {
         Ok(size) if !digits.starts_with('+') => Ok(size),
-        _ => bail!("'{text}' is no chunk size"),
+        _ => bail!("'{text}' is not a valid chunk size"),
     }
 }
 
@@ -98,7 +98,7 @@ mod tests {
     }
 
     #[test]
-    fn a_body_is_the_same_wherever_it_is_cut() {
+    fn a_body_decodes_the_same_wherever_it_is_split() {
         let text = b"4\r\nWiki\r\nA;name=value\r\npedia in\n\n\r\n0\r\nTrailer: yes\r\n\r\n";
         for cut in 0..=text.len() {
             let (body, ended) = decode(&[&text[..cut], &text[cut..]]).unwrap();
@@ -109,7 +109,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_chunked_is_refused() {
+    fn malformed_chunks_are_rejected() {
         for bad in ["x\r\n", "\r\n", "+4\r\n", "-1\r\n", "4\r\nWikipedia\r\n"] {
             assert!(decode(&[bad.as_bytes()]).is_err(), "{bad:?}");
         }

@@ -1,4 +1,4 @@
-//! One connection with its one request: bytes up and down at the same time, driven by one task.
+//! A connection with a single streaming request. One task drives both directions.
 
 use std::future::poll_fn;
 use std::net::SocketAddr;
@@ -23,9 +23,9 @@ use super::response::Response;
 const OUTGOING_BYTES_MAX: usize = 256 * 1024;
 /// One TLS record.
 const READ_BYTES: usize = 16 * 1024;
-/// An event that is not acknowledged within this time ends the run; far beyond any latency that is worth a figure.
+/// The run fails if an event is not acknowledged within this time, which is far above any latency worth measuring.
 const ANSWER_DEADLINE: Duration = Duration::from_secs(30);
-/// How often the deadline is looked at.
+/// How often the deadline is checked.
 const WATCH_PERIOD: Duration = Duration::from_secs(1);
 
 /// The node to publish to, and the account to log in with.
@@ -52,27 +52,27 @@ impl Target {
 pub(crate) struct Connection {
     tls: TlsStream<TcpStream>,
     outgoing: Vec<u8>,
-    /// How much of `outgoing` the TLS session has taken.
+    /// How many bytes of `outgoing` the TLS session has accepted.
     written: usize,
-    /// Whether the TLS session may hold bytes that the socket has not taken.
+    /// Whether the TLS session may hold bytes that have not been written to the socket.
     unflushed: bool,
     incoming: Box<[u8]>,
     response: Response,
-    /// Events that were sent and are not acknowledged.
+    /// Events that were sent but not yet acknowledged.
     unanswered: u64,
     heard_at: Instant,
     watch: Interval,
 }
 
 impl Connection {
-    /// Connects and logs in with the head of the request; the first answer shows whether that was accepted.
+    /// Connects and sends the request headers with the credentials. The first response shows whether the login succeeded.
     pub(crate) async fn open(target: &Target) -> Result<Self> {
         let stream = TcpStream::connect(target.address)
             .await
             .with_context(|| format!("cannot connect to {}", target.address))?;
         stream.set_nodelay(true)?;
         let name = ServerName::from(target.address.ip());
-        let tls = TlsConnector::from(Arc::clone(&target.tls)).connect(name, stream).await.context("no TLS session")?;
+        let tls = TlsConnector::from(Arc::clone(&target.tls)).connect(name, stream).await.context("the TLS handshake failed")?;
         let mut watch = tokio::time::interval(WATCH_PERIOD);
         watch.set_missed_tick_behavior(MissedTickBehavior::Delay);
         Ok(Self {
@@ -88,22 +88,22 @@ impl Connection {
         })
     }
 
-    /// Takes up to `count` events for sending, as many as there is room for; gives how many these were.
+    /// Queues up to `count` events, as many as fit, and returns how many were queued.
     pub(crate) fn push(&mut self, lines: &mut EventLines, count: u64) -> u64 {
         let mut taken = 0;
         while taken < count && self.outgoing.len() < OUTGOING_BYTES_MAX {
             taken += lines.append_chunk(count - taken, &mut self.outgoing);
         }
         if self.unanswered == 0 && taken > 0 {
-            // The wait begins now.
+            // The deadline for a response starts now.
             self.heard_at = Instant::now();
         }
         self.unanswered += taken;
         taken
     }
 
-    /// Writes and reads until events are acknowledged, and gives how many; or until everything is written and there is
-    /// room for more, which gives 0. Loses nothing when it is dropped.
+    /// Writes and reads until events are acknowledged, and returns their number. Returns 0 if everything has been written and there is room
+    /// for more. Cancel-safe.
     pub(crate) async fn exchange(&mut self) -> Result<u64> {
         poll_fn(|context| self.poll_exchange(context)).await
     }
@@ -123,13 +123,13 @@ impl Connection {
             Poll::Ready(anyhow::Ok(()))
         })
         .await
-        .context("the stream did not end in order")
+        .context("the stream did not end cleanly")
     }
 
     fn poll_exchange(&mut self, context: &mut TaskContext<'_>) -> Poll<Result<u64>> {
         let written = self.poll_write_all(context);
         let mut answered = 0;
-        // Before the error of a write: a refusal says more than the failed write that follows from it.
+        // Read before reporting a write error: a refusal is more informative than the write failure that it causes.
         while let Poll::Ready(count) = self.poll_read(context)? {
             answered += count;
         }
@@ -148,7 +148,7 @@ impl Connection {
         Poll::Pending
     }
 
-    /// Gives the rest to the socket, as far as it takes it; whether that was the last of something.
+    /// Writes as much pending data as the socket accepts. Returns whether this call wrote the last of it.
     fn poll_write_all(&mut self, context: &mut TaskContext<'_>) -> Result<bool> {
         let mut wrote_all = false;
         while self.written < self.outgoing.len() {
@@ -172,7 +172,7 @@ impl Connection {
         Ok(wrote_all)
     }
 
-    /// One read; gives how many events it acknowledged.
+    /// Reads once, and returns how many events were acknowledged.
     fn poll_read(&mut self, context: &mut TaskContext<'_>) -> Result<Poll<u64>> {
         let mut buffer = ReadBuf::new(&mut self.incoming);
         match Pin::new(&mut self.tls).poll_read(context, &mut buffer) {
@@ -181,18 +181,18 @@ impl Connection {
                 read.context("cannot receive")?;
                 if buffer.filled().is_empty() {
                     self.response.end_of_connection()?;
-                    bail!("the server ended the connection within the stream");
+                    bail!("the server closed the connection in the middle of the stream");
                 }
                 self.response.feed(buffer.filled()).map(Poll::Ready)
             }
         }
     }
 
-    /// Fails when nothing was heard for too long; wakes the task to look again otherwise.
+    /// Fails if nothing has been received for too long. Otherwise schedules a wake-up for the next check.
     fn poll_watch(&mut self, context: &mut TaskContext<'_>) -> Result<()> {
         while self.watch.poll_tick(context).is_ready() {
             if self.heard_at.elapsed() > ANSWER_DEADLINE {
-                bail!("no answer for {ANSWER_DEADLINE:?} with {} events on the way", self.unanswered);
+                bail!("no response for {ANSWER_DEADLINE:?} with {} events in flight", self.unanswered);
             }
         }
         Ok(())

@@ -1,4 +1,4 @@
-//! The events that are on their way, and how long each took. Answers come in order.
+//! Tracks the events in flight and their latencies. Acknowledgements arrive in order.
 
 use std::collections::VecDeque;
 use std::time::Instant;
@@ -12,13 +12,13 @@ pub(crate) struct Flight {
     /// Groups of events that were issued at the same time, oldest first.
     groups: VecDeque<(Instant, u64)>,
     size: u64,
-    /// The next this many do not count.
+    /// The number of upcoming events that are not counted.
     lead_in: u64,
     pub(crate) histogram: Histogram<u64>,
 }
 
 impl Flight {
-    /// The first `lead_in` events get no place in the histogram.
+    /// The first `lead_in` events are left out of the histogram.
     pub(crate) fn new(lead_in: u64) -> Self {
         Self { groups: VecDeque::new(), size: 0, lead_in, histogram: latencies() }
     }
@@ -34,7 +34,7 @@ impl Flight {
         }
     }
 
-    /// The oldest `count` events are acknowledged.
+    /// Records that the oldest `count` events were acknowledged.
     pub(crate) fn landed(&mut self, now: Instant, mut count: u64) -> Result<()> {
         self.size = self.size.checked_sub(count).context("more answers than events")?;
         while count > 0 {
@@ -61,7 +61,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_event_has_the_latency_of_its_own_issue() {
+    fn latency_is_measured_from_when_each_event_was_issued() {
         let start = Instant::now();
         let at = |ms| start + Duration::from_millis(ms);
         let mut flight = Flight::new(1);
@@ -70,7 +70,7 @@ mod tests {
         flight.landed(at(20), 2).unwrap();
         flight.landed(at(30), 2).unwrap();
         assert_eq!(flight.size(), 1);
-        // Not the first one: 20, 30, 20 ms.
+        // The first event is not counted. The rest took 20, 30 and 20 ms.
         assert_eq!(flight.histogram.count_between(19_900, 20_100), 2);
         assert_eq!(flight.histogram.count_between(29_900, 30_100), 1);
         assert!(flight.landed(at(40), 2).is_err());

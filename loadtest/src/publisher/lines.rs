@@ -1,15 +1,15 @@
-//! Events as they go over the wire, made once.
+//! Events in wire format, generated once.
 
 use std::io::Write;
 
 use serde_json::{Map, Value};
 
-/// Different lines, so that nobody gains by compressing or remembering one; few enough to stay in the cache.
+/// Number of distinct lines: enough that compression or deduplication gains nothing, and few enough to stay in the CPU cache.
 const VARIETY: usize = 64;
 /// Lines that share one chunk of the request body.
 const CHUNK_LINES_MAX: usize = 64;
 
-/// The lines that a connection sends, over and over; sending one is a copy of its bytes.
+/// The lines that a connection sends repeatedly. Sending a line only copies its bytes.
 #[derive(Clone)]
 pub(crate) struct EventLines {
     bytes: Vec<u8>,
@@ -44,7 +44,7 @@ impl EventLines {
         Self { line_bytes: bytes.len() / VARIETY, bytes, next: 0 }
     }
 
-    /// Appends the next lines, as many as a chunk takes of `count`, as one chunk; gives how many these were.
+    /// Appends up to `count` lines as one chunk, and returns how many fitted.
     pub(crate) fn append_chunk(&mut self, count: u64, to: &mut Vec<u8>) -> u64 {
         let taken = usize::try_from(count).unwrap_or(usize::MAX).min(CHUNK_LINES_MAX);
         // Writing to a vector does not fail.
@@ -67,7 +67,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_chunk_holds_whole_lines_of_the_size_that_was_asked_for() {
+    fn a_chunk_holds_whole_lines_of_the_requested_size() {
         let mut lines = EventLines::new("load.test", 1024, Some("2100-01-01T00:00:00Z"));
         let mut out = Vec::new();
         for (asked, given) in [(50, 50), (1000, CHUNK_LINES_MAX as u64), (1, 1)] {

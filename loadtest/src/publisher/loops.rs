@@ -1,6 +1,6 @@
 //! The two ways of publishing: as fast as a window allows, and at a fixed rate.
 //!
-//! A thread with its own event loop, so that a publisher's wake-ups cross no other thread.
+//! Each publisher runs on a thread with its own event loop, so that its wake-ups involve no other thread.
 
 use std::future::Future;
 use std::time::{Duration, Instant};
@@ -15,11 +15,10 @@ use super::connection::Connection;
 use super::flight::Flight;
 use super::lines::EventLines;
 
-/// At a fixed rate these come first: what went on before has settled when they are over. A tail of a hundredth of the events
-/// would otherwise be theirs.
+/// Uncounted events sent first at a fixed rate, while earlier activity settles. Otherwise they would dominate the 99th percentile.
 const PACED_LEAD_IN: u64 = 40;
 
-/// When to stop issuing events. Those on their way are always waited for.
+/// When to stop issuing events. Events in flight are always awaited.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Until {
     Elapsed(Duration),
@@ -29,14 +28,14 @@ pub(crate) enum Until {
 /// Count and timing of the acknowledged events.
 pub(crate) struct Published {
     pub(crate) count: u64,
-    /// Acknowledged before anything counted.
+    /// Events acknowledged before counting began.
     pub(crate) lead_in: u64,
     pub(crate) elapsed: Duration,
     /// From issue to acknowledgement, in microseconds.
     pub(crate) histogram: Histogram<u64>,
 }
 
-/// Keeps `window` events on the way: each answer makes room for the next event.
+/// Keeps `window` events in flight: each acknowledgement makes room for the next event.
 pub(crate) async fn closed_loop(
     connection: &mut Connection,
     lines: &mut EventLines,
@@ -64,7 +63,7 @@ pub(crate) async fn closed_loop(
     Ok(Published { count: issued, lead_in: 0, elapsed: begun.elapsed(), histogram: flight.histogram })
 }
 
-/// Issues `count` events, one each `period`, however long the answers take; after some that do not count.
+/// Issues an uncounted lead-in and then `count` events, one per `period`, regardless of response times.
 pub(crate) async fn paced(
     connection: &mut Connection,
     lines: &mut EventLines,
@@ -74,14 +73,14 @@ pub(crate) async fn paced(
     let begun = Instant::now();
     let (mut issued, mut flight) = (0, Flight::new(PACED_LEAD_IN));
     let mut clock = tokio::time::interval(period);
-    // A late tick is followed by the next ones at once: the rate is kept.
+    // Catch up immediately after a late tick, to maintain the rate.
     clock.set_missed_tick_behavior(MissedTickBehavior::Burst);
     let total = PACED_LEAD_IN + count;
     while issued < total || flight.size() > 0 {
         tokio::select! {
             answered = connection.exchange() => flight.landed(Instant::now(), answered?)?,
             _ = clock.tick(), if issued < total => {
-                anyhow::ensure!(connection.push(lines, 1) == 1, "the server takes no more bytes");
+                anyhow::ensure!(connection.push(lines, 1) == 1, "the server accepts no more bytes");
                 flight.launched(Instant::now(), 1);
                 issued += 1;
             }
@@ -95,25 +94,25 @@ impl Published {
         self.count as f64 / self.elapsed.as_secs_f64()
     }
 
-    /// Takes another connection's share of the same run.
+    /// Merges another connection's results from the same run.
     pub(crate) fn join(&mut self, other: &Self) -> Result<()> {
         self.count += other.count;
         self.lead_in += other.lead_in;
         self.elapsed = self.elapsed.max(other.elapsed);
-        self.histogram.add(&other.histogram).context("latencies of different shapes")
+        self.histogram.add(&other.histogram).context("the latency histograms are incompatible")
     }
 }
 
-/// Runs `work` there and gives what it gives.
+/// Runs `work` on a dedicated thread and returns its result.
 pub(crate) async fn on_own_thread<T: Send + 'static>(
     name: &str,
     work: impl Future<Output = Result<T>> + Send + 'static,
 ) -> Result<T> {
     let (sender, receiver) = oneshot::channel();
-    // Ends with `work`.
+    // The thread ends when `work` completes.
     std::thread::Builder::new().name(name.to_owned()).spawn(move || {
         let result = Builder::new_current_thread().enable_all().build().context("no runtime");
-        // Nobody waits any more when the measurement was given up.
+        // The receiver is gone if the measurement was cancelled.
         let _ = sender.send(result.and_then(|runtime| runtime.block_on(work)));
     })?;
     receiver.await.context("the publisher's thread panicked")?

@@ -1,12 +1,12 @@
-//! A client of `POST /events/stream`: one long HTTP/1.1 request over TLS, events up as lines of JSON, an answer a line down.
+//! A client for `POST /events/stream`: one long HTTP/1.1 request over TLS that sends events as JSON lines and gets one line back for each.
 //!
-//! It shares the machine with the servers that it measures, so it must cost next to nothing: the lines are made before the
-//! run, many of them share a chunk, a TLS record and a system call, and an answer is looked at, not parsed. It still holds
-//! every answer to the contract: anything but the id of a new event ends the run.
+//! The client shares the machine with the servers that it measures, so it must be very cheap. The lines are generated before the run, many
+//! of them share a chunk, a TLS record and a system call, and responses are scanned rather than parsed. Every response is still checked:
+//! anything other than the id of a new event ends the run.
 //!
 //! | file | subject |
 //! |---|---|
-//! | `loops`, `connection`, `flight` | when events leave, and which are on their way |
+//! | `loops`, `connection`, `flight` | when events are sent, and which are in flight |
 //! | `lines`, `response`, `chunked` | the bytes in both directions |
 
 mod chunked;

@@ -1,4 +1,4 @@
-//! The response of the stream: a head, then the ids of new events in chunks; or a refusal of the whole request.
+//! Parses the stream's response: headers followed by chunks with the ids of new events, or a refusal of the whole request.
 
 use anyhow::{Context, Result, bail, ensure};
 use serde::Deserialize;
@@ -17,7 +17,7 @@ pub(crate) struct Response {
 enum State {
     Head(Vec<u8>),
     Answers(ChunkedDecoder),
-    /// Another status than 200, and what is there of its body.
+    /// A status other than 200, and the part of its body received so far.
     Refusal {
         status: u16,
         length: Option<usize>,
@@ -37,7 +37,7 @@ impl Response {
         Self { state: State::Head(Vec::new()), answers: Answers::default() }
     }
 
-    /// Takes the next bytes from the connection; gives how many events they acknowledge.
+    /// Consumes the next bytes from the connection, and returns how many events they acknowledge.
     pub(crate) fn feed(&mut self, bytes: &[u8]) -> Result<u64> {
         match &mut self.state {
             State::Head(head) => {
@@ -62,8 +62,8 @@ impl Response {
         match &self.state {
             State::Ended => Ok(()),
             State::Refusal { status, body, .. } => Err(refused(*status, body)),
-            State::Head(_) => bail!("the server ended the connection before it answered"),
-            State::Answers(_) => bail!("the server ended the connection within the stream"),
+            State::Head(_) => bail!("the server closed the connection before it answered"),
+            State::Answers(_) => bail!("the server closed the connection in the middle of the stream"),
         }
     }
 
@@ -98,7 +98,7 @@ impl Response {
             count += self.answers.feed(piece)?;
         }
         if chunks.has_ended() {
-            ensure!(self.answers.is_whole(), "the response ended within an answer");
+            ensure!(self.answers.is_whole(), "the response ended in the middle of an answer");
             ensure!(bytes.is_empty(), "bytes after the end of the response");
             self.state = State::Ended;
         }
@@ -115,7 +115,7 @@ fn parse_head(text: &str) -> Result<Head> {
     let first = lines.next().unwrap_or_default();
     let status = first.strip_prefix("HTTP/1.1 ").and_then(|rest| rest.get(..3)).and_then(|digits| digits.parse().ok());
     let mut head = Head {
-        status: status.with_context(|| format!("'{first}' is no status line of HTTP/1.1"))?,
+        status: status.with_context(|| format!("'{first}' is not a valid HTTP/1.1 status line"))?,
         chunked: false,
         length: None,
     };
@@ -130,13 +130,13 @@ fn parse_head(text: &str) -> Result<Head> {
     Ok(head)
 }
 
-/// Far beyond any answer of the contract; what has no end is no answer.
+/// Far longer than any valid response line. Guards against a line that never ends.
 const LINE_BYTES_MAX: usize = 64 * 1024;
 
-/// Cuts the response into lines and checks each.
+/// Splits the response into lines and checks each one.
 #[derive(Default)]
 pub(crate) struct Answers {
-    /// A line whose end has not come yet.
+    /// The start of a line whose end has not arrived yet.
     partial: Vec<u8>,
 }
 
@@ -156,7 +156,7 @@ struct Refusal {
 }
 
 impl Answers {
-    /// Takes the next bytes of the body; gives how many events they acknowledge.
+    /// Consumes the next bytes of the body, and returns how many events they acknowledge.
     pub(crate) fn feed(&mut self, mut bytes: &[u8]) -> Result<u64> {
         let mut count = 0;
         while let Some(end) = bytes.iter().position(|byte| *byte == b'\n') {
@@ -176,14 +176,14 @@ impl Answers {
         Ok(count)
     }
 
-    /// Whether the response ends here with a whole line.
+    /// Whether the response so far ends with a complete line.
     pub(crate) fn is_whole(&self) -> bool {
         self.partial.is_empty()
     }
 }
 
 fn check(line: &[u8]) -> Result<()> {
-    // Nearly every answer is this one.
+    // Fast path: nearly every line has this form.
     if let Some(digits) = line.strip_prefix(b"{\"id\":").and_then(|rest| rest.strip_suffix(b"}"))
         && (1..=20).contains(&digits.len())
         && digits.iter().all(u8::is_ascii_digit)
@@ -213,7 +213,7 @@ mod tests {
     }
 
     #[test]
-    fn answers_are_counted_wherever_the_response_is_cut() {
+    fn answers_are_counted_wherever_the_response_is_split() {
         let text = "HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n\
                     b\r\n{\"id\":1}\n{\"\r\n7\r\nid\":2}\n\r\n0\r\n\r\n";
         for cut in 0..text.len() {
@@ -222,7 +222,7 @@ mod tests {
     }
 
     #[test]
-    fn a_refusal_is_told_with_its_text() {
+    fn a_refusal_is_reported_with_its_text() {
         for text in [
             "HTTP/1.1 503 Service Unavailable\r\nContent-Length: 9\r\n\r\nno quorum",
             "HTTP/1.1 503 Service Unavailable\r\nTransfer-Encoding: chunked\r\n\r\n9\r\nno quorum\r\n0\r\n\r\n",
@@ -236,7 +236,7 @@ mod tests {
     }
 
     #[test]
-    fn a_response_that_breaks_off_is_an_error() {
+    fn a_truncated_response_is_an_error() {
         for text in [
             "",
             "HTTP/1.0 200 OK\r\n\r\n",
@@ -249,7 +249,7 @@ mod tests {
     }
 
     #[test]
-    fn lines_are_counted_wherever_they_are_cut() {
+    fn lines_are_counted_wherever_they_are_split() {
         let text = b"{\"id\":1}\n{\"id\":22}\n{ \"id\": 3, \"duplicate\": false }\n";
         for cut in 0..=text.len() {
             let mut answers = Answers::default();

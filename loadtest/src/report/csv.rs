@@ -1,4 +1,4 @@
-//! The tables of a run for other programs: RFC 4180, with a header line.
+//! Exports a run as CSV tables (RFC 4180, with a header line).
 
 use std::fmt::Write;
 
@@ -19,7 +19,7 @@ pub(super) fn intervals(run: &Run) -> String {
     csv
 }
 
-/// Processor, memory, disk and network of each node.
+/// CPU, memory, disk and network usage of each node.
 pub(super) fn nodes(run: &Run) -> String {
     let mut csv = header("node,at_s,is_up,cpu_percent,resident_mib,disk_read_mib_s,disk_write_mib_s,network_mib_s");
     for node in &run.nodes {
@@ -45,7 +45,7 @@ pub(super) fn nodes(run: &Run) -> String {
     csv
 }
 
-/// Percentiles of latency.
+/// Latency percentiles.
 pub(super) fn distribution(run: &Run) -> String {
     let mut csv = header("load,quantile,latency_ms");
     for load in &run.loads {
@@ -66,7 +66,7 @@ fn line(csv: &mut String, fields: std::fmt::Arguments<'_>) {
     let _ = write!(csv, "{fields}{LINE_END}");
 }
 
-/// In quotes if it must be.
+/// Quotes a field if necessary.
 fn field(text: &str) -> String {
     if text.contains([',', '"', '\r', '\n']) { format!("\"{}\"", text.replace('"', "\"\"")) } else { text.to_owned() }
 }
@@ -77,7 +77,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn quotes_are_where_they_must_be() {
+    fn fields_are_quoted_only_when_necessary() {
         assert_eq!(
             ["plain text", "a,b", "say \"no\"", "two\nlines"].map(field),
             ["plain text", "\"a,b\"", "\"say \"\"no\"\"\"", "\"two\nlines\""]
@@ -85,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn a_line_for_each_record() {
+    fn each_record_has_one_line() {
         let mut run = sample::run();
         run.loads[0].name = "small, \"hot\"".to_owned();
         let intervals = intervals(&run);

@@ -1,4 +1,4 @@
-//! The folder of one run: `run.json`, from which all else is made.
+//! The folder of one run. It holds `run.json`, from which all other files are generated.
 
 use std::fs;
 use std::io::{self, Write};
@@ -15,15 +15,15 @@ use super::{csv, page};
 const RUN: &str = "run.json";
 pub(super) const PAGE: &str = "report.html";
 
-/// Writes all there is of a run; `dir` is made if need be. A run that is there already stays, unless `overwrite` is set.
+/// Writes all files of a run, creating `dir` if necessary. An existing run is replaced only if `overwrite` is set.
 pub(crate) fn write(run: &Run, dir: &Path, overwrite: bool) -> Result<()> {
-    fs::create_dir_all(dir).with_context(|| format!("cannot make {}", dir.display()))?;
+    fs::create_dir_all(dir).with_context(|| format!("cannot create {}", dir.display()))?;
     let json = serde_json::to_string_pretty(run).context("cannot encode the run")?;
     put(&dir.join(RUN), &json, overwrite)?;
     write_derived(run, dir)
 }
 
-/// Writes what is made of a run: the page and the tables.
+/// Writes the files generated from a run: the page and the tables.
 pub(crate) fn write_derived(run: &Run, dir: &Path) -> Result<()> {
     for (name, text) in [
         (PAGE, page::html(run)),
@@ -50,7 +50,7 @@ pub(crate) fn read(path: &Path) -> Result<Run> {
         other => other.with_context(|| format!("cannot read {shown}"))?,
     };
     let damaged = || format!("{shown} is damaged, or not the record of a run");
-    // Before the rest, which another version may have written differently.
+    // Check the version first, because another version may use a different format for the rest.
     let Versioned { version } = serde_json::from_str(&json).with_context(damaged)?;
     ensure!(
         version == VERSION,
@@ -70,11 +70,11 @@ pub(super) fn folder(path: &Path) -> PathBuf {
     }
 }
 
-/// Wholly or not at all, so that a full disk does not cost the file that was there.
+/// Writes atomically, so that a full disk does not destroy the existing file.
 fn put(path: &Path, text: &str, overwrite: bool) -> Result<()> {
     let shown = path.display();
     let temporary = || -> io::Result<NamedTempFile> {
-        // As for any other file: the umask has its say.
+        // The umask applies, as it does for any other file.
         let permissions = fs::Permissions::from_mode(0o666);
         let mut file = tempfile::Builder::new().permissions(permissions).tempfile_in(folder(path))?;
         file.write_all(text.as_bytes())?;
@@ -99,7 +99,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_run_is_read_as_it_was_written() {
+    fn a_run_survives_a_write_and_read_round_trip() {
         let dir = tempfile::tempdir().unwrap();
         let dir = dir.path().join("runs/first");
         let run = sample::run();
@@ -112,7 +112,7 @@ mod tests {
     }
 
     #[test]
-    fn a_run_that_is_there_stays_unless_told() {
+    fn an_existing_run_is_replaced_only_on_request() {
         let dir = tempfile::tempdir().unwrap();
         write(&sample::run(), dir.path(), false).unwrap();
         let error = write(&sample::empty(), dir.path(), false).unwrap_err().to_string();
@@ -123,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_read_is_named() {
+    fn read_errors_name_the_file_and_the_cause() {
         let dir = tempfile::tempdir().unwrap();
         let error = |dir: &Path| format!("{:#}", read(dir).unwrap_err());
         assert!(error(dir.path()).starts_with("there is no run at "), "{}", error(dir.path()));
@@ -137,7 +137,7 @@ mod tests {
     }
 
     #[test]
-    fn the_folder_of_a_file_without_one_is_the_current() {
+    fn a_bare_file_name_is_in_the_current_folder() {
         assert_eq!(folder(Path::new("run.json")), Path::new("."));
         assert_eq!(folder(Path::new("runs/run.json")), Path::new("runs"));
     }

@@ -1,15 +1,15 @@
-//! Figures that follow from what was recorded: the same in every report.
+//! Figures derived from the recorded data, shared by all reports.
 
 use super::run::{Counts, LoadRecord, NodeRecord, Run, Sample};
 
 impl Run {
-    /// The time that the totals are of: without the warm-up.
+    /// The time that the totals cover, which excludes the warm-up.
     pub(super) fn measured_s(&self) -> f64 {
         let measured = self.duration_s - self.warm_up_s;
         if measured.is_finite() { measured.max(0.0) } else { 0.0 }
     }
 
-    /// Until the last thing that happened in it, the drain too. Neither negative nor infinite.
+    /// The time until the last thing recorded, including the drain. Never negative or infinite.
     pub(super) fn span_s(&self) -> f64 {
         let intervals = self.loads.iter().filter_map(|load| load.intervals.last()).map(|last| last.at_s + 1.0);
         let samples = self.nodes.iter().filter_map(|node| node.samples.last()).map(|last| last.at_s);
@@ -19,20 +19,20 @@ impl Run {
         times.filter(|time| time.is_finite()).fold(0.0, f64::max)
     }
 
-    /// `count` a second; none if no time was measured.
+    /// `count` per second, or `None` if no time was measured.
     pub(super) fn per_second(&self, count: u64) -> Option<f64> {
         let measured = self.measured_s();
         (measured > 0.0).then(|| count as f64 / measured)
     }
 
-    /// The totals of all loads together.
+    /// The totals across all loads.
     pub(super) fn totals(&self) -> Counts {
         self.loads.iter().fold(Counts::default(), |sum, load| sum.and(&load.totals))
     }
 }
 
 impl Counts {
-    /// Operations that were begun and refused, or whose outcome is unknown.
+    /// Operations that were refused or have an unknown outcome.
     pub(super) fn failed(&self) -> u64 {
         self.refused.saturating_add(self.unknown)
     }
@@ -50,14 +50,14 @@ impl Counts {
 }
 
 impl LoadRecord {
-    /// In MB (10⁶ bytes) a second.
+    /// In MB (10⁶ bytes) per second.
     pub(super) fn megabytes_per_second(&self, run: &Run) -> Option<f64> {
         run.per_second(self.totals.bytes).map(|bytes| bytes / 1e6)
     }
 }
 
 impl NodeRecord {
-    /// Mean of the samples while the node was up and load was measured. `None` without any.
+    /// The mean of the samples taken while the node was up and load was being measured. `None` if there are none.
     pub(super) fn mean_cpu_percent(&self, run: &Run) -> Option<f64> {
         let counts = |sample: &&Sample| sample.is_up && is_measured(run, sample.at_s);
         let measured: Vec<f64> = self.samples.iter().filter(counts).map(|sample| sample.cpu_percent).collect();
@@ -69,7 +69,7 @@ impl NodeRecord {
     }
 }
 
-/// Whether a moment lies after the warm-up and before the drain.
+/// Whether a time is after the warm-up and before the drain.
 fn is_measured(run: &Run, at_s: f64) -> bool {
     at_s >= run.warm_up_s && at_s <= run.duration_s
 }
@@ -79,7 +79,7 @@ mod tests {
     use super::super::sample;
 
     #[test]
-    fn the_warm_up_is_in_no_rate() {
+    fn rates_exclude_the_warm_up() {
         let run = sample::run();
         assert_eq!(run.measured_s(), 50.0);
         assert_eq!(run.per_second(1_000), Some(20.0));
@@ -97,7 +97,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_is_down_weighs_nothing() {
+    fn means_ignore_samples_while_a_node_is_down() {
         let mut run = sample::run();
         let down = run.nodes[0].samples.iter_mut().filter(|sample| !sample.is_up);
         down.for_each(|sample| (sample.cpu_percent, sample.resident_mib) = (0.0, 9_000.0));

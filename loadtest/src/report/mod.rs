@@ -1,13 +1,13 @@
-//! Reports about a run: a page, tables for other programs, a text for the terminal, and how two runs differ.
+//! Reports about a run: an HTML page, CSV tables, a terminal summary, and a comparison of two runs.
 //!
 //! | file | subject |
 //! |---|---|
-//! | `run`, `measured` | the record of a run, and the figures that follow from it |
-//! | `files` | the folder of a run: `run.json` and the reports made of it |
+//! | `run`, `measured` | the record of a run, and the figures derived from it |
+//! | `files` | the folder of a run: `run.json` and the reports generated from it |
 //! | `page`, `csv`, `summary` | the reports |
 //! | `difference` | the comparison of two runs |
-//! | `units` | how numbers are written |
-//! | `sample` | runs for tests |
+//! | `units` | number formatting |
+//! | `sample` | sample runs for tests |
 
 mod csv;
 pub(crate) mod difference;
@@ -34,12 +34,12 @@ pub(crate) struct ReportArguments {
     /// Write into this folder instead, together with a copy of `run.json`.
     #[arg(long)]
     out: Option<PathBuf>,
-    /// Replace the run that `--out` may hold already.
+    /// Replace any run that is already in `--out`.
     #[arg(long, requires = "out")]
     overwrite: bool,
 }
 
-/// Makes page and tables anew, and sums up the run.
+/// Regenerates the page and the tables, and prints a summary of the run.
 pub(crate) fn run(arguments: &ReportArguments) -> Result<()> {
     let run = files::read(&arguments.run)?;
     let dir = match &arguments.out {

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-/// Raised when a reader of an older version would misunderstand.
+/// Incremented when a reader of an older version would misinterpret the file.
 pub(crate) const VERSION: u32 = 1;
 
 /// One run of a scenario.
@@ -17,22 +17,22 @@ pub(crate) struct Run {
     /// Version of the program under test.
     pub(crate) program: String,
     pub(crate) machine: Machine,
-    /// Times of the run count from its first operation. What begins before this is in no total and no percentile.
+    /// Times are relative to the run's first operation. Operations that start during the warm-up are excluded from totals and percentiles.
     pub(crate) warm_up_s: f64,
-    /// Until the last operation was issued.
+    /// The time until the last operation was issued.
     pub(crate) duration_s: f64,
-    /// From then until the cluster had worked off all events; none if they were not waited for, or in vain.
+    /// The further time until the cluster had processed all events. `None` if the harness did not wait, or the wait timed out.
     pub(crate) drain_s: Option<f64>,
     pub(crate) loads: Vec<LoadRecord>,
     /// Empty for a cluster that the harness did not start.
     pub(crate) nodes: Vec<NodeRecord>,
-    /// Faults and changes, in the order of their times.
+    /// Faults and changes, in chronological order.
     pub(crate) marks: Vec<Mark>,
     /// Results of the verification. A failed check fails the run.
     pub(crate) checks: Vec<Check>,
 }
 
-/// Where the harness ran; its own cluster, too.
+/// The machine that ran the harness and any cluster that it started.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Machine {
     pub(crate) processors: u64,
@@ -61,17 +61,17 @@ pub(crate) struct LoadRecord {
     pub(crate) name: String,
     /// `upload`, `download`, `event` or `parameter`.
     pub(crate) kind: String,
-    /// After the warm-up.
+    /// Excludes the warm-up.
     pub(crate) totals: Counts,
-    /// Latency of acknowledged operations, from the moment at which each was due, so that one that had to wait counts its waiting
-    /// (no coordinated omission). None if there was none.
+    /// Latency of acknowledged operations, measured from when each was due, so that it includes waiting time (no coordinated omission).
+    /// `None` if no operation was acknowledged.
     pub(crate) latency: Option<Latency>,
     /// Longest time between two acknowledgements.
     #[serde(default)]
     pub(crate) longest_gap_ms: f64,
-    /// Percentiles of the latencies, rising.
+    /// Latency percentiles, in ascending order.
     pub(crate) distribution: Vec<Quantile>,
-    /// A second each, the warm-up too, in the order of time. One in which nothing ended may be missing.
+    /// One interval per second, including the warm-up, in chronological order. Seconds in which no operation finished may be missing.
     pub(crate) intervals: Vec<Interval>,
 }
 
@@ -79,15 +79,15 @@ pub(crate) struct LoadRecord {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Counts {
     pub(crate) acknowledged: u64,
-    /// With an answer that says no, for good: nothing was changed.
+    /// Definitively rejected: nothing was changed.
     pub(crate) refused: u64,
-    /// Given up without knowing what became of them.
+    /// Abandoned with an unknown outcome.
     pub(crate) unknown: u64,
-    /// Never begun, since too many were under way.
+    /// Never started, because too many operations were in flight.
     pub(crate) not_begun: u64,
-    /// Tries that were answered by "not now", or by nothing, and made again.
+    /// Attempts that were retried after a temporary refusal or no response.
     pub(crate) repeated: u64,
-    /// Bytes of contents or data of acknowledged operations.
+    /// Payload bytes of the acknowledged operations.
     pub(crate) bytes: u64,
 }
 
@@ -111,7 +111,7 @@ pub(crate) struct Quantile {
 /// Operations that ended within one second.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Interval {
-    /// Its beginning.
+    /// The start of the interval.
     pub(crate) at_s: f64,
     pub(crate) acknowledged: u64,
     /// Refused or unknown.
@@ -123,41 +123,42 @@ pub(crate) struct Interval {
     pub(crate) max_ms: f64,
 }
 
-/// Processor, memory, disk and network of one node's process.
+/// CPU, memory, disk and network usage of one node's process.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct NodeRecord {
     /// Such as `node 1`.
     pub(crate) name: String,
-    /// One each second.
+    /// One sample per second.
     pub(crate) samples: Vec<Sample>,
 }
 
-/// Over the time since the sample before.
+/// Usage since the previous sample.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Sample {
     pub(crate) at_s: f64,
-    /// Its process was there, and not stopped.
+    /// Whether the process existed and was not frozen.
     pub(crate) is_up: bool,
     /// Percent of one processor: 200 when the node keeps two busy.
     pub(crate) cpu_percent: f64,
     pub(crate) resident_mib: f64,
     pub(crate) disk_read_mib_s: f64,
     pub(crate) disk_write_mib_s: f64,
-    /// To and from partners, and over its connections to other nodes; those that others have made to it are theirs.
+    /// Traffic with partners, and on the connections that this node opened to other nodes. Incoming connections count for the node that
+    /// opened them.
     pub(crate) network_mib_s: f64,
 }
 
-/// Something that was done to the cluster.
+/// A fault or change applied to the cluster.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Mark {
     pub(crate) at_s: f64,
-    /// When it was over, if it lasted.
+    /// The end time, if the action had a duration.
     pub(crate) until_s: Option<f64>,
     /// Such as `kill -9 node 1 (the primary)`.
     pub(crate) text: String,
 }
 
-/// Something that must hold.
+/// A condition that must hold.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Check {
     /// Such as `every acknowledged file is there`.

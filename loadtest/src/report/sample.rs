@@ -1,10 +1,10 @@
-//! Runs for tests.
+//! Sample runs for tests.
 
 use super::run::{
     Check, Counts, Interval, Latency, LoadRecord, Machine, Mark, NodeRecord, Quantile, Run, Sample, VERSION,
 };
 
-/// A minute of uploads and events, of which the first ten seconds warm up and in whose middle a node is killed.
+/// One minute of uploads and events, with a ten-second warm-up and a node killed halfway through.
 pub(super) fn run() -> Run {
     Run {
         version: VERSION,
@@ -38,7 +38,7 @@ pub(super) fn run() -> Run {
     }
 }
 
-/// One in which nothing happened, in no time.
+/// An empty run of zero duration.
 pub(super) fn empty() -> Run {
     Run {
         warm_up_s: 0.0,
@@ -52,7 +52,7 @@ pub(super) fn empty() -> Run {
     }
 }
 
-/// No second is recorded from 31 to 33, since nothing ended then.
+/// Seconds 31 to 33 are missing, because no operation finished in them.
 fn load(name: &str, kind: &str, per_second: u64, size: u64) -> LoadRecord {
     let interval = |second: u32| Interval {
         at_s: f64::from(second),

@@ -8,7 +8,7 @@ use super::run::{Check, LoadRecord, Mark, Run};
 use super::units::{NOTHING, count, duration, latency, number_or_nothing};
 use crate::terminal::{printable, table};
 
-/// The run in a few lines; `dir` is where its report lies. Safe to print: nothing in it steers the terminal.
+/// Summarises the run in a few lines. `dir` is the folder of its report. Safe to print: the text has no terminal control sequences.
 pub(crate) fn text(run: &Run, dir: Option<&Path>) -> String {
     let mut text = String::new();
     // Writing to a string does not fail.
@@ -124,7 +124,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn says_how_it_ended_and_where_the_report_lies() {
+    fn the_summary_shows_the_result_and_the_report_folder() {
         let mut run = sample::run();
         let shown = text(&run, Some(Path::new("runs/1")));
         assert!(shown.starts_with("steady: passed, 2 checks\n"), "{shown}");
@@ -142,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn a_run_without_anything_has_no_figures() {
+    fn an_empty_run_has_no_figures() {
         let shown = text(&sample::empty(), None);
         assert!(shown.contains("No load.") && !shown.contains("NaN") && !shown.contains("inf"), "{shown}");
         let mut run = sample::run();

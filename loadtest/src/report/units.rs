@@ -1,6 +1,6 @@
-//! Numbers for people: a few significant digits, and the unit that fits.
+//! Formats numbers for display, with a few significant digits and a suitable unit.
 
-/// For what there is not.
+/// Placeholder for a missing value.
 pub(super) const NOTHING: &str = "–";
 
 /// `1,234,567`
@@ -16,7 +16,7 @@ pub(super) fn count(value: u64) -> String {
     grouped
 }
 
-/// Three significant digits, at most two of them behind the point: `0.04`, `1.24`, `12.4`, `1,235`.
+/// Three significant digits, with at most two decimals: `0.04`, `1.24`, `12.4`, `1,235`.
 pub(super) fn number(value: f64) -> String {
     if !value.is_finite() {
         return NOTHING.to_owned();
@@ -42,7 +42,7 @@ pub(super) fn compact(value: f64) -> String {
         size if size >= 1e3 => (value / 1e3, "k"),
         _ => (value, ""),
     };
-    // Ticks have few digits; what is beyond them is the rounding of floating point.
+    // Ticks have few digits, so any further digits are floating-point error.
     format!("{}{unit}", (size * 1e6).round() / 1e6)
 }
 
@@ -56,7 +56,7 @@ pub(super) fn latency(ms: f64) -> String {
     }
 }
 
-/// As `latency`, for the round values of an axis: `500 µs`, `20 ms`, `1 s`.
+/// Like `latency`, for the round values of an axis: `500 µs`, `20 ms`, `1 s`.
 pub(super) fn latency_tick(ms: f64) -> String {
     match ms {
         _ if ms >= 1000.0 => format!("{} s", compact(ms / 1000.0)),
@@ -83,7 +83,7 @@ pub(super) fn duration(seconds: f64) -> String {
     if small == 0 { format!("{large} {large_unit}") } else { format!("{large} {large_unit} {small} {small_unit}") }
 }
 
-/// A moment of a run, for an axis: `45 s` of a short run, `2:05` of one of minutes, `1:03:00` of one of hours.
+/// A time axis label: `45 s` in a short run, `2:05` in a run of minutes, `1:03:00` in a run of hours.
 pub(super) fn moment(seconds: f64, span_s: f64) -> String {
     if span_s < 120.0 {
         return format!("{} s", (seconds * 10.0).round() / 10.0);
@@ -101,7 +101,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn numbers_have_three_digits_and_groups() {
+    fn numbers_have_three_significant_digits_and_thousands_separators() {
         assert_eq!([0, 999, 1_000, 12_345_678].map(count), ["0", "999", "1,000", "12,345,678"]);
         let shown = [0.0, 0.042, 1.239, 9.996, 12.34, 99.96, 1234.5, -3.0, f64::NAN, f64::INFINITY].map(number);
         assert_eq!(shown, ["0.00", "0.04", "1.24", "10.0", "12.3", "100", "1,235", "-3.00", "–", "–"]);
@@ -109,7 +109,7 @@ mod tests {
     }
 
     #[test]
-    fn times_have_the_unit_that_fits() {
+    fn times_use_a_suitable_unit() {
         assert_eq!([0.05, 0.9999, 12.0, 2310.0].map(latency), ["50 µs", "1.00 ms", "12.0 ms", "2.31 s"]);
         assert_eq!([0.2, 1.0, 500.0, 2000.0].map(latency_tick), ["200 µs", "1 ms", "500 ms", "2 s"]);
         assert_eq!(

@@ -12,21 +12,21 @@ use crate::terminal;
 
 #[derive(Debug, Args)]
 pub(crate) struct RunScenarioArguments {
-    /// Name of a shipped scenario (`scenarios` lists them), or a file of your own in TOML.
+    /// Name of a built-in scenario (`scenarios` lists them), or the path of your own TOML file.
     scenario: String,
     #[command(flatten)]
     pub(crate) binary: Binary,
     /// Folder for the cluster that is started; a temporary one by default, removed afterwards.
     #[arg(long, conflicts_with = "admin_url")]
     pub(crate) dir: Option<PathBuf>,
-    /// An older program, with which the cluster begins; the scenario upgrades it.
+    /// An older binary for the cluster to start on; the scenario upgrades it.
     #[arg(long, conflicts_with = "admin_url")]
     pub(crate) previous: Option<PathBuf>,
-    /// Nodes of the cluster that is started, instead of the scenario's.
+    /// Number of nodes to start. Overrides the scenario.
     #[arg(long, conflicts_with = "admin_url", value_parser = clap::value_parser!(u16).range(1..=9))]
     nodes: Option<u16>,
-    /// Do not start a cluster: load this one, named by the admin URL of one of its nodes. Nobody else should use it
-    /// meanwhile, or the counts of events cannot be verified.
+    /// Admin URL of a node of an existing cluster, to load instead of starting one. Nothing else should use that cluster during the run, or
+    /// the event counts cannot be verified.
     #[arg(long, requires_all = ["user", "password_file", "ca_file"])]
     pub(crate) admin_url: Option<String>,
     /// Administrator of that cluster.
@@ -35,13 +35,13 @@ pub(crate) struct RunScenarioArguments {
     /// File with the administrator's password.
     #[arg(long, requires = "admin_url")]
     pub(crate) password_file: Option<PathBuf>,
-    /// File with a CA of that cluster, in PEM; may be given several times.
+    /// PEM file with a CA of that cluster; may be repeated.
     #[arg(long, requires = "admin_url")]
     pub(crate) ca_file: Vec<PathBuf>,
-    /// Seconds that the load lasts, instead of the scenario's; all its times are stretched with it.
+    /// Duration of the load in seconds. Overrides the scenario and scales all its times.
     #[arg(long)]
     seconds: Option<f64>,
-    /// Seed of all that is left to chance, instead of the scenario's.
+    /// Seed for all random choices. Overrides the scenario.
     #[arg(long)]
     seed: Option<u64>,
     /// Factor for all rates.
@@ -50,10 +50,10 @@ pub(crate) struct RunScenarioArguments {
     /// Folder for run.json, report.html and the CSV files. [default: loadtest-SCENARIO-TIME]
     #[arg(long)]
     report: Option<PathBuf>,
-    /// Take the place of a report that is there.
+    /// Replace an existing report.
     #[arg(long)]
     pub(crate) overwrite: bool,
-    /// Print what is in run.json, instead of a summary.
+    /// Print the contents of run.json instead of a summary.
     #[arg(long)]
     pub(crate) json: bool,
 }
@@ -62,7 +62,7 @@ impl RunScenarioArguments {
     pub(crate) fn scenario(&self) -> Result<Scenario> {
         let mut scenario = Scenario::load(&self.scenario)?;
         if let Some(seconds) = self.seconds {
-            ensure!((0.1..=604_800.0).contains(&seconds), "--seconds must be 0.1 to 604800");
+            ensure!((0.1..=604_800.0).contains(&seconds), "--seconds must be between 0.1 and 604800");
             scenario.stretch(seconds);
         }
         ensure!(self.rate > 0.0 && self.rate <= 1000.0, "--rate must be above 0 and at most 1000");
@@ -71,7 +71,7 @@ impl RunScenarioArguments {
         scenario.cluster.nodes = self.nodes.unwrap_or(scenario.cluster.nodes);
         if self.admin_url.is_some() {
             let is_ours = scenario.timeline.iter().all(|moment| !moment.deed.needs_own_cluster());
-            ensure!(is_ours, "{} stops nodes, which only works on a cluster of the harness' own", scenario.name);
+            ensure!(is_ours, "{} stops nodes, which only works on a cluster that the harness starts", scenario.name);
             let has_histories = scenario.loads.iter().any(|load| load.kind == Kind::History);
             ensure!(!has_histories, "loads of the kind history only work on a cluster that the harness starts");
         }
@@ -79,11 +79,11 @@ impl RunScenarioArguments {
         Ok(scenario)
     }
 
-    /// Before an hour of load, rather than after it.
+    /// Called up front, so that the error does not come after an hour of load.
     pub(crate) fn check_report_folder(&self) -> Result<()> {
         let Some(dir) = &self.report else { return Ok(()) };
         let is_free = self.overwrite || !dir.join("run.json").exists();
-        ensure!(is_free, "{} holds a report already: choose another folder, or --overwrite", dir.display());
+        ensure!(is_free, "{} already holds a report: choose another folder, or pass --overwrite", dir.display());
         Ok(())
     }
 
@@ -93,11 +93,11 @@ impl RunScenarioArguments {
     }
 }
 
-/// The shipped scenarios.
+/// Lists the built-in scenarios, or prints one.
 pub(crate) fn list(print: Option<&str>) -> Result<()> {
     if let Some(name) = print {
         let shipped = LIBRARY.iter().find(|shipped| shipped.name == name);
-        let shipped = shipped.with_context(|| format!("there is no scenario {name}; without a name all are listed"))?;
+        let shipped = shipped.with_context(|| format!("there is no scenario {name}; omit the name to list all scenarios"))?;
         return terminal::print(shipped.text);
     }
     let line = |shipped: &Shipped| {

@@ -1,4 +1,4 @@
-//! The bytes of files and events: known from the seed, so that nothing has to be kept to compare with.
+//! The contents of files and events. They are derived from the seed, so nothing has to be stored for later comparison.
 
 use std::sync::OnceLock;
 
@@ -12,7 +12,7 @@ const PATTERN_BYTES: usize = 1 << 20;
 const HEAD_BYTES: usize = 16;
 const CHUNK_BYTES: usize = 256 << 10;
 
-/// A file: a head of its own, then a stretch of a common pattern that begins at a place of its own.
+/// A file's contents: a unique header, followed by a slice of a shared pattern that starts at a file-specific offset.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Contents {
     head: [u8; HEAD_BYTES],
@@ -20,7 +20,7 @@ pub(crate) struct Contents {
     pub(crate) length: u64,
 }
 
-/// Compares what comes back.
+/// Compares downloaded bytes with the expected contents.
 pub(crate) struct Comparison {
     contents: Contents,
     position: u64,
@@ -43,7 +43,7 @@ pub(crate) fn text(length: usize) -> &'static str {
     &whole[..length.min(whole.len())]
 }
 
-/// The generator of one operation: independent of all others.
+/// The random number generator for one operation, independent of all others.
 pub(crate) fn random_of(seed: u64, load: usize, number: u64) -> ChaCha8Rng {
     let mut random = ChaCha8Rng::seed_from_u64(seed);
     random.set_stream(((load as u64) << 48) | number);
@@ -60,7 +60,7 @@ impl Contents {
         Self { head, offset, length: size.draw(&mut random) }
     }
 
-    /// All of it, piece by piece, without copying the pattern.
+    /// Yields the contents in chunks, without copying the pattern.
     pub(crate) fn chunks(self) -> impl Iterator<Item = Bytes> {
         let mut position = 0;
         std::iter::from_fn(move || {
@@ -70,7 +70,7 @@ impl Contents {
         })
     }
 
-    /// Up to `most` bytes from `position` on; fewer where the pattern begins anew.
+    /// Up to `most` bytes starting at `position`; fewer where the pattern wraps around.
     fn piece(&self, position: u64, most: usize) -> Option<Bytes> {
         let left = usize::try_from(self.length.checked_sub(position)?).unwrap_or(usize::MAX).min(most);
         if left == 0 {
@@ -90,7 +90,7 @@ impl Contents {
 }
 
 impl Comparison {
-    /// The next bytes; says where they differ.
+    /// Compares the next bytes. The error says where they differ.
     pub(crate) fn feed(&mut self, mut bytes: &[u8]) -> Result<(), String> {
         while !bytes.is_empty() {
             let expected = self.contents.piece(self.position, bytes.len());
@@ -127,7 +127,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_sent_is_known_again_and_anything_else_is_not() {
+    fn comparison_accepts_only_the_bytes_that_were_sent() {
         for length in [0, 1, 15, 16, 17, 300, CHUNK_BYTES as u64 + 5, (PATTERN_BYTES * 2 + 77) as u64] {
             let contents = contents(length, length);
             let sent: Vec<u8> = contents.chunks().flatten().collect();
@@ -146,7 +146,7 @@ mod tests {
     }
 
     #[test]
-    fn each_operation_has_bytes_of_its_own() {
+    fn each_operation_has_distinct_contents() {
         let bytes = |number| contents(number, 40).chunks().flatten().collect::<Vec<u8>>();
         assert_eq!(bytes(1), bytes(1));
         assert_ne!(bytes(1)[..16], bytes(2)[..16]);

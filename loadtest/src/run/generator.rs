@@ -1,4 +1,4 @@
-//! Issues the operations of a load at their times, however long the answers take.
+//! Issues a load's operations on schedule, regardless of response times.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -11,12 +11,12 @@ use super::client::LoadClient;
 use super::recorder::{End, Recorder};
 use crate::scenario::{Arrivals, Due};
 
-/// Operations that are due and wait for others to end; one more is not begun.
+/// The limit on operations that are due and waiting for a slot. Further operations are not started.
 const WAITING_MAX: usize = 100_000;
-/// How late a clock that waits for a far operation notices that it is to stop.
+/// How often the clock thread checks for a stop while it waits for a distant operation.
 const LOOK_EACH: Duration = Duration::from_millis(50);
 
-/// Issues all of them and waits for their ends; `stop` ends the issuing.
+/// Issues all operations and waits for them to finish. `stop` ends the issuing early.
 pub(crate) async fn generate(
     arrivals: Arrivals,
     client: Arc<LoadClient>,
@@ -46,8 +46,8 @@ pub(crate) async fn generate(
     Ok(())
 }
 
-/// Says when each operation is due, from a thread of its own: the runtime's timer rounds up to whole milliseconds, which would
-/// count as latency. What it says waits only until the generator has begun it, so there is never much of it.
+/// Signals when each operation is due. It uses a dedicated thread because the runtime's timer rounds up to whole milliseconds, which would
+/// count as latency. The generator takes each signal promptly, so the channel stays short.
 fn start_clock(
     arrivals: Arrivals,
     begun: Instant,
@@ -63,7 +63,7 @@ fn start_clock(
                 }
                 std::thread::park_timeout(left().min(LOOK_EACH));
             }
-            // Nobody listens any more when the run has failed elsewhere.
+            // The receiver is gone if the run has failed elsewhere.
             if *stop.borrow() || sender.send(due).is_err() {
                 return;
             }

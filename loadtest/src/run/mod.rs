@@ -1,11 +1,11 @@
-//! Runs a scenario: on a cluster of its own, or on one that is there.
+//! Runs a scenario on a new cluster or on an existing one.
 //!
 //! | file | subject |
 //! |---|---|
 //! | `arguments`, `site`, `own_cluster`, `target`, `prepare` | the cluster of a run |
 //! | `generator`, `client`, `contents`, `webhooks`, `deeds`, `unknown` | the load and the faults |
 //! | `recorder`, `sampler`, `progress` | figures during the run |
-//! | `verify` | checks after it |
+//! | `verify` | checks after the run |
 
 mod arguments;
 mod client;
@@ -50,31 +50,31 @@ use crate::report::{files, summary};
 use crate::scenario::{Arrivals, Kind, Scenario};
 use crate::terminal;
 
-/// How often the harness looks who leads, for loads that go to the primary.
+/// How often the harness looks up the primary, for loads that are sent to it.
 const LOOK_FOR_PRIMARY_EACH: Duration = Duration::from_secs(1);
 
-/// As load balancers do by default, or less often.
+/// Load balancers check this often by default, or less often.
 const CHECK_HEALTH_EACH: Duration = Duration::from_secs(1);
 
-/// A load at work.
+/// A running load.
 pub(crate) struct Running {
     client: Arc<LoadClient>,
     recorder: Arc<Recorder>,
 }
 
 impl Running {
-    /// Whether its files are still as they were left.
+    /// Checks again that the load's files are unchanged.
     pub(crate) async fn look_again(&self) -> Option<Check> {
         verify::files(&self.client).await
     }
 
-    /// The counts of its histories, and the reports of those that broke a promise.
+    /// The counts of the load's histories, and the reports of those that found a violation.
     pub(crate) fn histories(&self) -> (Tally, Vec<String>) {
         let histories = self.client.histories.lock();
         (histories.tally.clone(), histories.reports.clone())
     }
 
-    /// The requests that came to its receiver of webhooks, if it has one.
+    /// The requests that reached the load's webhook receiver, if it has one.
     pub(crate) fn protocol(&self) -> Option<(&str, String)> {
         let receiver = self.client.receiver.get()?;
         Some((&self.client.load.name, receiver.protocol()))
@@ -86,11 +86,11 @@ struct Driven {
     duration: Duration,
     nodes: Vec<NodeRecord>,
     marks: Vec<Mark>,
-    /// How the timeline went.
+    /// The result of the timeline.
     deeds: Result<()>,
 }
 
-/// Runs it, writes the report, and fails if something that must hold does not.
+/// Runs the scenario, writes the report, and fails if any check failed.
 pub(crate) async fn run(arguments: &RunScenarioArguments) -> Result<()> {
     let scenario = arguments.scenario()?;
     arguments.check_report_folder()?;
@@ -104,7 +104,7 @@ pub(crate) async fn run(arguments: &RunScenarioArguments) -> Result<()> {
     print_answer(arguments, &run, &dir)?;
     closed?;
     let failed: Vec<&str> = run.checks.iter().filter(|check| !check.passed).map(|check| check.name.as_str()).collect();
-    ensure!(failed.is_empty(), "the run has failed: {}", failed.join("; "));
+    ensure!(failed.is_empty(), "the run failed: {}", failed.join("; "));
     Ok(())
 }
 
@@ -120,7 +120,7 @@ async fn run_on(site: &Site, scenario: &Scenario) -> Result<Run> {
     for load in &loads {
         load.histories().1.iter().for_each(collector::progress);
         let cleaned = prepare::clean_up(&load.client).await;
-        // Why the run has failed says more than that something could not be put away after it.
+        // The run's own error is more informative than a cleanup error.
         if outcome.is_ok() {
             cleaned?;
         }
@@ -128,11 +128,11 @@ async fn run_on(site: &Site, scenario: &Scenario) -> Result<Run> {
     outcome
 }
 
-/// Runs a scenario and verifies it. Its loads are given back: what they were told can be verified again later.
+/// Runs and verifies a scenario. Returns its loads, so that their acknowledgements can be verified again later.
 pub(crate) async fn trial(site: &Site, scenario: &Scenario) -> (Result<Run>, Vec<Running>) {
     let started_at = jiff::Timestamp::now();
     let running = |(index, load): (usize, &crate::scenario::Load)| {
-        // Unlike the names of any other run on the same cluster.
+        // The prefix keeps the names distinct from those of other runs on the same cluster.
         let place = Place { index, seed: scenario.seed, run: format!("l{:x}", started_at.as_millisecond()) };
         let client = Arc::new(LoadClient::new(load.clone(), place, Arc::clone(&site.target)));
         Running { client, recorder: Arc::new(Recorder::new(Duration::from_secs_f64(scenario.warm_up_s))) }
@@ -150,7 +150,7 @@ async fn measure(site: &Site, scenario: &Scenario, loads: &[Running], started_at
     }
     target.find_primary().await?;
     let before = verify::drained(&target, Duration::from_secs(60)).await?;
-    before.map_err(anyhow::Error::msg).context("other events are under way on this cluster")?;
+    before.map_err(anyhow::Error::msg).context("other events are in progress on this cluster")?;
     let before = target.ask(Client::event_statistics).await?;
 
     let driven = drive(site, scenario, loads).await?;
@@ -191,7 +191,7 @@ fn kind(kind: Kind) -> &'static str {
     }
 }
 
-/// From the first operation to the end of the last one.
+/// The load phase, from the first operation until the last one has finished.
 async fn drive(site: &Site, scenario: &Scenario, loads: &[Running]) -> Result<Driven> {
     collector::progress(format!("{}: {:.0} s", scenario.name, scenario.duration_s));
     let (stop_issuing, issue) = watch::channel(false);
@@ -209,7 +209,7 @@ async fn drive(site: &Site, scenario: &Scenario, loads: &[Running]) -> Result<Dr
     let (stop_waiting, mut done) = watch::channel(!scenario.until_done);
     let deeds = async {
         let deeds = doer.run(&scenario.timeline, issue).await;
-        // Nobody waits when the load is over.
+        // The receiver is gone if the load is over.
         let _ = stop_waiting.send(true);
         deeds
     };
@@ -224,7 +224,7 @@ async fn drive(site: &Site, scenario: &Scenario, loads: &[Running]) -> Result<Dr
         let until = tokio::time::Instant::from_std(begun + scenario.duration());
         let over = async {
             tokio::time::sleep_until(until).await;
-            // The sender lives as long as the deeds.
+            // The sender lives until the timeline has finished.
             let _ = done.wait_for(|done| *done).await;
         };
         let pressed = tokio::select! {
@@ -235,7 +235,7 @@ async fn drive(site: &Site, scenario: &Scenario, loads: &[Running]) -> Result<Dr
             }
         };
         let duration = begun.elapsed();
-        // Nobody listens when all have ended by themselves.
+        // The receivers are gone if all generators have already finished.
         let _ = stop_issuing.send(true);
         while let Some(ended) = generators.join_next().await {
             ended??;
@@ -247,7 +247,7 @@ async fn drive(site: &Site, scenario: &Scenario, loads: &[Running]) -> Result<Dr
     if pressed {
         marks.push(Mark { at_s: duration.as_secs_f64(), until_s: None, text: "stopped by Ctrl-C".to_owned() });
     }
-    // Nor here.
+    // These receivers may be gone too.
     let _ = stop_watching.send(true);
     let nodes = sampler.await?;
     progress.await?;
@@ -263,12 +263,12 @@ async fn look_for_primary(target: Arc<Target>, mut stop: watch::Receiver<bool>) 
             _ = stop.wait_for(|stop| *stop) => return,
             () = tokio::time::sleep(LOOK_FOR_PRIMARY_EACH) => {}
         }
-        // There may be none at the moment; then the former one is as good as any.
+        // There may be no primary right now. The previous one is then as good as any node.
         let _ = target.find_primary().await;
     }
 }
 
-/// Looks which nodes should get traffic, as a load balancer does.
+/// Checks which nodes should get traffic, as a load balancer does.
 async fn balance(target: Arc<Target>, mut stop: watch::Receiver<bool>) {
     let mut looked = tokio::time::interval(CHECK_HEALTH_EACH);
     looked.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
@@ -295,7 +295,7 @@ async fn verify_all(
         checks.push(Check { name, passed: false, detail: format!("{error:#}") });
     }
     join_all(loads.iter().map(|load| load.client.settle())).await;
-    collector::progress("events are worked off");
+    collector::progress("waiting for the events to be processed");
     let clients: Vec<_> = loads.iter().map(|load| Arc::clone(&load.client)).collect();
     let patience = Duration::from_secs_f64(scenario.drain_s);
     let mut drained = verify::drained(target, patience).await?;
@@ -309,7 +309,7 @@ async fn verify_all(
         Err(left) => left.clone(),
     };
     checks.push(Check { name: "all events are worked off".to_owned(), passed: drained.is_ok(), detail });
-    // First that all nodes have one state: any of them may be asked for the counts.
+    // Check first that all nodes have the same state, because any of them may be asked for the counts.
     checks.push(verify::digests(target).await);
     let after = target.ask(Client::event_statistics).await?;
     checks.push(verify::completed(&clients, before, &after));

@@ -1,4 +1,4 @@
-//! The harness' own cluster, as deeds that overlap share it: locked for moments, never while somebody waits.
+//! The cluster that the harness started, shared by overlapping actions. Its lock is held only briefly, never during a wait.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -14,7 +14,7 @@ use parking_lot::Mutex;
 use super::sampler::Processes;
 use super::target::{FilePorts, Target};
 
-/// The service file of the book: after which exit codes a node is not started again.
+/// The manual's systemd unit, which lists the exit codes that prevent a restart.
 const UNIT: &str = include_str!("../../../docs/examples/flotilla.service");
 
 #[derive(Clone)]
@@ -30,7 +30,7 @@ impl OwnCluster {
         own
     }
 
-    /// Does something with the cluster, and tells the sampler which processes there are then.
+    /// Runs `act` on the cluster, then updates the sampler's list of processes.
     pub(crate) fn with<T>(&self, act: impl FnOnce(&mut LocalCluster) -> T) -> T {
         let mut cluster = self.cluster.lock();
         let outcome = act(&mut cluster);
@@ -38,7 +38,7 @@ impl OwnCluster {
         outcome
     }
 
-    /// The same with one node, by its number.
+    /// Like [`Self::with`], for the node with this number.
     pub(crate) fn node<T>(&self, number: u16, act: impl FnOnce(&mut LocalNode) -> Result<T>) -> Result<T> {
         self.with(|cluster| {
             let node = cluster.nodes.iter_mut().find(|node| node.number == number);
@@ -46,39 +46,39 @@ impl OwnCluster {
         })
     }
 
-    /// Place of a node in the cluster's list.
+    /// A node's index in the cluster's list.
     pub(crate) fn index(&self, number: u16) -> Result<usize> {
         let index = self.with(|cluster| cluster.nodes.iter().position(|node| node.number == number));
         index.with_context(|| format!("there is no node {number}"))
     }
 
-    /// Starts a node; `environment` comes besides the cluster's.
+    /// Starts a node, with `environment` added to the cluster's environment.
     pub(crate) fn start(&self, number: u16, environment: &[(String, String)]) -> Result<()> {
         let index = self.index(number)?;
         self.with(|cluster| cluster.start_node_with(index, environment))
     }
 
-    /// Waits until a node has ended; gives its exit status.
+    /// Waits until a node exits, and returns its exit status.
     pub(crate) async fn ended(&self, number: u16, deadline: Duration) -> Result<ExitStatus> {
-        let what = format!("the process of node {number} ends");
+        let what = format!("the process of node {number} exits");
         wait_until(&what, deadline, async || self.node(number, LocalNode::has_ended)).await
     }
 
-    /// Stops a node in order.
+    /// Stops a node gracefully.
     pub(crate) async fn stop(&self, number: u16, deadline: Duration) -> Result<()> {
         self.node(number, |node| node.terminate())?;
         let status = self.ended(number, deadline).await?;
-        anyhow::ensure!(status.success(), "node {number} ended with {status}");
+        anyhow::ensure!(status.success(), "node {number} exited with {status}");
         Ok(())
     }
 
-    /// Starts a node that has ended by itself again, as its service would; says with which code it had ended. An error if the
-    /// service would leave it.
+    /// Restarts a node that exited on its own, as its service would, and returns its exit status. Fails if the service would not restart
+    /// it.
     pub(crate) fn revive(&self, number: u16) -> Result<Option<ExitStatus>> {
         let Some(status) = self.node(number, LocalNode::has_ended)? else { return Ok(None) };
         if stays_ended(status) {
             let log = self.node(number, |node| Ok(node.log_tail(5)))?;
-            bail!("node {number} ended with {status}, after which it is not started again; its log says:\n{log}");
+            bail!("node {number} exited with {status}, which prevents a restart; its log:\n{log}");
         }
         self.start(number, &[])?;
         Ok(Some(status))
@@ -89,7 +89,7 @@ impl OwnCluster {
         let folders = self.with(|cluster| cluster.nodes.iter().map(|node| node.dir.join("pki")).collect::<Vec<_>>());
         let is_certificate = |file: &PathBuf| file.extension().is_some_and(|extension| extension == "pem");
         let trusted = |folder: &PathBuf| {
-            // A node that is not there yet trusts nobody.
+            // A node that has not been set up yet has no trusted CAs.
             let entries = std::fs::read_dir(folder.join("trust")).into_iter().flatten();
             entries.filter_map(|entry| Some(entry.ok()?.path())).filter(is_certificate).collect::<Vec<_>>()
         };
@@ -97,7 +97,7 @@ impl OwnCluster {
         own.chain(folders.iter().flat_map(trusted)).collect()
     }
 
-    /// Lets clients reach a node, trusting what the cluster trusts now.
+    /// Makes a node available to clients, with the CAs that the cluster currently trusts.
     pub(crate) fn open(&self, number: u16, target: &Target) -> Result<()> {
         let authorities = self.authorities();
         let (gateway, url, dir) =
@@ -122,14 +122,14 @@ impl OwnCluster {
         })
     }
 
-    /// Stops all nodes in order.
+    /// Stops all nodes gracefully.
     pub(crate) async fn close(self) -> Result<()> {
-        let cluster = Arc::into_inner(self.cluster).context("something is still being done to the cluster")?;
+        let cluster = Arc::into_inner(self.cluster).context("an action on the cluster is still running")?;
         cluster.into_inner().stop().await
     }
 }
 
-/// Whether the service leaves a node that ended so as it is.
+/// Whether the service leaves a node stopped after this exit status.
 pub(crate) fn stays_ended(status: ExitStatus) -> bool {
     let codes = UNIT.lines().find_map(|line| line.strip_prefix("RestartPreventExitStatus="));
     let mut codes = codes.unwrap_or_default().split(' ').filter_map(|code| code.parse::<i32>().ok());
@@ -143,7 +143,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_removed_node_stays_ended_and_a_killed_one_is_started_again() {
+    fn a_removed_node_stays_down_and_a_killed_node_is_restarted() {
         let after = |code: i32| stays_ended(ExitStatus::from_raw(code << 8));
         assert!(after(2) && after(71));
         assert!(!after(0) && !after(70) && !stays_ended(ExitStatus::from_raw(9)));

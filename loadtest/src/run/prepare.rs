@@ -1,4 +1,4 @@
-//! Accounts, routes and files that a scenario needs, before its clock starts.
+//! Creates the accounts, routes and files that a scenario needs before its clock starts.
 
 use std::sync::Arc;
 
@@ -13,13 +13,13 @@ use crate::collector::progress;
 use crate::scenario::{Kind, Work};
 use crate::sink::Sink;
 
-/// Requests at the same time: hashing a password keeps a processor busy.
+/// The number of concurrent requests. Hashing a password keeps a CPU busy.
 const AT_ONCE: usize = 4;
-/// A webhook that is not answered within its time and this is tried again.
+/// A webhook is retried if it gets no response within its normal duration plus this time.
 const WEBHOOK_GRACE_MS: u64 = 10_000;
 const LOG_TEXT: &str = "load";
 
-/// Makes all that a load needs; gives the receiver of its webhooks, if there is one.
+/// Creates everything that a load needs, and returns its webhook receiver, if it has one.
 pub(crate) async fn prepare(load: &Arc<LoadClient>) -> Result<Option<Sink>> {
     let target = &load.target;
     if load.load.kind == Kind::Parameter {
@@ -53,7 +53,7 @@ async fn account(target: &Target, load: &LoadClient, number: u64, steps: &[StepC
     let name = load.account(number);
     let change = AccountChange { password: Some(target.password.clone()), ..AccountChange::default() };
     let made = target.ask(|client| client.put_account(&name, &change, None)).await;
-    made.with_context(|| format!("cannot make account {name}"))?;
+    made.with_context(|| format!("cannot create account {name}"))?;
     if steps.is_empty() {
         return Ok(());
     }
@@ -64,7 +64,7 @@ async fn account(target: &Target, load: &LoadClient, number: u64, steps: &[StepC
     Ok(())
 }
 
-/// Shuts the accounts; their files stay, as somebody may want to look at them.
+/// Disables the accounts. Their files are kept for inspection.
 pub(crate) async fn clean_up(load: &LoadClient) -> Result<()> {
     if load.load.kind == Kind::Parameter {
         return Ok(());

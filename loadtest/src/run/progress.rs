@@ -1,4 +1,4 @@
-//! The line that shows how a run goes: each second on a terminal, each ten seconds elsewhere.
+//! The progress line of a run. It is updated every second on a terminal, and every ten seconds otherwise.
 
 use std::fmt::Write as _;
 use std::io::{IsTerminal, Write as _};
@@ -12,7 +12,7 @@ use super::recorder::Recorder;
 
 const ELSEWHERE_EACH: u64 = 10;
 
-/// Shows it until it is told to stop.
+/// Shows the progress line until it is stopped.
 #[expect(clippy::print_stderr, reason = "live progress of a command")]
 pub(crate) async fn show(
     loads: Vec<(String, Arc<Recorder>)>,
@@ -34,7 +34,7 @@ pub(crate) async fn show(
         let mut line = format!("{:>5} of {duration_s:.0} s", now.as_secs());
         for (name, recorder) in &loads {
             let glance = recorder.glance(now);
-            // Into a String, which takes all.
+            // Writing to a string does not fail.
             let _ = write!(line, " | {name} {}/s p99 {:.1} ms", glance.rate, glance.p99_ms);
             if glance.failed > 0 {
                 let _ = write!(line, ", {} failed", glance.failed);
@@ -42,7 +42,7 @@ pub(crate) async fn show(
         }
         if is_terminal {
             eprint!("\r\x1b[2K{line}");
-            // Only a picture.
+            // Progress output is best effort.
             let _ = std::io::stderr().flush();
         } else if now.as_secs().is_multiple_of(ELSEWHERE_EACH) {
             eprintln!("{line}");

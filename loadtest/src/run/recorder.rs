@@ -1,4 +1,4 @@
-//! Counts how the operations of one load end, second by second and in all.
+//! Counts the outcomes of one load's operations, per second and in total.
 
 use std::time::Duration;
 
@@ -8,7 +8,7 @@ use parking_lot::Mutex;
 use crate::report::run::{Counts, Interval, Latency, LoadRecord, Quantile};
 use crate::statistics::{latencies, percentile_ms};
 
-/// Quantiles of the distribution: each step halves what lies above.
+/// The number of quantiles in the distribution. Each step halves the remaining tail.
 const DISTRIBUTION_STEPS: i32 = 20;
 
 /// How an operation ended.
@@ -17,9 +17,9 @@ pub(crate) enum End {
     Acknowledged {
         bytes: u64,
     },
-    /// The node said no.
+    /// The node refused the operation.
     Refused(String),
-    /// Nobody said anything in time, whatever was tried.
+    /// No attempt got a response in time.
     Unknown(String),
     NotBegun,
 }
@@ -33,7 +33,7 @@ pub(crate) struct Recorder {
 struct State {
     totals: Counts,
     histogram: Histogram<u64>,
-    /// The second that goes on.
+    /// The current second.
     open: Second,
     intervals: Vec<Interval>,
     last_acknowledged: Option<Duration>,
@@ -49,7 +49,7 @@ struct Second {
     histogram: Histogram<u64>,
 }
 
-/// For the line that shows progress.
+/// A snapshot for the progress line.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Glance {
     pub(crate) rate: u64,
@@ -71,7 +71,7 @@ impl Recorder {
         Self { warm_up, state: Mutex::new(state) }
     }
 
-    /// An operation that was due at one time has ended at another, after `repeated` further tries.
+    /// Records an operation that was due at `due` and finished at `now`, after `repeated` retries.
     pub(crate) fn record(&self, due: Duration, now: Duration, end: &End, repeated: u64) {
         let mut state = self.state.lock();
         let state = &mut *state;
@@ -111,7 +111,7 @@ impl Recorder {
         }
     }
 
-    /// The last whole second, and what failed so far.
+    /// The figures of the last complete second, and the failures so far.
     pub(crate) fn glance(&self, now: Duration) -> Glance {
         let mut state = self.state.lock();
         state.advance(now);
@@ -126,7 +126,7 @@ impl Recorder {
         })
     }
 
-    /// Why the first one failed that did.
+    /// The reason for the first failure.
     pub(crate) fn first_trouble(&self) -> Option<String> {
         self.state.lock().first_trouble.clone()
     }
@@ -161,7 +161,7 @@ fn distribution(histogram: &Histogram<u64>) -> Vec<Quantile> {
         return Vec::new();
     }
     let quantiles = (0..=DISTRIBUTION_STEPS).map(|step| 1.0 - 0.5_f64.powi(step));
-    // Beyond the last sample there is nothing to say.
+    // Skip quantiles that there are too few samples for.
     let known = quantiles.filter(|quantile| (1.0 - quantile) * histogram.len() as f64 >= 1.0);
     let quantile = |quantile| Quantile { quantile, latency_ms: percentile_ms(histogram, quantile) };
     known.chain([1.0]).map(quantile).collect()
@@ -211,7 +211,7 @@ mod tests {
     }
 
     #[test]
-    fn waiting_counts_and_the_warm_up_does_not() {
+    fn latency_includes_waiting_and_totals_exclude_the_warm_up() {
         let recorder = Recorder::new(at(1000));
         recorder.record(at(900), at(1100), &DONE, 3);
         recorder.record(at(1000), at(1500), &DONE, 1);
@@ -231,13 +231,13 @@ mod tests {
     }
 
     #[test]
-    fn nothing_is_nothing() {
+    fn a_load_without_operations_has_an_empty_record() {
         let record = Recorder::new(at(0)).finish("a", "event");
         assert!(record.latency.is_none() && record.distribution.is_empty() && record.intervals.is_empty());
     }
 
     #[test]
-    fn a_glance_shows_the_second_that_has_just_ended() {
+    fn progress_shows_the_last_complete_second() {
         let recorder = Recorder::new(at(0));
         (0..50).for_each(|n| recorder.record(at(n * 10), at(n * 10 + 5), &DONE, 0));
         assert_eq!(recorder.glance(at(1001)).rate, 50);

@@ -25,7 +25,7 @@ const NETWORK: [&str; 4] = [
 ];
 const MIB: f64 = (1 << 20) as f64;
 
-/// Process ids of the nodes, in their order; none while one does not run. Whoever starts and stops them keeps it current.
+/// The nodes' process ids, in node order; `None` while a node is not running. The code that starts and stops nodes keeps it up to date.
 pub(crate) type Processes = Arc<Mutex<Vec<Option<u32>>>>;
 
 /// Counters of a process since it was started.
@@ -36,11 +36,11 @@ struct Reading {
     cpu_s: f64,
     read_bytes: f64,
     write_bytes: f64,
-    /// None if the node did not say.
+    /// `None` if the node did not respond.
     network_bytes: Option<f64>,
 }
 
-/// Samples until it is told to stop.
+/// Takes samples until it is stopped.
 pub(crate) async fn sample(
     processes: Processes,
     target: Arc<Target>,
@@ -58,7 +58,7 @@ pub(crate) async fn sample(
             _ = clock.tick() => {}
         }
         let now: Vec<_> = processes.lock().clone();
-        // Nodes join; those that have left keep their places.
+        // Add records for nodes that have joined. Nodes that have left keep their positions.
         for number in records.len() + 1..=now.len() {
             records.push(NodeRecord { name: format!("node {number}"), samples: Vec::new() });
             readings.push(None);
@@ -111,14 +111,14 @@ impl Reading {
     }
 }
 
-/// Bytes to and from partners and other nodes since the node was started, as it counts them itself.
+/// The node's own count of bytes exchanged with partners and other nodes since it started.
 async fn network_bytes(client: &Client) -> Option<f64> {
     let text = tokio::time::timeout(ASK_TIMEOUT, client.metrics()).await.ok()?.ok()?;
     let counted = text.lines().filter(|line| NETWORK.iter().any(|name| line.starts_with(name)));
     Some(counted.filter_map(|line| line.rsplit(' ').next()?.parse::<f64>().ok()).sum())
 }
 
-/// `T` for stopped, as in proc(5), and resident memory in MiB.
+/// The process state (`T` for stopped, as in proc(5)) and its resident memory in MiB.
 pub(crate) fn state_and_memory(process: u32) -> Result<(char, f64)> {
     let status = std::fs::read_to_string(format!("/proc/{process}/status"))?;
     let value = |name: &str| status.lines().find_map(|line| line.strip_prefix(name)).map(str::trim);
@@ -132,7 +132,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn this_process_is_seen_and_one_that_is_not_there_is_down() {
+    async fn a_running_process_is_up_and_a_missing_one_is_down() {
         let processes: Processes = Arc::new(Mutex::new(vec![Some(std::process::id()), None]));
         let target = Arc::new(Target::new(&std::collections::BTreeSet::new()).unwrap());
         let (stop, stopped) = watch::channel(false);

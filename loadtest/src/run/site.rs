@@ -1,4 +1,4 @@
-//! The cluster of a run: started for it, or there already.
+//! The cluster of a run, either started for it or already running.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -23,16 +23,16 @@ const SETTLE_DEADLINE: Duration = Duration::from_secs(60);
 
 pub(crate) struct Site {
     pub(crate) target: Arc<Target>,
-    /// The harness' own.
+    /// Set if the harness started the cluster.
     pub(crate) cluster: Option<OwnCluster>,
     /// The program that the nodes run after an upgrade.
     pub(crate) binary: Option<PathBuf>,
     /// The program that the nodes started with, if it is a different one.
     pub(crate) previous: Option<PathBuf>,
     pub(crate) processes: Processes,
-    /// Values of before, of a cluster that is there when the run is over.
+    /// The original parameter values of an existing cluster, restored after the run.
     former: Vec<(String, Option<String>)>,
-    /// Removed with it.
+    /// Removed on drop.
     _folder: Option<tempfile::TempDir>,
 }
 
@@ -52,7 +52,7 @@ impl Site {
         match site.set_parameters(scenario).await {
             Ok(()) => Ok(site),
             Err(error) => {
-                // Some may be set by then. Why it was not possible says more than that they could not be put back.
+                // Some parameters may already be set. The original error is more informative than a failure to restore them.
                 let _ = site.close().await;
                 Err(error)
             }
@@ -74,7 +74,7 @@ impl Site {
             (None, folder) => folder.as_ref().context("no folder")?.path().join("cluster"),
         };
         let nodes = scenario.cluster.nodes;
-        progress(format!("a cluster of {nodes} nodes is started"));
+        progress(format!("starting a cluster of {nodes} nodes"));
         let binary = arguments.binary.path()?;
         let needs = |what: fn(&Deed) -> bool| scenario.timeline.iter().any(|moment| what(&moment.deed));
         let place = match (needs(Deed::needs_names), needs(Deed::needs_namespaces)) {
@@ -90,7 +90,7 @@ impl Site {
         Ok(site)
     }
 
-    /// Starts a cluster for the harness alone, and waits until it is whole.
+    /// Starts a cluster for the harness's exclusive use, and waits until all nodes are full members.
     pub(crate) async fn start_own(place: Place, binary: &Path, dir: &Path, nodes: u16) -> Result<Self> {
         let outside = place.outside();
         let port = free_base_port(nodes)?;
@@ -141,20 +141,20 @@ impl Site {
         done.map(|()| marks)
     }
 
-    /// Stops what was started, or leaves the cluster as it was.
+    /// Stops a cluster that the harness started, or restores the settings of an existing one.
     pub(crate) async fn close(&mut self) -> Result<()> {
         if let Some(cluster) = self.cluster.take() {
             return cluster.close().await;
         }
         for (name, value) in &self.former {
             let set = self.target.ask(|client| client.set_parameter(name, value.as_deref(), None)).await;
-            set.with_context(|| format!("cannot put {name} back"))?;
+            set.with_context(|| format!("cannot restore {name}"))?;
         }
         Ok(())
     }
 }
 
-/// Waits until every node votes and one of them leads.
+/// Waits until every node is a voter and one of them is the primary.
 pub(crate) async fn settled(target: &Target) -> Result<()> {
     wait_until("all nodes are full members", SETTLE_DEADLINE, async || {
         let status = target.ask(Client::cluster).await?;

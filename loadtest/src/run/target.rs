@@ -18,9 +18,9 @@ use crate::scenario::Through;
 
 /// Timeout for requests to a node; a frozen node never answers.
 const ASK_TIMEOUT: Duration = Duration::from_secs(5);
-/// A load balancer does not wait longer.
+/// A load balancer would not wait longer than this.
 const HEALTH_TIMEOUT: Duration = Duration::from_secs(2);
-/// Nodes that join and certificates that are renewed in one run, beyond which it fails.
+/// The limit on node joins and certificate renewals in one run. The run fails beyond it.
 const ENTRANCES_MAX: usize = 1024;
 
 /// Where a node serves SFTP and FTPS.
@@ -30,19 +30,19 @@ pub(crate) struct FilePorts {
     pub(crate) ftps: SocketAddr,
 }
 
-/// A node, as it is reached.
+/// The addresses and clients for reaching one node.
 pub(crate) struct Entrance {
-    /// From 1, in the order in which the nodes came.
+    /// Numbered from 1, in the order in which the nodes joined.
     pub(crate) number: u16,
     pub(crate) gateway: String,
     /// Known only for nodes that the harness has started.
     pub(crate) file_ports: Option<FilePorts>,
     pub(crate) administrator: Client,
-    /// Until the node has left, or is reached in another way.
+    /// True until the node leaves or a newer entrance replaces this one.
     is_open: AtomicBool,
-    /// As a load balancer sees it.
+    /// The result of the load balancer's health check.
     is_ready: AtomicBool,
-    /// An operator has taken it out of the load balancer.
+    /// Whether an operator has taken the node out of the load balancer.
     is_taken_out: AtomicBool,
 }
 
@@ -54,18 +54,18 @@ impl Entrance {
 }
 
 pub(crate) struct Target {
-    /// Only ever added to, so that requests under way keep theirs when nodes come and go.
+    /// Append-only, so that requests in flight keep their entrance when nodes join and leave.
     entrances: Box<[OnceLock<Entrance>]>,
     count: AtomicUsize,
-    /// For partners. One for all loads, as it trusts what the cluster trusts now.
+    /// The client for partner requests. All loads share it, so that they all trust the cluster's current CAs.
     http: RwLock<reqwest::Client>,
-    /// The same trust, for FTPS.
+    /// A TLS configuration with the same CAs, for FTPS.
     tls: RwLock<Arc<rustls::ClientConfig>>,
     /// Password of the accounts that the harness creates. It must not be publicly known, because the cluster may be a real one.
     pub(crate) password: String,
-    /// Where the nodes reach programs of this machine.
+    /// The address at which the nodes reach programs on this machine.
     pub(crate) outside: IpAddr,
-    /// Number of the node that led when somebody last looked.
+    /// The number of the primary at the last lookup.
     primary: AtomicU16,
 }
 
@@ -97,7 +97,7 @@ impl Target {
         Ok(())
     }
 
-    /// From now on a node is reached in this way.
+    /// Registers how to reach a node from now on.
     pub(crate) fn open(
         &self,
         number: u16,
@@ -108,9 +108,9 @@ impl Target {
         let [is_open, is_ready, is_taken_out] = [true, true, false].map(AtomicBool::new);
         let entrance = Entrance { number, gateway, file_ports, administrator, is_open, is_ready, is_taken_out };
         let place = self.entrances.get(self.count.fetch_add(1, Ordering::Relaxed));
-        let place = place.context("nodes came, or changed their certificates, too often for one run")?;
+        let place = place.context("too many node joins or certificate changes in one run")?;
         let former = self.entrances().into_iter().find(|entrance| entrance.number == number);
-        // Nobody else has the place.
+        // No other caller can have this slot.
         let _ = place.set(entrance);
         if let Some(former) = former {
             former.is_open.store(false, Ordering::Relaxed);
@@ -118,14 +118,14 @@ impl Target {
         Ok(())
     }
 
-    /// The node is a member no more.
+    /// Marks a node as no longer a member.
     pub(crate) fn close(&self, number: u16) {
         for entrance in self.entrances().into_iter().filter(|entrance| entrance.number == number) {
             entrance.is_open.store(false, Ordering::Relaxed);
         }
     }
 
-    /// The nodes, in the order in which they came.
+    /// The nodes, in the order in which they joined.
     pub(crate) fn entrances(&self) -> Vec<&Entrance> {
         let places = &self.entrances[..self.count.load(Ordering::Relaxed).min(ENTRANCES_MAX)];
         let open = places.iter().filter_map(OnceLock::get).filter(|entrance| entrance.is_open.load(Ordering::Relaxed));
@@ -136,10 +136,10 @@ impl Target {
 
     pub(crate) fn entrance(&self, number: u16) -> Result<&Entrance> {
         let found = self.entrances().into_iter().find(|entrance| entrance.number == number);
-        found.with_context(|| format!("node {number} is no member"))
+        found.with_context(|| format!("node {number} is not a member"))
     }
 
-    /// Asks one node after the other until one answers.
+    /// Tries the nodes in turn until one responds.
     pub(crate) async fn ask<'a, T, F>(&'a self, question: impl Fn(&'a Client) -> F) -> Result<T>
     where
         F: Future<Output = Result<T, ClientError>>,
@@ -150,29 +150,29 @@ impl Target {
                 Ok(Ok(answer)) => return Ok(answer),
                 Ok(Err(error @ ClientError::Refused { .. })) if !error.is_retryable() => return Err(error.into()),
                 Ok(Err(error)) => last = Some(anyhow::Error::from(error)),
-                Err(_) => last = Some(anyhow::anyhow!("{} does not answer within {ASK_TIMEOUT:?}", client.url())),
+                Err(_) => last = Some(anyhow::anyhow!("{} did not respond within {ASK_TIMEOUT:?}", client.url())),
             }
         }
         match last {
-            Some(error) => Err(error.context("no node answers")),
+            Some(error) => Err(error.context("no node responds")),
             None => bail!("there is no node to ask"),
         }
     }
 
-    /// Number of the node that leads, as most recent as any node knows.
+    /// The number of the primary, according to the most recent information that any node has.
     pub(crate) async fn find_primary(&self) -> Result<u16> {
         let status = self.ask(Client::cluster).await?;
         let leads = status.primary.context("there is no primary at the moment")?;
-        let node = status.nodes.iter().find(|node| node.node == leads).context("the primary is no member")?;
+        let node = status.nodes.iter().find(|node| node.node == leads).context("the primary is not a member")?;
         let entrances = self.entrances();
         let primary = entrances.iter().find(|entrance| entrance.administrator.url() == node.admin_url);
         let primary =
-            primary.with_context(|| format!("the primary, {}, is none of the nodes under load", node.name))?;
+            primary.with_context(|| format!("the primary, {}, is not one of the nodes under load", node.name))?;
         self.primary.store(primary.number, Ordering::Relaxed);
         Ok(primary.number)
     }
 
-    /// Has the load balancer leave a node out, or not any more.
+    /// Takes a node out of the load balancer, or puts it back.
     pub(crate) fn take_out(&self, number: u16, is_taken_out: bool) {
         for entrance in self.entrances().into_iter().filter(|entrance| entrance.number == number) {
             entrance.is_taken_out.store(is_taken_out, Ordering::Relaxed);
@@ -184,7 +184,7 @@ impl Target {
         join_all(self.entrances().into_iter().map(Entrance::check_health)).await;
     }
 
-    /// The node that try `attempt` of operation `number` goes to.
+    /// The gateway for attempt `attempt` of operation `number`.
     pub(crate) fn gateway(&self, through: Through, number: u64, attempt: u64) -> &str {
         let mut entrances = self.entrances();
         let gets_traffic = |entrance: &&Entrance| {
@@ -231,7 +231,7 @@ mod tests {
     }
 
     #[test]
-    fn another_node_is_tried_next() {
+    fn a_retry_goes_to_another_node() {
         let target = target(&["a", "b", "c"]);
         target.primary.store(2, Ordering::Relaxed);
         let tries = |through, number| [0, 1, 2].map(|attempt| target.gateway(through, number, attempt));
@@ -241,7 +241,7 @@ mod tests {
     }
 
     #[test]
-    fn a_load_balancer_leaves_out_what_is_not_ready_or_taken_out() {
+    fn the_load_balancer_skips_nodes_that_are_not_ready_or_taken_out() {
         let target = target(&["a", "b", "c"]);
         let chosen = || [0, 1, 2].map(|number| target.gateway(Through::Balanced, number, 0));
         assert_eq!(chosen(), ["a", "b", "c"]);
@@ -254,7 +254,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_has_left_is_asked_no_more() {
+    fn a_node_that_has_left_gets_no_more_requests() {
         let target = target(&["a", "b", "c"]);
         target.close(2);
         assert_eq!([0, 1, 2].map(|number| target.gateway(Through::All, number, 0)), ["a", "c", "a"]);

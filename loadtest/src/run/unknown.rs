@@ -1,5 +1,5 @@
-//! Events whose webhooks the harness remembers: it answers for those whose outcome the cluster does not know, as a person would who
-//! asks the receiver, and says afterwards whether all of them came as they must.
+//! Handles events whose webhooks the harness records. Resolves unknown outcomes as an operator would, by checking with the receiver, and
+//! verifies afterwards that all webhooks arrived as guaranteed.
 
 use std::sync::Arc;
 
@@ -14,7 +14,7 @@ use crate::scenario::Work;
 
 const PAGE: usize = 1000;
 
-/// Whether there was any.
+/// Resolves the events with an unknown outcome. Returns whether there were any.
 pub(crate) async fn answer(target: &Target, loads: &[Arc<LoadClient>]) -> Result<bool> {
     let receivers: Vec<_> = loads.iter().filter_map(|load| load.receiver.get()).collect();
     if receivers.is_empty() {
@@ -52,11 +52,11 @@ pub(crate) fn webhooks(load: &LoadClient) -> Vec<Check> {
     // After a restore from copies, earlier deliveries are forgotten and need not arrive again.
     if ledger.undone == 0 {
         let count = ledger.events.len();
-        let good = format!("those of {count} events came");
+        let good = format!("the webhooks of {count} events arrived");
         checks.push(check("every acknowledged event reaches the receiver", receiver.missing(&ledger.events), good));
     }
     if !plan.idempotent {
-        let good = "each came once".to_owned();
+        let good = "each arrived once".to_owned();
         checks.push(check("no webhook that must not be repeated ran twice", receiver.repeated(), good));
     }
     if load.load.ordering_keys > 0 {

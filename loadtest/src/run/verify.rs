@@ -17,18 +17,18 @@ use crate::report::run::Check;
 use crate::scenario::Kind;
 
 const AT_ONCE: usize = 16;
-/// A node that was just started again may not have all copies yet, and says so.
+/// A node that has just restarted may not have all copies yet, and reports that.
 const READ_TRIES: u64 = 60;
-/// For all files of a load: when many of them are lost, nobody waits for each.
+/// One deadline for all files of a load, so that many lost files do not each cause a wait.
 const READ_DEADLINE: Duration = Duration::from_secs(60);
 const READ_PAUSE: Duration = Duration::from_millis(500);
 const LOOK_EVERY: Duration = Duration::from_millis(100);
-/// Examples that a failed check names.
+/// The number of examples listed by a failed check.
 const EXAMPLES: usize = 5;
-/// Digests of nodes are compared at one index of the log: a node that was away gets this long to reach it.
+/// Digests are compared at one log index. A node that was down gets this many attempts to reach it.
 const DIGEST_TRIES: u32 = 20;
 
-/// Waits until nothing is queued any more; how long that took, or what is left.
+/// Waits until the queue is empty. Returns how long that took, or a description of what is left.
 pub(crate) async fn drained(target: &Target, patience: Duration) -> Result<Result<Duration, String>> {
     let begun = Instant::now();
     loop {
@@ -39,7 +39,7 @@ pub(crate) async fn drained(target: &Target, patience: Duration) -> Result<Resul
             return Ok(Ok(begun.elapsed()));
         }
         if begun.elapsed() >= patience {
-            return Ok(Err(format!("{left} events are queued after {patience:?}")));
+            return Ok(Err(format!("{left} events are still queued after {patience:?}")));
         }
         tokio::time::sleep(LOOK_EVERY).await;
     }
@@ -49,21 +49,21 @@ pub(crate) async fn drained(target: &Target, patience: Duration) -> Result<Resul
 fn promise_of(kind: Kind) -> Option<&'static str> {
     match kind {
         Kind::Upload => Some("every acknowledged file is there"),
-        Kind::Rename => Some("every renamed file is there, under its new name alone"),
-        Kind::Delete => Some("nothing that was deleted is there again"),
-        Kind::Refusal => Some("nothing that was refused is there"),
+        Kind::Rename => Some("every renamed file is there, under its new name only"),
+        Kind::Delete => Some("no deleted file has reappeared"),
+        Kind::Refusal => Some("no refused file was stored"),
         Kind::Resumable => Some("every acknowledged part of an upload is there"),
         Kind::History => Some("no file is lost, mixed or hidden on any node or protocol"),
         Kind::Download | Kind::Event | Kind::Parameter => None,
     }
 }
 
-/// Looks at the file of every acknowledged operation, through another node than the one that took it.
+/// Checks the file of every acknowledged operation, through a different node from the one that accepted it.
 pub(crate) async fn files(load: &Arc<LoadClient>) -> Option<Check> {
     let promise = promise_of(load.load.kind)?;
     let numbers = load.ledger.lock().files.clone();
     let count = numbers.len();
-    progress(format!("{}: {count} files are read back", load.load.name));
+    progress(format!("{}: reading back {count} files", load.load.name));
     let until = Instant::now() + READ_DEADLINE;
     let read = stream::iter(numbers).map(async |number| (number, read_back(load, number, until).await));
     let wrong: Vec<String> = read
@@ -75,7 +75,7 @@ pub(crate) async fn files(load: &Arc<LoadClient>) -> Option<Check> {
     let detail = if wrong.is_empty() {
         format!("{count} files were read back and compared")
     } else {
-        format!("{} of {count} files are not as they were sent: {}", wrong.len(), examples(&wrong))
+        format!("{} of {count} files differ from what was sent: {}", wrong.len(), examples(&wrong))
     };
     Some(Check { name: format!("{}: {promise}", load.load.name), passed: wrong.is_empty(), detail })
 }
@@ -95,19 +95,19 @@ async fn read_back(load: &LoadClient, number: u64, until: Instant) -> Result<(),
     Err(last)
 }
 
-/// No answer during the load was against what had been acknowledged before.
+/// Checks that no response during the load contradicted an earlier acknowledgement.
 pub(crate) fn contradictions(load: &LoadClient) -> Option<Check> {
     let promise = match load.load.kind {
-        Kind::Download => "every download is what was stored",
+        Kind::Download => "every download matches what was stored",
         Kind::Rename | Kind::Delete | Kind::Refusal | Kind::History => "no answer contradicts an earlier one",
         _ => return None,
     };
     let wrong = &load.ledger.lock().contradictions;
-    let detail = if wrong.is_empty() { "each was compared while it came".to_owned() } else { examples(wrong) };
+    let detail = if wrong.is_empty() { "each was checked on arrival".to_owned() } else { examples(wrong) };
     Some(Check { name: format!("{}: {promise}", load.load.name), passed: wrong.is_empty(), detail })
 }
 
-/// Enough puts, appends and resumes have succeeded.
+/// Checks that enough puts, appends and resumes succeeded.
 pub(crate) fn histories(load: &LoadClient) -> Option<Check> {
     if load.load.kind != Kind::History {
         return None;
@@ -118,7 +118,7 @@ pub(crate) fn histories(load: &LoadClient) -> Option<Check> {
     Some(Check { name: format!("{}: enough operations succeed", load.load.name), passed: checked.is_ok(), detail })
 }
 
-/// Each acknowledged event has an id of its own.
+/// Checks that each acknowledged event has a unique id.
 pub(crate) fn event_ids(load: &LoadClient) -> Option<Check> {
     if load.load.kind != Kind::Event {
         return None;
@@ -127,10 +127,10 @@ pub(crate) fn event_ids(load: &LoadClient) -> Option<Check> {
     let distinct = ledger.events.iter().collect::<HashSet<_>>().len();
     let passed = distinct == ledger.events.len();
     let detail = format!("{} events acknowledged, {distinct} ids", ledger.events.len());
-    Some(Check { name: format!("{}: no two events are one", load.load.name), passed, detail })
+    Some(Check { name: format!("{}: no two events share an id", load.load.name), passed, detail })
 }
 
-/// As many events have ended well as were acknowledged, and none in another way.
+/// Checks that as many events completed as were acknowledged, and that none ended in another way.
 pub(crate) fn completed(loads: &[Arc<LoadClient>], before: &EventStatistics, after: &EventStatistics) -> Check {
     let (mut least, mut doubtful) = (0, 0);
     for load in loads {
@@ -154,7 +154,7 @@ pub(crate) fn completed(loads: &[Arc<LoadClient>], before: &EventStatistics, aft
     Check { name: "every event has ended exactly once".to_owned(), passed, detail }
 }
 
-/// All nodes have the same state.
+/// Checks that all nodes have the same state.
 pub(crate) async fn digests(target: &Target) -> Check {
     let mut detail = String::new();
     for _ in 0..DIGEST_TRIES {
@@ -179,7 +179,7 @@ pub(crate) async fn digests(target: &Target) -> Check {
     Check { name: "all nodes have the same state".to_owned(), passed: false, detail }
 }
 
-/// The limits that the scenario sets.
+/// Checks the limits that the scenario sets.
 pub(crate) fn expectations(load: &LoadClient, recorder: &Recorder) -> Vec<Check> {
     let (expect, record) = (load.load.expect, recorder.finish("", ""));
     let acknowledged = record.totals.acknowledged;
@@ -193,7 +193,7 @@ pub(crate) fn expectations(load: &LoadClient, recorder: &Recorder) -> Vec<Check>
         let detail = format!("{found:.1} {unit}, at most {limit} {unit}");
         checks.push(Check { name: format!("{}: {what}", load.load.name), passed: found <= limit, detail });
     };
-    // Without any acknowledgement there is no latency that is short enough.
+    // If nothing was acknowledged, every latency limit fails.
     let latency = |of: fn(&crate::report::run::Latency) -> f64| record.latency.as_ref().map_or(f64::INFINITY, of);
     check("p50", latency(|latency| latency.p50_ms), expect.p50_ms, "ms");
     check("p99", latency(|latency| latency.p99_ms), expect.p99_ms, "ms");
@@ -236,7 +236,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lost_event_and_a_doubled_one_are_found() {
+    fn lost_and_duplicated_events_are_detected() {
         let events = Ledger { events: vec![1, 2, 3], doubtful: vec![(9, Instant::now())], ..Ledger::default() };
         let loads = [load("event", events), load("upload", Ledger { files: vec![0, 1], ..Ledger::default() })];
         for (completed, failed, passed) in [(4, 0, false), (5, 0, true), (6, 0, true), (7, 0, false), (5, 1, false)] {
@@ -246,7 +246,7 @@ mod tests {
     }
 
     #[test]
-    fn two_events_under_one_id_are_found() {
+    fn two_events_with_the_same_id_are_detected() {
         for (ids, passed) in [(vec![1, 2, 3], true), (vec![1, 2, 1], false)] {
             let load = load("event", Ledger { events: ids, ..Ledger::default() });
             assert_eq!(event_ids(&load).unwrap().passed, passed);

@@ -1,4 +1,4 @@
-//! When operations are due: by rate, growth, bursts and chance.
+//! Computes when operations are due, from the rate, its growth, bursts and randomness.
 
 use std::time::Duration;
 
@@ -7,7 +7,7 @@ use rand_chacha::ChaCha8Rng;
 
 use super::{ArrivalKind, Load};
 
-/// A rate that changes is taken to be steady for so long.
+/// A changing rate is treated as constant for this long.
 const SLICE_S: f64 = 0.01;
 
 /// One operation.
@@ -15,11 +15,11 @@ const SLICE_S: f64 = 0.01;
 pub(crate) struct Due {
     /// Counted from 0.
     pub(crate) number: u64,
-    /// From the beginning of the run.
+    /// Relative to the start of the run.
     pub(crate) at: Duration,
 }
 
-/// The operations of a load, in the order of their times.
+/// The operations of a load, in chronological order.
 pub(crate) struct Arrivals {
     load: Load,
     until_s: f64,
@@ -53,10 +53,10 @@ impl Arrivals {
     }
 
     fn advance(&mut self) {
-        // In mean distances.
+        // The gap to the next operation, in multiples of the mean gap.
         let mut distance = match self.load.arrivals {
             ArrivalKind::Even => 1.0,
-            // Those of a Poisson process are exponential.
+            // The gaps of a Poisson process are exponentially distributed.
             ArrivalKind::Poisson => -(1.0 - self.random.random::<f64>()).ln(),
         };
         let is_steady = self.load.burst.is_none() && self.load.rate_end.is_none();
@@ -105,7 +105,7 @@ mod tests {
     }
 
     #[test]
-    fn even_ones_have_equal_distances() {
+    fn even_arrivals_are_equally_spaced() {
         let all: Vec<Due> =
             Arrivals::new(&load("rate = 4\narrivals = 'even'\nfrom_s = 1\nuntil_s = 2"), 100.0, 7).collect();
         let times: Vec<u128> = all.iter().map(|due| due.at.as_millis()).collect();
@@ -113,7 +113,7 @@ mod tests {
     }
 
     #[test]
-    fn chance_keeps_the_rate_and_the_seed() {
+    fn random_arrivals_match_the_rate_and_depend_on_the_seed() {
         let counted = counts("rate = 50");
         assert!(counted.iter().all(|count| (400..600).contains(count)), "{counted:?}");
         assert_eq!(counted, counts("rate = 50"));
@@ -123,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn it_grows_and_has_peaks() {
+    fn the_rate_can_grow_and_have_bursts() {
         let counted = counts("rate = 0\nrate_end = 100\narrivals = 'even'");
         assert!(counted.is_sorted() && (4500..=5500).contains(&counted.iter().sum::<usize>()), "{counted:?}");
         let counted = counts("rate = 10\nburst = { every_s = 50, for_s = 10, rate = 100 }\narrivals = 'even'");

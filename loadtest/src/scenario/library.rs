@@ -1,6 +1,6 @@
-//! The scenarios that come with the program: the files of `loadtest/scenarios/`.
+//! The built-in scenarios, embedded from `loadtest/scenarios/`.
 
-/// One of them.
+/// A built-in scenario.
 pub(crate) struct Shipped {
     pub(crate) name: &'static str,
     pub(crate) text: &'static str,
@@ -12,7 +12,7 @@ macro_rules! shipped {
     };
 }
 
-/// From the shortest on.
+/// Shortest first.
 pub(crate) const LIBRARY: &[Shipped] = shipped![
     "smoke",
     "steady",
@@ -49,7 +49,7 @@ mod tests {
     use crate::scenario::Scenario;
 
     #[test]
-    fn all_of_them_can_be_read_and_none_is_forgotten() {
+    fn every_scenario_file_is_listed_and_parses() {
         for shipped in LIBRARY {
             let scenario = Scenario::load(shipped.name).unwrap();
             assert!(!scenario.description.is_empty(), "{}", shipped.name);

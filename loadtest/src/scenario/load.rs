@@ -1,4 +1,4 @@
-//! One source of load: what comes, how much of it, and what is expected.
+//! One source of load: its kind, its rate, and the expected results.
 
 use anyhow::{Result, ensure};
 use serde::Deserialize;
@@ -8,14 +8,13 @@ use super::work::Work;
 
 const ACCOUNTS_MAX: u32 = 100_000;
 
-/// One source of load, with accounts of its own. It is open-loop: operations are due at their times, however long the
-/// answers take.
+/// One source of load, with its own accounts. It is open-loop: operations are issued on schedule, regardless of response times.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Load {
     pub(crate) name: String,
     pub(crate) kind: Kind,
-    /// Operations a second.
+    /// Operations per second.
     pub(crate) rate: f64,
     /// The final rate, if the rate rises or falls linearly.
     pub(crate) rate_end: Option<f64>,
@@ -26,9 +25,9 @@ pub(crate) struct Load {
     #[serde(default)]
     pub(crate) from_s: f64,
     pub(crate) until_s: Option<f64>,
-    /// No more operations than these.
+    /// The maximum number of operations.
     pub(crate) count_max: Option<u64>,
-    /// Under way at the same time, retries included; what is due beyond it waits, and its waiting counts.
+    /// The maximum number of operations in flight, including retries. Further operations wait, and the wait counts as latency.
     #[serde(default = "concurrency")]
     pub(crate) concurrency_max: u32,
     #[serde(default = "one_account")]
@@ -40,10 +39,10 @@ pub(crate) struct Load {
     pub(crate) size: Size,
     /// The processing applied to each file or event. Event loads should set it; without it they get no steps.
     pub(crate) work: Option<Work>,
-    /// Events carry one of so many ordering keys in turn; 0: none.
+    /// Events cycle through this many ordering keys. 0 means no keys.
     #[serde(default)]
     pub(crate) ordering_keys: u64,
-    /// Files that are there before a download load begins.
+    /// The number of files uploaded before a download load begins.
     #[serde(default = "files")]
     pub(crate) files: u32,
     #[serde(default)]
@@ -59,11 +58,11 @@ pub(crate) enum Kind {
     Rename,
     /// A file is stored and then deleted.
     Delete,
-    /// A file comes with the checksum of another one, which must be refused.
+    /// A file is sent with another file's checksum, and must be refused.
     Refusal,
-    /// The first half of a file comes as a resumable upload; the rest follows when the load is over.
+    /// The first half of a file is sent as a resumable upload; the rest follows after the load.
     Resumable,
-    /// A drawn history of puts, appends, resumes, renames and deletions over SFTP, FTPS and HTTPS.
+    /// A random history of puts, appends, resumes, renames and deletions over SFTP, FTPS and HTTPS.
     History,
     Event,
     Parameter,
@@ -72,10 +71,10 @@ pub(crate) enum Kind {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub(crate) enum ArrivalKind {
-    /// As from many clients that know nothing of each other.
+    /// Random arrivals, as from many independent clients.
     #[default]
     Poisson,
-    /// Equal distances.
+    /// Equally spaced arrivals.
     Even,
 }
 
@@ -88,7 +87,7 @@ pub(crate) struct Burst {
     pub(crate) rate: f64,
 }
 
-/// The nodes that clients turn to first. One that does not answer is left for the next.
+/// The nodes that clients try first. If a node does not respond, the client moves on to the next.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub(crate) enum Through {
@@ -108,9 +107,9 @@ pub(crate) struct Expectation {
     pub(crate) p99_ms: Option<f64>,
     /// Longest time without an acknowledgement.
     pub(crate) gap_ms: Option<f64>,
-    /// Refused, unknown or never begun.
+    /// Operations that were refused, have an unknown outcome, or were never started.
     pub(crate) failed: Option<u64>,
-    /// Tries that failed and were repeated: what a client without patience would have seen.
+    /// Attempts that failed and were retried. A client that does not retry would have seen these as errors.
     pub(crate) repeated: Option<u64>,
 }
 
@@ -127,7 +126,7 @@ fn files() -> u32 {
 }
 
 impl Load {
-    /// When it ends.
+    /// The time at which the load ends.
     pub(crate) fn until_s(&self, duration_s: f64) -> f64 {
         self.until_s.unwrap_or(duration_s).min(duration_s)
     }
@@ -135,10 +134,10 @@ impl Load {
     pub(super) fn check(&self, duration_s: f64) -> Result<()> {
         let is_name =
             !self.name.is_empty() && self.name.chars().all(|c| c.is_ascii_alphanumeric() || " -_,.".contains(c));
-        ensure!(is_name, "a name consists of letters, digits, spaces and -_,.");
+        ensure!(is_name, "a name may contain only letters, digits, spaces and -_,.");
         let rates = [Some(self.rate), self.rate_end, self.burst.map(|burst| burst.rate)];
         let is_rate = |rate: f64| (0.0..=1e6).contains(&rate);
-        ensure!(rates.into_iter().flatten().all(is_rate), "a rate must be 0 to 1000000 a second");
+        ensure!(rates.into_iter().flatten().all(is_rate), "a rate must be 0 to 1000000 per second");
         ensure!(rates.into_iter().flatten().any(|rate| rate > 0.0), "a rate must be above 0");
         if let Some(burst) = self.burst {
             ensure!(
@@ -149,28 +148,28 @@ impl Load {
         let until_s = self.until_s.unwrap_or(duration_s);
         ensure!(
             self.from_s >= 0.0 && self.from_s < until_s && until_s <= duration_s,
-            "from_s and until_s must be a part of the duration"
+            "from_s and until_s must lie within the duration"
         );
         ensure!((1..=65_536).contains(&self.concurrency_max), "concurrency_max must be 1 to 65536");
         ensure!((1..=ACCOUNTS_MAX).contains(&self.accounts), "accounts must be 1 to {ACCOUNTS_MAX}");
         self.size.check()?;
         match self.kind {
             Kind::Event => {
-                ensure!(self.size.largest() <= 60_000, "an event's data has at most 60000 bytes");
+                ensure!(self.size.largest() <= 60_000, "an event's data must be at most 60000 bytes");
                 ensure!(
                     self.work.is_none_or(|work| work != Work::Checksum),
-                    "an event has no file whose checksum to take"
+                    "an event has no file to checksum"
                 );
             }
             Kind::Download => ensure!((1..=100_000).contains(&self.files), "files must be 1 to 100000"),
-            Kind::Parameter => ensure!(self.work.is_none(), "a parameter starts no work"),
+            Kind::Parameter => ensure!(self.work.is_none(), "a parameter load cannot have work"),
             Kind::Rename | Kind::Delete | Kind::Refusal | Kind::Resumable | Kind::History => {
-                ensure!(self.work.is_none(), "work goes with uploads, downloads and events");
+                ensure!(self.work.is_none(), "only uploads, downloads and events can have work");
             }
             Kind::Upload => {}
         }
         if let Some(Work::Webhooks(webhooks)) = self.work {
-            ensure!(self.kind == Kind::Event, "webhooks that are remembered go with events");
+            ensure!(self.kind == Kind::Event, "only events can have recorded webhooks");
             webhooks.check()?;
         }
         ensure!(self.ordering_keys == 0 || self.kind == Kind::Event, "only events have ordering keys");

@@ -1,10 +1,10 @@
-//! A scenario: what load comes when, and what is done to the cluster meanwhile. Written in TOML.
+//! A scenario, written in TOML: the loads, their timing, and the actions performed on the cluster during the run.
 //!
 //! | file | subject |
 //! |---|---|
 //! | `load`, `arrivals`, `size`, `work` | one source of load |
-//! | `timeline` | what is done to the cluster meanwhile |
-//! | `library` | the scenarios that come with the program |
+//! | `timeline` | the actions performed on the cluster |
+//! | `library` | the built-in scenarios |
 
 mod arrivals;
 mod library;
@@ -27,19 +27,19 @@ pub(crate) use size::Size;
 pub(crate) use timeline::{Damage, Deed, Moment, Role, Silent, Which};
 pub(crate) use work::{Webhooks, Work};
 
-/// A cluster that the harness starts is made of at most so many processes.
+/// The maximum size of a cluster that the harness starts.
 const NODES_MAX: u16 = 9;
 /// The parameter that parameter loads write. It is a retry delay, so it has no effect while nothing fails.
 pub(crate) const PARAMETER: &str = "EventQueue.internalRetryDelayInterval";
 const LOADS_MAX: usize = 16;
-/// No timeline is waited for longer than this.
+/// The longest that a run waits for its timeline to finish.
 const UNTIL_DONE_MAX_S: f64 = 3600.0;
 
-/// Everything that a scenario says. Times are in seconds from the first operation.
+/// A parsed scenario. Times are in seconds from the first operation.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Scenario {
-    /// The name of its file.
+    /// The name of the scenario's file.
     #[serde(skip)]
     pub(crate) name: String,
     pub(crate) description: String,
@@ -49,10 +49,10 @@ pub(crate) struct Scenario {
     #[serde(default)]
     pub(crate) warm_up_s: f64,
     pub(crate) duration_s: f64,
-    /// The load goes on after its duration until the timeline is over.
+    /// Whether the load continues past its duration until the timeline has finished.
     #[serde(default)]
     pub(crate) until_done: bool,
-    /// How long the cluster may take afterwards to work off all events.
+    /// How long the cluster may take after the load to process all events.
     #[serde(default = "drain_s")]
     pub(crate) drain_s: f64,
     #[serde(default)]
@@ -64,7 +64,7 @@ pub(crate) struct Scenario {
     pub(crate) timeline: Vec<Moment>,
 }
 
-/// The cluster that the harness starts for it.
+/// The cluster that the harness starts for a scenario.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct ClusterPlan {
@@ -94,7 +94,7 @@ fn drain_s() -> f64 {
 }
 
 impl Scenario {
-    /// One of those shipped, by its name; otherwise a file.
+    /// Loads the built-in scenario with this name, or else the file at this path.
     pub(crate) fn load(name: &str) -> Result<Self> {
         if let Some(shipped) = LIBRARY.iter().find(|shipped| shipped.name == name) {
             return Self::parse(name, shipped.text);
@@ -102,7 +102,7 @@ impl Scenario {
         let path = Path::new(name);
         let text = std::fs::read_to_string(path).with_context(|| {
             format!(
-                "{name} is neither a scenario of this program nor a readable file; 'scenarios' lists those there are"
+                "{name} is neither a built-in scenario nor a readable file; 'scenarios' lists the built-in ones"
             )
         })?;
         let stem = path.file_stem().map_or_else(|| name.into(), |stem| stem.to_string_lossy());
@@ -121,7 +121,7 @@ impl Scenario {
         Duration::from_secs_f64(self.duration_s)
     }
 
-    /// Until when operations are due.
+    /// The latest time at which an operation can be due.
     pub(crate) fn longest_s(&self) -> f64 {
         if self.until_done { self.duration_s.max(UNTIL_DONE_MAX_S) } else { self.duration_s }
     }
@@ -136,7 +136,7 @@ impl Scenario {
         self.cluster.parameters.keys().map(String::as_str).chain(set).chain(written).collect()
     }
 
-    /// Shortens or lengthens it: all its times keep their places in the whole.
+    /// Changes the duration, and scales all of the scenario's times in proportion.
     pub(crate) fn stretch(&mut self, duration_s: f64) {
         let factor = duration_s / self.duration_s;
         self.duration_s = duration_s;
@@ -152,7 +152,7 @@ impl Scenario {
         self.timeline.iter_mut().for_each(|moment| moment.s *= factor);
     }
 
-    /// More, or less, of everything.
+    /// Scales all loads by `factor`.
     pub(crate) fn scale(&mut self, factor: f64) {
         for load in &mut self.loads {
             load.rate *= factor;
@@ -189,7 +189,7 @@ mod tests {
     const SMALL: &str = "description = 'd'\nduration_s = 10\n[[load]]\nname = 'a'\nkind = 'upload'\nrate = 5\n";
 
     #[test]
-    fn what_is_left_out_has_its_default() {
+    fn omitted_settings_get_their_defaults() {
         let scenario = Scenario::parse("small", SMALL).unwrap();
         let load = &scenario.loads[0];
         assert_eq!((scenario.name.as_str(), scenario.seed, scenario.cluster.nodes), ("small", 1, 3));
@@ -198,12 +198,12 @@ mod tests {
     }
 
     #[test]
-    fn bad_scenarios_are_refused_with_the_place() {
+    fn errors_in_a_scenario_name_their_location() {
         for (text, expected) in [
             ("duration_s = 1", "missing field `description`"),
             ("description = 'd'\nduration_s = 1", "1 to 16 loads"),
             (&format!("{SMALL}speed = 3"), "unknown field `speed`"),
-            (&format!("{SMALL}until_s = 11"), "part of the duration"),
+            (&format!("{SMALL}until_s = 11"), "within the duration"),
             (&format!("{SMALL}accounts = 0"), "accounts must be"),
             (&SMALL.replace("rate = 5", "rate = 0"), "above 0"),
             (&SMALL.replace("rate = 5", "rate = nan"), "0 to 1000000"),
@@ -218,7 +218,7 @@ mod tests {
     }
 
     #[test]
-    fn the_example_of_the_book_can_be_read() {
+    fn the_example_in_the_manual_parses() {
         let page = include_str!("../../../docs/how-to/load-test-a-cluster.md");
         let example = page.split("```toml\n").nth(1).and_then(|rest| rest.split("```").next()).unwrap();
         let scenario = Scenario::parse("example", example).unwrap();

@@ -1,4 +1,4 @@
-//! Sizes: all alike, or log-normal as those of real files.
+//! Payload sizes: either fixed, or log-normally distributed like those of real files.
 
 use std::fmt;
 
@@ -10,7 +10,7 @@ use serde::de::{self, Deserializer, Visitor};
 /// The largest file of a scenario.
 const LARGEST: u64 = 1 << 40;
 
-/// A number of bytes; in text with a unit: `64 KiB`.
+/// A number of bytes. As a string it has a unit, such as `64 KiB`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct ByteCount(pub(crate) u64);
 
@@ -22,7 +22,7 @@ pub(crate) enum Size {
     LogNormal(LogNormal),
 }
 
-/// Half are smaller than the median; `sigma` 1 puts a tenth above 3.6 medians, `sigma` 2 above 13.
+/// Half of the sizes are below the median. A tenth exceed 3.6 times the median with `sigma` 1, or 13 times with `sigma` 2.
 #[derive(Clone, Copy, Debug, PartialEq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct LogNormal {
@@ -48,7 +48,7 @@ impl Size {
             ensure!((0.0..=5.0).contains(sigma), "size.sigma must be 0 to 5");
             ensure!((1..=max.0).contains(&median.0), "size.median must be 1 to size.max");
         }
-        ensure!(self.largest() <= LARGEST, "a size is at most 1 TiB");
+        ensure!(self.largest() <= LARGEST, "a size must be at most 1 TiB");
         Ok(())
     }
 
@@ -63,7 +63,7 @@ impl Size {
         match self {
             Self::Fixed(size) => size.0,
             Self::LogNormal(LogNormal { median, sigma, max }) => {
-                // Box and Muller (1958): a normal value from two even ones.
+                // Box and Muller (1958): one normally distributed value from two uniform ones.
                 let (one, two): (f64, f64) = (random.random(), random.random());
                 let normal = (-2.0 * (1.0 - one).ln()).sqrt() * (std::f64::consts::TAU * two).cos();
                 ((median.0 as f64 * (sigma * normal).exp()) as u64).clamp(1, max.0)
@@ -84,7 +84,7 @@ impl Visitor<'_> for ByteCountVisitor {
     type Value = ByteCount;
 
     fn expecting(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str("a number of bytes, or a text such as \"64 KiB\"")
+        formatter.write_str("a number of bytes, or a string such as \"64 KiB\"")
     }
 
     fn visit_u64<E: de::Error>(self, bytes: u64) -> Result<ByteCount, E> {
@@ -127,7 +127,7 @@ mod tests {
     }
 
     #[test]
-    fn sizes_have_units() {
+    fn sizes_are_parsed_with_units() {
         for (text, bytes) in [("7", 7), ("'7'", 7), ("'64 KiB'", 65_536), ("'1MiB'", 1 << 20), ("'2 GiB'", 2 << 30)] {
             assert_eq!(read(text), Ok(Size::Fixed(ByteCount(bytes))), "{text}");
         }
@@ -137,13 +137,13 @@ mod tests {
     }
 
     #[test]
-    fn half_are_below_the_median_and_none_above_the_largest() {
+    fn half_the_sizes_are_below_the_median_and_none_exceeds_the_maximum() {
         let size = read("{ median = '1 KiB', sigma = 1.0, max = '8 KiB' }").unwrap();
         let mut random = ChaCha8Rng::seed_from_u64(1);
         let drawn: Vec<u64> = (0..10_000).map(|_| size.draw(&mut random)).collect();
         let share = |limit| drawn.iter().filter(|size| **size < limit).count() as f64 / 10_000.0;
         assert!((share(1024) - 0.5).abs() < 0.02, "{}", share(1024));
-        // A tenth lies above exp(1.2816) medians.
+        // A tenth of the sizes exceed exp(1.2816) times the median.
         assert!((share(3689) - 0.9).abs() < 0.02, "{}", share(3689));
         assert!(drawn.iter().all(|size| (1..=8192).contains(size)));
     }

@@ -4,7 +4,7 @@ use anyhow::{Result, ensure};
 use flotilla_local::Packets;
 use serde::Deserialize;
 
-/// A moment and what is done then.
+/// An action and its scheduled time.
 #[derive(Clone, Debug, Deserialize)]
 pub(crate) struct Moment {
     pub(crate) s: f64,
@@ -18,63 +18,61 @@ pub(crate) struct Moment {
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(tag = "do", rename_all = "kebab-case", deny_unknown_fields)]
 pub(crate) enum Deed {
-    /// `kill -9`; started again after so many seconds.
+    /// Kills the node with `kill -9`, and restarts it after `for_s` seconds.
     Kill { node: Which, for_s: f64 },
-    /// Frozen (`SIGSTOP`): it is silent, and its connections stay.
+    /// Freezes the node with `SIGSTOP`. It stops responding, and its connections stay open.
     Pause { node: Which, for_s: f64 },
-    /// Cut off from the network without a word: no connection is reset. Each node is in a network namespace for it, which
-    /// needs the rights of root.
+    /// Silently disconnects the node: no connection is reset. This puts each node in a network namespace, which needs root.
     Cut { node: Which, for_s: f64 },
-    /// Packets between the node and the other nodes are dropped, in one direction or in both. Partners, administrators and
-    /// receivers of webhooks still reach it, and it them.
+    /// Drops packets between the node and the other nodes, in one or both directions. Traffic with partners, administrators and webhook
+    /// receivers is not affected.
     Block { node: Which, packets: Packets, for_s: f64 },
-    /// So many of a hundred packets to and from the node are lost.
+    /// Drops a percentage of the packets to and from the node.
     LosePackets { node: Which, percent: u8, for_s: f64 },
-    /// The node is restarted with a clock that is ahead by so many seconds, or late by them if they are below 0, and
-    /// afterwards with the right one.
+    /// Restarts the node with its clock shifted by `by_s` seconds (negative is behind), and later with the correct clock.
     ShiftClock { node: Which, by_s: i64, for_s: f64 },
-    /// Name servers take questions and do not answer. The nodes know each other by names for it.
+    /// Name servers accept queries but do not answer. With this action, the nodes reach each other by name.
     SilenceDns { servers: Silent, for_s: f64 },
-    /// The newest file of the node's log is damaged while the node is down. The node must refuse to start, for good, and is
-    /// replaced by a new one.
+    /// Damages the newest file of the node's log while the node is down. The node must permanently refuse to start, and is replaced by a
+    /// new one.
     DamageLog { node: Which, damage: Damage },
-    /// Each node is stopped in order, its folder copied, and the node started again, one after the other.
+    /// Stops each node in turn gracefully, copies its folder, and restarts it.
     BackUp {},
-    /// The nodes go back to their copies: one node, or all of them at the same time.
+    /// Restores one node, or all nodes at the same time, from their copies.
     Restore { node: Option<Which> },
-    /// Stopped in order and started again.
+    /// Stops the node gracefully and restarts it.
     Restart { node: Which },
-    /// Each node is stopped in order and started again, one after the other, secondaries first.
+    /// Restarts each node in turn gracefully, secondaries first.
     Roll {},
-    /// The same, and each node runs the program under test from then on: the cluster began with the one of `--previous`.
+    /// A rolling restart that switches each node from the `--previous` binary to the program under test.
     Upgrade {},
-    /// The way back: each node runs the program of `--previous` again.
+    /// Switches each node back to the `--previous` binary.
     Downgrade {},
     /// Finishes the upgrade. The new program's features are refused before this action and available after it.
     FinishUpgrade {},
-    /// A further node joins.
+    /// A new node joins.
     Join {},
-    /// The node leaves in order, as `flotilla servers remove --wait` does it.
+    /// The node leaves gracefully, as with `flotilla servers remove --wait`.
     Leave { node: Which },
-    /// The node dies with its disk; it is removed and a new one joins.
+    /// The node and its disk are lost. The node is removed and a new one joins.
     Replace { node: Which },
-    /// The primary gives the lead to the next.
+    /// The primary hands its role to the next node.
     HandOver {},
     /// The cluster gets a new secret.
     RotateSecret {},
-    /// The node makes itself a new internal CA.
+    /// The node generates a new internal CA.
     RenewAuthority { node: Which },
     /// The node gets a new certificate from its CA.
     RenewCertificate { node: Which },
     /// Sets a parameter.
     Set { parameter: String, value: String },
-    /// The events of all loads stay in the queue,
+    /// Holds the events of all loads in the queue.
     PauseLanes {},
-    /// and are worked off again.
+    /// Resumes processing the events of all loads.
     ResumeLanes {},
 }
 
-/// A node: by its place in the cluster, from 1, or by what it is at that moment.
+/// Selects a node by its 1-based position in the cluster, or by its role at that moment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(untagged)]
 pub(crate) enum Which {
@@ -93,7 +91,7 @@ pub(crate) enum Role {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub(crate) enum Silent {
-    /// The first one that each node asks; the second one answers.
+    /// Only each node's first name server is silent; the second one answers.
     First,
     All,
 }
@@ -101,9 +99,9 @@ pub(crate) enum Silent {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub(crate) enum Damage {
-    /// The file has lost its end.
+    /// The file is truncated.
     Shorten,
-    /// A bit has changed.
+    /// A bit is flipped.
     Flip,
 }
 
@@ -116,10 +114,10 @@ impl Deed {
             node.check(nodes)?;
         }
         match self {
-            Self::HandOver {} => ensure!(nodes > 1, "one node has none to hand over to"),
+            Self::HandOver {} => ensure!(nodes > 1, "a hand-over needs more than one node"),
             Self::Leave { .. } => ensure!(nodes > 1, "the only node cannot leave"),
             Self::DamageLog { .. } | Self::Replace { .. } => {
-                ensure!(nodes > 2, "a node can be replaced only where the others are a majority");
+                ensure!(nodes > 2, "a node can be replaced only if the other nodes form a majority");
             }
             Self::LosePackets { percent, .. } => ensure!((1..=100).contains(percent), "percent must be 1 to 100"),
             _ => {}
@@ -159,7 +157,7 @@ impl Deed {
         }
     }
 
-    /// Whether it is done to processes, folders or keys, which the harness only does to its own cluster.
+    /// Whether the action touches processes, folders or keys. The harness does that only on a cluster that it started.
     pub(crate) fn needs_own_cluster(&self) -> bool {
         !matches!(
             self,
@@ -167,12 +165,12 @@ impl Deed {
         )
     }
 
-    /// Whether the nodes must have a network of their own.
+    /// Whether the nodes need a private network.
     pub(crate) fn needs_namespaces(&self) -> bool {
         matches!(self, Self::Cut { .. } | Self::Block { .. } | Self::LosePackets { .. }) || self.needs_names()
     }
 
-    /// Whether the nodes must reach each other by names.
+    /// Whether the nodes must reach each other by name.
     pub(crate) fn needs_names(&self) -> bool {
         matches!(self, Self::SilenceDns { .. })
     }
@@ -182,7 +180,7 @@ impl Which {
     fn check(self, nodes: u16) -> Result<()> {
         match self {
             Self::Number(number) => ensure!((1..=nodes).contains(&number), "there is no node {number}"),
-            Self::Role(Role::Secondary) => ensure!(nodes > 1, "one node has no secondary"),
+            Self::Role(Role::Secondary) => ensure!(nodes > 1, "a single-node cluster has no secondary"),
             Self::Role(Role::Primary) => {}
         }
         Ok(())
@@ -194,7 +192,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn deeds_are_told_apart() {
+    fn each_action_is_parsed_as_its_own_kind() {
         let read = |text: &str| toml::from_str::<Moment>(text).map(|moment| moment.deed);
         let node = Which::Role(Role::Primary);
         assert_eq!(read("s = 1\ndo = 'kill'\nnode = 'primary'\nfor_s = 2").unwrap(), Deed::Kill { node, for_s: 2.0 });
@@ -217,7 +215,7 @@ mod tests {
     }
 
     #[test]
-    fn impossible_deeds_are_refused() {
+    fn impossible_actions_are_rejected() {
         let node = Which::Number(1);
         for (deed, nodes) in [
             (Deed::LosePackets { node, percent: 0, for_s: 1.0 }, 3),

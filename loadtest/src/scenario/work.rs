@@ -3,34 +3,34 @@
 use anyhow::{Result, ensure};
 use serde::Deserialize;
 
-/// A route's step, or several.
+/// One or more steps of a route.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Work {
-    /// A line in the log: the cheapest.
+    /// Writes a log line. This is the cheapest step.
     Log,
     /// Reads the file and compares its SHA-256. For uploads only.
     Checksum,
-    /// An HTTP request to the harness, which answers after so many milliseconds.
+    /// An HTTP request to the harness, which responds after this many milliseconds.
     WebhookMs(u64),
-    /// HTTP requests to the harness, which remembers each and verifies when and how often it came. For events only.
+    /// HTTP requests to the harness, which records them and verifies their order and count. For events only.
     Webhooks(Webhooks),
 }
 
-/// How they are made, and how the receiver treats them.
+/// How webhooks are sent, and how the receiver handles them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct Webhooks {
-    /// Requests for each event, one after the other.
+    /// The number of consecutive requests for each event.
     pub(crate) steps: u32,
     /// Whether the requests may be repeated.
     pub(crate) idempotent: bool,
-    /// From a request to its answer.
+    /// The receiver's response time.
     pub(crate) ms: u64,
-    /// Each so many-th event's first request takes `slow_ms`; 0: none.
+    /// The first request of every nth event takes `slow_ms`. 0 disables this.
     pub(crate) slow_every: u64,
     pub(crate) slow_ms: u64,
-    /// Each so many-th event's first request is carried out but not answered: the connection ends. 0: none.
+    /// The first request of every nth event is handled, but the connection is closed without a response. 0 disables this.
     pub(crate) unanswered_every: u64,
 }
 
@@ -44,8 +44,8 @@ impl Webhooks {
     pub(super) fn check(&self) -> Result<()> {
         ensure!((1..=32).contains(&self.steps), "webhooks.steps must be 1 to 32");
         ensure!(self.ms.max(self.slow_ms) <= 60_000, "webhooks.ms and slow_ms must be at most 60000");
-        // The harness answers for events whose outcome is unknown, which takes that it knows the step.
-        ensure!(self.idempotent || self.steps == 1, "webhooks that must not be repeated have one step");
+        // To resolve an unknown outcome, the harness has to know which step it belongs to.
+        ensure!(self.idempotent || self.steps == 1, "webhooks that are not idempotent must have one step");
         Ok(())
     }
 }

@@ -1,8 +1,8 @@
-//! Where one request ends and the next begins. Nothing else of a request matters here.
+//! Finds the boundaries between HTTP requests, and parses nothing else.
 
 use anyhow::{Result, bail, ensure};
 
-/// A webhook has a head of a few hundred bytes and a body of at most one event.
+/// A webhook has a few hundred bytes of headers and a body of at most one event.
 const REQUEST_BYTES_MAX: usize = 1 << 20;
 
 #[derive(Default)]
@@ -11,18 +11,18 @@ pub(crate) struct Requests {
 }
 
 impl Requests {
-    /// Takes the next bytes, for [`Self::take_request`].
+    /// Buffers the next bytes for [`Self::take_request`].
     pub(crate) fn push(&mut self, bytes: &[u8]) {
         self.buffer.extend_from_slice(bytes);
     }
 
-    /// The next whole request, if it is there.
+    /// Returns the next complete request, if there is one.
     pub(crate) fn take_request(&mut self) -> Result<Option<Vec<u8>>> {
-        ensure!(self.buffer.len() <= REQUEST_BYTES_MAX, "a request of more than {REQUEST_BYTES_MAX} bytes");
+        ensure!(self.buffer.len() <= REQUEST_BYTES_MAX, "a request exceeds {REQUEST_BYTES_MAX} bytes");
         Ok(request_length(&self.buffer)?.map(|length| self.buffer.drain(..length).collect()))
     }
 
-    /// Takes the next bytes; gives how many requests end in them.
+    /// Consumes the next bytes, and returns how many requests they complete.
     pub(super) fn feed(&mut self, bytes: &[u8]) -> Result<u64> {
         self.push(bytes);
         let (mut from, mut count) = (0, 0);
@@ -31,18 +31,18 @@ impl Requests {
             count += 1;
         }
         self.buffer.drain(..from);
-        ensure!(self.buffer.len() <= REQUEST_BYTES_MAX, "a request of more than {REQUEST_BYTES_MAX} bytes");
+        ensure!(self.buffer.len() <= REQUEST_BYTES_MAX, "a request exceeds {REQUEST_BYTES_MAX} bytes");
         Ok(count)
     }
 
-    /// The end of the connection: it must not come within a request.
+    /// Handles the end of the connection, which must not fall in the middle of a request.
     pub(crate) fn end(&self) -> Result<()> {
-        ensure!(self.buffer.is_empty(), "the connection ended within a request");
+        ensure!(self.buffer.is_empty(), "the connection closed in the middle of a request");
         Ok(())
     }
 }
 
-/// Length of the request at the beginning, if it is there as a whole.
+/// The length of the first request, if it is complete.
 fn request_length(bytes: &[u8]) -> Result<Option<usize>> {
     let Some(head) = bytes.windows(4).position(|window| window == b"\r\n\r\n") else { return Ok(None) };
     let mut body = 0;
@@ -53,7 +53,7 @@ fn request_length(bytes: &[u8]) -> Result<Option<usize>> {
         if name.eq_ignore_ascii_case(b"content-length") {
             body = std::str::from_utf8(value)?.parse()?;
         } else if name.eq_ignore_ascii_case(b"transfer-encoding") {
-            bail!("a webhook has a length");
+            bail!("a webhook must have a content length");
         }
     }
     let length = head + 4 + body;
@@ -65,7 +65,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn requests_are_told_apart_wherever_they_are_cut() {
+    fn request_boundaries_are_found_wherever_the_stream_is_split() {
         let text = b"POST / HTTP/1.1\r\nContent-Length: 6\r\n\r\na\r\n\r\nbGET / HTTP/1.1\r\n\r\n";
         for cut in 0..=text.len() {
             let mut requests = Requests::default();

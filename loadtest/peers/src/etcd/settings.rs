@@ -6,7 +6,7 @@ use std::process::Command;
 use super::Timers;
 use crate::certificates::Certificates;
 
-/// For clients.
+/// The client port.
 pub(super) fn port(server: usize) -> u16 {
     12_370 + server as u16
 }

@@ -1,4 +1,4 @@
-//! From `kill -9` of the leader to the first acknowledgement of a write that was issued afterwards.
+//! Measures the time from `kill -9` of the leader until a write issued after the kill is acknowledged.
 
 use std::time::{Duration, Instant};
 
@@ -8,7 +8,7 @@ use tokio::sync::mpsc;
 use super::{Figures, RECORD_BYTES, whole};
 use crate::peer::{Peer, Writer};
 
-/// A write on every survivor.
+/// Interval between writes to each surviving server.
 const PERIOD: Duration = Duration::from_millis(10);
 const DEADLINE: Duration = Duration::from_secs(60);
 const ON_THE_WAY: usize = 64;
@@ -28,7 +28,7 @@ pub(super) async fn measure(peer: &mut impl Peer, kills: u32, figures: &mut Figu
 
 async fn gap(peer: &mut impl Peer) -> Result<Duration> {
     let leader = whole(peer).await?;
-    // Clients are connected and have written before it happens.
+    // Connect the clients and let them write before the kill.
     let mut survivors = Vec::new();
     for server in (0..3).filter(|server| *server != leader) {
         let writer = peer.writer(server, ON_THE_WAY).await?;
@@ -60,7 +60,7 @@ async fn first_write(survivors: &[impl Writer], begun: Instant) -> Result<Durati
                     let (writer, sender) = (writer.clone(), sender.clone());
                     writers.spawn(async move {
                         if writer.write(vec![b'a'; RECORD_BYTES]).await.is_ok() {
-                            // Only the first one counts.
+                            // Only the first acknowledgement counts.
                             let _ = sender.try_send(begun.elapsed());
                         }
                     });

@@ -1,4 +1,4 @@
-//! Processor time of the servers and of this program during a measurement.
+//! CPU time of the servers and of this program during a measurement.
 
 use anyhow::Result;
 
@@ -15,7 +15,7 @@ impl Meter {
         Ok(Self { servers_s: sum(servers)?, own_s: own_cpu_s()? })
     }
 
-    /// Adds microseconds for each of `count` records.
+    /// Adds the CPU time per record, in microseconds, for `count` records.
     pub(super) fn stop(self, servers: &[Server], name: &str, count: u64, figures: &mut Figures) -> Result<()> {
         let each_us = |seconds: f64| seconds * 1e6 / count.max(1) as f64;
         figures.insert(format!("{name}_servers_us"), each_us(sum(servers)? - self.servers_s));

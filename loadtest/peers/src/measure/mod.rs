@@ -1,4 +1,4 @@
-//! The measurements, the same for every rival and the same that Flotilla is put to.
+//! The measurements. They are the same for every rival and for Flotilla.
 
 mod failover;
 mod meter;
@@ -19,7 +19,7 @@ pub(crate) const RECORD_BYTES: usize = 1024;
 const WHOLE_DEADLINE: Duration = Duration::from_secs(120);
 const LOOK_AGAIN: Duration = Duration::from_millis(200);
 
-/// By the names that the harness looks them up with.
+/// Keyed by the names that the harness looks up.
 pub(crate) type Figures = BTreeMap<String, f64>;
 
 /// The measurement to run.
@@ -28,7 +28,7 @@ pub(crate) enum Plan {
         duration: Duration,
         windows: Vec<usize>,
     },
-    /// So many kills of the leader.
+    /// Kill the leader this many times.
     Kills(u32),
 }
 
@@ -40,7 +40,7 @@ pub(crate) struct Measured {
     pub(crate) figures: Figures,
 }
 
-/// A rival that only takes writes.
+/// Measures a rival that only accepts writes.
 pub(crate) async fn writes(peer: &mut impl Peer, plan: &Plan) -> Result<Figures> {
     let mut figures = Figures::new();
     match plan {
@@ -54,7 +54,7 @@ pub(crate) async fn writes(peer: &mut impl Peer, plan: &Plan) -> Result<Figures>
     Ok(figures)
 }
 
-/// A rival that hands on what was written.
+/// Measures a rival that also delivers records to consumers.
 pub(crate) async fn queue(peer: &mut impl Queue, plan: &Plan) -> Result<Figures> {
     let mut figures = writes(peer, plan).await?;
     if let Plan::Rates { duration, .. } = plan {
@@ -64,13 +64,13 @@ pub(crate) async fn queue(peer: &mut impl Queue, plan: &Plan) -> Result<Figures>
     Ok(figures)
 }
 
-/// Waits until all members are there and one leads.
+/// Waits until all members are up and one is the leader.
 pub(crate) async fn whole(peer: &impl Peer) -> Result<usize> {
     let begun = Instant::now();
     loop {
         match peer.leader().await {
             Ok(leader) => return Ok(leader),
-            Err(error) if begun.elapsed() > WHOLE_DEADLINE => return Err(error).context("the cluster is not whole"),
+            Err(error) if begun.elapsed() > WHOLE_DEADLINE => return Err(error).context("the cluster is not fully up"),
             Err(_) => tokio::time::sleep(LOOK_AGAIN).await,
         }
     }

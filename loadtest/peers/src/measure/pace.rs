@@ -1,4 +1,4 @@
-//! An open loop: 200 records a second, however long the answers take, received and acknowledged meanwhile.
+//! An open loop: sends 200 records per second regardless of response times, while a consumer receives and acknowledges them.
 
 use std::time::{Duration, Instant};
 
@@ -22,7 +22,7 @@ pub(super) async fn measure(peer: &mut impl Queue, duration: Duration, figures: 
     let (mut tick, end) = (tokio::time::interval(PERIOD), Instant::now() + duration);
     let mut tasks = JoinSet::new();
     while Instant::now() < end {
-        // The time counts from when the record was due, not from when this loop came to it.
+        // Latency counts from when the record was due, not from when this loop sent it.
         let due = tick.tick().await;
         let writer = writer.clone();
         tasks.spawn(async move {

@@ -1,4 +1,4 @@
-//! Writing, receiving and acknowledging at the same time, until nothing is left.
+//! Writes, receives and acknowledges records concurrently until the queue is empty.
 
 use std::time::{Duration, Instant};
 

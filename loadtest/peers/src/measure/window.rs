@@ -1,4 +1,4 @@
-//! A closed loop: so many records on the way at any time, each acknowledged for itself.
+//! A closed loop: keeps a fixed number of records in flight, each acknowledged individually.
 
 use std::time::{Duration, Instant};
 
@@ -19,7 +19,7 @@ pub(super) async fn measure(
     peer.clear().await?;
     let leader = whole(peer).await?;
     let writer = peer.writer(leader, window).await?;
-    // Connections, buffers and the servers' caches are warm when time begins to count.
+    // Warm up connections, buffers and the servers' caches before the clock starts.
     writer.write(vec![b'a'; RECORD_BYTES]).await?;
     let (meter, begun) = (Meter::start(peer.servers())?, Instant::now());
     let all = load(&writer, window, duration).await?;
@@ -29,7 +29,7 @@ pub(super) async fn measure(
     meter.stop(peer.servers(), &name, all.len(), figures)
 }
 
-/// Writes for some time; those on the way at the end are waited for and count.
+/// Writes for `duration`. Writes still in flight at the end are awaited and counted.
 pub(super) async fn load(writer: &impl Writer, window: usize, duration: Duration) -> Result<Histogram<u64>> {
     let end = Instant::now() + duration;
     let mut tasks = JoinSet::new();

@@ -1,4 +1,4 @@
-//! How the client gets in.
+//! Client connections and credentials.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -25,7 +25,7 @@ impl Access {
         Self { authority: certificates.authority.clone(), certificate, key }
     }
 
-    /// A connection to one server that stays with it.
+    /// A connection that is pinned to one server.
     pub(super) async fn context(&self, server: usize) -> Result<jetstream::Context> {
         let options = ConnectOptions::new()
             .add_root_certificates(self.authority.clone())

@@ -84,7 +84,7 @@ impl Nats {
             };
             match context.create_stream(configuration).await {
                 Ok(_) => return Ok(()),
-                Err(error) if begun.elapsed() > DEADLINE => return Err(error).context("no stream of three replicas"),
+                Err(error) if begun.elapsed() > DEADLINE => return Err(error).context("cannot create a stream with three replicas"),
                 Err(_) => tokio::time::sleep(LOOK_AGAIN).await,
             }
         }
@@ -108,7 +108,7 @@ impl Peer for Nats {
     }
 
     async fn leader(&self) -> Result<usize> {
-        let mut last = anyhow!("no server answers");
+        let mut last = anyhow!("no server responds");
         for server in 0..self.servers.len() {
             match tokio::time::timeout(Duration::from_secs(2), self.leader_by(server)).await {
                 Ok(Ok(leader)) => return Ok(leader),
@@ -126,7 +126,7 @@ impl Peer for Nats {
     async fn clear(&self) -> Result<()> {
         let leader = measure::whole(self).await?;
         let stream = self.access.context(leader).await?.get_stream(STREAM).await?;
-        // There is none before the first measurement that consumes.
+        // The consumer does not exist before the first measurement that consumes.
         let _ = stream.delete_consumer(CONSUMER).await;
         stream.purge().await?;
         Ok(())
@@ -168,7 +168,7 @@ impl Queue for Nats {
                     changed = wanted.changed() => changed?,
                 }
             }
-            // A message is gone when its acknowledgement was applied, which nobody says.
+            // A message is removed once its acknowledgement is applied. There is no notification for that, so poll.
             while stream.info().await?.state.messages > 0 {
                 tokio::time::sleep(Duration::from_millis(5)).await;
             }

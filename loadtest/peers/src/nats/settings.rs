@@ -4,7 +4,7 @@ use std::path::Path;
 
 use crate::certificates::Certificates;
 
-/// For clients.
+/// The client port.
 pub(super) fn port(server: usize) -> u16 {
     14_220 + server as u16
 }

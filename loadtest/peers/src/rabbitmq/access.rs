@@ -1,4 +1,4 @@
-//! How the client gets in.
+//! Client connections and credentials.
 
 use std::fs;
 

@@ -40,14 +40,14 @@ struct RabbitMq {
     servers: [Server; 3],
     settings: Settings,
     access: Access,
-    /// Erlang's name service; ends last.
+    /// Erlang's name service. It is stopped last.
     _names: Server,
 }
 
 #[derive(Clone)]
 struct Publisher {
     channel: Channel,
-    /// A channel ends with its connection.
+    /// Kept because a channel closes with its connection.
     _connection: Arc<Connection>,
 }
 
@@ -59,7 +59,7 @@ impl RabbitMq {
         names.start()?;
         names.wait_until_up().await?;
         let mut servers = [settings.server(0), settings.server(1), settings.server(2)];
-        // The others join the first.
+        // The other servers join the first one.
         servers[0].start()?;
         servers[0].wait_until_up().await?;
         server::start_all(&mut servers[1..]).await?;
@@ -82,7 +82,7 @@ impl Peer for RabbitMq {
     }
 
     async fn leader(&self) -> Result<usize> {
-        let mut last = anyhow!("no server answers");
+        let mut last = anyhow!("no server responds");
         for server in 0..self.servers.len() {
             match self.settings.queue_members(server, QUEUE).await {
                 Ok(members) => {
@@ -143,7 +143,7 @@ impl Queue for RabbitMq {
                     changed = wanted.changed() => changed?,
                 }
             }
-            // Acknowledgements are on the way until the channel is closed in order.
+            // Acknowledgements may still be in flight until the channel is closed cleanly.
             channel.close(200, "done".into()).await?;
             Ok(())
         }

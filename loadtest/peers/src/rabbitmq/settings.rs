@@ -1,4 +1,4 @@
-//! Files and environment of the servers: TLS for clients and among themselves, one name service on loopback.
+//! Configuration files and environment of the servers: TLS for clients and between servers, and one name service on loopback.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -13,14 +13,14 @@ use crate::server::Server;
 const PROGRAMS: &str = "/usr/lib/rabbitmq/bin";
 const NAME_SERVICE_PORT: u16 = 14_369;
 
-/// For clients.
+/// The client port.
 pub(super) fn port(server: usize) -> u16 {
     15_670 + server as u16
 }
 
 pub(super) struct Settings {
     dir: PathBuf,
-    /// How Erlang's own connections are encrypted.
+    /// TLS options for Erlang's distribution protocol.
     distribution: String,
 }
 
@@ -72,7 +72,7 @@ log.file.level = error
         fs::write(dir.join("plugins"), "[].\n")?;
         let cookie = dir.join(".erlang.cookie");
         fs::write(&cookie, "peers")?;
-        // Erlang refuses one that others may read.
+        // Erlang rejects a cookie file that other users can read.
         fs::set_permissions(&cookie, fs::Permissions::from_mode(0o400))?;
         let distribution =
             format!("-pa {} -proto_dist inet_tls -ssl_dist_optfile {}", erlang_ssl()?.display(), options.display());
@@ -111,7 +111,7 @@ log.file.level = error
         })
     }
 
-    /// As `server` sees them.
+    /// The queue's members as reported by `server`.
     pub(super) async fn queue_members(&self, server: usize, queue: &str) -> Result<Members> {
         let mut command = tokio::process::Command::new(format!("{PROGRAMS}/rabbitmqctl"));
         command.args(["-q", "-n", &name(server), "-t", "10", "list_queues", "--no-table-headers"]);
@@ -122,9 +122,9 @@ log.file.level = error
             .env("RABBITMQ_CTL_ERL_ARGS", &self.distribution);
         let output = command.output().await.context("cannot run rabbitmqctl")?;
         let errors = String::from_utf8_lossy(&output.stderr).into_owned();
-        ensure!(output.status.success(), "rabbitmqctl ended with {}: {}", output.status, errors.trim());
+        ensure!(output.status.success(), "rabbitmqctl exited with {}: {}", output.status, errors.trim());
         let text = String::from_utf8_lossy(&output.stdout).into_owned();
-        let line = text.lines().find(|line| line.starts_with(queue)).context("the queue is not there")?;
+        let line = text.lines().find(|line| line.starts_with(queue)).context("the queue does not exist")?;
         // `records	r1@localhost	[r0@localhost, r1@localhost, r2@localhost]`
         let mut columns = line.split('\t').skip(1);
         let leader = columns.next().and_then(|column| column.strip_prefix('r')?.split('@').next()?.parse().ok());
@@ -133,7 +133,7 @@ log.file.level = error
     }
 }
 
-/// As Debian's package has it.
+/// The version of the installed Debian package.
 pub(super) fn version() -> Result<String> {
     let output = Command::new("dpkg-query").args(["-W", "-f=${Version}", "rabbitmq-server"]).output()?;
     ensure!(output.status.success(), "rabbitmq-server is not installed");
@@ -144,7 +144,7 @@ fn name(server: usize) -> String {
     format!("r{server}@localhost")
 }
 
-/// Erlang's library for TLS, which its own connections must be told of.
+/// The path of Erlang's TLS library, which the distribution protocol needs on its command line.
 fn erlang_ssl() -> Result<PathBuf> {
     let lib = Path::new("/usr/lib/erlang/lib");
     let entries = fs::read_dir(lib).with_context(|| format!("cannot list {}", lib.display()))?;

@@ -1,4 +1,4 @@
-//! curl against Flotilla and nginx: one process a client, one connection, a configuration file with its transfers.
+//! Runs curl against Flotilla and nginx. Each client is one process with one connection and a configuration file that lists its transfers.
 
 use std::fmt::Write;
 use std::fs;
@@ -13,7 +13,7 @@ use crate::bed::{Bed, PASSWORD, PLAIN_ACCOUNT};
 /// How curl reaches a server.
 pub(super) struct Curl {
     dir: PathBuf,
-    /// Lines of the configuration: authority, credentials.
+    /// Configuration lines for the CA and the credentials.
     options: String,
 }
 
@@ -57,7 +57,7 @@ impl Flotilla {
         let nodes = bed.cluster.nodes.iter().enumerate().map(|(index, node)| {
             let options = format!("cacert = {:?}\nuser = \"{PLAIN_ACCOUNT}:{PASSWORD}\"\n", node.authority_file());
             let dir = dir.join(format!("client-{index}"));
-            fs::create_dir_all(&dir).with_context(|| format!("cannot make {}", dir.display()))?;
+            fs::create_dir_all(&dir).with_context(|| format!("cannot create {}", dir.display()))?;
             Ok((format!("{}/files/load", node.transfer_url()), Curl::new(&dir, options)))
         });
         Ok(Self { nodes: nodes.collect::<Result<_>>()?, process_ids: bed.process_ids() })

@@ -1,4 +1,4 @@
-//! Files: one of 1 GiB, and two thousand of 4 and of 64 KiB, by the same clients (curl; sftp for OpenSSH) from the same sources.
+//! Transfers one 1 GiB file and two thousand files of 4 and 64 KiB, with the same clients (curl; sftp for OpenSSH) and source files.
 //!
 //! | file | subject |
 //! |---|---|
@@ -32,14 +32,14 @@ trait FileServer {
     /// One client process that uploads these files, one after the other, over one connection.
     fn upload(&self, client: usize, files: &[Upload]) -> Result<Command>;
 
-    /// One client process that downloads a file to nowhere.
+    /// One client process that downloads a file and discards it.
     fn download(&self, name: &str) -> Result<Command>;
 
-    /// Nobody is connected yet.
+    /// The server's processes, before any client has connected.
     fn processes(&self) -> Processes;
 }
 
-/// A file and where it goes to.
+/// A file and its destination.
 struct Upload {
     source: PathBuf,
     name: String,
@@ -56,7 +56,7 @@ pub(super) async fn measure_ours(bed: &Bed, group: Group, dir: &Path, sources: &
 }
 
 pub(super) async fn measure_rival(rival: Rival, group: Group, dir: &Path, sources: &Sources) -> Result<Measured> {
-    std::fs::create_dir_all(dir).with_context(|| format!("cannot make {}", dir.display()))?;
+    std::fs::create_dir_all(dir).with_context(|| format!("cannot create {}", dir.display()))?;
     match rival {
         Rival::Nginx => {
             let server = nginx::Nginx::start(dir).await?;
@@ -67,7 +67,7 @@ pub(super) async fn measure_rival(rival: Rival, group: Group, dir: &Path, source
             let server = openssh::OpenSsh::start(dir, manner).await?;
             Ok(Measured { about: openssh::about(manner)?, values: measure(&server, sources).await? })
         }
-        _ => anyhow::bail!("{} takes no files", rival.title()),
+        _ => anyhow::bail!("{} does not accept files", rival.title()),
     }
 }
 
@@ -75,7 +75,7 @@ async fn measure(server: &impl FileServer, sources: &Sources) -> Result<Values> 
     let mut values = Values::new();
     let processes = server.processes();
     sources.read_into_cache()?;
-    // Logged in, and whatever is made at the first request is made.
+    // Warm up: log in, and trigger any setup that happens on the first request.
     run(vec![server.upload(0, &[Upload { source: sources.warm_up(), name: "warm-up".to_owned() }])?]).await?;
 
     let before_s = processes.cpu_s()?;
@@ -127,7 +127,7 @@ async fn run(commands: Vec<Command>) -> Result<()> {
     for child in children {
         let output = child.wait_with_output().await?;
         let errors = String::from_utf8_lossy(&output.stderr);
-        ensure!(output.status.success(), "a client ended with {}: {}", output.status, errors.trim());
+        ensure!(output.status.success(), "a client exited with {}: {}", output.status, errors.trim());
     }
     Ok(())
 }

@@ -50,8 +50,8 @@ impl OpenSsh {
                  StrictModes no\nMaxStartups 100\nSubsystem sftp internal-sftp\nUseDNS no\n"
             ),
         )?;
-        // sshd gives its sessions a root of their own there, and Debian makes it only when it starts the service.
-        fs::create_dir_all("/run/sshd").context("cannot make /run/sshd")?;
+        // sshd uses this folder as the chroot for its sessions. Debian creates it only when it starts the service.
+        fs::create_dir_all("/run/sshd").context("cannot create /run/sshd")?;
         // sshd requires an absolute path, because it re-executes itself for each connection.
         let mut command = StdCommand::new("/usr/sbin/sshd");
         command.args(["-D", "-e", "-f"]).arg(dir.join("sshd_config"));

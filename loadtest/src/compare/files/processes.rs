@@ -1,4 +1,4 @@
-//! The processes of a server: started, ended with their value, and what they have used.
+//! Starts a server's processes, stops them on drop, and measures their CPU time.
 
 use std::fs;
 use std::net::{SocketAddr, TcpStream};
@@ -10,31 +10,31 @@ use anyhow::{Context, Result, bail};
 use flotilla_local::wait_until;
 use rustix::process::{Pid, Signal, kill_process};
 
-/// USER_HZ on every Linux that runs this.
+/// `USER_HZ`, which is the same on every Linux that this program runs on.
 const TICKS_PER_SECOND: f64 = 100.0;
 const DEADLINE: Duration = Duration::from_secs(10);
 
-/// Process trees by their roots.
+/// Process trees, identified by their roots.
 pub(super) struct Processes {
     roots: Vec<u32>,
-    /// Children that are there when nobody is connected.
+    /// The number of child processes while no client is connected.
     resident: usize,
 }
 
 impl Processes {
-    /// Call it when nobody is connected.
+    /// Must be called while no client is connected.
     pub(super) fn of(roots: Vec<u32>) -> Self {
         let mut processes = Self { roots, resident: 0 };
         processes.resident = processes.all().len();
         processes
     }
 
-    /// User and system time, with that of children that were waited for.
+    /// User and system time, including that of reaped children.
     pub(super) fn cpu_s(&self) -> Result<f64> {
         self.all().into_iter().map(cpu_s).sum()
     }
 
-    /// The same when the processes that serve a connection have ended: then their time is their parent's.
+    /// Like [`Self::cpu_s`], but first waits until the per-connection processes have exited, so that their time counts for their parent.
     pub(super) async fn settled_cpu_s(&self) -> Result<f64> {
         let settled = async || anyhow::Ok((self.all().len() <= self.resident).then_some(()));
         wait_until("the server's sessions have ended", DEADLINE, settled).await?;
@@ -54,9 +54,9 @@ impl Processes {
 }
 
 fn cpu_s(id: u32) -> Result<f64> {
-    // A session may end between being listed and being read; its parent has its time then.
+    // A session may exit between being listed and being read. Its time then counts for its parent.
     let Ok(stat) = fs::read_to_string(format!("/proc/{id}/stat")) else { return Ok(0.0) };
-    // The name of the program, in parentheses, may hold anything.
+    // The program name, in parentheses, may contain any character.
     let fields = stat.rsplit(')').next().unwrap_or_default().split_whitespace();
     let times = fields.skip(11).take(4).map(|field| field.parse::<f64>().context("unexpected /proc/PID/stat"));
     Ok(times.sum::<Result<f64>>()? / TICKS_PER_SECOND)
@@ -72,7 +72,7 @@ pub(super) struct Daemon {
 impl Daemon {
     /// Starts the server and waits until it listens on `port`. Its output goes to `log`.
     pub(super) async fn start(mut command: Command, port: u16, log: &Path) -> Result<Self> {
-        let output = std::fs::File::create(log).with_context(|| format!("cannot make {}", log.display()))?;
+        let output = std::fs::File::create(log).with_context(|| format!("cannot create {}", log.display()))?;
         command.stdin(Stdio::null()).stdout(output.try_clone()?).stderr(output);
         let child = command.spawn().with_context(|| format!("cannot start {:?}", command.get_program()))?;
         let mut daemon = Self { child };
@@ -80,7 +80,7 @@ impl Daemon {
         wait_until("the server listens", START_DEADLINE, async || {
             if let Some(status) = daemon.child.try_wait()? {
                 let text = std::fs::read_to_string(log).unwrap_or_default();
-                bail!("the server ended with {status}: {}", text.trim());
+                bail!("the server exited with {status}: {}", text.trim());
             }
             Ok(TcpStream::connect_timeout(&address, LOOK).is_ok().then_some(()))
         })
@@ -95,7 +95,7 @@ impl Daemon {
 
 impl Drop for Daemon {
     fn drop(&mut self) {
-        // Nobody is there any more to be told. TERM, not KILL: its workers must end with it.
+        // Errors cannot be reported during drop. Send TERM rather than KILL, so that the server also stops its workers.
         let id = i32::try_from(self.child.id()).ok().and_then(Pid::from_raw);
         let _ = id.map(|id| kill_process(id, Signal::TERM));
         let _ = self.child.wait();
@@ -107,7 +107,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn children_that_have_ended_count() {
+    async fn cpu_time_includes_children_that_have_exited() {
         let own = Processes::of(vec![std::process::id()]);
         let before = own.cpu_s().unwrap();
         let script = "i=0; while [ $i -lt 200000 ]; do i=$((i+1)); done";

@@ -1,4 +1,4 @@
-//! The client of OpenSSH, against its own server and against Flotilla.
+//! Runs OpenSSH's `sftp` client against OpenSSH's server and against Flotilla.
 
 use std::fmt::Write;
 use std::fs;
@@ -15,7 +15,7 @@ use crate::bed::{Bed, PLAIN_ACCOUNT};
 /// Settings of the client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Manner {
-    /// The client's own cipher, and no sync at the server.
+    /// The client's default cipher, and no sync on the server.
     Defaults,
     /// AES-GCM, and a sync before each file counts as sent.
     Synced,
@@ -24,13 +24,13 @@ pub(super) enum Manner {
 /// How `sftp` reaches a server.
 pub(super) struct Sftp {
     dir: PathBuf,
-    /// Folder at the server, with a slash at its end, or nothing.
+    /// The remote folder with a trailing slash, or an empty string.
     folder: String,
     manner: Manner,
 }
 
 impl Sftp {
-    /// A client with files of its own in `dir`, which has the key `user` and the list `known_hosts`.
+    /// Creates a client that keeps its files in `dir`, including the key `user` and `known_hosts`.
     pub(super) fn new(dir: &Path, port: &str, user: &str, folder: String, manner: Manner) -> Result<Self> {
         let at = dir.display();
         let cipher = match manner {
@@ -73,7 +73,7 @@ impl Sftp {
 pub(super) fn make_key(file: &Path) -> Result<()> {
     let mut command = StdCommand::new("ssh-keygen");
     command.args(["-q", "-t", "ed25519", "-N", "", "-f"]).arg(file);
-    ensure!(command.status().context("cannot run ssh-keygen")?.success(), "ssh-keygen made no key");
+    ensure!(command.status().context("cannot run ssh-keygen")?.success(), "ssh-keygen failed to generate a key");
     Ok(())
 }
 
@@ -91,7 +91,7 @@ impl Flotilla {
         let mut nodes = Vec::new();
         for (index, node) in bed.cluster.nodes.iter().enumerate() {
             let dir = dir.join(format!("sftp-client-{index}"));
-            fs::create_dir_all(&dir).with_context(|| format!("cannot make {}", dir.display()))?;
+            fs::create_dir_all(&dir).with_context(|| format!("cannot create {}", dir.display()))?;
             make_key(&dir.join("user"))?;
             let key = dir.join("user.pub").display().to_string();
             let _: Value = bed.cluster.command(0, &["account", "key", "add", PLAIN_ACCOUNT, &key]).await?;

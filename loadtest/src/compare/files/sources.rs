@@ -12,7 +12,7 @@ const BIG_BYTES: u64 = 1 << 30;
 const SMALL_COUNT: usize = 2000;
 const CHUNK_BYTES: usize = 1 << 20;
 
-/// Two kinds of small files: as most business documents are, and as most servers are measured.
+/// Two sizes of small files: one typical of business documents, the other typical of server benchmarks.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Small {
     Document,
@@ -49,7 +49,7 @@ impl Sources {
     }
 
     fn of_size(dir: &Path, big_bytes: u64, small_count: usize) -> Result<Self> {
-        fs::create_dir_all(dir).with_context(|| format!("cannot make {}", dir.display()))?;
+        fs::create_dir_all(dir).with_context(|| format!("cannot create {}", dir.display()))?;
         let sources = Self { dir: dir.to_owned(), big_bytes, small_count };
         let mut random = ChaCha8Rng::seed_from_u64(1);
         let mut chunk = vec![0; CHUNK_BYTES];
@@ -85,7 +85,7 @@ impl Sources {
         self.small_count
     }
 
-    /// The small files and their names, for each of so many clients.
+    /// Divides the small files and their names among `clients` clients.
     pub(super) fn small_shared_by(&self, kind: Small, clients: usize) -> Vec<Vec<(PathBuf, String)>> {
         let mut shares = vec![Vec::new(); clients];
         for number in 0..self.small_count {

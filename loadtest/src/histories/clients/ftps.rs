@@ -21,7 +21,7 @@ pub(in crate::histories) struct FtpsClient {
 
 enum DataConnection {
     Closed,
-    /// TLS begins with the first bytes, so an upload can break before the handshake.
+    /// The TLS handshake starts with the first bytes, so an upload can be interrupted before it.
     Connected(TcpStream),
     Secured(Box<TlsStream<TcpStream>>),
 }
@@ -45,7 +45,7 @@ async fn reply(control: &mut (impl AsyncBufRead + Unpin)) -> Answer<String> {
             ..400 => Ok(line),
             400..500 => Err(Failure::TryAgain(line)),
             552 => Err(Failure::Quota(line)),
-            // The code alone also stands for other refusals.
+            // Other refusals use the same code, so check the text too.
             550 if line.contains("there is no") => Err(Failure::Missing(line)),
             _ => Err(Failure::Refused(line)),
         };
@@ -101,7 +101,7 @@ impl FtpsClient {
     pub(super) async fn size(&mut self, name: &str) -> Answer<u64> {
         match self.call(&format!("SIZE {name}")).await {
             Ok(line) => line[4..].parse().map_err(no_answer),
-            // Clients take any 550 for a missing file here, whatever its text.
+            // Clients treat any 550 here as a missing file, whatever its text.
             Err(Failure::Refused(line)) if line.starts_with("550") => Err(Failure::Missing(line)),
             Err(failure) => Err(failure),
         }
@@ -137,7 +137,7 @@ impl FtpsClient {
         };
         match sent.await {
             Ok(data) => self.data = DataConnection::Secured(data),
-            // The control connection has the reason.
+            // The reason arrives on the control connection.
             Err(error) => return reply(&mut self.control).await.and(Err(no_answer(error))),
         }
         Ok(())
@@ -145,7 +145,7 @@ impl FtpsClient {
 
     pub(super) async fn finish(&mut self) -> Answer<()> {
         if let Ok(mut data) = self.take_data().await {
-            // The reply decides: a node that refuses the upload closes the data connection first.
+            // Only the reply matters: a node that refuses the upload closes the data connection first.
             let _ = data.shutdown().await;
             let _ = data.read_to_end(&mut Vec::new()).await;
         }

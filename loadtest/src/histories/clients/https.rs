@@ -18,7 +18,7 @@ pub(in crate::histories) struct HttpsClient {
 struct Put {
     /// Bounded by the length of the upload.
     body: UnboundedSender<std::io::Result<Bytes>>,
-    /// Ends with the response, or when this value is dropped.
+    /// The task ends when the response arrives or this value is dropped.
     request: JoinHandle<Answer<Bytes>>,
 }
 

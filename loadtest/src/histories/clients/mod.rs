@@ -1,6 +1,6 @@
-//! Clients of SFTP, FTPS and HTTPS whose uploads advance one step at a time, so that a history can hold or break them.
+//! SFTP, FTPS and HTTPS clients whose uploads advance one step at a time, so that a history can pause or interrupt them.
 //!
-//! A client never repeats a request and has no timeouts. Dropping it breaks its connections without a farewell.
+//! A client never retries a request and has no timeouts. Dropping it closes its connections abruptly.
 
 mod ftps;
 mod https;
@@ -39,14 +39,14 @@ impl fmt::Display for Way {
     }
 }
 
-/// How a request has failed, with the server's words.
+/// How a request failed, with the server's message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Failure {
     Missing(String),
     Quota(String),
     /// A final refusal: nothing was changed.
     Refused(String),
-    /// FTP 4xx, SFTP status 4 or HTTP 5xx. During a fault, these also stand for an unknown outcome.
+    /// FTP 4xx, SFTP status 4 or HTTP 5xx. During a fault, these can also mean an unknown outcome.
     TryAgain(String),
     NoAnswer(String),
 }
@@ -84,7 +84,7 @@ pub(super) enum Client {
     Https(HttpsClient),
 }
 
-/// Calls the same method of whichever client it is.
+/// Forwards a method call to the client of the protocol in use.
 macro_rules! forward {
     ($client:ident.$method:ident($($argument:expr),*)) => {
         match $client {
@@ -133,12 +133,12 @@ impl Client {
         forward!(self.send(bytes))
     }
 
-    /// Ends the upload and waits for its receipt.
+    /// Ends the upload and waits for the acknowledgement.
     pub(super) async fn finish(&mut self) -> Answer<()> {
         forward!(self.finish())
     }
 
-    /// Replaces a file that has the new name.
+    /// Replaces any file that already has the new name.
     pub(super) async fn rename(&mut self, from: &str, to: &str) -> Answer<()> {
         forward!(self.rename(from, to))
     }

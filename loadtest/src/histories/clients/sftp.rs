@@ -46,7 +46,7 @@ impl client::Handler for OwnNode {
     }
 }
 
-/// A second handle of the socket, which russh's task would otherwise close in order.
+/// A second handle to the socket, used to cut it. Otherwise russh's task would close it cleanly.
 struct Breaker(std::net::TcpStream);
 
 impl Drop for Breaker {
@@ -57,7 +57,7 @@ impl Drop for Breaker {
 }
 
 pub(in crate::histories) struct SftpClient {
-    /// First, so that the socket is shut before the channel is dropped.
+    /// Declared first, so that the socket is shut down before the channel is dropped.
     _breaker: Breaker,
     stream: ChannelStream<Msg>,
     _session: Handle<OwnNode>,
@@ -77,11 +77,11 @@ impl SftpClient {
         socket.set_nodelay(true).map_err(no_answer)?;
         let breaker = Breaker(socket.as_fd().try_clone_to_owned().map_err(no_answer)?.into());
         let mut config = client::Config::default();
-        // The cheapest exchange: each broken upload costs a login.
+        // Use the cheapest key exchange, because each interrupted upload needs a new login.
         config.preferred.kex = Cow::Borrowed(&[kex::CURVE25519]);
         let mut session = client::connect_stream(Arc::new(config), socket, OwnNode).await.map_err(no_answer)?;
         if !session.authenticate_password(account, password).await.map_err(no_answer)?.success() {
-            return Err(Failure::TryAgain("the login has failed".to_owned()));
+            return Err(Failure::TryAgain("the login failed".to_owned()));
         }
         let channel = session.channel_open_session().await.map_err(no_answer)?;
         channel.request_subsystem(true, "sftp").await.map_err(no_answer)?;
@@ -96,7 +96,7 @@ impl SftpClient {
         self.stream.write_all(&string(packet)).await.map_err(no_answer)?;
         let length = self.stream.read_u32().await.map_err(no_answer)?;
         if length > PACKET_BYTES_MAX {
-            return Err(no_answer(format!("a packet of {length} bytes")));
+            return Err(no_answer(format!("unexpected packet length of {length} bytes")));
         }
         let mut answer = vec![0; length as usize];
         self.stream.read_exact(&mut answer).await.map_err(no_answer)?;
@@ -110,7 +110,7 @@ impl SftpClient {
         let mut answer = self.exchange(&packet).await?;
         let kind = answer.try_get_u8().map_err(no_answer)?;
         if answer.try_get_u32().map_err(no_answer)? != self.request_id {
-            return Err(no_answer("the answer to another request"));
+            return Err(no_answer("the response belongs to another request"));
         }
         if kind != STATUS {
             return Ok(answer);

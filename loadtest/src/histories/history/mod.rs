@@ -1,4 +1,4 @@
-//! One history: its steps are performed one after the other, and each answer is judged by the reference.
+//! Runs one history: performs its steps in order and checks each response against the reference.
 
 mod reads;
 mod uploads;
@@ -17,16 +17,16 @@ use super::tally::{Counted, Tally};
 pub(crate) use reads::Verdict;
 use uploads::Upload;
 
-/// The names as the story shows them. The real ones have a prefix.
+/// The file names shown in reports. The real names have a prefix.
 const NAMES: [&str; 2] = ["x", "y"];
 /// A server treats an upload differently after its first second.
 const PAUSE: Duration = Duration::from_millis(1200);
-/// During a fault, impatient clients leave requests behind in frozen nodes. Patient ones get the late answers.
+/// Client timeouts during a fault. The short one leaves requests behind in frozen nodes; the long one receives the late responses.
 const PATIENCES: [Duration; 2] = [Duration::from_secs(1), Duration::from_secs(6)];
-/// A change of an account reaches all nodes within this time.
+/// An account change reaches all nodes within this time.
 const ACCOUNT_DELAY: Duration = Duration::from_secs(2);
 const QUOTA_SPARE_BYTES: u64 = 2000;
-/// The states of the reference multiply with each unknown outcome, so a history ends after so many.
+/// Each unknown outcome multiplies the states of the reference, so a history ends after this many.
 const UNKNOWN_OUTCOMES_MAX: u64 = 4;
 
 pub(crate) struct History {
@@ -36,9 +36,9 @@ pub(crate) struct History {
     reference: Reference,
     uploads: BTreeMap<TransferId, Upload>,
     sources: Vec<Source>,
-    /// The bytes of each name's latest put that the server has answered.
+    /// For each name, the bytes of the latest put that the server responded to.
     latest_puts: [Option<Source>; 2],
-    /// Moves on with each check, so that each protocol meets each node.
+    /// Advances with each check, so that every protocol is tried on every node.
     rotation: usize,
     begun: Instant,
     story: Vec<String>,
@@ -62,8 +62,8 @@ impl History {
         }
     }
 
-    /// Performs the drawn steps, up to the first answer that breaks a promise. Only a history that has the account to itself
-    /// may change the quota.
+    /// Performs the generated steps until a response violates a guarantee. A history may change the quota only if it has the account to
+    /// itself.
     pub(crate) async fn play(&mut self, seed: u64, has_quota: bool) -> Result<()> {
         self.tally.count(Counted::Histories);
         let mut played = Ok(());
@@ -110,7 +110,7 @@ impl History {
         Ok(())
     }
 
-    /// Takes a file away from its name: by a rename to the other name, or by a deletion.
+    /// Removes a file from its name, either by renaming it to the other name or by deleting it.
     async fn remove(&mut self, name: Name, choice: Choice, is_rename: bool) -> Result<()> {
         let way = self.partner.way(choice);
         let Some(mut connection) = self.connect(way, None).await? else { return Ok(()) };
@@ -128,10 +128,10 @@ impl History {
         self.note_answer(way, &text, &answer);
         match answer {
             Ok(()) => {
-                ensure!(self.reference.acknowledged(change), "an operation succeeded that must be refused");
+                ensure!(self.reference.acknowledged(change), "an operation succeeded that should have been refused");
                 self.tally.count(counted);
             }
-            Err(Failure::Missing(_)) => ensure!(self.reference.saw_no_file(name), "an acknowledged file is denied"),
+            Err(Failure::Missing(_)) => ensure!(self.reference.saw_no_file(name), "an acknowledged file is reported as missing"),
             Err(failure) if self.is_unknown(&failure, since) => self.unknown(change),
             Err(failure) => self.justify(&failure, since, self.reference.may_refuse(change))?,
         }
@@ -139,7 +139,7 @@ impl History {
         if is_rename { self.check(1 - name).await } else { Ok(()) }
     }
 
-    /// `None` if a fault has prevented the login.
+    /// Returns `None` if a fault prevented the login.
     async fn connect(&mut self, way: Way, unasked: Option<&str>) -> Result<Option<Connection>> {
         let since = Instant::now();
         match self.partner.connect(way, unasked, self.patience).await {
@@ -151,7 +151,7 @@ impl History {
         }
     }
 
-    /// Whether a change that has failed in this way may have happened nevertheless.
+    /// Whether a change that failed in this way may still have taken effect.
     fn is_unknown(&self, failure: &Failure, since: Instant) -> bool {
         matches!(failure, Failure::TryAgain(_) | Failure::NoAnswer(_)) && self.partner.faults.touches(since)
     }
@@ -190,7 +190,7 @@ impl History {
         self.note(format!("{way}: {request}: {answer}"));
     }
 
-    /// The broken promise, all steps up to it, and what the reference expects.
+    /// Describes the violated guarantee, all steps leading up to it, and what the reference expects.
     pub(crate) fn report(&self, breach: &anyhow::Error) -> String {
         let expected = |name: Name| format!("expected under {}: {}", NAMES[name], self.reference.expectation(name));
         let (number, story) = (self.number, self.story.join("\n"));

@@ -12,23 +12,23 @@ use crate::histories::partner::Connection;
 use crate::histories::reference::{Name, describe};
 use crate::histories::tally::Counted;
 
-/// HTTPS may serve a former version until the node has applied the change. That takes milliseconds on an idle machine.
+/// HTTPS may serve an older version until the node has applied the change. That takes milliseconds on an idle machine.
 const STALE_TOLERATED: Duration = Duration::from_secs(10);
-/// No drawn fault leaves all nodes without a majority for so long.
+/// No generated fault leaves all nodes without a majority for this long.
 const FAULT_TOLERATED: Duration = Duration::from_secs(60);
 
-/// The result of reads that broke no promise.
+/// The result of reads that violated no guarantee.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Verdict {
     Confirmed,
-    /// A fault has prevented an answer.
+    /// A fault prevented a response.
     Open,
-    /// A node without a majority serves the version that it knows.
+    /// A node without a majority served its latest local version.
     Stale,
 }
 
 impl History {
-    /// Reads a name through each protocol, each on another node.
+    /// Reads a name through each protocol, each on a different node.
     pub(super) async fn check(&mut self, name: Name) -> Result<()> {
         self.rotation += 1;
         for (index, protocol) in Protocol::ALL.into_iter().enumerate() {
@@ -40,7 +40,7 @@ impl History {
         Ok(())
     }
 
-    /// A former version could also mean that the current one is lost, so some node has to show the current one.
+    /// An older version could also mean that the current one is lost, so at least one node must serve the current one.
     async fn find_current(&mut self, name: Name, protocol: Protocol) -> Result<()> {
         let begun = Instant::now();
         loop {
@@ -69,7 +69,7 @@ impl History {
         Ok(Verdict::Confirmed)
     }
 
-    /// For a verification that may come after `Files.uploadLifetime`.
+    /// Call this before a verification that may run after `Files.uploadLifetime` has passed.
     pub(crate) fn let_parts_expire(&mut self) {
         self.reference.let_parts_expire();
     }
@@ -90,7 +90,7 @@ impl History {
         Ok(verdict)
     }
 
-    /// The outer `None`: a fault has prevented an answer. The inner one: there is no such file.
+    /// The outer `None` means that a fault prevented a response. The inner `None` means that the file does not exist.
     pub(super) async fn size(
         &mut self,
         connection: &mut Connection,
@@ -120,12 +120,12 @@ impl History {
         answer
     }
 
-    /// During a fault an answer about a complete file may be stale, and then excludes no state of the reference.
+    /// During a fault, a response about a complete file may be stale, and then rules out no state of the reference.
     async fn read_file_or_part(&mut self, mut connection: Connection, name: Name) -> Result<Verdict> {
         let begun = Instant::now();
         let Some(size) = self.size(&mut connection, name, "").await? else { return Ok(Verdict::Open) };
         let Some(length) = size else {
-            ensure!(self.reference.saw_size(name, None), "an acknowledged file is denied");
+            ensure!(self.reference.saw_size(name, None), "an acknowledged file is reported as missing");
             self.partner.release(connection, &Ok(()));
             return Ok(Verdict::Confirmed);
         };
@@ -146,14 +146,14 @@ impl History {
                 });
             }
             Ok(bytes) => ensure!(self.reference.saw_file(name, &bytes), "a download has the wrong contents"),
-            Err(Failure::Missing(_)) => ensure!(self.reference.saw_no_file(name), "an acknowledged file is denied"),
+            Err(Failure::Missing(_)) => ensure!(self.reference.saw_no_file(name), "an acknowledged file is reported as missing"),
             Err(Failure::Refused(_) | Failure::TryAgain(_)) if self.reference.may_show_part(name) => {}
             Err(failure) => return self.justify(&failure, since, false).map(|()| Verdict::Open),
         }
         Ok(Verdict::Confirmed)
     }
 
-    /// A version that HTTPS delivers may be stale, so it excludes no state of the reference.
+    /// A version served over HTTPS may be stale, so it rules out no state of the reference.
     async fn read_file(&mut self, mut connection: Connection, name: Name) -> Result<Verdict> {
         let begun = Instant::now();
         loop {
@@ -164,11 +164,11 @@ impl History {
                     if self.partner.faults.touches(begun) {
                         return Ok(Verdict::Stale);
                     }
-                    ensure!(begun.elapsed() < STALE_TOLERATED, "a node keeps serving a former version");
+                    ensure!(begun.elapsed() < STALE_TOLERATED, "a node keeps serving an outdated version");
                     tokio::time::sleep(RETRY_PAUSE).await;
                 }
                 Err(Failure::Missing(_)) => {
-                    ensure!(self.reference.saw_no_file(name), "an acknowledged file is denied");
+                    ensure!(self.reference.saw_no_file(name), "an acknowledged file is reported as missing");
                     break;
                 }
                 Err(failure) => return self.justify(&failure, connection.since, false).map(|()| Verdict::Open),

@@ -11,7 +11,7 @@ use crate::histories::partner::Connection;
 use crate::histories::reference::{Change, Name, Piece, TransferId};
 use crate::histories::tally::Counted;
 
-/// A server may end an upload that is open and silent for so long.
+/// A server may end an open upload that has been idle for this long.
 const SILENCE_TOLERATED: Duration = Duration::from_secs(15);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -31,7 +31,7 @@ pub(super) struct Upload {
     opening: Opening,
     /// All bytes of this upload.
     piece: Piece,
-    /// The offset in the source up to which they were sent.
+    /// The offset in the source up to which bytes have been sent.
     sent_to: usize,
     prepared: Instant,
 }
@@ -44,7 +44,7 @@ impl History {
         let earlier = self.latest_puts[name].filter(|_| matches!(plan.action, Action::Repeat | Action::Resume));
         let source = earlier.unwrap_or(plan.source);
         self.sources.push(source);
-        // Writing over the beginning of a longer file would leave its end, which the server refuses.
+        // Overwriting the start of a longer file would leave its tail in place, which the server refuses.
         let can_cover = way.protocol == Protocol::Sftp && self.reference.longest_file(name) <= source.length;
         let (purpose, opening) = match plan.action {
             Action::Append => (Purpose::Append, Opening::Append(0)),
@@ -100,7 +100,7 @@ impl History {
         upload.sent_to = first.to;
         self.reference.sent(first);
         self.note_answer(way, &format!("#{id} open {} as {opening:?} for {piece}", NAMES[name]), &answer);
-        // The resume's conflicts must be judged before its own mark makes one.
+        // Check the resume's conflicts first, because its own mark would create one.
         if let (Purpose::Restart, Err(failure)) = (purpose, &answer) {
             let has_conflict = self.reference.may_refuse(Change::Commit(id, piece));
             self.justify(failure, upload.connection.since, has_conflict)?;
@@ -108,7 +108,7 @@ impl History {
         if overwrites && way.protocol != Protocol::Https {
             let mark = Change::Mark(name, piece.source);
             match &answer {
-                Ok(()) => ensure!(self.reference.acknowledged(mark), "an overwrite began that must be refused"),
+                Ok(()) => ensure!(self.reference.acknowledged(mark), "an overwrite started that should have been refused"),
                 Err(failure) if self.is_unknown(failure, upload.connection.since) => self.unknown(mark),
                 Err(_) => self.reference.possible(mark),
             }
@@ -173,7 +173,7 @@ impl History {
                     Purpose::Continue if self.reference.is_resume(id) => Counted::Resumes,
                     Purpose::Continue | Purpose::Append => Counted::Appends,
                 };
-                ensure!(self.reference.acknowledged(commit), "an upload succeeded although its beginning has changed");
+                ensure!(self.reference.acknowledged(commit), "an upload succeeded although the bytes that it extends have changed");
                 self.tally.count(counted);
                 self.latest_puts[name].take_if(|source| *source == upload.piece.source);
                 self.partner.release(upload.connection, &Ok(()));
@@ -187,10 +187,10 @@ impl History {
         self.check(name).await
     }
 
-    /// The upload has certainly not become a file.
+    /// Handles an upload that definitely did not become a file.
     async fn failed(&mut self, id: TransferId, upload: Upload, failure: Failure) -> Result<()> {
         let Upload { connection, name, piece, prepared, .. } = upload;
-        // A tight quota may cost a part its bytes, and may end a PUT before the client has read the reason.
+        // With a tight quota, a part may lose its bytes, and a PUT may be closed before the client has read the reason.
         let has_reason = self.reference.may_refuse(Change::Commit(id, piece))
             || prepared.elapsed() > SILENCE_TOLERATED
             || self.is_quota_tight(prepared) && (piece.from > 0 || matches!(failure, Failure::NoAnswer(_)));

@@ -1,4 +1,4 @@
-//! Contents of files as pieces of the history's sources. A source is a local file of a client, named by a letter.
+//! Represents file contents as pieces of the history's sources. A source is a client's local file, named by a letter.
 
 use std::fmt;
 use std::sync::LazyLock;
@@ -8,10 +8,10 @@ use rand::{RngCore, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
 pub(in crate::histories) const SOURCE_BYTES_MAX: usize = 512 << 10;
-/// Shorter agreements between unknown bytes and a source may be chance.
+/// A shorter match between unknown bytes and a source could be a coincidence.
 const MATCH_BYTES_MIN: usize = 4;
 
-/// Each source is a slice of these bytes with a beginning of its own, so making one costs nothing.
+/// Each source is a slice of these bytes at a different offset, so creating one costs nothing.
 static NOISE: LazyLock<Bytes> = LazyLock::new(|| {
     let mut noise = vec![0; 2 * SOURCE_BYTES_MAX];
     ChaCha8Rng::seed_from_u64(0).fill_bytes(&mut noise);
@@ -20,7 +20,7 @@ static NOISE: LazyLock<Bytes> = LazyLock::new(|| {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(in crate::histories) struct Source {
-    /// Below 26, and unique in its history.
+    /// Less than 26, and unique within the history.
     pub(in crate::histories) number: u8,
     pub(in crate::histories) length: usize,
 }
@@ -46,7 +46,7 @@ pub(in crate::histories) struct Piece {
 
 impl Piece {
     pub(in crate::histories) fn bytes(self) -> Bytes {
-        // The length takes part, so that the same letter has other bytes in another history.
+        // The offset depends on the length, so that the same letter has different bytes in another history.
         let start = usize::from(self.source.number) * (SOURCE_BYTES_MAX / 32) + self.source.length % 16_381;
         NOISE.slice(start + self.from..start + self.to)
     }

@@ -1,7 +1,7 @@
-//! The reference: all states of two names that agree with the answers so far. It is pure, and knows no protocol.
+//! The reference model: all states of two names that are consistent with the responses so far. It is pure and protocol-independent.
 //!
-//! An operation with an unknown outcome adds states, and each answer removes those that contradict it. A method that would
-//! remove the last state returns `false` and changes nothing: the cluster has then broken a promise.
+//! An operation with an unknown outcome adds states, and each response removes the states that contradict it. A method that would remove
+//! the last state returns `false` and changes nothing: the cluster has violated a guarantee.
 
 mod contents;
 #[cfg(test)]
@@ -17,7 +17,7 @@ pub(super) use world::{Change, Name, TransferId};
 
 pub(super) struct Reference {
     worlds: BTreeSet<World>,
-    /// The highest offset that was sent of each source. No part is longer.
+    /// For each source, the highest offset sent. No part can be longer than that.
     sent: BTreeMap<Source, usize>,
     /// Every version that each name may have had.
     versions: [BTreeSet<Contents>; 2],
@@ -30,7 +30,7 @@ impl Default for Reference {
 }
 
 impl Reference {
-    /// Replaces each world by its successors, and adds those in which pending changes have happened since.
+    /// Replaces each world with its successors, and adds the worlds in which pending changes have taken effect since.
     fn advance(&mut self, successors: impl Fn(&World) -> Vec<World>) -> bool {
         let mut unvisited: Vec<World> = self.worlds.iter().flat_map(successors).collect();
         if unvisited.is_empty() {
@@ -104,7 +104,7 @@ impl Reference {
         });
     }
 
-    /// An append without a size question extends the file that is there now.
+    /// An append without a size query extends the current file.
     pub(super) fn begin_append(&mut self, id: TransferId, name: Name) {
         self.update(|world| {
             let entry = &world.entries[name];
@@ -113,8 +113,8 @@ impl Reference {
         });
     }
 
-    /// A transfer will continue whatever has the reported size. `None` stands for "no such file". A size that `may_be_stale`
-    /// can also be that of a former version, to which nothing can be added.
+    /// Begins a transfer that continues the file or part with the reported size. `None` means "no such file". A size that `may_be_stale`
+    /// can also belong to an older version, which cannot be extended.
     pub(super) fn begin_at_size(
         &mut self,
         id: TransferId,
@@ -152,12 +152,12 @@ impl Reference {
         });
     }
 
-    /// Whether the transfer may continue the part of another source. No server could notice that mistake of a client.
+    /// Whether the transfer may continue a part of another source. No server could detect this client error.
     pub(super) fn would_mix(&self, id: TransferId, source: Source) -> bool {
         self.bases(id).any(|base| matches!(base, Base::Part(other) if *other != source))
     }
 
-    /// Whether the transfer certainly continues a part.
+    /// Whether the transfer definitely continues a part.
     pub(super) fn is_resume(&self, id: TransferId) -> bool {
         self.bases(id).all(|base| matches!(base, Base::Part(_)))
     }
@@ -210,7 +210,7 @@ impl Reference {
         self.entries(name).any(|entry| !shown_with_size(entry, size, &self.sent).is_empty())
     }
 
-    /// Whether the current version or a former one has this size.
+    /// Whether the current version or an earlier one has this size.
     pub(super) fn has_version_of_size(&self, name: Name, size: usize) -> bool {
         self.versions[name].iter().any(|file| file.length() == size)
     }
@@ -225,7 +225,7 @@ impl Reference {
         self.entries(name).filter_map(|entry| entry.file.as_ref()).any(|file| file.equals(bytes))
     }
 
-    /// Describes the current or former version that has these bytes.
+    /// Describes the current or earlier version that has these bytes.
     pub(super) fn version_with(&self, name: Name, bytes: &[u8]) -> Option<String> {
         self.versions[name].iter().find(|file| file.equals(bytes)).map(Contents::to_string)
     }

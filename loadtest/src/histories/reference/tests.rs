@@ -40,7 +40,7 @@ fn only_the_first_of_two_appends_may_succeed() {
 }
 
 #[test]
-fn a_resume_must_not_take_the_old_file_for_its_beginning() {
+fn a_resume_must_not_continue_the_old_file() {
     let mut reference = with_part();
     assert!(!reference.saw_size(0, Some(151)) && !reference.saw_size(0, None));
     assert!(reference.begin_at_size(1, 0, Some(OLD.length), false) && reference.is_resume(1));
@@ -63,7 +63,7 @@ fn a_part_hides_the_old_file_from_sftp_and_ftps_only() {
 }
 
 #[test]
-fn a_newer_file_ends_the_part_and_its_resume() {
+fn a_newer_file_invalidates_the_part_and_its_resume() {
     let mut reference = with_part();
     assert!(reference.begin_at_size(1, 0, Some(140), false));
     put(&mut reference, 2, LINE);
@@ -72,7 +72,7 @@ fn a_newer_file_ends_the_part_and_its_resume() {
 }
 
 #[test]
-fn nothing_can_be_added_to_a_stale_size() {
+fn an_append_at_a_stale_size_cannot_succeed() {
     let mut reference = with_old_file();
     put(&mut reference, 1, LINE);
     assert!(!reference.begin_at_size(2, 0, Some(OLD.length), false));
@@ -93,7 +93,7 @@ fn an_unanswered_change_may_happen_late_but_only_once() {
 }
 
 #[test]
-fn a_refused_edit_gives_back_only_a_longer_file() {
+fn a_refused_edit_restores_only_a_longer_file() {
     let mut reference = with_old_file();
     assert!(reference.acknowledged(Change::Mark(0, LINE)));
     reference.edit_refused(0, LINE);

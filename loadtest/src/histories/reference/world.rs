@@ -12,12 +12,12 @@ pub(in crate::histories) type TransferId = usize;
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Entry {
     pub(super) file: Option<Contents>,
-    /// The newest overwrite by SFTP or FTPS, until it is complete or something else takes the name.
+    /// The latest overwrite by SFTP or FTPS, until it completes or something else replaces it.
     pub(super) part: Option<Source>,
 }
 
 impl Entry {
-    /// A part must be shown in place of an older file. Under a free name it may be shown or not.
+    /// A part must be shown in place of an older file. If there is no file, showing the part is optional.
     pub(super) fn hides_file(&self) -> bool {
         self.part.is_some() && self.file.is_some()
     }
@@ -31,7 +31,7 @@ impl Entry {
 /// The bytes that come before those of a transfer.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Base {
-    /// A whole put, which replaces anything.
+    /// A complete put, which replaces any existing contents.
     Nothing,
     /// An append to this version, or to a missing file.
     File(Option<Contents>),
@@ -55,7 +55,7 @@ pub(in crate::histories) enum Change {
     Mark(Name, Source),
     /// A transfer of these bytes becomes a file.
     Commit(TransferId, Piece),
-    /// To the other name. HTTPS does not see parts.
+    /// A rename to the other name. HTTPS does not see parts.
     Rename {
         from: Name,
         sees_parts: bool,
@@ -119,7 +119,7 @@ impl World {
         }
     }
 
-    /// When HTTPS takes a hidden file away, the part may stay: no resume can join the two any more.
+    /// When HTTPS removes a hidden file, the part may remain, because no resume can mix the two any more.
     fn without_file(mut self, name: Name, sees_parts: bool) -> Vec<Self> {
         let part = self.entries[name].part.filter(|_| !sees_parts);
         self.set(name, Entry { file: None, part });

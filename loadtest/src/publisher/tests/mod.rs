@@ -1,4 +1,4 @@
-//! The client against a server of the contract, over real TLS.
+//! Tests the client against a mock server, over real TLS.
 
 pub(crate) mod server;
 
@@ -20,8 +20,8 @@ async fn publish(target: Target, window: u64, until: Until) -> Result<Published>
     .await
 }
 
-/// The server holds its answers until the whole window is there: a client that keeps fewer on the way hangs. The widest
-/// window is larger than what the client and the kernel buffer.
+/// The server withholds its responses until the whole window has arrived, so a client that keeps fewer events in flight hangs. The widest
+/// window exceeds the buffers of the client and the kernel.
 #[tokio::test]
 async fn a_window_is_kept_full() {
     for (window, total) in [(1, 50), (64, 1000), (512, 3000), (16_384, 20_000)] {
@@ -43,8 +43,8 @@ async fn a_run_ends_in_time_with_every_event_acknowledged() {
 }
 
 #[tokio::test]
-async fn a_fixed_rate_waits_for_no_answer() {
-    // The server answers the lead-in of 40, and then nothing until it has the rest.
+async fn a_fixed_rate_does_not_wait_for_responses() {
+    // The server acknowledges the 40 lead-in events, and then nothing until the rest have arrived.
     let server = Server::start(Behaviour::Groups { size: 40, total: 80 }).await.unwrap();
     let target = server.target.clone();
     let published = on_own_thread("publisher", async move {
@@ -64,7 +64,7 @@ async fn a_fixed_rate_waits_for_no_answer() {
 }
 
 #[tokio::test]
-async fn every_way_of_refusing_ends_the_run() {
+async fn every_kind_of_refusal_ends_the_run() {
     for (behaviour, said) in [
         (Behaviour::RefuseEvent(30), "an event was refused: queue-full: no room"),
         (Behaviour::RefuseRequest("401 Unauthorized", "who are you?"), "refused with 401: who are you?"),

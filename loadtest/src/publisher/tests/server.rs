@@ -1,4 +1,4 @@
-//! A small server that speaks the contract of `POST /events/stream` over real TLS, strictly.
+//! A small, strict mock of `POST /events/stream` over real TLS.
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
@@ -21,15 +21,15 @@ pub(crate) const PASSWORD: &str = "a password: with colons";
 /// How the server treats the stream.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Behaviour {
-    /// Answers when this many events wait, or when `total` were read.
+    /// Responds once `size` events are waiting, or once `total` events have been read.
     Groups { size: u64, total: u64 },
-    /// As soon as a chunk is read, in pieces that respect no boundary.
+    /// Responds as soon as a chunk is read, in pieces that ignore line and chunk boundaries.
     Shredded,
-    /// Refuses the event of this number, counted from 1.
+    /// Refuses the event with this 1-based number.
     RefuseEvent(u64),
     /// Refuses the request with this status line and body.
     RefuseRequest(&'static str, &'static str),
-    /// Ends the connection after this many events.
+    /// Closes the connection after this many events.
     Cut(u64),
 }
 
@@ -64,7 +64,7 @@ impl Server {
         let acceptor = TlsAcceptor::from(Arc::new(server));
         let events = Arc::new(AtomicU64::new(0));
         let counter = Arc::clone(&events);
-        // One connection: its result is the test's.
+        // Serve one connection. The test receives its result.
         let accepting = tokio::spawn(async move {
             let (stream, _) = listener.accept().await?;
             serve(acceptor, stream, behaviour, &counter).await
@@ -72,7 +72,7 @@ impl Server {
         Ok(Self { target, events, accepting })
     }
 
-    /// The server's word on the connection, when it is over.
+    /// Waits for the connection to end, and returns the server's result.
     pub(crate) async fn finish(self) -> Result<u64> {
         self.accepting.await??;
         Ok(self.events.load(Ordering::Relaxed))

@@ -1,4 +1,4 @@
-//! Both runs side by side, as data.
+//! The data for a side-by-side comparison of two runs.
 
 use serde::Serialize;
 
@@ -16,25 +16,25 @@ pub(super) struct Difference {
     pub(super) nodes: Vec<Subject>,
 }
 
-/// Which run it is.
+/// Identifies one of the two runs.
 #[derive(Debug, Serialize)]
 pub(super) struct Side {
     pub(super) scenario: String,
     pub(super) started_at: String,
     pub(super) program: String,
     pub(super) passed: bool,
-    /// Loads and nodes that the other run has not.
+    /// Loads and nodes that are missing from the other run.
     pub(super) only_here: Vec<String>,
 }
 
-/// A load or a node of both runs.
+/// A load or node that appears in both runs.
 #[derive(Debug, Serialize)]
 pub(super) struct Subject {
     pub(super) name: String,
     pub(super) figures: Vec<Figure>,
 }
 
-/// Loads and nodes are matched by their names, in the order of the later run.
+/// Matches loads and nodes by name, in the order of the later run.
 pub(super) fn difference(before: &Run, after: &Run) -> Difference {
     let loads = matched(&before.loads, &after.loads, |load| &load.name);
     let nodes = matched(&before.nodes, &after.nodes, |node| &node.name);
@@ -129,7 +129,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_run_is_as_good_as_itself() {
+    fn a_run_does_not_differ_from_itself() {
         let difference = difference(&sample::run(), &sample::run());
         assert!(difference.warnings.is_empty(), "{:?}", difference.warnings);
         assert_eq!((difference.loads.len(), difference.nodes.len()), (2, 3));
@@ -139,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn what_changed_is_judged() {
+    fn changes_are_rated_as_better_or_worse() {
         let (before, mut after) = (sample::run(), sample::run());
         after.loads[0].totals.acknowledged *= 2;
         after.loads[0].latency.as_mut().unwrap().p99_ms = 24.0;
@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn what_only_one_run_has_is_named() {
+    fn loads_and_nodes_of_only_one_run_are_listed() {
         let (mut before, mut after) = (sample::run(), sample::run());
         before.loads[0].name = "downloads".to_owned();
         after.nodes.truncate(2);
@@ -175,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn other_circumstances_are_warned_of() {
+    fn different_conditions_produce_warnings() {
         let (before, mut after) = (sample::run(), sample::run());
         (after.scenario, after.seed, after.duration_s) = ("burst".to_owned(), 8, 40.0);
         after.machine.processors = 4;
@@ -191,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn runs_without_anything_differ_in_nothing() {
+    fn empty_runs_have_no_differences() {
         let difference = difference(&sample::empty(), &sample::run());
         assert!(difference.loads.is_empty() && difference.nodes.is_empty());
         assert_eq!(difference.after.only_here.len(), 5);

@@ -1,11 +1,11 @@
-//! One figure of both runs, and what its change means.
+//! One figure in both runs, and whether it improved.
 
 use serde::Serialize;
 
 /// A value that differs by less than this share counts as the same.
 const SAME_WITHIN: f64 = 0.05;
 
-/// Which way is better.
+/// Which direction is better.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Better {
     Higher,
@@ -18,7 +18,7 @@ pub(super) enum Verdict {
     Better,
     Worse,
     Same,
-    /// One side has no such figure.
+    /// One of the runs lacks this figure.
     Unknown,
 }
 
@@ -39,7 +39,7 @@ pub(super) struct Figure {
     pub(super) unit: &'static str,
     pub(super) before: Option<f64>,
     pub(super) after: Option<f64>,
-    /// After to before; none if a side has no value, or nothing was before.
+    /// The later value divided by the earlier one. `None` if either is missing or the earlier one is zero.
     pub(super) ratio: Option<f64>,
     pub(super) verdict: Verdict,
 }
@@ -65,7 +65,7 @@ impl Figure {
 }
 
 fn verdict(better: Better, before: f64, after: f64) -> Verdict {
-    // A little more, so that 105 is within 5 % of 100 whatever floating point makes of it.
+    // Add a small tolerance, so that 105 is within 5 % of 100 despite floating-point error.
     if (after - before).abs() <= before.abs() * (SAME_WITHIN + 1e-9) {
         return Verdict::Same;
     }
@@ -81,7 +81,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn five_percent_is_the_same() {
+    fn a_change_of_up_to_five_percent_counts_as_the_same() {
         let cases = [
             (Better::Higher, 100.0, 105.0, Verdict::Same),
             (Better::Higher, 100.0, 95.0, Verdict::Same),
@@ -101,7 +101,7 @@ mod tests {
     }
 
     #[test]
-    fn a_figure_that_is_missing_is_neither() {
+    fn a_missing_figure_is_neither_better_nor_worse() {
         for (before, after) in [(None, Some(1.0)), (Some(1.0), None), (Some(f64::NAN), Some(1.0))] {
             let figure = Figure::of("figure", "", Better::Lower, before, after);
             assert_eq!((figure.ratio, figure.verdict), (None, Verdict::Unknown));

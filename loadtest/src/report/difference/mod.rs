@@ -1,4 +1,4 @@
-//! How two runs of one scenario differ: what became better, what became worse.
+//! Compares two runs of one scenario and shows what improved and what got worse.
 
 mod compare;
 mod figure;
@@ -23,7 +23,7 @@ pub(crate) struct DifferenceArguments {
     json: bool,
 }
 
-/// Prints how the later run stands beside the earlier one.
+/// Prints how the later run compares with the earlier one.
 pub(crate) fn run(arguments: &DifferenceArguments) -> Result<()> {
     let difference = compare::difference(&files::read(&arguments.before)?, &files::read(&arguments.after)?);
     if arguments.json {

@@ -1,4 +1,4 @@
-//! The difference for people.
+//! Formats the comparison for the terminal.
 
 use std::fmt::Write;
 
@@ -7,7 +7,7 @@ use super::compare::{Difference, Side, Subject};
 use super::figure::Figure;
 use crate::terminal::{printable, table};
 
-/// A table of all figures, and below it what it does not say.
+/// A table of all figures, followed by notes on what it leaves out.
 pub(super) fn text(difference: &Difference) -> String {
     let Difference { before, after, warnings, loads, nodes } = difference;
     let mut text = String::new();
@@ -34,7 +34,7 @@ fn name(side: &Side) -> String {
     format!("{} of {}, program {}{verdict}", side.scenario, side.started_at, side.program)
 }
 
-/// The subject's name stands in its first row only.
+/// The subject's name appears only in its first row.
 fn rows(subject: &Subject) -> Vec<[String; 7]> {
     let row = |(index, figure): (usize, &Figure)| {
         let name = if index == 0 { subject.name.clone() } else { String::new() };
@@ -52,7 +52,7 @@ fn rows(subject: &Subject) -> Vec<[String; 7]> {
     subject.figures.iter().enumerate().map(row).collect()
 }
 
-/// Figures without a unit are counts: no fractions.
+/// Figures without a unit are counts, and are shown without decimals.
 fn value(figure: &Figure, value: Option<f64>) -> String {
     match value {
         Some(value) if figure.unit.is_empty() => count(value as u64),
@@ -67,7 +67,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn figures_warnings_and_what_is_missing() {
+    fn the_text_shows_figures_warnings_and_missing_items() {
         let (before, mut after) = (sample::run(), sample::run());
         after.seed = 8;
         after.loads[0].latency.as_mut().unwrap().p50_ms = 2.0;
@@ -87,7 +87,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_in_common() {
+    fn runs_with_nothing_in_common_are_reported_as_such() {
         let shown = text(&difference(&sample::empty(), &sample::empty()));
         assert!(shown.contains("The runs have nothing in common."), "{shown}");
     }

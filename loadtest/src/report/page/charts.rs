@@ -1,10 +1,10 @@
-//! The charts of the page: which figures of the run each of them shows. [`super::chart`] draws them.
+//! Selects the data for each chart on the page. [`super::chart`] draws them.
 
 use super::super::run::{Interval, LoadRecord, NodeRecord, Quantile, Run, Sample};
 use super::chart::{Across, Backdrop, Chart, Layout, Line, Point, Reduction, Unit, Up, figures, series_class};
 use super::{Section, text};
 
-/// A load whose peak is smaller than this part of another's would be a flat line beside it: it gets a chart of its own.
+/// A load whose peak is below this fraction of another load's peak would look flat next to it, so it gets its own chart.
 const FLAT: f64 = 0.04;
 
 /// How many operations were acknowledged over time.
@@ -37,7 +37,7 @@ fn throughput_chart<'a>(run: &Run, backdrop: &'a Backdrop, index: usize, group: 
     Chart {
         id: format!("throughput-{index}"),
         title: title(run, group, groups),
-        note: "operations acknowledged a second",
+        note: "operations acknowledged per second",
         across: Across::Time { span_s: backdrop.span_s },
         up: Up { unit: Unit::PerSecond, is_logarithmic: false },
         lines: group.iter().map(line).collect(),
@@ -46,7 +46,7 @@ fn throughput_chart<'a>(run: &Run, backdrop: &'a Backdrop, index: usize, group: 
     }
 }
 
-/// The legend has all names: here they are only where they are few.
+/// The title lists the names only if there are few. The legend always has all of them.
 fn title(run: &Run, group: &[usize], groups: usize) -> String {
     match group {
         _ if groups == 1 => "All loads".to_owned(),
@@ -56,7 +56,7 @@ fn title(run: &Run, group: &[usize], groups: usize) -> String {
     }
 }
 
-/// Loads of similar size, largest first, by their indices; each group in the order of the run.
+/// Groups the indices of loads of similar size, largest group first. Each group keeps the order of the run.
 fn groups(run: &Run) -> Vec<Vec<usize>> {
     let peak =
         |load: &LoadRecord| load.intervals.iter().map(|interval| interval.acknowledged).max().unwrap_or(0) as f64;
@@ -65,7 +65,7 @@ fn groups(run: &Run) -> Vec<Vec<usize>> {
     let mut groups: Vec<(f64, Vec<usize>)> = Vec::new();
     for (index, peak) in by_peak {
         match groups.last_mut() {
-            // A load without operations is flat in each chart.
+            // A load without operations is flat in any chart.
             Some((highest, group)) if peak == 0.0 || peak >= *highest * FLAT => group.push(index),
             _ => groups.push((peak, vec![index])),
         }
@@ -79,10 +79,10 @@ fn groups(run: &Run) -> Vec<Vec<usize>> {
         .collect()
 }
 
-/// Intervals farther apart have a gap between them, in which nothing ended.
+/// Intervals that are further apart than this have a gap between them, in which no operation finished.
 const GAP_S: f64 = 1.5;
 
-/// How long operations took over time. Each load has a chart, since percentiles of different operations do not compare.
+/// Latency over time. Each load has its own chart, because percentiles of different operations are not comparable.
 pub(super) fn latency(run: &Run, backdrop: &Backdrop) -> Option<Section> {
     let answered = |load: &LoadRecord| load.intervals.iter().any(|interval| interval.acknowledged > 0);
     let loads = run.loads.iter().enumerate().filter(|(_, load)| answered(load));
@@ -128,13 +128,13 @@ fn points(intervals: &[Interval], of: fn(&Interval) -> f64) -> Vec<Point> {
     points
 }
 
-/// When operations failed, if any did.
+/// Failures over time, if there were any.
 pub(super) fn failures(run: &Run, backdrop: &Backdrop) -> Option<Section> {
     let line = |(index, load): (usize, &LoadRecord)| Line {
         name: load.name.clone(),
         class: series_class(index),
         points: load.intervals.iter().map(|of| Point::new(of.at_s + 0.5, of.failed as f64)).collect(),
-        // To the very end: what times out does so after the load.
+        // Cover the whole span, because timeouts can occur after the load has ended.
         reduction: Reduction::Rate { until_s: backdrop.span_s },
         has_end_label: false,
     };
@@ -157,11 +157,10 @@ pub(super) fn failures(run: &Run, backdrop: &Backdrop) -> Option<Section> {
     Some(Section { id: "failures", title: "Failures", content: figures(&[chart], Layout::Alone) })
 }
 
-/// Beyond 99.9999 % no run has enough operations.
+/// No run has enough operations for percentiles beyond 99.9999 %.
 const NINES: f64 = 6.0;
 
-/// Which share of the operations was answered within which time. The axis gives each further nine the same room, since loads differ in
-/// the tail.
+/// The latency distribution. The axis gives each additional nine the same width, because loads differ in the tail.
 pub(super) fn distribution(run: &Run) -> Option<Section> {
     let loads = run.loads.iter().enumerate().filter(|(_, load)| !load.distribution.is_empty());
     let shown: Vec<(usize, &LoadRecord)> = loads.collect();
@@ -184,7 +183,7 @@ pub(super) fn distribution(run: &Run) -> Option<Section> {
     Some(Section { id: "distribution", title: "Latency distribution", content: figures(&[chart], Layout::Alone) })
 }
 
-/// The largest latency is a dot at the right end: no axis has room for infinitely many nines.
+/// The maximum latency is a dot at the right end, because it would need infinitely many nines.
 fn distribution_line(index: usize, load: &LoadRecord, to: f64) -> Line {
     let point = |of: &Quantile| match nines(of.quantile) {
         Some(nines) => vec![Point::new(nines.min(to), of.latency_ms)],
@@ -199,7 +198,7 @@ fn distribution_line(index: usize, load: &LoadRecord, to: f64) -> Line {
     }
 }
 
-/// 0 for none, 1 for 0.9, 2 for 0.99; none for all of them.
+/// Converts a quantile to nines: 0 for 0, 1 for 0.9, 2 for 0.99, and `None` for 1.
 fn nines(quantile: f64) -> Option<f64> {
     // `max` makes a negative zero positive.
     (quantile < 1.0).then(|| (-(1.0 - quantile.max(0.0)).log10()).max(0.0))
@@ -243,14 +242,14 @@ const SUBJECTS: [Subject; 4] = [
     Subject {
         id: "network",
         title: "Network",
-        note: "MiB a second, sent and received",
+        note: "MiB per second, sent and received",
         unit: Unit::MebibytesPerSecond,
         reduction: Reduction::Mean,
         of: |sample| sample.network_mib_s,
     },
 ];
 
-/// Processor, memory, disk and network of each node over time. A line has a gap while its node was down.
+/// CPU, memory, disk and network usage of each node over time. A line has a gap while its node was down.
 pub(super) fn nodes(run: &Run, backdrop: &Backdrop) -> Option<Section> {
     if run.nodes.iter().all(|node| node.samples.is_empty()) {
         return None;
@@ -287,7 +286,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_small_load_has_a_chart_of_its_own() {
+    fn a_small_load_gets_its_own_chart() {
         let mut run = sample::run();
         assert_eq!(groups(&run), [vec![1], vec![0]], "100 a second beside 5,000");
         run.loads[0].intervals[3].acknowledged = 1_000;
@@ -308,7 +307,7 @@ mod tests {
     }
 
     #[test]
-    fn each_nine_has_the_same_room() {
+    fn each_nine_has_the_same_width() {
         let run = sample::run();
         let line = distribution_line(0, &run.loads[0], 3.0);
         let xs: Vec<f64> = line.points.iter().map(|point| (point.x * 1e6).round() / 1e6).collect();

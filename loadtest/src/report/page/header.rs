@@ -1,4 +1,4 @@
-//! The head of the page: which run it was, how it ended, and its main figures. The foot explains the charts.
+//! The page header, which shows the run, its result and its main figures, and the footer, which explains the charts.
 
 use std::fmt::Write;
 
@@ -30,9 +30,9 @@ pub(super) fn header(run: &Run, sections: &[Section]) -> String {
 }
 
 pub(super) fn footer() -> &'static str {
-    "<footer><p>In charts, warm-up and drain are grey, faults and changes amber. Latencies count from the moment at which an operation was due, so that one that had to wait counts its \
-     waiting. Totals and percentiles are without the warm-up. In charts of long runs a point stands for several seconds: \
-     for their mean, of p99, maxima and memory for the highest.</p>\n<p>The same as data: <a href=\"run.json\">run.json</a>, \
+    "<footer><p>In charts, warm-up and drain are grey, faults and changes amber. Latency is measured from when an operation was due, so it includes any time spent \
+     waiting. Totals and percentiles exclude the warm-up. In charts of long runs, a point covers several seconds. \
+     It shows their mean, or the highest value for p99, maxima and memory.</p>\n<p>Raw data: <a href=\"run.json\">run.json</a>, \
      <a href=\"intervals.csv\">intervals.csv</a>, <a href=\"nodes.csv\">nodes.csv</a>, \
      <a href=\"distribution.csv\">distribution.csv</a></p></footer>\n"
 }
@@ -66,7 +66,7 @@ fn circumstances(run: &Run) -> String {
     html
 }
 
-/// `2026-01-02 03:04:05 UTC`, if that is how it is written.
+/// Formats the start time as `2026-01-02 03:04:05 UTC`, if the input has the expected form.
 fn started(at: &str) -> String {
     let seconds = at.strip_suffix('Z').map(|at| at.split_once('.').map_or(at, |(seconds, _)| seconds));
     seconds.map_or_else(|| at.to_owned(), |seconds| format!("{} UTC", seconds.replacen('T', " ", 1)))
@@ -139,10 +139,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn failures_are_a_share_of_what_was_tried() {
+    fn failures_are_shown_as_a_share_of_all_attempts() {
         let mut run = sample::run();
         let tile = failed(&run);
-        // 2 loads with 7 each, of 4,700 and 235,000.
+        // Two loads with 7 failures each, out of 4,700 and 235,000 operations.
         assert_eq!((tile.value.as_str(), tile.note.as_str(), tile.is_bad), ("14", "under 0.01 % of all", true));
         run.loads.truncate(1);
         assert_eq!(failed(&run).note, "0.15 % of all");

@@ -1,5 +1,5 @@
-//! The report as one HTML page that needs nothing besides itself: it can be mailed, archived, and read without a network.
-//! Charts are drawn here, as SVG; a short script adds the values under the pointer, and the page says all without it.
+//! The report as one self-contained HTML page that can be mailed, archived and read offline. Charts are rendered here as SVG. A short
+//! script shows the values under the pointer, but the page is complete without it.
 
 mod chart;
 mod charts;
@@ -58,10 +58,10 @@ struct Section {
     content: String,
 }
 
-/// Each text from outside goes through [`text`] to become part of the page.
+/// All untrusted text must go through [`text`] before it becomes part of the page.
 struct Text<'a>(&'a str);
 
-/// `text` as HTML, between tags and within the quotes of an attribute.
+/// Escapes `text` for use between HTML tags or in a quoted attribute.
 fn text(text: &str) -> Text<'_> {
     Text(text)
 }
@@ -75,7 +75,7 @@ impl Display for Text<'_> {
                 '>' => f.write_str("&gt;")?,
                 '"' => f.write_str("&quot;")?,
                 '\'' => f.write_str("&#39;")?,
-                // HTML must not contain control characters, in whichever notation.
+                // HTML must not contain control characters, even escaped.
                 c if c.is_control() && !c.is_whitespace() => f.write_char(char::REPLACEMENT_CHARACTER)?,
                 c => f.write_char(c)?,
             }

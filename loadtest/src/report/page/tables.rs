@@ -88,7 +88,7 @@ fn totals_row(run: &Run, index: usize, load: &LoadRecord) -> String {
     row
 }
 
-/// Faults and changes of the cluster, with the numbers that the charts show. `None` without any.
+/// Faults and changes to the cluster, numbered as in the charts. `None` if there were none.
 pub(super) fn marks(run: &Run, backdrop: &Backdrop) -> Option<Section> {
     let rows: Vec<String> = run.marks.iter().zip(&backdrop.marks).enumerate().map(mark_row).collect();
     let columns = ["Number", "Begins", "Lasts", "What"];
@@ -99,7 +99,7 @@ pub(super) fn marks(run: &Run, backdrop: &Backdrop) -> Option<Section> {
     })
 }
 
-/// The script wants the times of the charts.
+/// The script needs the times as drawn in the charts.
 fn mark_row((index, (mark, drawn)): (usize, (&Mark, &Mark))) -> String {
     let lasted = mark.until_s.map_or_else(|| NOTHING.to_owned(), |until| duration(until - mark.at_s));
     format!(
@@ -112,7 +112,7 @@ fn mark_row((index, (mark, drawn)): (usize, (&Mark, &Mark))) -> String {
     )
 }
 
-/// A table that scrolls by itself where it does not fit; rows lack their end tags.
+/// A table with its own scrollbar when it does not fit. `rows` are passed without their end tags.
 fn table(caption: &str, columns: &[&str], class: &str, rows: &[String]) -> String {
     let mut html = format!(
         "<div class=\"scroll\" role=\"region\" aria-label=\"{caption}\" tabindex=\"0\">\n<table class=\"{class}\">\n\

@@ -2,7 +2,7 @@ use super::super::run::{Counts, Run};
 use super::super::sample;
 use super::*;
 
-/// Numbers that no drawing may contain.
+/// Asserts that no drawing contains an invalid number.
 fn assert_sound(html: &str) {
     for word in ["NaN", "inf", "-0 ", "null,"] {
         let content = html.replace(SCRIPT, "");
@@ -12,7 +12,7 @@ fn assert_sound(html: &str) {
 }
 
 #[test]
-fn a_page_has_all_of_a_run() {
+fn the_page_shows_every_part_of_a_run() {
     let html = html(&sample::run());
     assert_sound(&html);
     for part in [
@@ -40,7 +40,7 @@ fn a_page_has_all_of_a_run() {
 fn each_drawing_has_a_name_and_a_description() {
     let html = html(&sample::run());
     let drawings = html.matches("<svg class=\"chart").count();
-    // Two of latency and four of nodes in two sizes; two of throughput, failures and distribution in three.
+    // Two latency and four node charts in two sizes; two throughput charts, failures and distribution in three sizes.
     assert_eq!(drawings, 6 * 2 + 4 * 3);
     for part in ["role=\"img\" aria-labelledby=", "<title id=", "<desc id="] {
         assert_eq!(html.matches(part).count(), drawings, "{part}");
@@ -48,7 +48,7 @@ fn each_drawing_has_a_name_and_a_description() {
 }
 
 #[test]
-fn what_has_failed_comes_first() {
+fn failed_checks_come_first() {
     let mut run = sample::run();
     run.checks[1].passed = false;
     let html = html(&run);
@@ -57,7 +57,7 @@ fn what_has_failed_comes_first() {
 }
 
 #[test]
-fn nothing_from_outside_is_markup() {
+fn untrusted_text_is_escaped() {
     const HOSTILE: &str = "</title><script>\"'&";
     let mut run = sample::run();
     run.scenario = HOSTILE.to_owned();
@@ -83,7 +83,7 @@ fn nothing_from_outside_is_markup() {
 }
 
 #[test]
-fn runs_without_anything_have_a_page_too() {
+fn an_empty_run_still_has_a_page() {
     let html_of = |run: &Run| {
         let html = html(run);
         assert_sound(&html);
@@ -115,7 +115,7 @@ fn runs_without_anything_have_a_page_too() {
 }
 
 #[test]
-fn a_day_is_no_larger_than_a_quarter_of_an_hour() {
+fn the_page_of_a_day_is_no_larger_than_that_of_a_quarter_hour() {
     let stretched = |seconds: u32| {
         let mut run = sample::run();
         let interval = run.loads[0].intervals[0];
@@ -130,7 +130,7 @@ fn a_day_is_no_larger_than_a_quarter_of_an_hour() {
 }
 
 #[test]
-fn nothing_ends_a_tag_or_an_attribute() {
+fn escaped_text_cannot_close_a_tag_or_an_attribute() {
     assert_eq!(
         text("<script>\"&'\u{0}</script> µs").to_string(),
         "&lt;script&gt;&quot;&amp;&#39;\u{fffd}&lt;/script&gt; µs"

@@ -6,14 +6,14 @@ use reqwest::{Response, StatusCode};
 use super::ledger::Receipt;
 use crate::run::contents::Contents;
 
-/// One try.
+/// The result of one attempt.
 pub(super) enum Try {
     Done {
         bytes: u64,
         receipt: Receipt,
     },
     Refused(String),
-    /// Not now; or no answer, and doing it twice does no harm.
+    /// A temporary refusal, or no response to a request that is safe to repeat.
     Again(String),
 }
 
@@ -41,7 +41,7 @@ pub(super) async fn judge(answer: Response, bytes: u64, receipt: Receipt) -> Try
     if is_for_now(status) { Try::Again(text) } else { Try::Refused(text) }
 }
 
-/// A node that was frozen answers 408 to requests that waited for it. That says nothing about earlier tries at other nodes.
+/// A node that was frozen returns 408 for requests that waited for it. That reveals nothing about earlier attempts at other nodes.
 fn is_for_now(status: StatusCode) -> bool {
     status.is_server_error() || matches!(status.as_u16(), 408 | 409 | 423 | 429)
 }
@@ -50,7 +50,7 @@ pub(super) fn again(error: &reqwest::Error) -> Try {
     Try::Again(cause(error))
 }
 
-/// reqwest's own text names the URL; why it failed lies below.
+/// reqwest's own message only names the URL. The reason is in the error's source.
 pub(super) fn cause(error: &reqwest::Error) -> String {
     let mut source: &dyn std::error::Error = error;
     while let Some(below) = source.source() {
@@ -64,7 +64,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_request_timeout_is_no_final_refusal() {
+    fn a_request_timeout_is_not_a_final_refusal() {
         assert!(is_for_now(StatusCode::REQUEST_TIMEOUT) && is_for_now(StatusCode::SERVICE_UNAVAILABLE));
         assert!(!is_for_now(StatusCode::FORBIDDEN));
     }

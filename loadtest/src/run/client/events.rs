@@ -23,7 +23,7 @@ impl LoadClient {
         let key = format!("{}-{number}", self.place.run);
         match number.checked_rem(self.load.ordering_keys) {
             None => format!("{{\"kind\":\"{EVENT_KIND}\",\"idempotency_key\":\"{key}\",\"data\":\"{data}\"}}"),
-            // In the data, too: a receiver of webhooks is told nothing else of the key.
+            // Repeat the key in the data, because a webhook receiver does not get it otherwise.
             Some(order) => format!(
                 "{{\"kind\":\"{EVENT_KIND}\",\"idempotency_key\":\"{key}\",\"ordering_key\":\"{order}\",\
                  \"data\":{{\"key\":{order},\"text\":\"{data}\"}}}}"

@@ -1,4 +1,4 @@
-//! Files: stored, fetched, renamed, deleted, refused; and read back when the load is over.
+//! File operations: uploads, downloads, renames, deletions and damaged uploads, and reading the files back after the load.
 
 use futures::stream;
 use reqwest::{Method, StatusCode};
@@ -9,7 +9,7 @@ use super::{LoadClient, SILENCE};
 use crate::run::contents::Contents;
 use crate::scenario::Kind;
 
-/// The checksum of no file that a load sends: all zeros.
+/// An all-zero checksum, which matches no file that a load sends.
 const WRONG_DIGEST: &str = "sha-256=:AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA=:";
 
 fn body(contents: Contents) -> reqwest::Body {
@@ -17,7 +17,7 @@ fn body(contents: Contents) -> reqwest::Body {
 }
 
 impl LoadClient {
-    /// Folders of a thousand, as partners' folders are not endless.
+    /// Puts a thousand files in each folder, because partners' folders are of limited size too.
     pub(crate) fn file_url(&self, gateway: &str, number: u64) -> String {
         format!("{gateway}/files/{}/{number}.bin", number / 1000)
     }
@@ -27,12 +27,12 @@ impl LoadClient {
         if self.load.kind == Kind::History { format!("history {number}") } else { self.file_url("", number) }
     }
 
-    /// Where a file is after it was renamed.
+    /// The URL of a file after it was renamed.
     fn renamed_url(&self, gateway: &str, number: u64) -> String {
         format!("{gateway}/files/renamed/{}/{number}.bin", number / 1000)
     }
 
-    /// On condition that the file is not there: so a further try, since the answer to one was lost, stores nothing twice.
+    /// Uploads only if the file does not exist, so that a retry after a lost response stores nothing twice.
     pub(super) async fn upload(&self, gateway: &str, number: u64, attempt: u64) -> Try {
         let contents = self.contents(number);
         let request = self.request(Method::PUT, self.file_url(gateway, number), number);
@@ -48,7 +48,7 @@ impl LoadClient {
         judge(answer, contents.length, Receipt::File).await
     }
 
-    /// Announces other contents than it sends: done when that is refused.
+    /// Sends contents that do not match the declared checksum. Succeeds if the upload is refused.
     pub(super) async fn upload_damaged(&self, gateway: &str, number: u64) -> Try {
         let contents = self.contents(number);
         let request = self.request(Method::PUT, self.file_url(gateway, number), number);
@@ -60,14 +60,14 @@ impl LoadClient {
         match answer.status() {
             StatusCode::BAD_REQUEST => Try::Done { bytes: 0, receipt: Receipt::File },
             status if status.is_success() => {
-                self.contradicted(number, "it was taken with the checksum of another file")
+                self.contradicted(number, "it was accepted with the checksum of another file")
             }
             _ => judge(answer, 0, Receipt::None).await,
         }
     }
 
     pub(super) async fn rename(&self, gateway: &str, number: u64, attempt: u64) -> Try {
-        let Ok(method) = Method::from_bytes(b"MOVE") else { return Try::Refused("MOVE is no method".to_owned()) };
+        let Ok(method) = Method::from_bytes(b"MOVE") else { return Try::Refused("MOVE is not a valid method".to_owned()) };
         let request = self.request(method, self.file_url(gateway, number), number);
         let request = request.header("destination", self.renamed_url("", number)).timeout(SILENCE);
         self.change(request, number, attempt).await
@@ -83,7 +83,7 @@ impl LoadClient {
         match request.send().await {
             Ok(answer) if answer.status() != StatusCode::NOT_FOUND => judge(answer, 0, Receipt::File).await,
             Ok(_) if attempt > 0 => Try::Done { bytes: 0, receipt: Receipt::File },
-            Ok(_) => self.contradicted(number, "it was acknowledged and is not there"),
+            Ok(_) => self.contradicted(number, "it was acknowledged but is missing"),
             Err(error) => again(&error),
         }
     }
@@ -95,7 +95,7 @@ impl LoadClient {
     }
 
     pub(super) async fn download(&self, gateway: &str, number: u64) -> Try {
-        // Any of the files that were there before.
+        // Pick one of the files that were uploaded beforehand.
         let file = number % u64::from(self.load.files);
         let contents = self.contents(file);
         let request = self.request(Method::GET, self.file_url(gateway, file), file);
@@ -106,14 +106,15 @@ impl LoadClient {
         };
         match compare(answer, contents).await {
             Ok(Ok(())) => Try::Done { bytes: contents.length, receipt: Receipt::None },
-            Ok(Err(difference)) => self.contradicted(file, &format!("as {gateway} gives it: {difference}")),
+            Ok(Err(difference)) => self.contradicted(file, &format!("as served by {gateway}: {difference}")),
             Err(error) => again(&error),
         }
     }
 
-    /// Looks through a node whether a file is as its operation left it; what is wrong with it, if the node says anything at all.
+    /// Checks through a node that a file is as its operation left it. The inner error describes a mismatch; the outer error means that the
+    /// node gave no usable response.
     pub(crate) async fn read_back(&self, number: u64, attempt: u64) -> Result<Result<(), String>, String> {
-        // Not through the node that took it.
+        // Use a different node from the one that accepted the file.
         let gateway = self.target.gateway(self.load.through, number, attempt + 1);
         let url = self.file_url(gateway, number);
         match self.load.kind {
@@ -137,7 +138,7 @@ impl LoadClient {
         let answer = request.send().await.map_err(|error| cause(&error))?;
         match answer.status() {
             status if status.is_success() => compare(answer, contents).await.map_err(|error| cause(&error)),
-            StatusCode::NOT_FOUND => Ok(Err("it is not there".to_owned())),
+            StatusCode::NOT_FOUND => Ok(Err("it is missing".to_owned())),
             status => Err(format!("{url}: {status}")),
         }
     }
@@ -146,7 +147,7 @@ impl LoadClient {
         let request = self.request(Method::HEAD, url.clone(), number).timeout(SILENCE);
         match request.send().await.map_err(|error| cause(&error))?.status() {
             StatusCode::NOT_FOUND => Ok(Ok(())),
-            status if status.is_success() => Ok(Err("it is there again".to_owned())),
+            status if status.is_success() => Ok(Err("it has reappeared".to_owned())),
             status => Err(format!("{url}: {status}")),
         }
     }

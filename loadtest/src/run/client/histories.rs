@@ -1,4 +1,4 @@
-//! The load `history`: each operation is a drawn history of SFTP, FTPS and HTTPS clients, judged by its own reference.
+//! The `history` load: each operation is a random history of SFTP, FTPS and HTTPS clients, checked against its own reference.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -17,7 +17,7 @@ pub(crate) struct Histories {
     /// Kept for the verification after the load.
     played: BTreeMap<u64, History>,
     pub(crate) tally: Tally,
-    /// The full report of each history that has broken a promise.
+    /// The full report of each history that found a violation.
     pub(crate) reports: Vec<String>,
 }
 
@@ -30,7 +30,7 @@ impl LoadClient {
         let mut history = History::new(partner, number);
         let played = tokio::select! {
             biased;
-            () = self.restored_since(begun) => return End::Unknown("the cluster went back to its copies".to_owned()),
+            () = self.restored_since(begun) => return End::Unknown("the cluster was restored from its copies".to_owned()),
             played = history.play(self.place.seed.wrapping_add(self.place.index as u64), false) => played,
         };
         self.histories.lock().tally.add(&history.tally);

@@ -5,19 +5,19 @@ use std::time::Instant;
 
 #[derive(Default)]
 pub(crate) struct Ledger {
-    /// Numbers of the operations with files that were acknowledged.
+    /// Numbers of the acknowledged file operations.
     pub(crate) files: Vec<u64>,
     /// Ids of the events.
     pub(crate) events: Vec<u64>,
     /// Addresses of the resumable uploads whose first part was acknowledged.
     pub(crate) uploads: BTreeMap<u64, String>,
-    /// Answers that contradict what was acknowledged before.
+    /// Responses that contradict an earlier acknowledgement.
     pub(crate) contradictions: Vec<String>,
-    /// Operations that were begun, and since when how they ended is not known: they may be there, too.
+    /// Operations with an unknown outcome, and since when it has been unknown. They may have taken effect.
     pub(crate) doubtful: Vec<(u64, Instant)>,
-    /// Acknowledged after copies were made to which the cluster went back later: they may be there, too.
+    /// Operations acknowledged after the copies were taken from which the cluster was later restored. They may have survived.
     pub(crate) undone: u64,
-    /// When the cluster went back to copies.
+    /// When the cluster was restored from copies.
     pub(crate) restored: Option<Instant>,
 }
 
@@ -33,13 +33,13 @@ pub(crate) enum Receipt {
     None,
     File,
     Event(u64),
-    /// The address under which the upload goes on.
+    /// The URL at which the upload continues.
     Upload(String),
 }
 
 impl Ledger {
     pub(crate) fn acknowledge(&mut self, number: u64, begun: Instant, receipt: Receipt) {
-        // Half of it may have been done in the state that is gone.
+        // Part of the operation may have been applied to the state that the restore discarded.
         if self.restored.is_some_and(|restored| begun < restored) {
             self.undone += 1;
             return;
@@ -59,7 +59,7 @@ impl Ledger {
         LedgerMark { files: self.files.len(), events: self.events.len() }
     }
 
-    /// The cluster went back to copies that were begun at `mark`: nothing that came later has to be there.
+    /// Records a restore from copies that were started at `mark`. Nothing acknowledged after that has to exist.
     pub(crate) fn go_back_to(&mut self, mark: LedgerMark) {
         let later = self.files.len() - mark.files + self.events.len() - mark.events;
         self.undone += later as u64;
@@ -74,7 +74,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_was_acknowledged_between_copies_and_restore_is_not_asked_for() {
+    fn acknowledgements_between_backup_and_restore_are_not_verified() {
         let (mut ledger, begun) = (Ledger::default(), Instant::now());
         ledger.acknowledge(0, begun, Receipt::File);
         ledger.acknowledge(1, begun, Receipt::Event(70));
@@ -82,7 +82,7 @@ mod tests {
         ledger.acknowledge(2, begun, Receipt::File);
         ledger.acknowledge(3, begun, Receipt::Event(71));
         ledger.go_back_to(mark);
-        // Begun before the restore, ended after it.
+        // Started before the restore and finished after it.
         ledger.acknowledge(4, begun, Receipt::File);
         ledger.acknowledge(5, Instant::now(), Receipt::Event(71));
         assert_eq!((ledger.files, ledger.events, ledger.undone), (vec![0], vec![70, 71], 3));

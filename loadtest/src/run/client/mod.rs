@@ -1,13 +1,13 @@
-//! The clients of one load: what one operation is, tried again until it is done, refused or out of time.
+//! The clients of one load. Each operation is retried until it succeeds, is refused or times out.
 //!
-//! | file | what is in it |
+//! | file | subject |
 //! |---|---|
-//! | `answer` | what an answer means |
+//! | `answer` | classification of responses |
 //! | `events` | events and parameters |
 //! | `files` | uploads, downloads, renames, deletions, and how they are read back |
 //! | `histories` | histories of SFTP, FTPS and HTTPS clients |
-//! | `ledger` | what was acknowledged |
-//! | `uploads` | resumable uploads, begun during the load and ended after it |
+//! | `ledger` | the record of acknowledgements |
+//! | `uploads` | resumable uploads, started during the load and finished after it |
 
 mod answer;
 mod events;
@@ -33,24 +33,24 @@ use super::target::Target;
 use super::webhooks::WebhookReceiver;
 use crate::scenario::{Kind, Load};
 
-/// Tries are made for so long; then it is not known what became of the operation.
+/// How long an operation is retried before its outcome counts as unknown.
 const PATIENCE: Duration = Duration::from_secs(30);
 const PAUSE: Duration = Duration::from_millis(20);
 const PAUSE_MAX: Duration = Duration::from_millis(500);
-/// A node that accepts and then says nothing: long before the patience is at its end another one is asked.
+/// Timeout for a node that accepts a request and never responds. Another node is tried long before `PATIENCE` runs out.
 const SILENCE: Duration = Duration::from_secs(3);
-/// And what a slow one must do at least.
+/// The minimum throughput expected of a slow node.
 const BYTES_PER_SECOND: u64 = 1 << 20;
-/// Shorter than events' keys are remembered: until then a further try finds what an earlier one did.
+/// Shorter than the time for which the cluster keeps idempotency keys, so a retry within it finds the earlier attempt's event.
 const KEYS_LAST: Duration = Duration::from_secs(240);
 
-/// Where a load belongs.
+/// Identifies a load within its run.
 #[derive(Clone, Debug)]
 pub(crate) struct Place {
-    /// Among the loads of the scenario.
+    /// The index among the scenario's loads.
     pub(crate) index: usize,
     pub(crate) seed: u64,
-    /// Names of this run, so that a second one on the same cluster meets nothing of the first.
+    /// A prefix for this run's names, so that a second run on the same cluster does not collide with the first.
     pub(crate) run: String,
 }
 
@@ -66,14 +66,14 @@ pub(crate) struct LoadClient {
     pub(crate) receiver: OnceLock<WebhookReceiver>,
 }
 
-/// A part of an operation that is tried until it is done.
+/// A part of an operation, retried until it succeeds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Part {
     Only,
-    /// The file is stored that the second part renames or deletes.
+    /// Stores the file that the second part renames or deletes.
     First,
     Second,
-    /// As the second, after a first one that took several tries: one that nobody heard of any more may still store the file again.
+    /// The second part, after a first part that needed retries. An abandoned attempt may still store the file again.
     SecondInDoubt,
 }
 
@@ -95,7 +95,7 @@ impl LoadClient {
         self.target.http().request(method, url).basic_auth(self.account(number), Some(&self.target.password))
     }
 
-    /// Carries operation `number` out; with how many further tries.
+    /// Performs operation `number`. Returns its outcome and the number of retries.
     pub(crate) async fn perform(&self, number: u64) -> (End, u64) {
         if self.load.kind == Kind::History {
             return (self.play_history(number).await, 0);
@@ -112,8 +112,8 @@ impl LoadClient {
         (end, first + second)
     }
 
-    /// Asks once more what became of operations in doubt, when nothing disturbs the cluster any more. Where that would do them twice, or says
-    /// nothing of the earlier tries, they stay in doubt; so do all others as soon as one try was in vain.
+    /// Retries the operations with an unknown outcome once the faults are over. An outcome stays unknown if a retry could apply the
+    /// operation twice or would reveal nothing about the earlier attempts. After one failed retry, all the rest stay unknown too.
     pub(crate) async fn settle(&self) {
         let can_settle = |since: Instant| match self.load.kind {
             Kind::Upload | Kind::Refusal => true,
@@ -158,12 +158,12 @@ impl LoadClient {
                 return (End::Unknown(why), attempt);
             }
             tokio::time::sleep(pause).await;
-            // Every node is asked once before the pauses grow.
+            // Try every node once before backing off further.
             if (attempt + 1) % self.target.entrances().len().max(1) as u64 == 0 {
                 pause = (pause * 2).min(PAUSE_MAX);
             }
         }
-        unreachable!("the tries end with the patience");
+        unreachable!("the loop returns when the deadline passes");
     }
 
     async fn attempt(&self, number: u64, attempt: u64, part: Part) -> Try {
@@ -176,7 +176,7 @@ impl LoadClient {
             (Kind::Delete, _) => self.delete(gateway, number, attempt).await,
             (Kind::Refusal, _) => self.upload_damaged(gateway, number).await,
             (Kind::Resumable, _) => self.begin_upload(gateway, number).await,
-            (Kind::History, _) => unreachable!("a history is played once, and never tried again"),
+            (Kind::History, _) => unreachable!("a history runs once and is never retried"),
             (Kind::Download, _) => self.download(gateway, number).await,
             (Kind::Event, _) => self.publish(gateway, number).await,
             (Kind::Parameter, _) => self.set_parameter(number, attempt).await,
@@ -187,7 +187,7 @@ impl LoadClient {
         SILENCE + Duration::from_secs(bytes / BYTES_PER_SECOND)
     }
 
-    /// Puts the files of a download load there.
+    /// Uploads the files that a download load needs.
     pub(crate) async fn fill(&self, number: u64) -> Result<()> {
         for attempt in 0.. {
             match self.upload(self.target.gateway(self.load.through, number, attempt), number, attempt).await {

@@ -1,5 +1,5 @@
-//! Resumable uploads (tus 1.0.0): the first half comes during the load, the rest when nothing disturbs the cluster any more. What was
-//! acknowledged of them must still be there.
+//! Resumable uploads (tus 1.0.0). The first half is sent during the load and the rest once the faults are over. The acknowledged bytes must
+//! still be there.
 
 use base64::Engine;
 use bytes::Bytes;
@@ -26,7 +26,7 @@ impl LoadClient {
         self.contents(number).chunks().flatten().collect()
     }
 
-    /// Each try begins another upload: one whose answer was lost expires by itself.
+    /// Each attempt starts a new upload. An upload whose response was lost expires on its own.
     pub(super) async fn begin_upload(&self, gateway: &str, number: u64) -> Try {
         let contents = self.bytes_of(number);
         let half = contents.len() / 2;
@@ -43,14 +43,15 @@ impl LoadClient {
             Some(location) if answer.status() == StatusCode::CREATED && offset_of(&answer) == Some(half as u64) => {
                 Try::Done { bytes: half as u64, receipt: Receipt::Upload(location) }
             }
-            _ if answer.status().is_success() => Try::Again("the first part did not come whole".to_owned()),
+            _ if answer.status().is_success() => Try::Again("the first part did not arrive in full".to_owned()),
             _ => judge(answer, 0, Receipt::None).await,
         }
     }
 
-    /// Sends the rest; what is wrong with what was acknowledged, if the node says anything at all.
+    /// Sends the rest. The inner error describes a problem with the acknowledged part; the outer error means that the node gave no usable
+    /// response.
     pub(super) async fn end_upload(&self, gateway: &str, number: u64) -> Result<Result<(), String>, String> {
-        let location = self.ledger.lock().uploads.get(&number).cloned().ok_or("it was never begun")?;
+        let location = self.ledger.lock().uploads.get(&number).cloned().ok_or("it was never started")?;
         let contents = self.bytes_of(number);
         let url = format!("{gateway}{location}");
         let answer = self.tus(Method::HEAD, url.clone(), number).send().await.map_err(|error| cause(&error))?;
@@ -59,7 +60,7 @@ impl LoadClient {
         }
         let offset = offset_of(&answer).ok_or_else(|| format!("{url}: {}", answer.status()))? as usize;
         if offset < contents.len() / 2 || offset > contents.len() {
-            return Ok(Err(format!("{offset} bytes of its acknowledged part are there")));
+            return Ok(Err(format!("{offset} bytes of its acknowledged part remain")));
         }
         if offset < contents.len() {
             let request = self.tus(Method::PATCH, url.clone(), number).header(OFFSET, offset);

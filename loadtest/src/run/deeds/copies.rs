@@ -1,5 +1,5 @@
-//! Folders of nodes copied and put back, as the page on backups describes it: each node stopped for its copy, one after the
-//! other, so that the copies are of different moments.
+//! Copies and restores the nodes' folders as the manual's backup page describes. The nodes are stopped and copied one after another, so the
+//! copies are from different times.
 
 use std::path::Path;
 use std::process::Command;
@@ -49,19 +49,19 @@ impl Doer {
         }
     }
 
-    /// The cluster goes on meanwhile, which knows more than the copy: the node has to notice, and to become as the others are, or to
-    /// refuse and be replaced.
+    /// Restores one node while the cluster, which is ahead of the copy, keeps running. The node must detect this and either catch up, or
+    /// refuse to start and be replaced.
     async fn restore_one(&self, which: Which) -> Result<()> {
         let held = self.hold(which).await?;
-        let mark = self.marks.note(format!("{} goes back to an old copy", held.name));
+        let mark = self.marks.note(format!("{} is restored from an old copy", held.name));
         self.own()?.node(held.number, LocalNode::kill)?;
         self.put_back(held.number).await?;
         self.own()?.start(held.number, &[])?;
         let returned = self.back(held.number).await;
         if let Err(error) = returned {
             let ended = self.own()?.node(held.number, LocalNode::has_ended)?;
-            // Refused for good: as after the loss of its disk.
-            ensure!(ended.is_some_and(stays_ended), "{} came back from an old copy: {error:#}", held.name);
+            // The node refuses to start for good, so replace it as if its disk were lost.
+            ensure!(ended.is_some_and(stays_ended), "{} did not recover from an old copy: {error:#}", held.name);
             self.replace_dead(held.number).await?;
         }
         self.marks.over(mark);
@@ -75,8 +75,8 @@ impl Doer {
             held.push(Held { number: *number, name: String::new(), _turn: self.turn(*number).await });
         }
         let members: Vec<u16> = self.target.entrances().iter().map(|entrance| entrance.number).collect();
-        ensure!(members == copies.nodes, "the members are others than those that were copied");
-        let mark = self.marks.note("all nodes go back to their copies".to_owned());
+        ensure!(members == copies.nodes, "the members have changed since the copies were taken");
+        let mark = self.marks.note("all nodes are restored from their copies".to_owned());
         for number in &copies.nodes {
             self.own()?.node(*number, LocalNode::kill)?;
         }
@@ -87,7 +87,7 @@ impl Doer {
             load.ledger.lock().go_back_to(*then);
             load.receiver.get().into_iter().for_each(WebhookReceiver::forget);
         }
-        // One host after the other, the newest copy last. Alone the first ones cannot serve.
+        // Restore one host after another, the newest copy last. The first nodes cannot serve until they form a majority.
         let majority = copies.nodes.len() / 2 + 1;
         for (place, number) in copies.nodes.iter().enumerate() {
             self.own()?.start(*number, &[])?;
@@ -107,7 +107,7 @@ impl Doer {
         let (dir, copies) = (own.node(number, |node| Ok(node.dir.clone()))?, own.dir().join("copies"));
         let copy_of = copies.join(number.to_string());
         ensure!(copy_of.is_dir(), "there is no copy of node {number}: 'back-up' comes first");
-        // The harness' log of the process goes on.
+        // Keep the harness's log of the process.
         std::fs::rename(dir.join(LOG), copies.join(LOG))?;
         std::fs::remove_dir_all(&dir)?;
         copy(&copy_of, &dir).await?;
@@ -115,7 +115,7 @@ impl Doer {
     }
 }
 
-/// With owner, modes and holes; in place of what is there.
+/// Copies a folder with owners, modes and holes, replacing the destination.
 async fn copy(from: &Path, to: &Path) -> Result<()> {
     let mut command = Command::new("cp");
     command.args(["--archive", "--no-target-directory"]).arg(from).arg(to);

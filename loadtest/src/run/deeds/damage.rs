@@ -1,5 +1,5 @@
-//! A log that was damaged while its node was down. What the node would do with half a log could cost acknowledged files, so it
-//! must not start; a new node takes its place.
+//! Damages a node's log while the node is down. Running with a partial log could lose acknowledged files, so the node must refuse to start.
+//! A new node replaces it.
 
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
@@ -13,18 +13,18 @@ use super::Doer;
 use crate::run::own_cluster::stays_ended;
 use crate::scenario::{Damage, Which};
 
-/// Until a node has read its log and refused it.
+/// Time for a node to read its log and reject it.
 const REFUSAL_DEADLINE: Duration = Duration::from_secs(30);
 const SEGMENT: &str = "log-";
-/// Hexadecimal digits of a segment's number; the spare and the used ones have other names.
+/// The number of hex digits in a segment's name. Spare and retired segments are named differently.
 const DIGITS: usize = 16;
 
 impl Doer {
     pub(super) async fn damage_log(&self, which: Which, damage: Damage) -> Result<()> {
         let held = self.hold(which).await?;
         let what = match damage {
-            Damage::Shorten => "loses its end",
-            Damage::Flip => "has a wrong bit",
+            Damage::Shorten => "is truncated",
+            Damage::Flip => "has a flipped bit",
         };
         let mark = self.marks.note(format!("the log of {} {what}", held.name));
         let dir = self.own()?.node(held.number, |node| {
@@ -33,16 +33,16 @@ impl Doer {
         })?;
         damage_newest(&dir.join("raft"), damage)?;
         self.own()?.start(held.number, &[])?;
-        let status = self.refused(held.number).await.with_context(|| format!("{}, its log damaged", held.name))?;
+        let status = self.refused(held.number).await.with_context(|| format!("{}, with a damaged log", held.name))?;
         let log = self.own()?.node(held.number, |node: &mut LocalNode| Ok(node.log_tail(3)))?;
-        // Or the service would start it again for ever.
-        ensure!(stays_ended(status), "{} ended with {status}, and would be started again: {log}", held.name);
+        // Otherwise the service would restart the node forever.
+        ensure!(stays_ended(status), "{} exited with {status} and would be restarted: {log}", held.name);
         self.replace_dead(held.number).await?;
         self.marks.over(mark);
         Ok(())
     }
 
-    /// Waits until a node has ended by itself; an error as soon as it takes part instead.
+    /// Waits until a node exits on its own. Fails as soon as it rejoins the cluster instead.
     async fn refused(&self, number: u16) -> Result<ExitStatus> {
         let node = self.target.entrance(number)?;
         wait_until("the node refuses to start", REFUSAL_DEADLINE, async || {
@@ -65,7 +65,7 @@ fn newest_segment(folder: &Path) -> Result<PathBuf> {
     Ok(folder.join(newest))
 }
 
-/// Within what was written and acknowledged, not in the room that is left behind it.
+/// Damages data that was written and acknowledged, not the unused space after it.
 fn damage_newest(folder: &Path, damage: Damage) -> Result<()> {
     let segment = newest_segment(folder)?;
     let bytes = std::fs::read(&segment)?;
@@ -84,7 +84,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_newest_segment_is_damaged_where_it_was_written() {
+    fn damage_hits_the_written_part_of_the_newest_segment() {
         let folder = tempfile::tempdir().unwrap();
         let path = |name: &str| folder.path().join(name);
         let written = [&[7_u8; 900][..], &[0; 100]].concat();

@@ -1,4 +1,4 @@
-//! Nodes killed, frozen, cut off, with a wrong clock; silent name servers.
+//! Faults: killed, frozen and disconnected nodes, wrong clocks, and silent name servers.
 
 use std::path::PathBuf;
 use std::time::Instant;
@@ -44,7 +44,7 @@ impl Doer {
         self.interrupt(&held, text, for_s, begin, |node| node.lose_packets(0)).await
     }
 
-    /// A fault after which requests to receivers of webhooks may come late.
+    /// Injects a fault that may delay requests to webhook receivers.
     async fn interrupt(
         &self,
         held: &Held,
@@ -69,9 +69,9 @@ impl Doer {
     pub(super) async fn block(&self, which: Which, packets: Packets, for_s: f64) -> Result<()> {
         let held = self.hold(which).await?;
         let what = match packets {
-            Packets::Incoming => "hears no other node",
-            Packets::Outgoing => "is heard by no other node",
-            Packets::Both => "is cut off from the other nodes alone",
+            Packets::Incoming => "receives nothing from other nodes",
+            Packets::Outgoing => "reaches no other node",
+            Packets::Both => "is cut off from the other nodes only",
         };
         let mark = self.marks.note(format!("{} {what}", held.name));
         self.own()?.node(held.number, |node| node.block(Some(packets)))?;
@@ -123,7 +123,7 @@ fn false_clock(by_s: i64) -> Result<Vec<(String, String)>> {
     let library = std::fs::read_dir("/usr/lib")?
         .filter_map(|entry| Some(entry.ok()?.path().join("faketime/libfaketimeMT.so.1")))
         .find(|file: &PathBuf| file.exists())
-        .context("a wrong clock takes libfaketime: install the package libfaketime")?;
+        .context("shifting the clock requires libfaketime: install the libfaketime package")?;
     let variables = [
         ("LD_PRELOAD", library.display().to_string()),
         ("FAKETIME", format!("{by_s:+}")),

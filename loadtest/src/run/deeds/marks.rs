@@ -24,7 +24,7 @@ impl Marks {
         self.begun.elapsed().as_secs_f64()
     }
 
-    /// Notes what begins now; [`Self::over`] ends it, by the place that this gives.
+    /// Records the start of an action. Pass the returned index to [`Self::over`] when it ends.
     pub(super) fn note(&self, text: String) -> usize {
         let mut marks = self.marks.lock();
         marks.push(Mark { at_s: self.now_s(), until_s: None, text });
@@ -37,7 +37,7 @@ impl Marks {
         }
     }
 
-    /// The same, with what has come of it.
+    /// Like [`Self::over`], with a text that describes the result.
     pub(super) fn over_with(&self, place: usize, text: String) {
         self.over(place);
         if let Some(mark) = self.marks.lock().get_mut(place) {

@@ -10,13 +10,13 @@ use flotilla_local::{LocalNode, wait_until};
 use super::{Doer, ORDER_DEADLINE};
 use crate::scenario::Which;
 
-/// Until the process of a removed node has ended.
+/// Time for a removed node's process to exit.
 const GONE_DEADLINE: Duration = Duration::from_secs(30);
-/// "The node was removed from the cluster": see the command line's exit codes.
+/// The exit code of a node that was removed from the cluster. See the CLI's exit codes.
 const REMOVED: i32 = 71;
 
 impl Doer {
-    /// Gives the number of the new node.
+    /// Adds a node and returns its number.
     pub(super) async fn join(&self) -> Result<u16> {
         let own = self.own()?;
         let (index, number) = own.with(|cluster| {
@@ -40,7 +40,7 @@ impl Doer {
         Ok(number)
     }
 
-    /// Place of a member that runs, other than this node. Each time another one, as the first may be frozen.
+    /// The index of a running member other than this node. Each call picks a different one, because the first may be frozen.
     fn sponsor(&self, nodes: &[LocalNode], number: u16) -> Result<usize> {
         let members: Vec<u16> = self.target.entrances().iter().map(|entrance| entrance.number).collect();
         let can = |node: &LocalNode| node.number != number && members.contains(&node.number);
@@ -68,32 +68,32 @@ impl Doer {
         .await?;
         self.target.close(number);
         let status = own.ended(number, GONE_DEADLINE).await?;
-        ensure!(status.code() == Some(REMOVED), "{} was removed and ended with {status}", held.name);
+        ensure!(status.code() == Some(REMOVED), "{} was removed and exited with {status}", held.name);
         self.marks.over(mark);
         Ok(())
     }
 
     pub(super) async fn replace(&self, which: Which) -> Result<()> {
         let held = self.hold(which).await?;
-        let mark = self.marks.note(format!("{} dies with its disk", held.name));
+        let mark = self.marks.note(format!("{} is lost with its disk", held.name));
         self.own()?.node(held.number, LocalNode::kill)?;
         self.replace_dead(held.number).await?;
         self.marks.over(mark);
         Ok(())
     }
 
-    /// As the book says: the dead node is removed, and a new one joins.
+    /// Follows the manual: removes the dead node and joins a new one.
     pub(super) async fn replace_dead(&self, number: u16) -> Result<()> {
         let id = self.id_of(number).await?;
         wait_until(&format!("the dead node {number} is removed"), ORDER_DEADLINE, async || {
-            // Refused while some file has its only other copy there.
+            // Removal is refused while that node holds the only other copy of some file.
             let removed = self.target.ask(|client| client.remove_server(id)).await;
             if removed.is_err() && self.is_member(id).await? { removed.map(|_| None) } else { Ok(Some(())) }
         })
         .await?;
         self.target.close(number);
         let dir = self.own()?.node(number, |node| Ok(node.dir.clone()))?;
-        // Nothing of it is needed but its log, and a cluster that is long under test replaces many.
+        // Only the node's log file is still needed, and a long test replaces many nodes.
         for part in ["raft", "blobs"] {
             std::fs::remove_dir_all(dir.join(part)).with_context(|| format!("cannot empty {}", dir.display()))?;
         }
@@ -108,13 +108,13 @@ impl Doer {
         Ok(self.status().await?.nodes.iter().any(|node| node.node == id))
     }
 
-    /// The number by which the cluster knows a node.
+    /// The node's id in the cluster.
     pub(super) async fn id_of(&self, number: u16) -> Result<NodeId> {
         let url = self.own()?.node(number, |node| Ok(node.admin_url()))?;
         let ask = async || {
             let status = self.status().await?;
             let node = status.nodes.iter().find(|node| node.admin_url == url);
-            node.map(|node| Some(node.node)).with_context(|| format!("node {number} is no member"))
+            node.map(|node| Some(node.node)).with_context(|| format!("node {number} is not a member"))
         };
         wait_until("the cluster knows the node", ORDER_DEADLINE, ask).await
     }

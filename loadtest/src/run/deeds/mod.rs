@@ -1,15 +1,15 @@
-//! Does to the cluster what the scenario says, at its times.
+//! Applies the scenario's faults and changes to the cluster at their scheduled times.
 //!
-//! | file | what is in it |
+//! | file | subject |
 //! |---|---|
-//! | `copies` | folders copied and put back |
+//! | `copies` | copying and restoring folders |
 //! | `damage` | a damaged log, a lost disk |
-//! | `faults` | nodes killed, frozen, cut off, with a wrong clock; silent name servers |
-//! | `marks` | what was done when, for the report |
+//! | `faults` | killed, frozen and disconnected nodes, wrong clocks, silent name servers |
+//! | `marks` | the record of actions for the report |
 //! | `members` | nodes that join and leave |
-//! | `orders` | what an administrator changes while all goes on |
-//! | `processes` | nodes stopped, started, upgraded, and waited for |
-//! | `upgrades` | the way back from an upgrade, its end, and what must wait for that |
+//! | `orders` | administrative changes under load |
+//! | `processes` | stopping, starting, upgrading and waiting for nodes |
+//! | `upgrades` | downgrading, finishing an upgrade, and features that must wait until then |
 
 mod copies;
 mod damage;
@@ -41,28 +41,28 @@ use copies::Copies;
 use marks::Marks;
 pub(crate) use processes::ENDED_BY_ITSELF;
 
-/// For an order that is repeated, through any node, while it is refused for a reason that passes.
+/// How long an administrative request is retried, through any node, while it is temporarily refused.
 const ORDER_DEADLINE: Duration = Duration::from_secs(60);
 
 /// Executes the actions of a scenario's timeline.
 pub(crate) struct Doer {
     target: Arc<Target>,
-    /// None when the cluster is not the harness' own.
+    /// `None` if the harness did not start the cluster.
     cluster: Option<OwnCluster>,
     /// The program that a node runs after an upgrade.
     binary: Option<PathBuf>,
     /// The program that a node ran before the upgrade.
     previous: Option<PathBuf>,
-    /// Their accounts' lanes are those that are paused.
+    /// The loads whose accounts' lanes are paused and resumed.
     loads: Vec<Arc<LoadClient>>,
     marks: Marks,
     are_lanes_paused: AtomicBool,
-    /// Deeds that overlap take turns at one node.
+    /// Per-node locks, so that overlapping actions take turns on a node.
     turns: Mutex<BTreeMap<u16, Arc<tokio::sync::Mutex<()>>>>,
     copies: Mutex<Option<Copies>>,
 }
 
-/// A node that only one deed has.
+/// A node that is locked by one action.
 struct Held {
     number: u16,
     name: String,
@@ -90,7 +90,7 @@ impl Doer {
         }
     }
 
-    /// Goes through the timeline; gives what was done when. After a deed that fails nothing further is begun.
+    /// Runs the timeline and returns what was done when. No further action starts after one has failed.
     pub(crate) async fn run(
         &self,
         timeline: &[Moment],
@@ -110,17 +110,17 @@ impl Doer {
             }
             under_way.push(self.carry_out(moment));
         }
-        // Each puts right what it has done, also after another one has failed.
+        // Let each action undo its fault, even if another one has failed.
         while let Some(ended) = under_way.next().await {
             done = done.and(ended);
         }
-        // Or what is queued would never be worked off.
+        // Resume the lanes, or the queued events would never be processed.
         let are_paused = self.are_lanes_paused.load(Ordering::Relaxed);
         let resumed = if are_paused { self.set_lanes(false).await } else { Ok(()) };
         (self.marks.take(), done.and(resumed))
     }
 
-    /// Waits for a deed's time, while others go on.
+    /// Waits until an action is due, while driving those in progress.
     async fn due<F: Future<Output = Result<()>>>(
         &self,
         moment: &Moment,
@@ -132,13 +132,13 @@ impl Doer {
         let is_stopped = loop {
             tokio::select! {
                 biased;
-                // First, so that what is due at the very end is done.
+                // Check this first, so that an action due at the very end still runs.
                 () = tokio::time::sleep_until(time) => break false,
                 Some(ended) = under_way.next() => ended?,
                 _ = stop.wait_for(|stop| *stop) => break true,
             }
         };
-        ensure!(!is_late && !is_stopped, "the load was over before what was due at {} s was begun", moment.s);
+        ensure!(!is_late && !is_stopped, "the load ended before the action due at {} s had started", moment.s);
         Ok(())
     }
 
@@ -177,7 +177,7 @@ impl Doer {
     }
 
     fn own(&self) -> Result<&OwnCluster> {
-        self.cluster.as_ref().context("this is done to the harness' own cluster only")
+        self.cluster.as_ref().context("this only works on a cluster that the harness starts")
     }
 
     /// Number and name of a node.
@@ -189,9 +189,9 @@ impl Doer {
         let numbers: Vec<u16> = self.target.entrances().iter().map(|entrance| entrance.number).collect();
         let (number, primary) = match which {
             Which::Number(place) => {
-                // While another deed replaces a node there are fewer.
+                // There are fewer nodes while another action is replacing one.
                 let number = numbers.get(usize::from(place) - 1).or(numbers.last()).context("no node is left")?;
-                // Only for the name.
+                // The primary is only needed for the name.
                 (*number, self.target.find_primary().await.ok())
             }
             Which::Role(role) => {
@@ -205,7 +205,7 @@ impl Doer {
         Ok((number, format!("node {number}{role}")))
     }
 
-    /// The node, when no other deed has it any more.
+    /// Locks a node, waiting until no other action holds it.
     async fn hold(&self, which: Which) -> Result<Held> {
         loop {
             let (number, name) = self.find(which).await?;
@@ -223,7 +223,7 @@ impl Doer {
     }
 }
 
-/// A fault lasts.
+/// Sleeps for the duration of a fault.
 async fn last(for_s: f64) {
     tokio::time::sleep(Duration::from_secs_f64(for_s)).await;
 }

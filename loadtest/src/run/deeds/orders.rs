@@ -10,15 +10,15 @@ use flotilla_local::wait_until;
 use super::{Doer, ORDER_DEADLINE};
 use crate::scenario::Which;
 
-/// The certificate that nodes make themselves, and show unless told otherwise.
+/// The alias of the certificate that nodes generate themselves and present by default.
 const ALIAS: &str = "flotilla-cluster";
 
 impl Doer {
     pub(super) async fn hand_over(&self) -> Result<()> {
-        let mark = self.marks.note("hand over the lead".to_owned());
+        let mark = self.marks.note("hand over the primary role".to_owned());
         let ask = async || self.target.ask(|client| client.hand_over(None)).await.map(Some);
-        let answer = wait_until("the lead is handed over", ORDER_DEADLINE, ask).await?;
-        self.marks.over_with(mark, format!("lead handed over to node {} in {} ms", answer.to, answer.took_ms));
+        let answer = wait_until("the primary role is handed over", ORDER_DEADLINE, ask).await?;
+        self.marks.over_with(mark, format!("primary role handed over to node {} in {} ms", answer.to, answer.took_ms));
         Ok(())
     }
 
@@ -48,11 +48,11 @@ impl Doer {
             wait_until("the secret is known", ORDER_DEADLINE, async || self.target.ask(Client::secret).await.map(Some))
                 .await?;
         let mark = self.marks.note("the cluster gets a new secret".to_owned());
-        wait_until("all nodes have the new secret alone", ORDER_DEADLINE, async || {
+        wait_until("all nodes have only the new secret", ORDER_DEADLINE, async || {
             let now = self.target.ask(Client::secret).await?;
             let is_under_way = now.rotation.as_ref().is_some_and(|rotation| rotation.finished_at.is_none());
             if now.fingerprint == before.fingerprint && !is_under_way {
-                // Also when the answer to an earlier try was lost and it did nothing.
+                // This also covers an earlier attempt that had no effect and whose response was lost.
                 self.target.ask(|client| client.rotate_secret(None)).await?;
                 return Ok(None);
             }

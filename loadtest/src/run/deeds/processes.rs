@@ -1,4 +1,4 @@
-//! Nodes stopped, started, upgraded, and waited for.
+//! Stops, starts, upgrades and waits for nodes.
 
 use std::path::Path;
 use std::time::Duration;
@@ -11,12 +11,12 @@ use super::Doer;
 use crate::scenario::Which;
 
 pub(super) const STOP_DEADLINE: Duration = Duration::from_secs(60);
-/// Until a node that was started again takes part.
+/// Time for a restarted node to rejoin the cluster.
 const BACK_DEADLINE: Duration = Duration::from_secs(120);
 
-/// How the report says it.
+/// The wording used in the report.
 pub(crate) const ENDED_BY_ITSELF: &str = "ended by itself";
-/// A node that ends so often by itself does not come back.
+/// A node that exits on its own this many times is considered unable to recover.
 const ENDS_MAX: u32 = 5;
 
 impl Doer {
@@ -33,7 +33,7 @@ impl Doer {
         Ok(())
     }
 
-    /// One node after the other, the primary last; each runs `binary` from then on, if it is given.
+    /// Restarts the nodes one after another, the primary last. If `binary` is given, each node runs it from then on.
     pub(super) async fn roll(&self, binary: Option<&Path>) -> Result<()> {
         let (primary, _) = self.find(Which::Role(crate::scenario::Role::Primary)).await?;
         let mut numbers: Vec<u16> = self.target.entrances().iter().map(|entrance| entrance.number).collect();
@@ -69,20 +69,20 @@ impl Doer {
         self.back(number).await
     }
 
-    /// Waits until a node serves, has caught up and the cluster can do without another one.
+    /// Waits until a node is serving and has caught up, so that the cluster can tolerate losing another one.
     pub(super) async fn back(&self, number: u16) -> Result<()> {
         let url = self.own()?.node(number, |node| Ok(node.admin_url()))?;
-        let what = format!("node {number} takes part again");
+        let what = format!("node {number} rejoins the cluster");
         let mut ends = 0;
         let waited = wait_until(&what, BACK_DEADLINE, async || {
-            // An error of the cluster passes; that of a node which is not started again does not.
+            // Cluster errors are temporary, but a node that would not be restarted is a permanent failure.
             match self.own()?.revive(number) {
                 Ok(None) => {}
                 Ok(Some(status)) => {
                     ends += 1;
                     self.marks.note(format!("node {number} {ENDED_BY_ITSELF} with {status}"));
                     if ends >= ENDS_MAX {
-                        return Ok(Some(Err(anyhow::anyhow!("node {number} ends again and again, with {status}"))));
+                        return Ok(Some(Err(anyhow::anyhow!("node {number} keeps exiting with {status}"))));
                     }
                 }
                 Err(error) => return Ok(Some(Err(error))),
@@ -92,8 +92,8 @@ impl Doer {
             anyhow::ensure!(ready.is_ready, "{}", ready.reasons.join("; "));
             let status = self.target.ask(Client::cluster).await?;
             let node =
-                status.nodes.iter().find(|node| node.admin_url == url).context("the node is no member any more")?;
-            // Load goes on, so its log is never quite at the end.
+                status.nodes.iter().find(|node| node.admin_url == url).context("the node is no longer a member")?;
+            // The load continues, so the node's log always lags a little.
             let is_near = node.lag_entries.is_some_and(|lag| lag < 1000);
             Ok((node.is_up && is_near && status.primary.is_some()).then_some(Ok(())))
         });

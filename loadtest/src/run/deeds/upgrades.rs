@@ -1,4 +1,4 @@
-//! The way back from an upgrade, its end, and what must wait for that.
+//! Downgrades, finishes an upgrade, and tries features that must wait until the upgrade is finished.
 
 use anyhow::{Context, Result, anyhow, ensure};
 use flotilla_client::api::{AccountChange, SshKeysRequest};
@@ -9,14 +9,14 @@ use super::{Doer, ORDER_DEADLINE};
 
 /// An account that sends nothing.
 const UNUSED_ACCOUNT: &str = "loadtest-unused";
-/// The latest feature that people use. Nobody has its private key.
+/// SSH keys are the newest user-facing feature. The private key for this one does not exist.
 const PUBLIC_KEY: &str = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIJhxV6cVjW9wGzPToAaPnfKay1tHyljtKtxfH/gg0jKe";
 const FEATURE_OF_KEYS: &str = "SFTP";
 
 impl Doer {
-    /// Each node runs the earlier program again.
+    /// Restarts each node with the earlier binary.
     pub(super) async fn downgrade(&self) -> Result<()> {
-        let previous = self.previous.as_deref().context("there is no way back without --previous")?;
+        let previous = self.previous.as_deref().context("a downgrade requires --previous")?;
         self.roll(Some(previous)).await
     }
 
@@ -26,17 +26,17 @@ impl Doer {
             self.try_new_feature(entrance.number).await?;
         }
         let view = self.target.ask(Client::finish_upgrade).await?;
-        ensure!(view.is_finished && view.waiting_features.is_empty(), "it is not: {view:?}");
+        ensure!(view.is_finished && view.waiting_features.is_empty(), "the upgrade is not finished: {view:?}");
         for entrance in self.target.entrances() {
             let knows = async || Ok(entrance.administrator.upgrade().await?.is_finished.then_some(()));
-            wait_until("the node knows that the upgrade is finished", ORDER_DEADLINE, knows).await?;
+            wait_until("the node reports that the upgrade is finished", ORDER_DEADLINE, knows).await?;
             self.try_new_feature(entrance.number).await?;
         }
         self.marks.over(mark);
         Ok(())
     }
 
-    /// Whether a node gives load balancers notice of its stop. Programs of the first release have no such parameter.
+    /// Whether a node warns load balancers before it stops. The first release has no such parameter.
     pub(super) async fn gives_notice(&self, number: u16) -> Result<bool> {
         match self.target.entrance(number)?.administrator.parameter("Http.ShutdownDelay").await {
             Ok(delay) => Ok(delay.value != "0"),
@@ -45,14 +45,14 @@ impl Doer {
         }
     }
 
-    /// Whether a node's program is of a release that knows of upgrades.
+    /// Whether a node runs a release that supports upgrades.
     pub(super) async fn knows_upgrades(&self, number: u16) -> Result<bool> {
         let answer = self.target.entrance(number)?.administrator.upgrade().await;
         Ok(!matches!(answer, Err(ClientError::Refused { problem, .. }) if problem.status == 404))
     }
 
-    /// Uses something that an earlier release cannot read: it must be refused, with the nodes that keep it back, until the upgrade is
-    /// finished, and work then.
+    /// Uses a feature that an earlier release cannot read. Until the upgrade is finished, the request must be refused with a list of the
+    /// nodes that block it. Afterwards it must succeed.
     pub(super) async fn try_new_feature(&self, number: u16) -> Result<()> {
         let administrator = &self.target.entrance(number)?.administrator;
         let account = AccountChange { password: Some(self.target.password.clone()), ..AccountChange::default() };
@@ -76,7 +76,7 @@ impl Doer {
                         || anyhow!("a refusal does not name the nodes that run the earlier release: {problem:?}");
                     Ok(Some(if is_named { Ok(()) } else { Err(unclear()) }))
                 }
-                // The earlier program answers itself, and knows no such keys.
+                // The earlier release handled the request itself, and does not support such keys.
                 Err(ClientError::Refused { problem, .. }) if problem.status == 404 => Ok(Some(Ok(()))),
                 Err(error) => Err(error.into()),
             }

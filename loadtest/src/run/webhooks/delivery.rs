@@ -1,4 +1,4 @@
-//! One request as it came.
+//! One received webhook request.
 
 use std::net::IpAddr;
 use std::time::Instant;
@@ -20,21 +20,21 @@ pub(super) struct Delivery {
     pub(super) request: Request,
     pub(super) node: IpAddr,
     pub(super) began: Instant,
-    /// When the receiver had carried it out.
+    /// When the receiver finished handling the request.
     pub(super) ended: Option<Instant>,
 }
 
 impl Request {
     pub(super) fn read(bytes: &[u8]) -> Result<Self> {
-        let end = bytes.windows(4).position(|window| window == b"\r\n\r\n").context("a request without a head")?;
+        let end = bytes.windows(4).position(|window| window == b"\r\n\r\n").context("the request has no headers")?;
         let head = std::str::from_utf8(&bytes[..end])?;
         let mut lines = head.lines();
-        let path = lines.next().and_then(|line| line.split(' ').nth(1)).context("a request without a path")?;
+        let path = lines.next().and_then(|line| line.split(' ').nth(1)).context("the request has no path")?;
         let event = lines.filter_map(|line| line.split_once(':'));
         let event = event.into_iter().find(|(name, _)| name.eq_ignore_ascii_case("flotilla-event"));
-        let body = serde_json::from_slice::<serde_json::Value>(&bytes[end + 4..]).context("a body that is no JSON")?;
+        let body = serde_json::from_slice::<serde_json::Value>(&bytes[end + 4..]).context("the body is not valid JSON")?;
         Ok(Self {
-            event: event.context("a webhook without an event")?.1.trim().parse()?,
+            event: event.context("the webhook has no event")?.1.trim().parse()?,
             step: path.trim_start_matches('/').parse()?,
             key: body.get("key").and_then(serde_json::Value::as_u64),
         })
@@ -42,7 +42,7 @@ impl Request {
 }
 
 impl Delivery {
-    /// For people: seconds since the first one, which `begun` is, event, step, key, node.
+    /// One line for the report: seconds since `begun` (the first request), event, step, key and node.
     pub(super) fn line(&self, begun: Instant) -> String {
         let Request { event, step, key } = &self.request;
         let at = |time: Instant| time.saturating_duration_since(begun).as_secs_f64();
@@ -57,7 +57,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_request_names_event_step_and_key() {
+    fn event_step_and_key_are_parsed_from_a_request() {
         let read = |text: &str| Request::read(text.as_bytes());
         let request =
             read("POST /2 HTTP/1.1\r\nhost: a\r\nFlotilla-Event: 7\r\n\r\n{\"key\":3,\"text\":\"\"}").unwrap();

@@ -1,7 +1,7 @@
-//! A receiver of webhooks that remembers each request, so that it can be said afterwards what ran twice, out of order, or never.
+//! A webhook receiver that records each request, so that duplicate, out-of-order and missing requests can be found afterwards.
 //!
-//! It can be slow and can end a connection without an answer, as receivers do. Each request is carried out to its end, also when
-//! the node that sent it is gone.
+//! Like real receivers, it can be slow and can close a connection without responding. It handles each request to completion, even if the
+//! node that sent it is gone.
 
 mod delivery;
 mod rules;
@@ -38,7 +38,7 @@ pub(crate) struct WebhookReceiver {
 #[derive(Default)]
 struct Memory {
     deliveries: Vec<Delivery>,
-    /// How many came before the first of them.
+    /// The number of earlier deliveries that have been discarded.
     forgotten: usize,
     interruptions: Vec<Interruption>,
 }
@@ -52,24 +52,24 @@ impl WebhookReceiver {
         Ok(Self { address, plan, memory, task })
     }
 
-    /// Where step `step` of a route goes, from 1.
+    /// The URL for step `step` of a route (1-based).
     pub(crate) fn url(&self, step: u32) -> String {
         format!("http://{}/{step}", self.address)
     }
 
-    /// A node was frozen, or cut off from this receiver, since `from`: what it had sent may have come late.
+    /// Records that a node has been frozen or cut off from this receiver since `from`, so its requests may arrive late.
     pub(crate) fn interrupted(&self, node: IpAddr, from: Instant) {
         self.memory.lock().interruptions.push(Interruption { node, from, until: Instant::now() + LATE_MAX });
     }
 
-    /// The cluster went back to copies: it may do again what it had done since.
+    /// Discards the record after a restore from copies, because the cluster may repeat whatever it did after they were taken.
     pub(crate) fn forget(&self) {
         let mut memory = self.memory.lock();
         memory.forgotten += memory.deliveries.len();
         memory.deliveries.clear();
     }
 
-    /// When all that was on its way has come, or is lost.
+    /// The time by which every request in flight has either arrived or been lost.
     pub(crate) fn all_has_come(&self) -> Option<Instant> {
         self.memory.lock().interruptions.iter().map(|interruption| interruption.until).max()
     }
@@ -78,28 +78,28 @@ impl WebhookReceiver {
         self.memory.lock().deliveries.iter().any(|delivery| delivery.request.event == event)
     }
 
-    /// Those of these events of which a step never came.
+    /// Describes the steps of these events that never arrived.
     pub(crate) fn missing(&self, events: &[u64]) -> Vec<String> {
         let memory = self.memory.lock();
         let come: BTreeSet<_> =
             memory.deliveries.iter().map(|delivery| (delivery.request.event, delivery.request.step)).collect();
         let steps = events.iter().flat_map(|event| (1..=self.plan.steps).map(move |step| (*event, step)));
         let missing = steps.filter(|step| !come.contains(step));
-        missing.map(|(event, step)| format!("event {event}: webhook {step} never came")).collect()
+        missing.map(|(event, step)| format!("event {event}: webhook {step} never arrived")).collect()
     }
 
-    /// Webhooks that must not be repeated and were.
+    /// Describes non-idempotent webhooks that were repeated.
     pub(crate) fn repeated(&self) -> Vec<String> {
         if self.plan.idempotent { Vec::new() } else { rules::repeated(&self.memory.lock().deliveries) }
     }
 
-    /// Events that did not keep to the order of their key.
+    /// Describes events that violated the order of their key.
     pub(crate) fn out_of_order(&self) -> Vec<String> {
         let memory = self.memory.lock();
         rules::out_of_order(&memory.deliveries, self.plan.steps, &memory.interruptions)
     }
 
-    /// All that has come, a line each, to look at when something is wrong.
+    /// All received requests, one per line, for debugging.
     pub(crate) fn protocol(&self) -> String {
         let memory = self.memory.lock();
         let Some(first) = memory.deliveries.first() else { return String::new() };
@@ -115,7 +115,7 @@ impl Drop for WebhookReceiver {
 
 async fn accept(listener: TcpListener, plan: Webhooks, memory: Arc<Mutex<Memory>>) {
     let mut connections = JoinSet::new();
-    // A listener that fails is noticed by what never comes.
+    // A failed listener shows up as missing webhooks.
     while let Ok((stream, node)) = listener.accept().await {
         while connections.try_join_next().is_some() {}
         connections.spawn(serve(stream, node.ip(), plan, Arc::clone(&memory)));
@@ -130,7 +130,7 @@ fn end(memory: &mut Memory, place: usize) {
     }
 }
 
-/// Until the client goes away, or sends what is no request.
+/// Serves a connection until the client closes it or sends an invalid request.
 async fn serve(mut stream: TcpStream, node: IpAddr, plan: Webhooks, memory: Arc<Mutex<Memory>>) -> Result<()> {
     let mut requests = Requests::default();
     let mut buffer = vec![0; READ_BYTES];

@@ -6,7 +6,7 @@ use std::time::Instant;
 
 use super::delivery::Delivery;
 
-/// A time in which requests of a node may have come later than they were sent: no cluster can call those back.
+/// A period in which a node's requests may have been delayed in transit. No cluster can recall such requests.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Interruption {
     pub(super) node: IpAddr,
@@ -20,7 +20,7 @@ impl Interruption {
     }
 }
 
-/// Steps that came more than once.
+/// Describes the steps that arrived more than once.
 pub(super) fn repeated(deliveries: &[Delivery]) -> Vec<String> {
     let mut times: BTreeMap<(u64, u32), Vec<IpAddr>> = BTreeMap::new();
     for delivery in deliveries {
@@ -30,7 +30,7 @@ pub(super) fn repeated(deliveries: &[Delivery]) -> Vec<String> {
     twice.map(|((event, _), nodes)| format!("event {event} ran {} times, from {nodes:?}", nodes.len())).collect()
 }
 
-/// Events that began before an earlier one of their key was done, and earlier ones that went on after a later one had begun.
+/// Finds events that started before an earlier event of their key had finished, and events that continued after a later one had started.
 pub(super) fn out_of_order(deliveries: &[Delivery], steps: u32, interruptions: &[Interruption]) -> Vec<String> {
     let mut keys: BTreeMap<u64, Vec<&Delivery>> = BTreeMap::new();
     for delivery in deliveries {
@@ -57,7 +57,7 @@ fn out_of_order_in_key(deliveries: &[&Delivery], steps: u32, interruptions: &[In
         if let Some(late) = of(*earlier).find(is_late) {
             let after = late.began - next;
             wrong.push(format!(
-                "event {earlier} went on from {}, {after:.1?} after event {later} of the same key had begun",
+                "event {earlier} continued from {}, {after:.1?} after event {later} of the same key had begun",
                 late.node
             ));
         }
@@ -76,7 +76,7 @@ mod tests {
     const NODE: IpAddr = IpAddr::V4(Ipv4Addr::new(198, 18, 0, 1));
     const OTHER: IpAddr = IpAddr::V4(Ipv4Addr::new(198, 18, 0, 2));
 
-    /// Event, step, beginning and end in seconds, node.
+    /// Each row is: event, step, start and end in seconds, node.
     fn deliveries(start: Instant, rows: &[(u64, u32, u64, u64, IpAddr)]) -> Vec<Delivery> {
         let at = |s: u64| start + Duration::from_secs(s);
         let delivery = |(event, step, began, ended, node): &(u64, u32, u64, u64, IpAddr)| Delivery {
@@ -94,7 +94,7 @@ mod tests {
         let wrong = |rows: &[_], interruptions: &[_]| out_of_order(&deliveries(start, rows), 2, interruptions);
         let good = [(1, 1, 0, 1, NODE), (1, 2, 1, 2, NODE), (2, 1, 2, 3, OTHER), (2, 2, 3, 4, OTHER)];
         assert!(wrong(&good, &[]).is_empty());
-        // Repeated by another node, since the first one was lost.
+        // Another node repeats the request because the first node was lost.
         assert!(wrong(&[&good[..1], &good].concat(), &[]).is_empty());
         let early = [(1, 1, 0, 1, NODE), (2, 1, 1, 2, OTHER), (1, 2, 1, 2, NODE)];
         assert!(wrong(&early, &[])[0].contains("event 2 began before event 1"), "{:?}", wrong(&early, &[]));
@@ -107,7 +107,7 @@ mod tests {
     }
 
     #[test]
-    fn what_must_not_be_repeated_is_found() {
+    fn repeated_requests_are_detected() {
         let rows = [(1, 1, 0, 1, NODE), (2, 1, 0, 1, NODE), (1, 1, 3, 4, OTHER)];
         let found = repeated(&deliveries(Instant::now(), &rows));
         assert!(found.len() == 1 && found[0].contains("event 1 ran 2 times"), "{found:?}");

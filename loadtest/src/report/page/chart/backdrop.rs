@@ -9,11 +9,11 @@ use super::draw::Drawing;
 use super::{LANE_HEIGHT, TOP};
 
 pub(in super::super) struct Backdrop {
-    /// The length of the time axis, above 0. The same in all charts, so that they can be read one below the other.
+    /// The length of the time axis, greater than 0. All charts use the same length, so that they line up vertically.
     pub(in super::super) span_s: f64,
-    /// Times whose operations are in no total.
+    /// Periods whose operations are excluded from the totals.
     pub(super) phases: Vec<Phase>,
-    /// The first is number 1. All are within the axis.
+    /// Numbered from 1. All marks lie within the axis.
     pub(in super::super) marks: Vec<Mark>,
 }
 
@@ -31,7 +31,7 @@ impl Backdrop {
         let drain =
             run.drain_s.map(|drain| Phase { name: "drain", from_s: run.duration_s, until_s: run.duration_s + drain });
         let lasts = |phase: &Phase| phase.until_s > phase.from_s && phase.until_s <= span_s;
-        // A mark before the first operation is drawn at the beginning: all marks stay, since they are numbered.
+        // A mark before the first operation is drawn at the start. No mark is dropped, because they are numbered.
         let shown = |at: f64| if at.is_finite() { at.clamp(0.0, span_s) } else { 0.0 };
         let mark =
             |mark: &Mark| Mark { at_s: shown(mark.at_s), until_s: mark.until_s.map(shown), text: mark.text.clone() };
@@ -44,7 +44,7 @@ impl Backdrop {
 }
 
 impl Drawing<'_> {
-    /// Warm-up and drain.
+    /// Draws the warm-up and the drain.
     pub(super) fn phases(&self, svg: &mut String) {
         let Drawing { x, y, .. } = self;
         for phase in self.chart.backdrop.map_or(&[][..], |backdrop| &backdrop.phases) {
@@ -111,7 +111,7 @@ fn mark_label(svg: &mut String, number: usize, label: &Label) {
 #[derive(Debug, PartialEq)]
 pub(super) struct Label {
     pub(super) lane: usize,
-    /// Its ends, in pixels.
+    /// The left and right ends, in pixels.
     pub(super) left: f64,
     pub(super) right: f64,
     /// The badge with the number is at the mark; the text is beside it, on the side with room.
@@ -126,14 +126,14 @@ fn badge_width(number: usize) -> f64 {
 
 /// The gap between badge and text.
 const BADGE_GAP: f64 = 5.0;
-/// The gap between two labels of a lane.
+/// The gap between two labels in a lane.
 const DISTANCE: f64 = 8.0;
-/// The average width of a character of a label.
+/// The average width of a character in a label.
 const CHARACTER: f64 = 6.1;
 const LONGEST_TEXT: usize = 42;
 
-/// The labels of marks at these pixels, in order. A label stands in the first lane with room, its text to the right of the badge, or to the
-/// left if it would leave the drawing there; the text is left out if it fits nowhere, then the label.
+/// Places the labels of the marks at these pixel positions, in order. A label goes into the first lane with room. Its text is to the right
+/// of the badge, or to the left if it would overflow the drawing. If it fits nowhere, the text is dropped first, and then the whole label.
 pub(super) fn place(marks: &[(f64, Option<&str>)], right: f64, lanes: usize) -> Vec<Option<Label>> {
     let mut ends = vec![f64::NEG_INFINITY; lanes];
     let mut placed = Vec::with_capacity(marks.len());
@@ -147,7 +147,7 @@ pub(super) fn place(marks: &[(f64, Option<&str>)], right: f64, lanes: usize) -> 
         let label = candidates.into_iter().find_map(|(before, after, text)| {
             let (left, end, is_text_left) = (at - before, at + after, before > after);
             let lane = ends.iter().position(|end| left >= end + DISTANCE)?;
-            // Badges alone may be at the very end.
+            // A badge without text may sit at the very edge.
             let fits = text.is_none() || end <= right;
             fits.then_some(Label { lane, left, right: end, is_text_left, text })
         });
@@ -172,7 +172,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn labels_give_way_to_each_other() {
+    fn labels_do_not_overlap() {
         let marks = [(100.0, Some("kill -9 node 1")), (110.0, Some("cut off node 2")), (400.0, None)];
         let labels = place(&marks, 1_000.0, 2);
         let lanes: Vec<usize> = labels.iter().flatten().map(|label| label.lane).collect();
@@ -184,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn what_has_no_room_is_left_out() {
+    fn labels_that_do_not_fit_are_dropped() {
         let marks = [(100.0, Some("first")), (124.0, Some("second")), (126.0, Some("third"))];
         let labels = place(&marks, 1_000.0, 1);
         assert!(labels[0].as_ref().unwrap().text.is_some());

@@ -1,22 +1,22 @@
-//! From the points of a line to a path of SVG. Points that fall on the same few pixels are joined first.
+//! Converts the points of a line to an SVG path. Points that fall on the same few pixels are merged first.
 
 use std::fmt::Write;
 
 use super::Point;
 use super::scale::Scale;
 
-/// How several points become one: a run of a day has more seconds than a chart has pixels.
+/// How several points are merged into one. A day-long run has more seconds than a chart has pixels.
 #[derive(Clone, Copy, Debug)]
 pub(in super::super) enum Reduction {
-    /// Points are counts of one second each: their number a second, up to `until_s`. A second without one counts as 0, so that
-    /// an outage shows as what it is.
+    /// Each point is the count for one second, and the result is the rate per second up to `until_s`. A second without a point counts as 0,
+    /// so that an outage is visible.
     Rate {
         until_s: f64,
     },
     Mean,
-    /// So that no peak is lost.
+    /// Keeps the peaks.
     Maximum,
-    /// Points are few, and stay.
+    /// Keeps all points, for lines that have few.
     AsIs,
 }
 
@@ -25,7 +25,7 @@ const WIDTHS_S: [f64; 18] = [
     43_200.0, 86_400.0,
 ];
 
-/// Seconds for each point, so that no more than `wanted` are needed.
+/// Seconds per point, chosen so that at most `wanted` points are needed.
 pub(super) fn width_s(span_s: f64, wanted: f64) -> f64 {
     WIDTHS_S.into_iter().find(|width| span_s / width <= wanted).unwrap_or_else(|| (span_s / wanted).ceil())
 }
@@ -34,7 +34,7 @@ pub(super) fn width_s(span_s: f64, wanted: f64) -> f64 {
 pub(super) fn reduced(points: &[Point], reduction: Reduction, width_s: f64, span_s: f64) -> Vec<Point> {
     match reduction {
         Reduction::Rate { until_s } => rates(points, until_s, width_s, span_s),
-        // Nothing is to be joined, and samples a little off the second would leave gaps.
+        // There is nothing to merge, and bucketing samples that are slightly off the second would leave gaps.
         Reduction::AsIs => points.to_vec(),
         Reduction::Mean | Reduction::Maximum if width_s <= 1.0 => points.to_vec(),
         Reduction::Mean => joined(points, width_s, span_s, |values| values.iter().sum::<f64>() / values.len() as f64),
@@ -44,11 +44,11 @@ pub(super) fn reduced(points: &[Point], reduction: Reduction, width_s: f64, span
     }
 }
 
-/// The values of each bucket; what lies outside is left out.
+/// The values in each bucket. Points outside the range are dropped.
 fn buckets(points: &[Point], width_s: f64, span_s: f64) -> Vec<Vec<f64>> {
     let mut buckets = vec![Vec::new(); (span_s / width_s).ceil().max(1.0) as usize];
     for point in points.iter().filter(|point| point.x >= 0.0) {
-        // A sample at the very end belongs to what is before it.
+        // A sample at the very end belongs to the last bucket.
         let index = ((point.x / width_s) as usize).min(buckets.len() - 1);
         if point.x <= span_s {
             buckets[index].extend(point.y);
@@ -66,7 +66,7 @@ fn joined(points: &[Point], width_s: f64, span_s: f64, join: impl Fn(&[f64]) -> 
     buckets.map(point).collect()
 }
 
-/// Whole seconds only: what lasts to the middle of one would look like a slump in it.
+/// Uses whole seconds only, because a partial last second would look like a drop in the rate.
 fn rates(points: &[Point], until_s: f64, width_s: f64, span_s: f64) -> Vec<Point> {
     let end_s = until_s.floor().max(1.0);
     let within: Vec<Point> = points.iter().filter(|point| point.x < end_s).copied().collect();
@@ -78,13 +78,13 @@ fn rates(points: &[Point], until_s: f64, width_s: f64, span_s: f64) -> Vec<Point
     buckets(&within, width_s, span_s).into_iter().enumerate().filter_map(point).collect()
 }
 
-/// A coordinate with one decimal: less than that nobody sees.
+/// Rounds a coordinate to one decimal. Finer differences are invisible.
 pub(super) fn pixel(value: f64) -> f64 {
     // Adding zero makes a negative zero positive.
     (value * 10.0).round() / 10.0 + 0.0
 }
 
-/// The parts without a gap, in pixels.
+/// Splits a line at its gaps into segments, in pixels.
 fn parts(points: &[Point], x: &Scale, y: &Scale) -> Vec<Vec<(f64, f64)>> {
     let mut parts = vec![Vec::new()];
     for point in points {
@@ -101,7 +101,7 @@ fn parts(points: &[Point], x: &Scale, y: &Scale) -> Vec<Vec<(f64, f64)>> {
     parts
 }
 
-/// Through all points, with gaps.
+/// A path through all points, interrupted at gaps.
 pub(super) fn line(points: &[Point], x: &Scale, y: &Scale) -> String {
     let mut path = String::new();
     for part in parts(points, x, y).iter().filter(|part| part.len() > 1) {
@@ -113,12 +113,12 @@ pub(super) fn line(points: &[Point], x: &Scale, y: &Scale) -> String {
     path
 }
 
-/// The points with a gap on either side, of which a line shows nothing.
+/// The points with a gap on both sides, which a line would not show.
 pub(super) fn alone(points: &[Point], x: &Scale, y: &Scale) -> Vec<(f64, f64)> {
     parts(points, x, y).into_iter().filter(|part| part.len() == 1).flatten().collect()
 }
 
-/// Between two lines whose points have the same places.
+/// The area between two lines whose points have the same x coordinates.
 pub(super) fn band(upper: &[Point], lower: &[Point], x: &Scale, y: &Scale) -> String {
     let (upper, lower) = (parts(upper, x, y), parts(lower, x, y));
     let mut path = String::new();
@@ -139,7 +139,7 @@ mod tests {
     const Y: Scale = Scale { is_logarithmic: true, from: 1.0, to: 100.0, start: 200.0, end: 0.0 };
 
     #[test]
-    fn a_line_has_gaps() {
+    fn missing_values_leave_gaps_in_a_line() {
         let points = [Point::new(0.0, 1.0), Point::new(1.0, 10.0), Point::gap(2.0), Point::new(3.333, 100.0)];
         assert_eq!(line(&points, &X, &Y), "M0 200L10 100");
         assert_eq!(alone(&points, &X, &Y), [(33.3, 0.0)]);
@@ -159,7 +159,7 @@ mod tests {
     }
 
     #[test]
-    fn a_second_in_which_nothing_ended_counts_as_zero() {
+    fn a_second_without_completed_operations_counts_as_zero() {
         let points = seconds(&[(0.0, 10.0), (3.0, 20.0)]);
         let rates = reduced(&points, Reduction::Rate { until_s: 5.4 }, 1.0, 6.0);
         let expected = [(0.0, 10.0), (1.0, 0.0), (2.0, 0.0), (3.0, 20.0), (4.0, 0.0)];
@@ -182,7 +182,7 @@ mod tests {
     }
 
     #[test]
-    fn a_day_has_no_more_points_than_wanted() {
+    fn a_day_long_run_stays_within_the_point_limit() {
         assert_eq!([1.0, 500.0, 501.0, 86_400.0].map(|span| width_s(span, 500.0)), [1.0, 1.0, 2.0, 300.0]);
         assert_eq!(width_s(86_400.0 * 5_000.0, 500.0), 864_000.0);
     }

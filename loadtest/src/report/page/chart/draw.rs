@@ -1,4 +1,4 @@
-//! One drawing of a chart.
+//! Draws a chart in one size.
 
 use std::fmt::Write;
 
@@ -9,15 +9,15 @@ use super::curve::{alone, band, line, pixel, reduced, width_s};
 use super::scale::{Scale, linear, logarithmic, logarithmic_ends, times};
 use super::{Across, BOTTOM, Chart, Frame, LANE_HEIGHT, LEFT, Line, Point, RIGHT, RIGHT_WITH_LABELS, TOP, hover};
 
-/// A point of a line for this many pixels.
+/// Horizontal pixels per point of a line.
 const PIXELS_A_POINT: f64 = 2.0;
 
-/// A chart in one size, with the place of everything in it.
+/// A chart in one size, with the positions of all its elements.
 pub(super) struct Drawing<'a> {
     pub(super) chart: &'a Chart<'a>,
     frame: &'a Frame,
     lines: Vec<(&'a Line, Vec<Point>)>,
-    /// Seconds that one point stands for.
+    /// Seconds covered by one point.
     width_s: f64,
     pub(super) labels: Vec<Option<Label>>,
     pub(super) x: Scale,
@@ -73,7 +73,7 @@ impl<'a> Drawing<'a> {
         Self { chart, frame, lines, width_s, labels, x, y, ticks_up }
     }
 
-    /// The text for readers who do not see the drawing.
+    /// The alternative text for screen readers.
     fn description(&self) -> String {
         let unit = self.chart.up.unit;
         let mut description = match self.chart.across {
@@ -107,7 +107,7 @@ impl<'a> Drawing<'a> {
         }
     }
 
-    /// The names at the ends of lines.
+    /// Draws the names at the ends of the lines.
     fn end_labels(&self, svg: &mut String) {
         let Drawing { x, y, .. } = self;
         let last = |points: &[Point]| points.iter().rev().find_map(|point| point.y.filter(|value| y.can_show(*value)));
@@ -131,7 +131,7 @@ impl<'a> Drawing<'a> {
 }
 
 impl Drawing<'_> {
-    /// Axes, and the lines that lead from their labels through the chart.
+    /// Draws the axes and the grid lines.
     fn grid(&self, svg: &mut String) {
         let Drawing { x, y, frame, .. } = self;
         let unit = self.chart.up.unit;
@@ -183,7 +183,7 @@ fn vertical(is_logarithmic: bool, lines: &[(&Line, Vec<Point>)], top: f64, frame
     (Scale { is_logarithmic, from, to, start: top + frame.plot_height, end: top }, ticks)
 }
 
-/// The percentile of so many nines: `0 %`, `90 %`, `99.9 %`.
+/// The label for the percentile with this many nines: `0 %`, `90 %`, `99.9 %`.
 fn percentile(nines: u32) -> String {
     match nines {
         0 => "0 %".to_owned(),
@@ -193,8 +193,7 @@ fn percentile(nines: u32) -> String {
     }
 }
 
-/// Moves labels at these heights apart, each by as little as need be: the same order, `distance` between them, none below
-/// `bottom`.
+/// Moves labels apart as little as possible, so that they keep their order, are `distance` apart, and stay above `bottom`.
 fn spread(heights: &[f64], distance: f64, bottom: f64) -> Vec<f64> {
     let mut order: Vec<usize> = (0..heights.len()).collect();
     order.sort_by(|one, other| heights[*one].total_cmp(&heights[*other]));
@@ -235,9 +234,9 @@ mod tests {
     }
 
     #[test]
-    fn points_are_where_axes_say() {
+    fn points_are_positioned_according_to_the_axes() {
         let svg = drawing(&chart(None), &PAIRED[0]);
-        // 472 pixels for 4 seconds from 52 on, 190 pixels for 100 a second from 198 up.
+        // 4 seconds span 472 pixels rightwards from 52, and 100 per second spans 190 pixels upwards from 198.
         assert!(svg.contains("<path class=\"line s0\" d=\"M111 198L229 103L347 8\"/>"), "{svg}");
         assert!(svg.contains("viewBox=\"0 0 536 224\""), "{svg}");
         assert!(svg.contains("<text class=\"up\" x=\"44\" y=\"12\">100</text>"), "{svg}");
@@ -263,7 +262,7 @@ mod tests {
     }
 
     #[test]
-    fn a_chart_without_a_value_has_axes() {
+    fn a_chart_without_values_still_has_axes() {
         let mut chart = chart(None);
         chart.lines[0].points.clear();
         chart.lines[0].reduction = Reduction::AsIs;
@@ -273,12 +272,12 @@ mod tests {
     }
 
     #[test]
-    fn percentiles_are_named() {
+    fn percentiles_are_labelled() {
         assert_eq!([0, 1, 2, 3, 5].map(percentile), ["0 %", "90 %", "99 %", "99.9 %", "99.999 %"]);
     }
 
     #[test]
-    fn names_at_the_ends_keep_their_distance() {
+    fn labels_at_line_ends_are_kept_apart() {
         assert_eq!(spread(&[50.0, 52.0, 10.0], 12.0, 100.0), [50.0, 62.0, 10.0]);
         assert_eq!(spread(&[98.0, 99.0], 12.0, 100.0), [88.0, 100.0]);
     }

@@ -1,4 +1,4 @@
-//! Data with which the script shows the values under the pointer.
+//! The data that the script needs to show the values under the pointer.
 
 use serde::Serialize;
 
@@ -9,7 +9,7 @@ use super::{Across, Chart, Line, Point};
 struct Hover {
     kind: &'static str,
     unit: &'static str,
-    /// Between two points of a line over time; what is farther away has a gap between.
+    /// The time between two points of a line. Points that are further apart have a gap between them.
     #[serde(skip_serializing_if = "Option::is_none")]
     step: Option<f64>,
     x: Axis,
@@ -17,7 +17,7 @@ struct Hover {
     lines: Vec<Values>,
 }
 
-/// Values and pixels of both ends.
+/// The values and pixel positions of both ends.
 #[derive(Serialize)]
 struct Axis {
     from: f64,
@@ -48,7 +48,7 @@ pub(super) fn json(chart: &Chart<'_>, lines: &[(&Line, Vec<Point>)], width_s: f6
     };
     let lines = lines.iter().map(values).collect();
     let hover = Hover { kind, unit: chart.up.unit.suffix(), step, x: axis(x), y: axis(y), lines };
-    // Names and finite numbers can be encoded.
+    // Encoding names and finite numbers cannot fail.
     serde_json::to_string(&hover).unwrap_or_default()
 }
 

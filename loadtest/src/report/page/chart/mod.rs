@@ -4,8 +4,8 @@
 //! |---|---|
 //! | `draw` | one drawing: axes, lines and their names |
 //! | `backdrop` | warm-up, drain and the marks behind the lines |
-//! | `scale` | from values to pixels, and round values for the axes |
-//! | `curve` | from the points of a line to a path, reduced to what can be seen |
+//! | `scale` | mapping values to pixels, and round values for the axes |
+//! | `curve` | converting points to a path, reduced to the visible detail |
 //! | `hover` | data for the script |
 
 mod backdrop;
@@ -23,11 +23,11 @@ use draw::drawing;
 pub(super) use backdrop::Backdrop;
 pub(super) use curve::Reduction;
 
-/// Colours that are told apart by everybody, on light and on dark; `style.css` has them. Beyond their number, lines are dashed.
+/// The number of colours in `style.css`. They are distinguishable for all readers, on light and dark backgrounds. Further lines are dashed.
 const COLOURS: usize = 5;
 
 pub(super) struct Chart<'a> {
-    /// The beginning of its elements' ids: letters, digits and hyphens.
+    /// The prefix of the element ids: letters, digits and hyphens.
     pub(super) id: String,
     /// HTML.
     pub(super) title: String,
@@ -35,7 +35,7 @@ pub(super) struct Chart<'a> {
     pub(super) across: Across,
     pub(super) up: Up,
     pub(super) lines: Vec<Line>,
-    /// Two lines, by their indices, between which there is a tint.
+    /// The indices of two lines with a shaded area between them.
     pub(super) band: Option<(usize, usize)>,
     pub(super) backdrop: Option<&'a Backdrop>,
 }
@@ -43,9 +43,9 @@ pub(super) struct Chart<'a> {
 /// The horizontal axis.
 #[derive(Clone, Copy)]
 pub(super) enum Across {
-    /// From 0; above 0.
+    /// From 0 to `span_s`, which must be positive.
     Time { span_s: f64 },
-    /// Percentiles by their nines: 2 is 99 %.
+    /// Percentiles, counted in nines: 2 is 99 %.
     Nines { to: f64 },
 }
 
@@ -58,19 +58,19 @@ pub(super) struct Up {
 
 pub(super) struct Line {
     pub(super) name: String,
-    /// Classes of `style.css`.
+    /// CSS classes from `style.css`.
     pub(super) class: String,
     /// From left to right.
     pub(super) points: Vec<Point>,
     pub(super) reduction: Reduction,
-    /// Whether the name stands at its right end, too.
+    /// Whether the name is also shown at the right end of the line.
     pub(super) has_end_label: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) struct Point {
     pub(super) x: f64,
-    /// None where there is a gap.
+    /// `None` for a gap.
     pub(super) y: Option<f64>,
 }
 
@@ -84,7 +84,7 @@ impl Point {
     }
 }
 
-/// The classes of the load or node with this index: the same in all charts and tables.
+/// The CSS classes of the load or node with this index. They are the same in all charts and tables.
 pub(super) fn series_class(index: usize) -> String {
     let stroke = ["", " dashed", " dotted"][index / COLOURS % 3];
     format!("s{}{stroke}", index % COLOURS)
@@ -101,7 +101,7 @@ pub(super) enum Unit {
 }
 
 impl Unit {
-    /// The text behind a value; the script knows `ms`.
+    /// The suffix shown after a value. The script handles `ms` specially.
     fn suffix(self) -> &'static str {
         match self {
             Self::PerSecond => "/s",
@@ -112,7 +112,7 @@ impl Unit {
         }
     }
 
-    /// Beside the axis, whose unit the chart's note gives.
+    /// The label of an axis tick. The unit is given in the chart's note.
     fn tick(self, value: f64) -> String {
         match self {
             Self::Milliseconds => latency_tick(value),
@@ -129,12 +129,12 @@ impl Unit {
     }
 }
 
-/// How the charts of a section share its width on a desk.
+/// How the charts of a section share its width on a desktop screen.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Layout {
-    /// Each has all of it, with room for what the marks say.
+    /// Each chart has the full width, which leaves room for the marks' texts.
     Alone,
-    /// Two side by side; one that has no neighbour is alone.
+    /// Two charts side by side. A chart without a neighbour has the full width.
     Paired,
 }
 
@@ -175,18 +175,18 @@ fn legend(lines: &[Line]) -> String {
     html
 }
 
-/// The size of a drawing, in its pixels. Text in an SVG shrinks with it, so a chart for a desk is not legible on a phone: each chart is drawn
-/// in several sizes, and the page shows the one that fits.
+/// The size of a drawing, in SVG pixels. Text shrinks with its SVG, so a desktop chart is illegible on a phone. Each chart is therefore
+/// drawn in several sizes, and the page shows the one that fits.
 #[derive(Clone, Copy, Debug)]
 struct Frame {
-    /// The class by which `style.css` shows the drawing.
+    /// The CSS class that `style.css` uses to select the drawing.
     name: &'static str,
     width: f64,
-    /// The height of the part with the lines.
+    /// The height of the plot area.
     plot_height: f64,
-    /// Whether marks have their texts, or their numbers only.
+    /// Whether marks show their texts or only their numbers.
     has_mark_texts: bool,
-    /// Rows of labels of marks.
+    /// The number of rows for mark labels.
     lanes: usize,
     /// Room for this many labels on the axes.
     ticks_across: usize,
@@ -223,15 +223,15 @@ const NARROW: Frame = Frame {
     ticks_up: 5,
 };
 
-/// The sizes of a chart that has the page's whole width on a desk.
+/// The sizes of a chart that has the full page width on a desktop screen.
 const ALONE: &[Frame] = &[WIDE, HALF, NARROW];
 /// The sizes of a chart with a neighbour.
 const PAIRED: &[Frame] = &[HALF, NARROW];
 
-/// Margins of the lines, in pixels.
+/// Margins of the plot area, in pixels.
 const LEFT: f64 = 52.0;
 const RIGHT: f64 = 12.0;
-/// The right margin where lines have their names at their ends, or the last label of the axis is long.
+/// The right margin when lines are labelled at their ends, or when the last axis label is long.
 const RIGHT_WITH_LABELS: f64 = 36.0;
 const BOTTOM: f64 = 26.0;
 const TOP: f64 = 8.0;

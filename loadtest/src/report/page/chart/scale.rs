@@ -1,18 +1,18 @@
-//! From values to pixels, and round values for axes.
+//! Maps values to pixels, and picks round values for axes.
 
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Scale {
     pub(super) is_logarithmic: bool,
-    /// The values at both ends; different, and positive if the scale is logarithmic.
+    /// The values at the two ends. They must differ, and must be positive on a logarithmic scale.
     pub(super) from: f64,
     pub(super) to: f64,
-    /// Their pixels.
+    /// The pixel positions of the two ends.
     pub(super) start: f64,
     pub(super) end: f64,
 }
 
 impl Scale {
-    /// The pixel of a value; a value beyond an end gets the pixel of that end.
+    /// The pixel position of a value, clamped to the ends of the scale.
     pub(super) fn position(&self, value: f64) -> f64 {
         let share = if self.is_logarithmic {
             (value / self.from).ln() / (self.to / self.from).ln()
@@ -22,17 +22,17 @@ impl Scale {
         self.start + share.clamp(0.0, 1.0) * (self.end - self.start)
     }
 
-    /// A logarithm needs something above 0.
+    /// A logarithmic scale can only show positive values.
     pub(super) fn can_show(&self, value: f64) -> bool {
         value.is_finite() && (!self.is_logarithmic || value > 0.0)
     }
 }
 
-/// 1, 2, 5, 10, 20, 50 and so on, and below 1 likewise.
+/// The sequence 1, 2, 5, 10, 20, 50 and so on, continued likewise below 1.
 fn round_value(index: i32) -> f64 {
     let power = index.div_euclid(3);
     let mantissa = [1.0, 2.0, 5.0][index.rem_euclid(3) as usize];
-    // Powers of ten below 1 are not exact, quotients are nearest.
+    // Negative powers of ten are inexact in floating point. Dividing gives the nearest value.
     if power < 0 { mantissa / 10f64.powi(-power) } else { mantissa * 10f64.powi(power) }
 }
 
@@ -45,7 +45,7 @@ fn round_below(value: f64) -> i32 {
     index
 }
 
-/// From 0 to the first that is not below `highest`, about `wanted` of them.
+/// About `wanted` ticks, from 0 to the first round value at or above `highest`.
 pub(super) fn linear(highest: f64, wanted: usize) -> Vec<f64> {
     let highest = if highest.is_finite() && highest > 0.0 { highest } else { 1.0 };
     let least = highest / wanted.max(1) as f64;
@@ -81,16 +81,16 @@ const TIME_STEPS: [f64; 21] = [
     24.0 * HOUR,
 ];
 
-/// Moments from 0 up to `span_s`, `wanted` of them at most.
+/// At most `wanted` time ticks, from 0 to `span_s`.
 pub(super) fn times(span_s: f64, wanted: usize) -> Vec<f64> {
     let fits = |step: &f64| span_s / step <= wanted as f64;
-    // Runs of weeks: whole days.
+    // Use whole days for runs that last weeks.
     let days = || (span_s / wanted.max(1) as f64 / (24.0 * HOUR)).ceil() * 24.0 * HOUR;
     let step = TIME_STEPS.into_iter().find(fits).unwrap_or_else(days);
     (0..=(span_s / step + 1e-9) as u32).map(|index| f64::from(index) * step).collect()
 }
 
-/// The ends of a logarithmic axis for these positive values: round, and never the same.
+/// The ends of a logarithmic axis for these positive values. They are round and always differ.
 pub(super) fn logarithmic_ends(lowest: f64, highest: f64) -> (f64, f64) {
     let (low, mut high) = (round_below(lowest), round_below(highest));
     if round_value(high) < highest || high == low {
@@ -99,12 +99,12 @@ pub(super) fn logarithmic_ends(lowest: f64, highest: f64) -> (f64, f64) {
     (round_value(low), round_value(high))
 }
 
-/// Between round ends, these included where there is room; about `wanted` of them.
+/// About `wanted` ticks between two round ends, including the ends if there is room.
 pub(super) fn logarithmic(from: f64, to: f64, wanted: usize) -> Vec<f64> {
     let all: Vec<i32> = (round_below(from)..=round_below(to)).collect();
     let is_power = |index: &&i32| index.rem_euclid(3) == 0;
     let powers = all.iter().filter(is_power).count();
-    // With few powers of ten, what is between them is needed.
+    // A range with few powers of ten needs ticks between them too.
     if all.len() <= wanted + 3 || powers < 2 {
         return all.into_iter().map(round_value).collect();
     }
@@ -117,7 +117,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn positions_follow_value_or_logarithm() {
+    fn positions_are_linear_or_logarithmic() {
         let linear = Scale { is_logarithmic: false, from: 0.0, to: 10.0, start: 200.0, end: 0.0 };
         assert_eq!([0.0, 5.0, 10.0, 12.0, -1.0].map(|value| linear.position(value)), [200.0, 100.0, 0.0, 0.0, 200.0]);
         let logarithmic = Scale { is_logarithmic: true, from: 1.0, to: 100.0, start: 200.0, end: 0.0 };
@@ -137,7 +137,7 @@ mod tests {
     }
 
     #[test]
-    fn times_are_those_of_clocks() {
+    fn time_ticks_fall_on_round_clock_times() {
         assert_eq!(times(64.0, 7), [0.0, 10.0, 20.0, 30.0, 40.0, 50.0, 60.0]);
         assert_eq!(times(600.0, 4), [0.0, 300.0, 600.0]);
         assert_eq!(times(1.0, 5), [0.0, 0.2, 0.4, 0.6000000000000001, 0.8, 1.0]);
