@@ -62,7 +62,7 @@ async fn code_of(response: Response) -> Result<String> {
     Ok(problem["code"].as_str().context("no code")?.to_owned())
 }
 
-/// Waits until a node refuses the cookie, since the end has reached it.
+/// Waits until the end of the session has reached a node, so that it rejects the cookie.
 async fn refused(scene: &Scene, index: usize, browser: &Browser) -> Result<()> {
     wait_until("the session is over here too", DEADLINE, async || {
         Ok((browser.status(scene, index).await? == StatusCode::UNAUTHORIZED).then_some(()))
@@ -71,7 +71,7 @@ async fn refused(scene: &Scene, index: usize, browser: &Browser) -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_session_is_good_on_every_node_and_survives_a_failover() -> Result<()> {
+async fn a_session_is_valid_on_every_node_and_survives_a_failover() -> Result<()> {
     let mut scene = Scene::with_administrator(3, "administrator").await?;
     let primary = scene.primary_as_seen_by(0).await?;
     let browser = Browser::log_in(&scene, primary, None).await?;
@@ -106,10 +106,10 @@ async fn secret_of(scene: &Scene, index: usize) -> Result<SecretView> {
 }
 
 #[tokio::test]
-async fn a_session_outlives_a_change_of_the_cluster_secret_and_is_ended_from_the_command_line() -> Result<()> {
+async fn a_session_survives_a_secret_rotation_and_can_be_ended_by_command() -> Result<()> {
     let mut scene = Scene::with_administrator(3, "administrator").await?;
     let browser = Browser::log_in(&scene, 0, None).await?;
-    // A node that is away keeps the change open, with both secrets in force on the others.
+    // A node that is down keeps the rotation open, so both secrets stay valid on the other nodes.
     scene.cluster.nodes[2].kill()?;
     scene.cluster.command(0, &["taeh", "rotate", "--no-wait"]).await?;
     for index in 0..2 {
@@ -203,7 +203,7 @@ async fn failures_on_one_node_lock_a_name_on_all() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_code_is_taken_once_in_the_whole_cluster() -> Result<()> {
+async fn a_second_factor_code_is_accepted_only_once_in_the_cluster() -> Result<()> {
     let scene = Scene::with_administrator(3, "administrator").await?;
     let browser = Browser::log_in(&scene, 0, None).await?;
     let enrolled = browser.send(&scene, 1, Method::POST, "administrators/ada/second-factor", &json!({})).await?;
@@ -227,7 +227,7 @@ async fn a_code_is_taken_once_in_the_whole_cluster() -> Result<()> {
     for index in [1, 2] {
         assert_eq!(code_of(log_in(&scene, index, ADAS_PASSWORD, Some(&code)).await?).await?, "second-factor-required");
     }
-    // The secret of the factor comes under the new cluster secret.
+    // The second factor's secret is re-encrypted under the new cluster secret.
     scene.cluster.command(1, &["taeh", "rotate"]).await?;
     let recovery = &enrolment.recovery_codes[0];
     Browser::log_in(&scene, 1, Some(recovery)).await?;
@@ -267,7 +267,7 @@ async fn the_audit_log_is_exported_and_verified() -> Result<()> {
     Ok(())
 }
 
-/// Over the network; both files hold a password in their first line.
+/// Runs a command over the network. Both files hold a password on their first line.
 fn as_person(scene: &Scene, name: &str, password: &Path, arguments: &[&str], input: &Path) -> Result<Output> {
     let (url, ca) = (scene.cluster.nodes[0].admin_url(), scene.cluster.nodes[0].authority_file());
     let mut command = Command::new(binary());
@@ -276,7 +276,7 @@ fn as_person(scene: &Scene, name: &str, password: &Path, arguments: &[&str], inp
 }
 
 #[tokio::test]
-async fn whoever_was_given_a_password_sets_another_one_by_command() -> Result<()> {
+async fn an_administrator_replaces_an_assigned_password_by_command() -> Result<()> {
     let scene = Scene::start(1).await?;
     scene.partner("alice", &[]).await?;
     let add = ["admin", "add", ADA, "--role", "delegate", "--account", "alice", "--must-change", "--password-stdin"];
@@ -302,11 +302,11 @@ async fn whoever_was_given_a_password_sets_another_one_by_command() -> Result<()
 }
 
 #[tokio::test]
-async fn a_password_at_a_terminal_is_asked_for_and_not_shown() -> Result<()> {
+async fn a_terminal_prompts_for_the_password_without_echoing_it() -> Result<()> {
     let scene = Scene::with_administrator(1, "auditor").await?;
     let (url, ca) = (scene.cluster.nodes[0].admin_url(), scene.cluster.nodes[0].authority_file().display().to_string());
     let status = ["status", "--url", &url, "--ca", &ca, "--user", ADA];
-    // Ctrl-C ends it by the signal, as it ends any program.
+    // Ctrl-C ends the command with the signal, as it does any program.
     for (typed, last_key, exit_code) in [(ADAS_PASSWORD, "\r", Some(0)), ("half a pass", "\u{3}", None)] {
         let mut terminal = Terminal::start(&status, &[], 120, 40)?;
         terminal.shows("the question", |text| text.contains("the administrator's password:")).await?;

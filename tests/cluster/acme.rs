@@ -15,7 +15,7 @@ use crate::pebble_server::{EXTERNAL_KEY, EXTERNAL_KEY_ID, Options, Pebble};
 
 const NAME: &str = "files.example.test";
 
-/// A cluster whose system trusts what is put into a file later.
+/// A cluster whose system trust store is a file that the test fills later.
 struct Stage {
     scene: Scene,
     folder: TempDir,
@@ -28,7 +28,7 @@ impl Stage {
         Ok(Self { scene: Scene::start_with(nodes, &[trusted]).await?, folder })
     }
 
-    /// Starts a CA that looks for answers on the partners' port of a node.
+    /// Starts a CA that validates challenges on a node's partner port.
     async fn pebble(&self, index: usize, options: Options) -> Result<Pebble> {
         let tls_port = Some(self.scene.cluster.nodes[index].ports.transfer);
         let pebble = Pebble::start(Options { tls_port, ..options }).await?;
@@ -46,7 +46,7 @@ impl Stage {
         Ok(serde_json::from_value(run(&self.scene, 0, &["acme", "show", alias]).await?)?)
     }
 
-    /// Waits until all nodes have a certificate that is not this one.
+    /// Waits until all nodes have a certificate other than `former`.
     async fn issued(&self, alias: &str, former: Option<&str>) -> Result<String> {
         let nodes: Vec<NodeId> = (1..=self.scene.cluster.nodes.len() as u64).map(NodeId).collect();
         wait_until("all nodes have the CA's certificate", DEADLINE, async || {
@@ -60,7 +60,7 @@ impl Stage {
 
     /// Fingerprint of the certificate that a node presents to partners.
     async fn shown(&self, index: usize) -> Result<String> {
-        // The one provider of cryptography; fails only when it is set already.
+        // Install the only crypto provider. This fails only if it is already installed.
         let _ = rustls::crypto::ring::default_provider().install_default();
         let client = reqwest::Client::builder().danger_accept_invalid_certs(true).tls_info(true).no_proxy().build()?;
         let answer = client.get(self.scene.cluster.nodes[index].transfer_url()).send().await?;
@@ -70,7 +70,7 @@ impl Stage {
 }
 
 #[tokio::test]
-async fn the_primary_orders_another_node_answers_and_all_show_the_certificate() -> Result<()> {
+async fn the_primary_orders_another_node_validates_and_all_present_the_certificate() -> Result<()> {
     let stage = Stage::start(3).await?;
     let scene = &stage.scene;
     let secondary = (scene.primary_as_seen_by(0).await? + 1) % 3;
@@ -79,7 +79,7 @@ async fn the_primary_orders_another_node_answers_and_all_show_the_certificate() 
     let order = ["acme", "order", "--alias", "public", "--name", NAME, "--directory", &pebble.directory_url];
     let bound = [&order[..], &["--external-account", EXTERNAL_KEY_ID, "--external-account-key", &key]].concat();
 
-    // Without the account that the CA asks for: its reason is seen everywhere.
+    // Order without the account that the CA requires. The CA's reason is visible everywhere.
     run(scene, 0, &order).await?;
     let failure = wait_until("the CA refuses", DEADLINE, async || Ok(stage.view("public").await?.failure)).await?;
     assert!(failure.reason.contains("externalAccountBinding"), "{failure:?}");
@@ -90,7 +90,7 @@ async fn the_primary_orders_another_node_answers_and_all_show_the_certificate() 
     })
     .await?;
 
-    // Set right it is tried at once.
+    // Once corrected, the order is retried immediately.
     run(scene, 1, &bound).await?;
     let first = stage.issued("public", None).await?;
     run(scene, 0, &["param", "set", "Gateway.Crypto.Alias", "public"]).await?;
@@ -99,7 +99,7 @@ async fn the_primary_orders_another_node_answers_and_all_show_the_certificate() 
             .await?;
     }
 
-    // The CA has lost its database: the cluster makes another account. The keys are under another cluster secret by then.
+    // The CA has lost its database, so the cluster creates a new account. By then the keys are sealed under a new cluster secret.
     pebble.restart().await?;
     run(scene, 0, &["taeh", "rotate"]).await?;
     run(scene, 2, &["acme", "renew", "public"]).await?;

@@ -31,7 +31,7 @@ async fn parameters_are_checked_and_replicated() -> Result<()> {
 }
 
 #[tokio::test]
-async fn the_admin_port_lets_nobody_in_and_tells_of_its_health() -> Result<()> {
+async fn the_admin_port_requires_a_login_and_reports_its_health() -> Result<()> {
     let scene = Scene::start(1).await?;
     let base = scene.cluster.nodes[0].admin_url();
     let get = async |path: &str| anyhow::Ok(scene.cluster.client().get(format!("{base}{path}")).send().await?);
@@ -46,7 +46,7 @@ async fn the_admin_port_lets_nobody_in_and_tells_of_its_health() -> Result<()> {
         let request = scene.cluster.client().get(format!("{base}{path}"));
         anyhow::Ok(request.basic_auth(&layout.administrator, Some(password)).send().await?)
     };
-    // The password that `init` printed is good for setting another one, and for nothing else.
+    // The password that `init` printed can only be used to set a new one.
     let first = as_admin("/metrics", &layout.administrator_password).await?;
     assert_eq!(first.status(), StatusCode::FORBIDDEN);
     let change = ["admin", "password", &layout.administrator, "--password-stdin"];
@@ -60,7 +60,7 @@ async fn the_admin_port_lets_nobody_in_and_tells_of_its_health() -> Result<()> {
 }
 
 #[tokio::test]
-async fn adding_what_is_there_changes_nothing() -> Result<()> {
+async fn adding_something_that_exists_changes_nothing() -> Result<()> {
     let scene = Scene::start(1).await?;
     scene.partner("alice", &[]).await?;
     let administrator = scene.cluster.layout.administrator.clone();
@@ -74,7 +74,7 @@ async fn adding_what_is_there_changes_nothing() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_partner_logs_in_with_the_password_of_another_server() -> Result<()> {
+async fn a_partner_logs_in_with_a_password_imported_from_another_server() -> Result<()> {
     let scene = Scene::start(1).await?;
     let hash = Passwords::new(Limits::default())?.hash(PASSWORD).await?;
     let add = ["account", "add", "alice", "--password-hash-stdin"];

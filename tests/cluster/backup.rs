@@ -1,4 +1,4 @@
-//! `flotilla backup` of a running cluster, and what `flotilla restore` makes of it.
+//! `flotilla backup` of a running cluster, and `flotilla restore` of the archive.
 
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
@@ -24,7 +24,7 @@ fn write_secret(path: &Path, secret: &str) -> Result<()> {
     Ok(file.write_all(secret.as_bytes())?)
 }
 
-/// `flotilla restore` into the folder of a node, by a name that none of the former ones had.
+/// Runs `flotilla restore` into a node's folder, under a name that no former node had.
 fn restore(archive: &Path, password: &Path, dir: &Path, ports: NodePorts) -> Result<Value> {
     let ports = [ports.cluster, ports.admin, ports.transfer].map(|port| port.to_string());
     let made = flotilla(&[
@@ -50,14 +50,14 @@ fn restore(archive: &Path, password: &Path, dir: &Path, ports: NodePorts) -> Res
     Ok(serde_json::from_slice(&made.stdout)?)
 }
 
-/// Small ones, an empty one, and one that is larger than what is sent at once.
+/// Small files, an empty file, and one that is too large to be sent in one piece.
 fn files() -> Vec<(String, Vec<u8>)> {
     let small = (0..20).map(|number| (format!("in/{number}"), format!("contents {number}").into_bytes()));
     let other = [("empty".to_owned(), Vec::new()), ("large".to_owned(), vec![0xa5; 3 << 20])];
     small.chain(other).collect()
 }
 
-/// Uploads and deletes until it is told to stop.
+/// Uploads and deletes files until `is_over` is set.
 async fn work(client: reqwest::Client, url: String, is_over: Arc<AtomicBool>) -> Result<u32> {
     let mut rounds = 0;
     while !is_over.load(Ordering::Relaxed) {
@@ -73,7 +73,7 @@ async fn work(client: reqwest::Client, url: String, is_over: Arc<AtomicBool>) ->
 }
 
 #[tokio::test]
-async fn a_backup_under_load_becomes_a_new_cluster() -> Result<()> {
+async fn a_backup_taken_under_load_restores_to_a_new_cluster() -> Result<()> {
     let mut scene = Scene::with_administrator(3, "administrator").await?;
     scene.partner("alice", &[]).await?;
     let receiver = Receiver::start(0, Behaviour::Answer("204 No Content"))?;
@@ -96,7 +96,7 @@ async fn a_backup_under_load_becomes_a_new_cluster() -> Result<()> {
     assert!(busy.await?? > 0);
     assert_eq!((&made["is_verified"], &made["is_encrypted"]), (&Value::Bool(true), &Value::Bool(true)), "{made}");
 
-    // Nothing is left of the cluster, and the new one begins at another address.
+    // The old cluster is gone completely, and the new one starts at another address.
     scene.cluster.stop().await?;
     let index = scene.cluster.place_node()?;
     let (dir, ports) = (scene.cluster.nodes[index].dir.clone(), scene.cluster.nodes[index].ports);
@@ -124,7 +124,7 @@ async fn a_backup_under_load_becomes_a_new_cluster() -> Result<()> {
     scene.converged().await
 }
 
-/// The webhook of a file that came in before the backup may have been called after it.
+/// A file may have arrived before the backup while its webhook was called after it.
 async fn asks_before_it_repeats(scene: &Scene, receiver: &Receiver, order: u64) -> Result<()> {
     let event = wait_until("a person is asked", DEADLINE, async || {
         let row = scene.transfer(0, order).await?;
@@ -149,7 +149,7 @@ async fn administrators_are_there(scene: &Scene) -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_folder_takes_backup_after_backup_and_what_is_wrong_is_told() -> Result<()> {
+async fn repeated_backups_share_a_folder_and_problems_are_reported() -> Result<()> {
     let scene = Scene::with_administrator(1, "operator").await?;
     scene.partner("alice", &[]).await?;
     scene.upload(0, "alice", "first", b"first".to_vec()).await?;
@@ -172,7 +172,7 @@ async fn a_folder_takes_backup_after_backup_and_what_is_wrong_is_told() -> Resul
     assert!(whole.status.success(), "{}", String::from_utf8_lossy(&whole.stderr));
     assert_eq!(serde_json::from_slice::<Value>(&whole.stdout)?["files"], 2);
 
-    // A node that was restored by half starts as none, and a folder with something in it is not touched.
+    // A half-restored node does not start, and a non-empty folder is left untouched.
     let (half, dir) = (place.path().join("half.tar"), place.path().join("node"));
     let archive = std::fs::read(first["archive"].as_str().context("no name")?)?;
     std::fs::write(&half, &archive[..archive.len() / 2])?;
@@ -186,7 +186,7 @@ async fn a_folder_takes_backup_after_backup_and_what_is_wrong_is_told() -> Resul
     let said = String::from_utf8_lossy(&restore()?.stderr).into_owned();
     assert!(said.contains("is not empty"), "{said}");
 
-    // An operator may do much, but not read all files and the secret.
+    // The operator role must not be able to read all files and the secret.
     let url = format!("{}/api/v2.0/cluster/backup", scene.cluster.nodes[0].admin_url());
     let refused = scene.cluster.client().post(url).basic_auth(ADA, Some(ADAS_PASSWORD)).send().await?;
     assert_eq!(refused.status(), StatusCode::FORBIDDEN);

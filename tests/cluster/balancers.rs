@@ -9,7 +9,7 @@ use reqwest::StatusCode;
 
 use crate::common::{DEADLINE, PASSWORD, Scene};
 
-/// The balancers call the nodes from these addresses, the tests from another one.
+/// The balancers connect to the nodes from these addresses. The tests use a different one.
 pub(crate) const HAPROXY: &str = "127.0.0.8";
 const NGINX: &str = "127.0.0.9";
 
@@ -47,7 +47,7 @@ async fn scene() -> Result<Scene> {
     Ok(scene)
 }
 
-/// The address in the transfer log is that of the client.
+/// Checks that the transfer log shows the client's address.
 async fn is_seen(scene: &Scene, path: &str, client: &str) -> Result<()> {
     let transfers = scene.transfers(0, "alice").await?;
     let remote = transfers.iter().find(|row| row.path == path).map(|row| row.remote.clone()).unwrap_or_default();
@@ -56,7 +56,7 @@ async fn is_seen(scene: &Scene, path: &str, client: &str) -> Result<()> {
 }
 
 #[tokio::test]
-async fn haproxy_names_the_client_by_the_proxy_protocol() -> Result<()> {
+async fn haproxy_passes_the_client_address_by_the_proxy_protocol() -> Result<()> {
     let scene = scene().await?;
     let dir = tempfile::tempdir()?;
     for (version, option) in [("v1", "send-proxy"), ("v2", "send-proxy-v2")] {
@@ -78,7 +78,7 @@ async fn haproxy_names_the_client_by_the_proxy_protocol() -> Result<()> {
 }
 
 #[tokio::test]
-async fn nginx_names_the_client_in_a_header() -> Result<()> {
+async fn nginx_passes_the_client_address_in_a_header() -> Result<()> {
     let scene = scene().await?;
     let dir = tempfile::tempdir()?;
     let (port, node, at) = (free_port()?, node_port(&scene), dir.path().display().to_string());
@@ -100,7 +100,7 @@ async fn nginx_names_the_client_in_a_header() -> Result<()> {
     );
     std::fs::write(&config, text)?;
     let _balancer = started("/usr/sbin/nginx", &["-e", "stderr", "-c"], &config, port).await?;
-    // The one provider of cryptography; fails only when it is set already.
+    // Install the only crypto provider. This fails only if it is already installed.
     let _ = rustls::crypto::ring::default_provider().install_default();
     let client = reqwest::Client::builder().tls_danger_accept_invalid_certs(true).no_proxy().build()?;
     let url = format!("https://127.0.0.1:{port}/files");

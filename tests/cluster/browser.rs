@@ -1,4 +1,4 @@
-//! A real browser: Chromium's headless shell, led through WebDriver (W3C).
+//! A real browser: Chromium's headless shell, controlled through W3C WebDriver.
 
 mod keyboard;
 
@@ -21,7 +21,7 @@ use crate::common::DEADLINE;
 
 type ParseError = <Url as std::str::FromStr>::Err;
 
-/// A browser with a profile of its own; it ends with this value.
+/// A browser with its own profile. It exits when this value is dropped.
 pub(crate) struct Browser {
     client: Client,
     driver: Driver,
@@ -29,7 +29,7 @@ pub(crate) struct Browser {
     _turn: Option<NetworkTurn>,
 }
 
-/// chromedriver and its browser, a process group of their own.
+/// chromedriver and its browser, in their own process group.
 struct Driver(Child);
 
 impl Drop for Driver {
@@ -60,7 +60,7 @@ fn wishes(program: &Path) -> Value {
         arguments.push("--no-sandbox");
     }
     json!({
-        // The certificates of a cluster are of its own CAs.
+        // A cluster's certificates are issued by its own CAs.
         "acceptInsecureCerts": true,
         // On a busy machine, axe-core can need more than the default of 30 seconds for a page.
         "timeouts": {"script": 120_000},
@@ -75,7 +75,7 @@ impl Browser {
         Ok(Self { _turn: Some(turn), ..Self::start_by(Command::new("chromedriver"), "127.0.0.1").await? })
     }
 
-    /// With a command that runs chromedriver on this host.
+    /// Starts a browser with a command that runs chromedriver on `host`.
     pub(crate) async fn start_by(mut command: Command, host: &str) -> Result<Self> {
         let port = free_port()?;
         command.arg(format!("--port={port}")).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
@@ -104,7 +104,7 @@ impl Browser {
         Ok(self.client.current_url().await?.path().to_owned())
     }
 
-    /// Waits for it: the page that a click leads to may still be on its way.
+    /// Waits for the element, because the page that a click leads to may still be loading.
     pub(crate) async fn find(&self, css: &str) -> Result<Element> {
         match self.client.wait().at_most(DEADLINE).for_element(Locator::Css(css)).await {
             Ok(found) => Ok(found),
@@ -112,7 +112,7 @@ impl Browser {
         }
     }
 
-    /// Address and text of the page, for messages.
+    /// The page's URL and text, for error messages.
     async fn shown(&self) -> String {
         let text = self.run("return `${location.href}: ${document.body?.innerText.slice(0, 1000)}`").await;
         text.map_or_else(|error| format!("a page that cannot be read: {error}"), |text| text.to_string())
@@ -128,7 +128,7 @@ impl Browser {
         Ok(field.send_keys(text).await?)
     }
 
-    /// Element that gets the keys.
+    /// The element that has the keyboard focus.
     pub(crate) async fn focused(&self) -> Result<Element> {
         Ok(self.client.active_element().await?)
     }
@@ -146,10 +146,10 @@ impl Browser {
         }
     }
 
-    /// The question that a form asks before it is sent, answered with yes.
+    /// Accepts a form's confirmation prompt and returns its text.
     pub(crate) async fn confirm(&self) -> Result<String> {
         wait_until("a question is asked", DEADLINE, async || {
-            // The partner's page asks as browsers do, the console by a dialog of its own.
+            // The partner page uses the browser's native prompt. The console uses its own dialog.
             if let Ok(question) = self.client.get_alert_text().await {
                 self.client.accept_alert().await?;
                 return Ok(Some(question));
@@ -167,11 +167,11 @@ impl Browser {
         Ok(self.find("body").await?.text().await?)
     }
 
-    /// Waits until the page says something, by itself: it is not loaded again.
+    /// Waits until an element contains the text, without reloading the page.
     pub(crate) async fn reads(&self, css: &str, wanted: &str) -> Result<()> {
         let what = format!("{css} reads {wanted:?}");
         let found = wait_until(&what, DEADLINE, async || {
-            // A part of the page may be replaced between the search and the look.
+            // Part of the page may be replaced between finding the element and reading it.
             let Ok(element) = self.client.find(Locator::Css(css)).await else { return Ok(None) };
             let text = element.text().await.unwrap_or_default();
             Ok(text.contains(wanted).then_some(()))
@@ -196,7 +196,7 @@ impl Browser {
         Ok(self.client.execute(script, Vec::new()).await?)
     }
 
-    /// Keeps a picture of the page among what the build leaves behind.
+    /// Saves a screenshot with the build artefacts.
     pub(crate) async fn picture(&self, name: &str) -> Result<PathBuf> {
         let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("console");
         std::fs::create_dir_all(&folder)?;
@@ -205,7 +205,7 @@ impl Browser {
         Ok(file)
     }
 
-    /// The width of a telephone or of a desktop, and the colours that its owner has set for all pages: `light` or `dark`.
+    /// Emulates a phone or desktop width, and the user's preferred colour scheme: `light` or `dark`.
     pub(crate) async fn looks(&self, is_narrow: bool, scheme: &str) -> Result<()> {
         let (width, height) = if is_narrow { (390, 844) } else { (1440, 900) };
         let parameters = json!({"width": width, "height": height, "deviceScaleFactor": 1, "mobile": is_narrow});
@@ -214,7 +214,7 @@ impl Browser {
         self.develop("Emulation.setEmulatedMedia", parameters).await
     }
 
-    /// A telephone widens `innerWidth` to a page that is too wide, but not `clientWidth`.
+    /// On a phone, `innerWidth` grows with a page that is too wide, but `clientWidth` does not.
     pub(crate) async fn scrolls_sideways(&self) -> Result<bool> {
         Ok(self.run("const page = document.documentElement; return page.scrollWidth > page.clientWidth").await? == true)
     }
@@ -228,7 +228,7 @@ impl Browser {
         self.develop("Emulation.setTimezoneOverride", json!({"timezoneId": zone})).await
     }
 
-    /// Sends so many bytes in a second at most; `None`: as many as it can.
+    /// Limits the upload bandwidth. `None` removes the limit.
     pub(crate) async fn sends(&self, bytes_per_second: Option<u32>) -> Result<()> {
         let unbounded = -1;
         let upload = bytes_per_second.map_or(json!(unbounded), |rate| json!(rate));
@@ -238,7 +238,7 @@ impl Browser {
         self.develop("Network.emulateNetworkConditions", parameters).await
     }
 
-    /// Keeps what is downloaded there, without a question.
+    /// Saves downloads to `folder` without prompting.
     pub(crate) async fn downloads_to(&self, folder: &Path) -> Result<()> {
         let parameters = json!({"behavior": "allow", "downloadPath": folder.display().to_string()});
         self.develop("Browser.setDownloadBehavior", parameters).await
@@ -249,18 +249,17 @@ impl Browser {
         Ok(())
     }
 
-    /// Unfolds the forms that are folded until somebody wants them.
+    /// Expands all collapsed forms.
     pub(crate) async fn unfold(&self) -> Result<()> {
         self.run("document.querySelectorAll('details').forEach((part) => { part.open = true; })").await.map(drop)
     }
 
-    /// Takes a file for a field of a form.
+    /// Selects a file in a form's file input.
     pub(crate) async fn choose_file(&self, css: &str, file: &Path) -> Result<()> {
         Ok(self.find(css).await?.send_keys(&file.display().to_string()).await?)
     }
 
-    /// Drags a file over a part of the page and lets it go there. Without somebody who takes it, the browser would leave the page
-    /// and show the file instead.
+    /// Drags a file onto a part of the page and drops it. If no handler accepts it, the browser would leave the page and show the file.
     pub(crate) async fn drop_file(&self, css: &str, name: &str, contents: &[u8]) -> Result<()> {
         let script = "const [part, name, bytes] = arguments; \
             const carried = new DataTransfer(); \
@@ -280,7 +279,7 @@ impl Browser {
     pub(crate) async fn text_of(&self, css: &str) -> Result<String> {
         loop {
             let text = self.find(css).await?.text().await;
-            // A live page may replace the element between the search and the look.
+            // A live page may replace the element between finding it and reading it.
             if !text.as_ref().is_err_and(CmdError::is_stale_element_reference) {
                 return text.with_context(|| format!("cannot read {css}"));
             }
@@ -305,7 +304,7 @@ impl Browser {
         Ok(violations.iter().map(describe).collect())
     }
 
-    /// Ends the browser, if its pages have broken no rule on the way: of the content security policy, or of their own script.
+    /// Closes the browser. Fails if any page violated the content security policy or had a script error.
     pub(crate) async fn close(self) -> Result<()> {
         let complaints = self.complaints().await?;
         ensure!(complaints.is_empty(), "the browser complains: {complaints:#?}");
@@ -320,7 +319,7 @@ impl Browser {
         let entries = entries.as_array().cloned().unwrap_or_default();
         let is_ours = |entry: &Value| {
             let message = entry["message"].as_str().unwrap_or_default();
-            // A node that is killed does not answer, and a page that is refused has a status: both are wanted here.
+            // Failed requests are expected here: killed nodes do not respond, and refused pages have an error status.
             entry["level"] == "SEVERE" && !message.contains("Failed to load resource")
         };
         Ok(entries.iter().filter(|entry| is_ours(entry)).map(ToString::to_string).collect())

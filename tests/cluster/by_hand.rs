@@ -1,4 +1,4 @@
-//! A host that joins by hand, with the cluster secret and the CAs that it was given: each step that is left out is told.
+//! A host joins manually, with a copy of the cluster secret and the CAs. Each omitted step is reported.
 
 use anyhow::{Result, ensure};
 use flotilla_local::{NodePorts, free_base_port};
@@ -6,7 +6,7 @@ use tempfile::TempDir;
 
 use crate::common::{Scene, flotilla};
 
-/// A host that is prepared by hand, beside the cluster.
+/// A host that is prepared manually, outside the cluster.
 struct Host {
     folder: TempDir,
     ports: NodePorts,
@@ -21,7 +21,7 @@ impl Host {
         self.folder.path().join(name).display().to_string()
     }
 
-    /// Runs a command for the folder of its node.
+    /// Runs a command on the folder of this host's node.
     fn prepare(&self, arguments: &[&str]) -> Result<()> {
         let dir = self.file("node");
         let mut all = arguments.to_vec();
@@ -31,7 +31,7 @@ impl Host {
         Ok(())
     }
 
-    /// Joins by hand; gives what was said if that was refused.
+    /// Joins manually. Returns the error message if the join is refused.
     fn join(&self, scene: &Scene) -> Result<Option<String>> {
         let (dir, primary) = (self.file("node"), scene.cluster.nodes[0].admin_url());
         let [cluster, admin, transfer] =
@@ -45,7 +45,7 @@ impl Host {
 }
 
 #[tokio::test]
-async fn a_host_joins_by_hand_and_each_step_that_lacks_is_named() -> Result<()> {
+async fn a_host_joins_manually_and_each_missing_step_is_reported() -> Result<()> {
     let scene = Scene::start(1).await?;
     let host = Host::new()?;
     let refused = host.join(&scene)?.unwrap_or_default();
@@ -82,7 +82,7 @@ async fn a_host_joins_by_hand_and_each_step_that_lacks_is_named() -> Result<()> 
     let again = scene.cluster.command(0, &["servers", "add", "127.0.0.1"]).await.unwrap_err().to_string();
     assert!(again.contains("has joined by hand as node 2"), "{again}");
 
-    // A second host of that name was not asked for.
+    // The cluster does not expect a second host with that name.
     let stranger = Host::new()?;
     stranger.prepare(&["taeh", "import", &right])?;
     stranger.prepare(&["ca", "import", &authority])?;

@@ -1,4 +1,4 @@
-//! Clusters of hosts with names, while name servers are silent and addresses lead nowhere.
+//! Clusters of named hosts, with silent name servers and unreachable addresses.
 
 mod hosts;
 mod name_server;
@@ -11,9 +11,9 @@ fn name(number: u16) -> String {
     format!("n{number}.test")
 }
 
-/// The first name server is silent, which costs each lookup 5 s; then there is no other.
+/// At first only the first name server is silent, which delays each lookup by 5 s. Later no name server answers.
 #[tokio::test]
-async fn a_silent_name_server_costs_no_majority() -> Result<()> {
+async fn the_majority_survives_a_silent_name_server() -> Result<()> {
     let mut hosts = Hosts::make(3).await?;
     for number in 1..=3 {
         hosts.names.set(&name(number), [hosts.v4(number)]);
@@ -37,9 +37,9 @@ async fn a_silent_name_server_costs_no_majority() -> Result<()> {
     hosts.wait_change(2).await
 }
 
-/// Firewalls drop what goes to some addresses of a name: nothing is refused.
+/// Firewalls silently drop packets to some of a name's addresses.
 #[tokio::test]
-async fn addresses_that_lead_nowhere_cost_no_majority() -> Result<()> {
+async fn the_majority_survives_unreachable_addresses() -> Result<()> {
     let mut hosts = Hosts::make(3).await?;
     for number in 1..=3 {
         let addresses = [hosts.v6(NOWHERE), hosts.v4(NOWHERE), hosts.v4(number)];
@@ -50,7 +50,7 @@ async fn addresses_that_lead_nowhere_cost_no_majority() -> Result<()> {
 }
 
 #[tokio::test]
-async fn hosts_with_ipv6_alone_form_a_cluster() -> Result<()> {
+async fn ipv6_only_hosts_form_a_cluster() -> Result<()> {
     let mut hosts = Hosts::make(2).await?;
     hosts.ask(&[hosts.server_v6()])?;
     for number in [1, 2] {
@@ -61,9 +61,9 @@ async fn hosts_with_ipv6_alone_form_a_cluster() -> Result<()> {
     hosts.restart_others().await
 }
 
-/// Host 1 has no IPv6, and an entry of its own name as Debian's installer writes it. Host 2 keeps the families apart.
+/// Host 1 has no IPv6, and has a hosts entry for its own name as Debian's installer writes it. Host 2 has no dual-stack sockets.
 #[tokio::test]
-async fn a_node_listens_where_the_others_find_it() -> Result<()> {
+async fn a_node_listens_on_the_address_that_its_peers_resolve() -> Result<()> {
     let mut hosts = Hosts::make(2).await?;
     hosts.set_kernel(1, "ipv6/conf/all/disable_ipv6", 1)?;
     hosts.write_hosts(1, "127.0.0.1 localhost\n127.0.1.1 n1.test n1\n")?;

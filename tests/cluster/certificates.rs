@@ -1,4 +1,4 @@
-//! A PKI that never sleeps: certificates that go round as files, switches, revocations and renewals on a cluster that works.
+//! Certificate management on a running cluster: export and import, switches, revocations and renewals.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
@@ -17,7 +17,7 @@ use crate::load::SteadyLoad;
 
 const FILE_PASSWORD: &str = "a password of a file";
 
-/// Files of one test: certificates on their way, passwords, what a company's CA has.
+/// The files of one test: exported certificates, passwords, and a company CA.
 pub(crate) struct Desk {
     folder: TempDir,
 }
@@ -44,7 +44,7 @@ impl Desk {
         Ok(said)
     }
 
-    /// A CA that is none of a node.
+    /// Creates a CA that does not belong to any node.
     pub(crate) fn make_company(&self) -> Result<()> {
         self.openssl("req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout company.key -out company.pem -subj /CN=company -days 30")?;
         Ok(())
@@ -95,7 +95,7 @@ async fn switch(scene: &Scene, alias: &str) -> Result<()> {
     Ok(())
 }
 
-/// Connections that broke since the start, of all nodes.
+/// The number of connections that have broken since the start, across all nodes.
 async fn reconnects(scene: &Scene) -> Result<u64> {
     let mut sum = 0;
     for index in 0..scene.cluster.nodes.len() {
@@ -115,7 +115,7 @@ fn done(output: Output) -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_certificate_goes_round_as_p12_and_the_alias_is_switched_under_load() -> Result<()> {
+async fn a_certificate_is_distributed_as_p12_and_activated_under_load() -> Result<()> {
     let (scene, desk) = (Scene::start(3).await?, Desk::new()?);
     scene.partner("alice", &["checksum"]).await?;
     let (file, password) = (desk.text("mesh.p12"), desk.text("password"));
@@ -126,7 +126,7 @@ async fn a_certificate_goes_round_as_p12_and_the_alias_is_switched_under_load() 
     let shown = desk.openssl("pkcs12 -in mesh.p12 -passin file:password -nokeys")?;
     assert!(shown.contains("BEGIN CERTIFICATE"), "{shown}");
 
-    // Two nodes do not have it yet: they are named, and nothing happens.
+    // Two nodes do not have the certificate yet. The error names them, and nothing changes.
     let said = refused(&scene, 1, &["param", "set", "Cluster.Crypto.Alias", "mesh"]).await?;
     assert!(said.contains("node 2 ") && said.contains("node 3 ") && !said.contains("node 1 "), "{said}");
     assert!(said.contains("has no certificate mesh"), "{said}");
@@ -151,7 +151,7 @@ async fn a_certificate_goes_round_as_p12_and_the_alias_is_switched_under_load() 
     load.more(20).await?;
     switch(&scene, "mesh").await?;
     load.more(20).await?;
-    // And back to certificates of the nodes' own.
+    // Switch back to the nodes' own certificates.
     switch(&scene, "flotilla-cluster").await?;
     load.more(20).await?;
     load.finish().await?;
@@ -171,7 +171,7 @@ async fn a_certificate_goes_round_as_p12_and_the_alias_is_switched_under_load() 
 async fn certificates_that_would_cut_a_node_off_are_refused() -> Result<()> {
     let (scene, desk) = (Scene::start(3).await?, Desk::new()?);
     desk.make_company()?;
-    // Bound to its node: no other one may have it.
+    // The certificate is bound to its node, so no other node may import it.
     let (bound, password) = (desk.text("bound.p12"), desk.text("password"));
     run(&scene, 0, &["cert", "export", "--alias", "flotilla-cluster", "--out", &bound, "--file-password", &password])
         .await?;
@@ -200,7 +200,7 @@ async fn certificates_that_would_cut_a_node_off_are_refused() -> Result<()> {
     run(&scene, 0, &["cert", "revoke", "--serial", &serial, "--reason", "a try"]).await?;
     let said = refused(&scene, 0, &["param", "set", "Cluster.Crypto.Alias", "company"]).await?;
     assert!(said.contains("is revoked") && said.contains("node 1 "), "{said}");
-    // Its own errors for what is wrong with a file.
+    // Each kind of invalid file has its own error.
     let cases: [(&str, &[u8], &str); 3] = [
         ("key.pem", &std::fs::read(desk.path("leaf.key"))?, "holds a private key and no certificate"),
         ("certificate.pem", &std::fs::read(desk.path("leaf.pem"))?, "holds no private key"),
@@ -216,7 +216,7 @@ async fn certificates_that_would_cut_a_node_off_are_refused() -> Result<()> {
     Ok(())
 }
 
-/// Gives every node a certificate of a CA that is none of a node, and switches to it.
+/// Gives every node a certificate from an external CA, and switches to it.
 async fn switch_to_company(scene: &Scene, desk: &Desk) -> Result<()> {
     desk.make_company()?;
     let company = desk.text("company.pem");
@@ -247,7 +247,7 @@ async fn switch_to_company(scene: &Scene, desk: &Desk) -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_revocation_cuts_a_node_off_within_a_second_and_the_mend_is_made_in_its_folder() -> Result<()> {
+async fn a_revoked_node_is_cut_off_within_a_second_and_repaired_from_its_folder() -> Result<()> {
     let (mut scene, desk) = (Scene::start(3).await?, Desk::new()?);
     switch_to_company(&scene, &desk).await?;
     let victim = certificate(&scene, 3, "company").await?;
@@ -275,7 +275,7 @@ async fn a_revocation_cuts_a_node_off_within_a_second_and_the_mend_is_made_in_it
         assert!(took_ms <= 1_000, "node {} has cut it off after {took_ms} ms", index + 1);
     }
 
-    // Its CA is none of the cluster's, so it waits for people: a new request, in its folder.
+    // The certificate's CA is external, so an operator has to create a new request in the node's folder.
     scene.cluster.nodes[2].kill()?;
     let dir = scene.cluster.nodes[2].dir.display().to_string();
     let (request, reply) = (desk.text("again.csr"), desk.text("again.pem"));
@@ -289,12 +289,12 @@ async fn a_revocation_cuts_a_node_off_within_a_second_and_the_mend_is_made_in_it
         Ok((again.serial != victim.serial && again.refusal.is_none()).then_some(()))
     })
     .await?;
-    // The company's replies came without its CA, by which a further node recognises the cluster.
+    // The company's replies did not include its CA, which a new node needs to recognise the cluster.
     scene.cluster.add_node().await.map(drop)
 }
 
 #[tokio::test]
-async fn a_node_that_starts_shows_partners_the_certificate_of_the_cluster_from_the_first_connection_on() -> Result<()> {
+async fn a_starting_node_presents_the_cluster_certificate_from_the_first_connection() -> Result<()> {
     let mut scene = Scene::start(1).await?;
     // This alias sorts before the alias of the active certificate.
     run(&scene, 0, &["cert", "generate", "--alias", "another"]).await?;
@@ -320,7 +320,7 @@ async fn a_node_that_starts_shows_partners_the_certificate_of_the_cluster_from_t
 }
 
 #[tokio::test]
-async fn a_renewed_certificate_can_be_revoked_and_nobody_notices() -> Result<()> {
+async fn revoking_a_certificate_after_its_renewal_causes_no_disruption() -> Result<()> {
     let scene = Scene::start(3).await?;
     scene.partner("alice", &["checksum"]).await?;
     let before = reconnects(&scene).await?;
@@ -345,7 +345,7 @@ async fn a_renewed_certificate_can_be_revoked_and_nobody_notices() -> Result<()>
 }
 
 #[tokio::test]
-async fn certificates_that_live_for_seconds_are_renewed_before_anything_breaks() -> Result<()> {
+async fn short_lived_certificates_are_renewed_before_they_expire() -> Result<()> {
     let mut scene = Scene::start(3).await?;
     scene.partner("alice", &["checksum"]).await?;
     for node in ["1", "2", "3"] {
@@ -359,7 +359,7 @@ async fn certificates_that_live_for_seconds_are_renewed_before_anything_breaks()
         seen.push(scene.node_status(index).await?.certificate.fingerprint);
     }
     for (index, first) in seen.into_iter().enumerate() {
-        // The third certificate: two lives have passed.
+        // Wait for the third certificate, which means two renewals.
         let mut fingerprints = vec![first];
         wait_until("certificates are renewed and renewed again", DEADLINE, async || {
             let shown = scene.node_status(index).await?.certificate;
@@ -375,7 +375,7 @@ async fn certificates_that_live_for_seconds_are_renewed_before_anything_breaks()
     assert_eq!(reconnects(&scene).await?, before, "connections move, they do not break");
     let metrics = scene.metrics(0).await?;
     assert!(metrics.contains("flotilla_certificate_current 1"), "{metrics}");
-    // A node that was away for longer than its certificate lived comes back as well.
+    // A node that was down for longer than its certificate's lifetime also recovers.
     scene.cluster.nodes[2].kill()?;
     let ends = certificate(&scene, 3, "short").await?.not_after.as_second();
     wait_until("its certificate has ended", DEADLINE, async || {
@@ -385,12 +385,12 @@ async fn certificates_that_live_for_seconds_are_renewed_before_anything_breaks()
     .await?;
     scene.cluster.start_node(2)?;
     scene.settled().await?;
-    // Back to certificates that last, so that the end of the test is in order.
+    // Switch back to long-lived certificates, so that the test shuts down cleanly.
     switch(&scene, "flotilla-cluster").await
 }
 
 #[tokio::test]
-async fn a_ca_is_renewed_and_its_former_self_stays_trusted_until_it_is_removed() -> Result<()> {
+async fn after_a_ca_renewal_the_old_ca_stays_trusted_until_it_is_removed() -> Result<()> {
     let scene = Scene::start(3).await?;
     scene.partner("alice", &["checksum"]).await?;
     let load = SteadyLoad::start(&scene, 0);
@@ -408,7 +408,7 @@ async fn a_ca_is_renewed_and_its_former_self_stays_trusted_until_it_is_removed()
     assert_eq!((rows[0].key.as_str(), rows[1].live_certificates), ("rsa-2048", 1));
     let said = refused(&scene, 0, &["ca", "remove", &former]).await?;
     assert!(said.contains("flotilla-cluster") || said.contains("certificate"), "{said}");
-    // A certificate of the new CA takes the old one's place; then nothing holds the old CA any more.
+    // Replace the certificate with one from the new CA. Nothing depends on the old CA after that.
     let before = scene.node_status(1).await?.certificate.fingerprint;
     run(&scene, 0, &["cert", "renew", "--node", "2", "--alias", "flotilla-cluster"]).await?;
     wait_until("the node shows its new certificate", DEADLINE, async || {
@@ -426,7 +426,7 @@ async fn a_ca_is_renewed_and_its_former_self_stays_trusted_until_it_is_removed()
 }
 
 #[tokio::test]
-async fn a_ca_that_lives_for_seconds_is_renewed_by_itself() -> Result<()> {
+async fn a_short_lived_ca_is_renewed_automatically() -> Result<()> {
     let scene = Scene::start(3).await?;
     run(&scene, 0, &["ca", "renew", "--node", "3", "--lifetime", "30s"]).await?;
     let short = authorities(&scene, 3).await?[0].fingerprint.clone();
@@ -448,7 +448,7 @@ async fn a_ca_that_lives_for_seconds_is_renewed_by_itself() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_folder_is_prepared_by_hand() -> Result<()> {
+async fn a_node_folder_can_be_prepared_manually() -> Result<()> {
     let desk = Desk::new()?;
     let (dir, path) = (desk.text("node"), |name: &str| desk.text(name));
     let said = |output: Output| String::from_utf8_lossy(&output.stderr).into_owned();

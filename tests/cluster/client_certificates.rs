@@ -1,4 +1,4 @@
-//! Administrators by client certificate, on real nodes.
+//! Administrators who log in with a client certificate, on real nodes.
 
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
@@ -18,7 +18,7 @@ use crate::common::{ADA, DEADLINE, Scene, flotilla};
 
 const DAY: Duration = Duration::from_secs(86_400);
 
-/// A certificate that the cluster knows nothing of, and its key, in files.
+/// The files of a certificate that is unknown to the cluster, and of its key.
 pub(crate) struct Pair {
     pub(crate) certificate: PathBuf,
     key: PathBuf,
@@ -49,7 +49,7 @@ fn mode(file: &Path, mode: u32) -> Result<()> {
 }
 
 impl Pair {
-    /// A command that logs in with it, at one node.
+    /// Runs a command against one node, logged in with this certificate.
     fn ask(&self, scene: &Scene, index: usize, arguments: &[&str]) -> Result<Output> {
         let node = &scene.cluster.nodes[index];
         let (url, ca) = (node.admin_url(), node.authority_file().display().to_string());
@@ -58,7 +58,7 @@ impl Pair {
         flotilla(&[arguments, &connection].concat())
     }
 
-    /// A client that keeps its connections.
+    /// A client that reuses its connections.
     pub(crate) fn client(&self, scene: &Scene) -> Result<reqwest::Client> {
         let mut trust = TrustStore::new();
         for node in &scene.cluster.nodes {
@@ -74,7 +74,7 @@ fn said(output: &Output) -> String {
 }
 
 #[tokio::test]
-async fn a_certificate_works_on_every_node_until_it_is_taken_away_on_one() -> Result<()> {
+async fn a_certificate_works_on_every_node_until_it_is_removed_on_one() -> Result<()> {
     let scene = Scene::with_administrator(3, "operator").await?;
     let pair = pair()?;
     let file = pair.certificate.display().to_string();
@@ -96,7 +96,7 @@ async fn a_certificate_works_on_every_node_until_it_is_taken_away_on_one() -> Re
         (&audit["items"][0]["who"], audit["items"][0]["credential"].as_str()),
         (&ADA.into(), Some(format!("certificate {}", &fingerprint[..32]).as_str()))
     );
-    // A connection that stays open is worth nothing once it is taken away, on whichever node.
+    // Once the certificate is removed on any node, even an open connection loses access.
     let client = pair.client(&scene)?;
     let url = format!("{}{BASE_PATH}/cluster", scene.cluster.nodes[1].admin_url());
     assert_eq!(client.get(&url).send().await?.status(), StatusCode::OK);
@@ -109,7 +109,7 @@ async fn a_certificate_works_on_every_node_until_it_is_taken_away_on_one() -> Re
 }
 
 #[tokio::test]
-async fn a_key_that_others_can_read_is_not_used() -> Result<()> {
+async fn a_key_file_readable_by_other_users_is_rejected() -> Result<()> {
     let scene = Scene::start(1).await?;
     let pair = pair()?;
     mode(&pair.key, 0o640)?;

@@ -1,4 +1,4 @@
-//! A node whose clock is wrong: what goes through it is stamped by the cluster's time, and expires by it.
+//! A node with a wrong clock. Timestamps and expiry of the requests that it handles still follow the cluster's time.
 
 use std::path::PathBuf;
 
@@ -11,7 +11,7 @@ use crate::common::{DEADLINE, Scene};
 use crate::uploads::{ask, begin, part};
 
 const LIFETIME_MS: u64 = 600_000;
-/// Nodes that agree on the time differ by less, and a loaded machine takes its time for an answer.
+/// More than the difference between nodes that agree on the time, even with slow responses on a busy machine.
 const NEAR_MS: u64 = 60_000;
 
 /// Environment variables that shift a process's clock by `offset`.
@@ -26,7 +26,7 @@ fn clock_off_by(offset: &str) -> Result<[(String, String); 3]> {
     ])
 }
 
-/// Alice sends a part through node 3, whose clock is off; the upload must live on for as long as it may.
+/// Alice sends a part through node 3, whose clock is wrong. The upload must keep its full lifetime.
 async fn a_part_through_node_3(scene: &Scene) -> Result<()> {
     let at = begin(scene, 0, 2_000).await?;
     let sent = part(scene, 2, &at, 0).body(vec![7; 1_000]).send().await?;
@@ -35,7 +35,7 @@ async fn a_part_through_node_3(scene: &Scene) -> Result<()> {
     let expires_ms = jiff::fmt::rfc2822::parse(&expires)?.timestamp().as_millisecond() as u64;
     assert!(expires_ms.abs_diff(machine_ms() + LIFETIME_MS) < NEAR_MS, "it is kept until {expires}");
     let index = scene.node_status(0).await?.consensus.applied_index;
-    // Without other work, the next entry is the one that lets things expire.
+    // With no other activity, the next log entry is the one that triggers expiry.
     wait_until("the log's time goes on", DEADLINE, async || {
         Ok((scene.node_status(0).await?.consensus.applied_index > index).then_some(()))
     })
@@ -47,7 +47,7 @@ async fn a_part_through_node_3(scene: &Scene) -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_wrong_clock_lets_nothing_expire_and_stamps_nothing_wrong() -> Result<()> {
+async fn a_wrong_clock_causes_no_early_expiry_and_no_wrong_timestamps() -> Result<()> {
     let mut scene = Scene::start(3).await?;
     scene.partner("alice", &["checksum"]).await?;
     scene.cluster.command(0, &["param", "set", "Files.uploadLifetime", &(LIFETIME_MS / 1_000).to_string()]).await?;

@@ -1,4 +1,4 @@
-//! A receiver of traces: OTLP over HTTP, decoded as the standard defines it.
+//! A trace collector for OTLP over HTTP, which decodes requests as the standard defines.
 
 use std::net::{Ipv4Addr, TcpListener};
 use std::sync::Arc;
@@ -13,7 +13,7 @@ use opentelemetry_proto::tonic::trace::v1::Span;
 use parking_lot::Mutex;
 use prost::Message;
 
-/// A span, and what its process says of itself.
+/// A span, and the resource attributes of its process.
 #[derive(Clone, Debug)]
 pub(crate) struct Received {
     pub(crate) span: Span,
@@ -40,12 +40,12 @@ impl Collector {
         let app = move || App::new().app_data(data.clone()).route("/v1/traces", web::post().to(take));
         let server = HttpServer::new(app).workers(1).disable_signals().listen(listener)?.run();
         let handle = server.handle();
-        // Ends with the collector.
+        // The task ends when the collector is dropped.
         tokio::spawn(server);
         Ok(Self { endpoint, kept, server: handle })
     }
 
-    /// All spans of a trace, given in hexadecimal digits.
+    /// All spans of the trace with this hex id.
     pub(crate) fn trace(&self, id: &str) -> Vec<Received> {
         self.kept.0.lock().iter().filter(|received| hex(&received.span.trace_id) == id).cloned().collect()
     }
@@ -81,7 +81,7 @@ impl Received {
         hex(&self.span.span_id)
     }
 
-    /// Empty for the first span.
+    /// Empty for the root span.
     pub(crate) fn parent(&self) -> String {
         hex(&self.span.parent_span_id)
     }

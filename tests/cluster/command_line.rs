@@ -1,4 +1,4 @@
-//! The command line itself: completions, manual, and the commands that nothing else calls.
+//! The CLI itself: completions, man pages, and the commands that no other test calls.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -32,7 +32,7 @@ fn completed_by_bash(script: &Path, words: &[&str]) -> Result<BTreeSet<String>> 
 }
 
 #[test]
-fn bash_takes_the_completions_and_offers_commands_and_options() -> Result<()> {
+fn bash_completes_commands_and_options() -> Result<()> {
     let dir = tempfile::tempdir()?;
     let script = dir.path().join("flotilla");
     std::fs::write(&script, text_of(flotilla(&["completions", "bash"])?)?)?;
@@ -48,7 +48,7 @@ fn bash_takes_the_completions_and_offers_commands_and_options() -> Result<()> {
 }
 
 #[test]
-fn every_shell_gets_a_script_and_another_one_is_refused() -> Result<()> {
+fn supported_shells_get_a_script_and_unknown_shells_are_refused() -> Result<()> {
     for (shell, part) in [
         ("zsh", "#compdef flotilla"),
         ("fish", "complete -c flotilla"),
@@ -63,7 +63,7 @@ fn every_shell_gets_a_script_and_another_one_is_refused() -> Result<()> {
 }
 
 #[test]
-fn a_page_for_each_command_that_groff_sets_without_a_complaint() -> Result<()> {
+fn each_command_has_a_man_page_that_groff_renders_without_warnings() -> Result<()> {
     let dir = tempfile::tempdir()?;
     let out = dir.path().join("man1");
     let made = text_of(flotilla(&["--json", "man", "--out", &out.display().to_string()])?)?;
@@ -98,7 +98,7 @@ fn help_lists_the_exit_codes() -> Result<()> {
 }
 
 #[tokio::test]
-async fn what_has_a_row_in_the_reference_of_rest_can_be_asked() -> Result<()> {
+async fn resources_in_the_rest_reference_can_be_queried_by_command() -> Result<()> {
     let scene = Scene::start(1).await?;
     scene.partner("alice", &[]).await?;
     let command = async |arguments: &[&str]| scene.cluster.command(0, arguments).await;
@@ -132,7 +132,7 @@ async fn what_has_a_row_in_the_reference_of_rest_can_be_asked() -> Result<()> {
 }
 
 #[tokio::test]
-async fn while_a_node_is_down_the_others_answer_for_the_cluster_and_not_for_it() -> Result<()> {
+async fn other_nodes_answer_cluster_queries_for_a_down_node_but_not_local_ones() -> Result<()> {
     let mut scene = Scene::start(2).await?;
     let file = scene.cluster.nodes[1].config_file().display().to_string();
     let known = scene.cluster.nodes[1].dir.join("addresses.json");

@@ -10,7 +10,7 @@ use crate::common::{DEADLINE, Scene};
 
 const POOL: &str = "Cluster.ThreadPools.ThreadPool.GeneralMessageProcessing.maxThreads";
 
-/// A node with a folder for commands, in which `sh` is a shell, and a folder where scripts leave what they have seen.
+/// A node with a commands folder that contains the shell `sh`, and a folder in which scripts record what they saw.
 struct Stage {
     scene: Scene,
     _commands: TempDir,
@@ -29,7 +29,7 @@ impl Stage {
         Ok(Self { scene, _commands: commands, seen })
     }
 
-    /// Alice's files are given to this script, which runs in `seen`.
+    /// Routes Alice's files to this script, which runs in `seen`.
     async fn route(&self, script: &str, more: &[&str]) -> Result<()> {
         let script = format!("cd {}\n{script}", self.seen.path().display());
         let mut arguments = vec!["route", "set", "alice", "--step", "checksum", "--step", "command=sh"];
@@ -46,7 +46,7 @@ impl Stage {
 }
 
 #[tokio::test]
-async fn a_command_gets_the_file_and_its_facts_and_a_line_is_logged() -> Result<()> {
+async fn a_command_receives_the_file_and_its_metadata_and_a_line_is_logged() -> Result<()> {
     let stage = Stage::start().await?;
     stage
         .route("cat > contents; env > facts; echo all good", &["--step", "log=a file of alice has been handed over"])
@@ -76,9 +76,9 @@ async fn a_command_gets_the_file_and_its_facts_and_a_line_is_logged() -> Result<
 }
 
 #[tokio::test]
-async fn exit_codes_decide_what_becomes_of_the_event() -> Result<()> {
+async fn the_exit_code_determines_the_outcome_of_the_event() -> Result<()> {
     let stage = Stage::start().await?;
-    // At its second try it succeeds.
+    // The script succeeds on its second attempt.
     stage.route("if [ -e tried ]; then exit 0; fi; touch tried; echo come back; exit 75", &[]).await?;
     let id = stage.scene.upload(0, "alice", "again", b"x".to_vec()).await?;
     let row = stage.scene.ended(0, id).await?;
@@ -95,7 +95,7 @@ async fn exit_codes_decide_what_becomes_of_the_event() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_command_that_takes_too_long_is_killed_and_a_person_decides() -> Result<()> {
+async fn a_command_that_times_out_is_killed_and_waits_for_an_operator() -> Result<()> {
     let stage = Stage::start().await?;
     stage.route("echo $$ > leader; sleep 600 & sleep 600", &["--command-timeout", "500"]).await?;
     let id = stage.scene.upload(0, "alice", "long", b"x".to_vec()).await?;
@@ -112,7 +112,7 @@ async fn a_command_that_takes_too_long_is_killed_and_a_person_decides() -> Resul
 }
 
 #[tokio::test]
-async fn what_a_command_leaves_running_is_ended_and_its_worker_replaced() -> Result<()> {
+async fn processes_left_by_a_command_are_killed_and_its_worker_is_replaced() -> Result<()> {
     let stage = Stage::start().await?;
     stage.scene.cluster.command(0, &["param", "set", POOL, "1", "--node", "1"]).await?;
     stage.route("sleep 600 > /dev/null 2>&1 & echo $! > child; exit 0", &[]).await?;
@@ -136,7 +136,7 @@ async fn what_a_command_leaves_running_is_ended_and_its_worker_replaced() -> Res
 }
 
 #[tokio::test]
-async fn a_node_without_a_folder_for_commands_says_how_to_mend_it() -> Result<()> {
+async fn a_node_without_a_commands_folder_reports_how_to_fix_it() -> Result<()> {
     let scene = Scene::start(1).await?;
     scene.partner("alice", &["command=anything"]).await?;
     let id = scene.upload(0, "alice", "a", b"x".to_vec()).await?;

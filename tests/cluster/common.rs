@@ -18,10 +18,10 @@ pub(crate) const ADA: &str = "ada";
 pub(crate) const ADAS_PASSWORD: &str = "a long password";
 pub(crate) const DEADLINE: Duration = Duration::from_secs(60);
 
-/// A cluster in a folder that goes with it.
+/// A cluster in a temporary folder that is removed with it.
 pub(crate) struct Scene {
     pub(crate) cluster: LocalCluster,
-    /// Whether the nodes have a network of their own, whose cables can be pulled.
+    /// Whether the nodes have a private network, so that they can be disconnected.
     is_apart: bool,
     _dir: TempDir,
 }
@@ -31,7 +31,7 @@ pub(crate) fn binary() -> &'static Path {
     Path::new(env!("CARGO_BIN_EXE_flotilla"))
 }
 
-/// Runs it with these arguments, to its end.
+/// Runs the program with these arguments and waits for it to exit.
 pub(crate) fn flotilla(arguments: &[&str]) -> Result<Output> {
     Ok(Command::new(binary()).args(arguments).output()?)
 }
@@ -41,23 +41,23 @@ impl Scene {
         Self::start_with(nodes, &[]).await
     }
 
-    /// With these variables in the environment of every node.
+    /// Starts a cluster with these variables in every node's environment.
     pub(crate) async fn start_with(nodes: u16, environment: &[(String, String)]) -> Result<Self> {
         Self::start_at(Place::Loopback, nodes, environment).await
     }
 
-    /// With a network of its own, from which nodes can be cut off. Needs the rights of root; `cargo xtask test` leaves the
-    /// tests out, and says so, where it has none.
+    /// Starts a cluster on a private network, so that nodes can be disconnected. Needs root; without it, `cargo xtask test` skips these
+    /// tests and reports that.
     pub(crate) async fn start_apart(nodes: u16) -> Result<Self> {
         Self::start_apart_with(nodes, &[]).await
     }
 
-    /// The same with these variables.
+    /// Like [`Self::start_apart`], with these environment variables.
     pub(crate) async fn start_apart_with(nodes: u16, environment: &[(String, String)]) -> Result<Self> {
         Self::start_at(Place::namespaces(nodes)?, nodes, environment).await
     }
 
-    /// In a network that the caller has made.
+    /// Starts a cluster on a network that the caller has created.
     pub(crate) async fn start_in(network: &Arc<Namespaces>, nodes: u16) -> Result<Self> {
         Self::start_at(Place::Namespaces(Arc::clone(network)), nodes, &[]).await
     }
@@ -73,7 +73,7 @@ impl Scene {
         Ok(scene)
     }
 
-    /// A cluster whose nodes all know [`ADA`], who has this role and has chosen their password.
+    /// Starts a cluster in which all nodes have the administrator [`ADA`], with this role and a self-chosen password.
     pub(crate) async fn with_administrator(nodes: u16, role: &str) -> Result<Self> {
         let scene = Self::start(nodes).await?;
         let add = ["admin", "add", ADA, "--role", role, "--password-stdin"];
@@ -82,12 +82,12 @@ impl Scene {
         Ok(scene)
     }
 
-    /// Makes an account with a route of these steps.
+    /// Creates an account with a route of these steps.
     pub(crate) async fn partner(&self, name: &str, steps: &[&str]) -> Result<()> {
         self.partner_through(0, name, steps).await
     }
 
-    /// The same through another node than the first.
+    /// Like [`Self::partner`], through the given node.
     pub(crate) async fn partner_through(&self, index: usize, name: &str, steps: &[&str]) -> Result<()> {
         let password = format!("{PASSWORD}\n");
         self.cluster.command_with_input(index, &["account", "add", name, "--password-stdin"], &password).await?;
@@ -107,8 +107,8 @@ impl Scene {
         self.look_up(index, "cluster", &["status"]).await
     }
 
-    /// Reads a resource of REST on a kept connection: waiting tests ask often, and a start of the program takes much longer.
-    /// The equivalent command is used for a node that this process cannot reach, or whose CA has changed.
+    /// Reads a REST resource over a persistent connection, because tests poll often and starting the program is much slower. Falls back to
+    /// the equivalent command if this process cannot reach the node or its CA has changed.
     async fn look_up<T: DeserializeOwned>(&self, index: usize, resource: &str, command: &[&str]) -> Result<T> {
         if !self.is_apart
             && let Ok(answer) = self.ask_admin(index, &format!("/api/v2.0/{resource}")).await
@@ -118,7 +118,7 @@ impl Scene {
         Ok(serde_json::from_value(self.cluster.command(index, command).await?)?)
     }
 
-    /// Everything that one node says of itself.
+    /// The status that one node reports about itself.
     pub(crate) async fn node_status(&self, index: usize) -> Result<NodeStatus> {
         Ok(self.ask_admin(index, "/api/v2.0/status").await?.json().await?)
     }
@@ -135,7 +135,7 @@ impl Scene {
         Ok(request.send().await?.error_for_status()?)
     }
 
-    /// Waits until every member runs, votes, and one of them leads.
+    /// Waits until every member is a running voter and one of them is the primary.
     pub(crate) async fn settled(&self) -> Result<ClusterStatus> {
         wait_until("all nodes are full members", DEADLINE, async || {
             let index = self.running().context("no node runs")?;
@@ -165,7 +165,7 @@ impl Scene {
 
     pub(crate) async fn put(&self, index: usize, account: &str, path: &str, body: Vec<u8>) -> Result<Response> {
         let request = self.cluster.client().put(self.file_url(index, path)).timeout(Duration::from_secs(20));
-        // The client leaves it out for an empty body.
+        // The client would omit this header for an empty body.
         let request = request.header("content-length", body.len()).body(body);
         Ok(request.basic_auth(account, Some(PASSWORD)).send().await?)
     }
@@ -176,7 +176,7 @@ impl Scene {
         Ok((answer.status(), answer.bytes().await?.to_vec()))
     }
 
-    /// Uploads and gives the transfer's id.
+    /// Uploads a file and returns the transfer's id.
     pub(crate) async fn upload(&self, index: usize, account: &str, path: &str, body: Vec<u8>) -> Result<u64> {
         let answer = self.put(index, account, path, body).await?;
         let status = answer.status();
@@ -190,7 +190,7 @@ impl Scene {
         self.look_up(index, &format!("logs/transfers/{id}"), &["transfers", "show", &id.to_string()]).await
     }
 
-    /// Waits until a transfer has ended, and gives its row.
+    /// Waits until a transfer has ended, and returns its row.
     pub(crate) async fn ended(&self, index: usize, id: u64) -> Result<TransferView> {
         wait_until("the transfer ends", DEADLINE, async || {
             let view = self.transfer(index, id).await?;
@@ -232,7 +232,7 @@ impl Scene {
         .await
     }
 
-    /// Waits until all nodes have applied the same and have the same digest there.
+    /// Waits until all nodes have applied the same log index and have the same digest at it.
     pub(crate) async fn converged(&self) -> Result<()> {
         wait_until("all nodes have the same state", DEADLINE, async || {
             let mut seen = Vec::new();

@@ -1,8 +1,8 @@
-//! The web console, used as an operator does: in a browser, against three real nodes.
+//! The web console, tested as an operator uses it: in a browser, against three real nodes.
 //!
 //! | file | subject |
 //! |---|---|
-//! | `tasks`, `forms`, `without_mouse` | daily tasks, refused forms, the keyboard alone |
+//! | `tasks`, `forms`, `without_mouse` | daily tasks, refused forms, keyboard-only use |
 //! | `accounts`, `people`, `routes`, `automation`, `work`, `statistics` | partners, administrators and their work |
 //! | `setup`, `members`, `configuration`, `certificates`, `secret` | the cluster |
 
@@ -51,7 +51,7 @@ pub(crate) async fn at(scene: &Scene, index: usize, page: &str) -> Result<Browse
 }
 
 #[tokio::test]
-async fn a_log_in_leads_where_one_wanted_and_holds_on_every_node() -> Result<()> {
+async fn a_login_returns_to_the_requested_page_and_is_valid_on_every_node() -> Result<()> {
     let mut scene = Scene::with_administrator(3, "administrator").await?;
     let browser = Browser::start().await?;
     browser.open(&console(&scene, 0, "audit?who=local")).await?;
@@ -63,7 +63,7 @@ async fn a_log_in_leads_where_one_wanted_and_holds_on_every_node() -> Result<()>
     browser.arrives_at("/console/audit").await?;
     browser.reads("main", "added the administrator ada").await?;
     browser.picture("audit").await?;
-    // The session is the cluster's: the node that gave it dies, another one knows it.
+    // The session belongs to the cluster: it stays valid on another node after the issuing node dies.
     scene.cluster.nodes[0].kill()?;
     browser.open(&console(&scene, 1, "parameters")).await?;
     browser.reads("main h1", "Configuration").await?;
@@ -75,7 +75,7 @@ async fn a_log_in_leads_where_one_wanted_and_holds_on_every_node() -> Result<()>
 }
 
 #[tokio::test]
-async fn failed_log_ins_lock_a_name_until_somebody_lets_it_in() -> Result<()> {
+async fn failed_logins_lock_a_name_until_an_administrator_unlocks_it() -> Result<()> {
     let scene = Scene::with_administrator(3, "operator").await?;
     scene.cluster.command(0, &["param", "set", "Access.maxLoginFailures", "3"]).await?;
     let is_locked = async || {
@@ -91,7 +91,7 @@ async fn failed_log_ins_lock_a_name_until_somebody_lets_it_in() -> Result<()> {
         Ok(is_locked().await?.then_some(()))
     })
     .await?;
-    // On any node, also with the right password.
+    // The lock applies on every node, even with the right password.
     browser.open(&console(&scene, 1, "cluster")).await?;
     log_in(&browser, ADAS_PASSWORD).await?;
     browser.reads("[role=alert]", "locked for some minutes").await?;
@@ -105,7 +105,7 @@ async fn failed_log_ins_lock_a_name_until_somebody_lets_it_in() -> Result<()> {
 }
 
 #[tokio::test]
-async fn the_cluster_is_watched_while_a_node_dies_and_the_lead_moves() -> Result<()> {
+async fn the_cluster_page_follows_a_node_failure_and_a_change_of_primary() -> Result<()> {
     let mut scene = Scene::with_administrator(3, "administrator").await?;
     let browser = at(&scene, 0, "cluster").await?;
     browser.reads("main", "The primary is node").await?;
@@ -153,7 +153,7 @@ async fn a_dead_letter_is_found_and_retried() -> Result<()> {
         Ok((scene.transfer(0, transfer).await?.state == "Processed").then_some(()))
     })
     .await?;
-    // The file's page tells what became of it, without being loaded again.
+    // The file's page shows the outcome without a reload.
     browser.arrives_at(&format!("/console/files/{transfer}")).await?;
     browser.reads(".story li:last-child", "Processed").await?;
     browser.picture("file-story").await?;
@@ -181,7 +181,7 @@ async fn a_certificate_is_renewed() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_parameter_is_changed_by_one_of_two_who_want_to() -> Result<()> {
+async fn only_one_of_two_concurrent_parameter_changes_succeeds() -> Result<()> {
     let scene = Scene::with_administrator(3, "administrator").await?;
     let page = "parameters/EventQueue.maxRetryCount";
     let browser = at(&scene, 1, page).await?;
@@ -191,7 +191,7 @@ async fn a_parameter_is_changed_by_one_of_two_who_want_to() -> Result<()> {
     browser.picture("problem").await?;
     let typed = browser.run("return document.querySelector('[name=value]').value").await?;
     assert_eq!(typed, "many", "what was typed is lost");
-    // Somebody else is quicker.
+    // Another administrator changes the parameter first.
     scene.cluster.command(2, &["param", "set", "EventQueue.maxRetryCount", "8"]).await?;
     browser.fill("[name=value]", "9").await?;
     browser.click("main button.primary").await?;
@@ -209,7 +209,7 @@ async fn a_parameter_is_changed_by_one_of_two_who_want_to() -> Result<()> {
 }
 
 #[tokio::test]
-async fn who_may_only_look_sees_no_buttons_and_is_refused() -> Result<()> {
+async fn a_read_only_user_sees_no_buttons_and_cannot_submit_forms() -> Result<()> {
     let scene = Scene::with_administrator(3, "auditor").await?;
     scene.partner("alice", &[]).await?;
     scene.converged().await?;
@@ -219,7 +219,7 @@ async fn who_may_only_look_sees_no_buttons_and_is_refused() -> Result<()> {
         browser.open(&console(&scene, 0, page)).await?;
         ensure!(!browser.has("main form[method=post]").await?, "{page} has a form");
     }
-    // A form that somebody makes up is refused all the same; without the session's token even before that.
+    // A forged form is refused too. Without the session's token it is refused even earlier.
     let forged = "const csrf = document.querySelector('[name=csrf]').value; \
         const send = (token) => fetch('/console/control/manager', {method: 'POST', body: new URLSearchParams({csrf: token, is_stopped: true})}); \
         return Promise.all([send(csrf), send('x')]).then((answers) => answers.map((answer) => answer.status));";
@@ -275,7 +275,7 @@ const PAGES: [&str; 43] = [
 ];
 
 #[tokio::test]
-async fn every_page_is_for_everybody_in_light_and_dark() -> Result<()> {
+async fn every_page_is_accessible_in_light_and_dark_mode() -> Result<()> {
     let scene = Scene::with_administrator(3, "administrator").await?;
     let receiver = Receiver::start(0, Behaviour::Answer("404 Not Found"))?;
     scene.partner("alice", &["checksum", &format!("webhook={}", receiver.url)]).await?;
@@ -286,7 +286,7 @@ async fn every_page_is_for_everybody_in_light_and_dark() -> Result<()> {
     let mut barriers = browser.barriers().await?;
     log_in(&browser, ADAS_PASSWORD).await?;
     browser.arrives_at("/console/overview").await?;
-    // On a telephone, tables scroll in their panels, and the page itself does not.
+    // On a phone, tables scroll within their panels and the page itself does not.
     for (is_narrow, scheme, look) in [(false, "light", "wide-light"), (true, "dark", "narrow-dark")] {
         browser.looks(is_narrow, scheme).await?;
         for page in PAGES {
@@ -309,7 +309,7 @@ fn picture_name(page: &str) -> String {
 }
 
 #[tokio::test]
-async fn pages_are_closed_to_strangers_and_to_other_sites() -> Result<()> {
+async fn pages_reject_anonymous_users_and_cross_site_requests() -> Result<()> {
     let scene = Scene::start(1).await?;
     let get = |page: &str| scene.cluster.client().get(console(&scene, 0, page));
     for page in ["login", "nowhere"] {
@@ -322,7 +322,7 @@ async fn pages_are_closed_to_strangers_and_to_other_sites() -> Result<()> {
         );
         assert_eq!(answer.headers().get("x-content-type-options").map(|value| value.as_bytes()), Some(&b"nosniff"[..]));
     }
-    // Without a session there is no token to be checked, so forms are not for those who come by a header.
+    // Without a session there is no CSRF token to check, so forms reject clients that authenticate by header.
     let token = std::fs::read_to_string(scene.cluster.nodes[0].dir.join("admin.token"))?;
     let form = scene.cluster.client().post(console(&scene, 0, "control/manager")).bearer_auth(token.trim());
     let form = form.header("content-type", "application/x-www-form-urlencoded").body("csrf=&is_stopped=true");

@@ -8,7 +8,7 @@ use crate::browser::Browser;
 use crate::common::{ADA, ADAS_PASSWORD, Scene, flotilla};
 use crate::receiver::{Behaviour, Receiver};
 
-/// Alice and Bob have sent a file each, whose event is dead; Ada looks after Alice.
+/// Alice and Bob have each sent a file whose event is a dead letter. Ada is a delegate for Alice.
 async fn scene() -> Result<(Scene, Receiver)> {
     let scene = Scene::start(3).await?;
     let receiver = Receiver::start(0, Behaviour::Answer("404 Not Found"))?;
@@ -37,7 +37,7 @@ fn read<T: DeserializeOwned>(output: &std::process::Output) -> Result<T> {
 }
 
 #[tokio::test]
-async fn commands_show_and_change_what_is_theirs() -> Result<()> {
+async fn commands_show_and_change_only_the_delegates_accounts() -> Result<()> {
     let (scene, receiver) = scene().await?;
     let file = tempfile::NamedTempFile::new()?;
     std::fs::write(file.path(), ADAS_PASSWORD)?;
@@ -64,7 +64,7 @@ async fn commands_show_and_change_what_is_theirs() -> Result<()> {
 }
 
 #[tokio::test]
-async fn the_console_is_as_short_as_their_rights() -> Result<()> {
+async fn the_console_shows_only_what_a_delegate_may_use() -> Result<()> {
     let (scene, _receiver) = scene().await?;
     let browser = Browser::start().await?;
     let console = |page: &str| format!("{}/console/{page}", scene.cluster.nodes[1].admin_url());

@@ -1,4 +1,4 @@
-//! The demo as a person uses it: told to end too early, asked for what its folder is not, on ports that others have.
+//! The demo in everyday use: interrupted early, started with options that contradict its folder, or on ports that are in use.
 
 use std::io::Read;
 use std::net::{Ipv4Addr, TcpListener};
@@ -38,7 +38,7 @@ async fn wait_for(mut child: Child) -> Result<Output> {
 }
 
 #[tokio::test]
-async fn ctrl_c_while_it_builds_leaves_no_process() -> Result<()> {
+async fn ctrl_c_during_setup_leaves_no_process() -> Result<()> {
     let dir = tempfile::tempdir()?;
     let base_port = free_base_port(3)?;
     let mut command = demo(dir.path(), &["--base-port", &base_port.to_string()]);
@@ -53,7 +53,7 @@ async fn ctrl_c_while_it_builds_leaves_no_process() -> Result<()> {
     Ok(())
 }
 
-/// The terminal, when this text has come to it.
+/// Reads from the terminal until this text appears, and returns the terminal.
 fn read_up_to(mut pty: Pty, text: &str) -> Result<Pty> {
     let (mut seen, mut buffer) = (Vec::new(), [0; 4096]);
     while !String::from_utf8_lossy(&seen).contains(text) {
@@ -69,7 +69,7 @@ async fn a_closed_terminal_leaves_no_process() -> Result<()> {
     let base_port = free_base_port(1)?;
     let (pty, pts) = open()?;
     pty.resize(Size::new(40, 120))?;
-    // The tests themselves may run under nohup, which has the signal ignored.
+    // The tests themselves may run under nohup, which makes them ignore the signal.
     let command = pty_process::blocking::Command::new("env").arg("--default-signal=HUP").arg(binary());
     let command =
         command.args(["demo", "--nodes", "1", "--base-port", &base_port.to_string(), "--dir"]).arg(dir.path());
@@ -85,7 +85,7 @@ async fn a_closed_terminal_leaves_no_process() -> Result<()> {
 }
 
 #[tokio::test]
-async fn it_resumes_stops_at_ctrl_c_and_is_what_its_folder_says() -> Result<()> {
+async fn the_demo_resumes_with_its_folders_settings_and_stops_on_ctrl_c() -> Result<()> {
     let dir = tempfile::tempdir()?;
     let base_port = free_base_port(1)?;
     let port = base_port.to_string();
@@ -103,7 +103,7 @@ async fn it_resumes_stops_at_ctrl_c_and_is_what_its_folder_says() -> Result<()> 
         assert!(!refused.status.success() && stderr(&refused).contains(said), "{}", stderr(&refused));
     }
 
-    // As if it had been cut off before it knew its partner.
+    // Simulate an interruption before the demo had saved its partner.
     std::fs::remove_file(dir.path().join("partner.json"))?;
     let printed = dir.path().join("printed");
     let child = demo(dir.path(), &[]).stdout(std::fs::File::create(&printed)?).stderr(Stdio::piped()).spawn()?;

@@ -1,4 +1,4 @@
-//! The doctor: from every node, what is well, what is not, and with which exit code.
+//! `flotilla doctor` from every node: its findings and its exit codes.
 
 use std::net::TcpListener;
 use std::path::Path;
@@ -20,7 +20,7 @@ fn doctor(scene: &Scene, index: usize, more: &[&str]) -> Result<(Diagnosis, Opti
 }
 
 #[tokio::test]
-async fn a_cluster_is_looked_at_from_every_node() -> Result<()> {
+async fn the_doctor_checks_the_cluster_from_every_node() -> Result<()> {
     let mut scene = Scene::start(3).await?;
     let (found, code) = doctor(&scene, 1, &[])?;
     let failed: Vec<_> = found.items.iter().filter(|item| item.level == FindingLevel::Failed).collect();
@@ -34,7 +34,7 @@ async fn a_cluster_is_looked_at_from_every_node() -> Result<()> {
     let (found, _) = doctor(&scene, 0, &["--node", "3"])?;
     assert!(found.items.iter().all(|item| item.node.0 == 3), "{found:?}");
 
-    // A receiver of webhooks that does not listen.
+    // A webhook receiver that is not listening.
     scene.partner("alice", &["webhook=http://127.0.0.1:9/hook"]).await?;
     let (found, code) = doctor(&scene, 2, &[])?;
     assert_eq!((code, found.failed), (Some(1), 3), "from every node: {found:?}");
@@ -68,14 +68,14 @@ fn join(scene: &Scene, dir: &Path, name: &str, primary: &str, token: &str) -> Re
 }
 
 #[tokio::test]
-async fn a_join_looks_before_it_makes_anything() -> Result<()> {
+async fn a_join_runs_its_checks_before_it_creates_anything() -> Result<()> {
     let scene = Scene::start(1).await?;
     let token = scene.cluster.command(0, &["token", "create"]).await?["token"].as_str().unwrap_or_default().to_owned();
     let primary = scene.cluster.nodes[0].admin_url();
     let folder = tempfile::tempdir()?;
     let dir = folder.path().join("node");
 
-    // A name that nobody knows, a port that somebody has, a primary that is not there: all of it is told at once.
+    // An unresolvable name, a port in use and an unreachable primary are all reported together.
     let taken = TcpListener::bind(("127.0.0.1", NodePorts::of(scene.cluster.layout.base_port, 9).admin))?;
     let nobody = "https://127.0.0.1:9";
     let refused = join(&scene, &dir, "no-such-host.invalid", nobody, &token)?;
@@ -87,7 +87,7 @@ async fn a_join_looks_before_it_makes_anything() -> Result<()> {
     }
     assert!(!dir.exists(), "something was made");
 
-    // The token was not spent on it.
+    // The failed attempt did not use up the token.
     drop(taken);
     let joined = join(&scene, &dir, "127.0.0.1", &primary, &token)?;
     assert!(joined.status.success(), "{}", String::from_utf8_lossy(&joined.stderr));
@@ -95,7 +95,7 @@ async fn a_join_looks_before_it_makes_anything() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_certificate_that_would_be_refused_is_found_and_its_mend_mends_it() -> Result<()> {
+async fn a_certificate_that_would_be_refused_is_found_and_the_suggested_fix_works() -> Result<()> {
     let scene = Scene::start(1).await?;
     let alias = scene.node_status(0).await?.certificate.alias;
     let reason = ["--node", "1", "--force", "--reason", "lost"];

@@ -21,7 +21,7 @@ fn check_errors(node: &LocalNode) -> Result<()> {
 }
 
 #[tokio::test]
-async fn an_orderly_stop_writes_no_error() -> Result<()> {
+async fn a_graceful_stop_logs_no_error() -> Result<()> {
     let mut scene = Scene::start(3).await?;
     scene.partner("alice", &["checksum"]).await?;
     let load = SteadyLoad::start(&scene, 0);
@@ -39,7 +39,7 @@ async fn an_orderly_stop_writes_no_error() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_removed_node_ends_quietly() -> Result<()> {
+async fn a_removed_node_exits_without_flooding_the_logs() -> Result<()> {
     let mut scene = Scene::start(3).await?;
     scene.partner("alice", &["checksum"]).await?;
     let load = SteadyLoad::start(&scene, 0);
@@ -51,7 +51,7 @@ async fn a_removed_node_ends_quietly() -> Result<()> {
     check_errors(&removed)?;
     for node in &scene.cluster.nodes {
         check_errors(node)?;
-        // One for each reason: the certificate is trusted no more, the node is barred.
+        // One line for each reason: the certificate is no longer trusted, and the node is barred.
         let refused = lines_with(node, "connection refused")?;
         assert!(refused.len() <= 2, "node {}: {refused:#?}", node.number);
     }

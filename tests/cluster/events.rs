@@ -1,4 +1,4 @@
-//! Events and GMP workers: steps, retries, dead letters, the live size of the pool.
+//! Events and GMP workers: steps, retries, dead letters, and resizing the pool at runtime.
 
 use std::net::{Ipv4Addr, TcpListener};
 use std::time::Duration;
@@ -17,7 +17,7 @@ fn header<'a>(request: &'a str, name: &str) -> Option<&'a str> {
 }
 
 #[tokio::test]
-async fn a_route_checks_publishes_and_tells() -> Result<()> {
+async fn a_route_verifies_publishes_and_calls_a_webhook() -> Result<()> {
     let scene = Scene::start(3).await?;
     let receiver = Receiver::start(0, Behaviour::Answer("200 OK"))?;
     scene.partner("bob", &[]).await?;
@@ -27,7 +27,7 @@ async fn a_route_checks_publishes_and_tells() -> Result<()> {
     let mut arguments = route.to_vec();
     arguments.push("--webhook-key-stdin");
     scene.cluster.command_with_input(0, &arguments, "a signing key\n").await?;
-    // The same key signs when only something else is changed.
+    // The signing key stays the same when another setting changes.
     let slower = ["--webhook-keep-key", "--webhook-timeout", "20000"];
     scene.cluster.command(0, &[&route[..], &slower].concat()).await?;
 
@@ -53,11 +53,11 @@ async fn a_route_checks_publishes_and_tells() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_failing_step_is_retried_then_dead_then_retried_by_hand() -> Result<()> {
+async fn a_failing_step_is_retried_then_dead_lettered_then_retried_manually() -> Result<()> {
     let scene = Scene::start(3).await?;
     scene.cluster.command(0, &["param", "set", "EventQueue.maxRetryCount", "2"]).await?;
     scene.cluster.command(0, &["param", "set", "EventQueue.retryDelayInterval", "0"]).await?;
-    // A port on which nobody listens until later.
+    // Nothing listens on this port until later.
     let port = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?.local_addr()?.port();
     scene.partner("alice", &["checksum", &format!("webhook=http://127.0.0.1:{port}/hook")]).await?;
     let id = scene.upload(0, "alice", "a.txt", b"hello".to_vec()).await?;
@@ -103,7 +103,7 @@ async fn a_file_for_a_full_account_is_published_once_there_is_room() -> Result<(
 }
 
 #[tokio::test]
-async fn the_pool_changes_size_live_on_all_nodes() -> Result<()> {
+async fn the_pool_is_resized_at_runtime_on_all_nodes() -> Result<()> {
     let scene = Scene::start(3).await?;
     let mut processes = Vec::new();
     for index in 0..3 {

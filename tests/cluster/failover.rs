@@ -1,4 +1,4 @@
-//! Nodes killed and frozen under load: nothing acknowledged is lost, work goes on.
+//! Nodes are killed and frozen under load. Nothing acknowledged is lost, and work continues.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -20,7 +20,7 @@ struct Told {
     longest_wait: Duration,
 }
 
-/// Partners that send small files all the time, each to the next node when one does not answer.
+/// Partners that continuously send small files, and move on to the next node when one does not respond.
 struct Load {
     stop: Arc<AtomicBool>,
     told: Arc<Mutex<Told>>,
@@ -61,7 +61,7 @@ impl Load {
         self.told.lock().acknowledged.len()
     }
 
-    /// Waits until so many more files have been acknowledged.
+    /// Waits until this many more files have been acknowledged.
     async fn more(&self, files: usize) -> Result<()> {
         let goal = self.count() + files;
         wait_until("uploads go on", DEADLINE, async || Ok((self.count() >= goal).then_some(()))).await
@@ -82,11 +82,11 @@ async fn send(client: &reqwest::Client, base: &str, path: &str, body: &[u8]) -> 
     matches!(sent, Ok(answer) if answer.status().is_success())
 }
 
-/// Everything that was acknowledged is there, on every node, and every event has ended once.
+/// Checks that every acknowledged file is available on every node, and that every event has ended exactly once.
 async fn check(scene: &Scene, told: &Told) -> Result<()> {
     for (index, (path, body)) in told.acknowledged.iter().enumerate() {
         let node = index % scene.cluster.nodes.len();
-        // A node that has just come back asks for a second try until it can ask the others.
+        // A node that has just restarted asks for a retry until it can reach the other nodes.
         let (status, bytes) = wait_until(&format!("node {node} answers for {path}"), DEADLINE, async || {
             let answer = scene.get(node, "alice", path).await?;
             Ok((answer.0 != StatusCode::SERVICE_UNAVAILABLE).then_some(answer))
@@ -106,12 +106,12 @@ async fn check(scene: &Scene, told: &Told) -> Result<()> {
 }
 
 #[tokio::test]
-async fn any_node_is_killed_under_load() -> Result<()> {
+async fn the_cluster_survives_killing_any_node_under_load() -> Result<()> {
     let mut scene = Scene::start(3).await?;
     scene.partner("alice", &["checksum"]).await?;
     let load = Load::start(&scene, 4);
     load.more(40).await?;
-    // The primary first, then each node in turn: whoever leads by then is among them.
+    // Kill the primary first and then each node in turn, which includes the new primary.
     let primary = scene.primary_as_seen_by(0).await?;
     for index in [primary, 0, 1, 2] {
         scene.cluster.nodes[index].kill()?;
@@ -122,7 +122,7 @@ async fn any_node_is_killed_under_load() -> Result<()> {
         load.more(20).await?;
     }
     let told = load.finish().await?;
-    // A generous bound: the figure of a quiet machine is the benchmark's business, a hang is this test's.
+    // A generous bound: this test only detects hangs. The benchmark measures the time on a quiet machine.
     assert!(told.longest_wait < Duration::from_secs(15), "a partner waited {:?}", told.longest_wait);
     check(&scene, &told).await
 }
@@ -148,7 +148,7 @@ async fn a_frozen_primary_does_no_harm_when_it_wakes_up() -> Result<()> {
     check(&scene, &told).await
 }
 
-/// Its cable is pulled: no connection is reset, and the others go on without it.
+/// No connection is reset when the cable is pulled, and the other nodes continue without the primary.
 #[tokio::test]
 async fn a_primary_whose_cable_is_pulled_does_no_harm_when_it_is_back() -> Result<()> {
     let scene = Scene::start_apart(3).await?;
@@ -170,7 +170,7 @@ async fn a_primary_whose_cable_is_pulled_does_no_harm_when_it_is_back() -> Resul
     check(&scene, &told).await
 }
 
-/// A primary that is alone is not ready, counts as none in the metrics, and `status` says why.
+/// An isolated primary is not ready, the metrics do not count it as primary, and `status` gives the reason.
 async fn says_that_it_cannot_lead(scene: &Scene, primary: usize) -> Result<()> {
     let readyz = format!("{}/readyz", scene.cluster.nodes[primary].admin_url());
     let reasons = wait_until("the primary alone is not ready", DEADLINE, async || {
@@ -189,7 +189,7 @@ async fn says_that_it_cannot_lead(scene: &Scene, primary: usize) -> Result<()> {
     Ok(())
 }
 
-/// The primary and another one are dead; who is left tells it, and its keys stay as they are.
+/// The primary and one other node are dead. The remaining node reports that, and its keys stay unchanged.
 #[tokio::test]
 async fn a_node_without_a_majority_reports_it_and_refuses_changes() -> Result<()> {
     let mut scene = Scene::start(3).await?;
@@ -225,7 +225,7 @@ async fn a_node_without_a_majority_reports_it_and_refuses_changes() -> Result<()
 }
 
 #[tokio::test]
-async fn without_a_majority_nothing_is_taken_and_nothing_half_done() -> Result<()> {
+async fn without_a_majority_nothing_is_accepted_or_left_half_done() -> Result<()> {
     let mut scene = Scene::start(3).await?;
     scene.partner("alice", &["checksum"]).await?;
     scene.upload(0, "alice", "before", b"before".to_vec()).await?;

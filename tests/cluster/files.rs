@@ -1,4 +1,4 @@
-//! Files in through one node, out through any other.
+//! Files uploaded through one node and downloaded through any other.
 
 use anyhow::Result;
 use flotilla_local::wait_until;
@@ -7,7 +7,7 @@ use reqwest::StatusCode;
 use crate::common::{DEADLINE, PASSWORD, Scene};
 
 #[tokio::test]
-async fn any_node_takes_and_gives_any_file() -> Result<()> {
+async fn any_node_accepts_and_serves_any_file() -> Result<()> {
     let scene = Scene::start(3).await?;
     scene.partner("alice", &["checksum"]).await?;
     for from in 0..3 {
@@ -52,7 +52,7 @@ async fn a_large_file_streams_with_bounded_memory() -> Result<()> {
     let resident = |index: usize| -> Result<usize> {
         let id = scene.cluster.nodes[index].process_id().unwrap();
         let status = std::fs::read_to_string(format!("/proc/{id}/status"))?;
-        // The high-water mark: nothing between two looks is missed.
+        // Read the high-water mark, so that no peak between two samples is missed.
         let line = status.lines().find(|line| line.starts_with("VmHWM:")).unwrap().to_owned();
         Ok(line.split_whitespace().nth(1).unwrap().parse::<usize>()? * 1024)
     };
@@ -82,7 +82,7 @@ async fn a_large_file_streams_with_bounded_memory() -> Result<()> {
 }
 
 #[tokio::test]
-async fn real_curl_goes_up_and_down() -> Result<()> {
+async fn real_curl_uploads_and_downloads() -> Result<()> {
     let scene = Scene::start(1).await?;
     scene.partner("alice", &[]).await?;
     let dir = tempfile::tempdir()?;

@@ -1,4 +1,4 @@
-//! Partners with the FTPS clients that they have. Each scenario runs the real program.
+//! The FTPS clients that partners use. Each scenario runs the real program.
 
 use std::process::Stdio;
 use std::time::Duration;
@@ -59,7 +59,7 @@ impl Desk {
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
         let mut child = command.spawn().with_context(|| format!("cannot run {program}"))?;
         let mut writer = child.stdin.take().context("no standard input")?;
-        // A program that ends early reads no more.
+        // A program that exits early stops reading.
         let _ = writer.write_all(input.as_bytes()).await;
         drop(writer);
         let output = tokio::time::timeout(PROGRAM_TIMEOUT, child.wait_with_output()).await;
@@ -109,12 +109,12 @@ async fn curl_sends_fetches_lists_and_resumes() -> Result<()> {
     );
     assert!(desk.curl(2, "in/2026/report", &["-o", "back"]).await?.is_success);
     assert!(std::fs::read(desk.folder.path().join("back"))? == sent);
-    // The rest of a download.
+    // Resume a download.
     std::fs::write(desk.folder.path().join("back"), &sent[..1_000_000])?;
     assert!(desk.curl(2, "in/2026/report", &["-o", "back", "-C", "-"]).await?.is_success);
     assert!(std::fs::read(desk.folder.path().join("back"))? == sent);
 
-    // An upload breaks off, and goes on at another node.
+    // An upload is interrupted and resumed on another node.
     let whole = desk.file("large", 20_000_000)?;
     let gives_up = ["-T", "large", "--limit-rate", "1M", "--speed-limit", "100000000", "--speed-time", "3"];
     let ended = desk.curl(0, "large", &gives_up).await?;
@@ -128,7 +128,7 @@ async fn curl_sends_fetches_lists_and_resumes() -> Result<()> {
     assert!(resumed.is_success, "{}", resumed.text);
     assert!(desk.stored(2, "large").await? == whole);
 
-    // The log knows how it came.
+    // The transfer log records the protocol.
     let rows = desk.scene.transfers(0, ACCOUNT).await?;
     assert!(rows.iter().all(|row| row.protocol == "ftps"), "{rows:?}");
     let wrong = ["-sS", "-k", "--ssl-reqd", "-u", "bank:wrong password"];
@@ -152,7 +152,7 @@ async fn passwords_do_not_travel_in_the_clear_unless_the_account_allows_it() -> 
     let allowed = plain().await?;
     assert!(allowed.is_success, "{}", allowed.text);
     assert_eq!(desk.stored(0, "report").await?.len(), 1000);
-    // Only what is named is allowed.
+    // Only the listed protocols are allowed.
     assert!(desk.curl(0, "report", &["-o", "back"]).await?.text.contains("530"));
     command(&["account", "set", ACCOUNT, "--protocol", "all"]).await?;
     assert!(desk.curl(0, "report", &["-o", "back"]).await?.is_success && !plain().await?.is_success);
@@ -233,7 +233,7 @@ async fn rclone_and_libraries_work_with_their_defaults() -> Result<()> {
 }
 
 #[tokio::test]
-async fn broken_uploads_are_resumed_where_the_client_has_seen_them_end() -> Result<()> {
+async fn interrupted_uploads_resume_at_the_size_that_the_client_saw() -> Result<()> {
     let desk = Desk::start(1).await?;
     let script = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/cluster/ftp_clients/resuming.py");
     desk.succeed("python3", &[script], "").await.map(drop)

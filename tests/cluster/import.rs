@@ -1,4 +1,4 @@
-//! Accounts from a spreadsheet.
+//! Importing accounts from a spreadsheet.
 
 use anyhow::{Context, Result, ensure};
 use reqwest::StatusCode;
@@ -13,7 +13,7 @@ async fn accounts_are_imported_once_and_their_partners_log_in() -> Result<()> {
     scene.partner("carol", &[]).await?;
     let folder = tempfile::tempdir()?;
     let file = folder.path().join("partners.csv");
-    // As Excel saves it where the comma is a decimal sign.
+    // The format that Excel saves in locales with a decimal comma.
     let table = format!("\u{feff}Name;Quota bytes;SSH keys\r\nann;10 GB;{KEY}\r\nbob;;\r\ncarol;1;\r\n");
     std::fs::write(&file, table)?;
     let file = file.display().to_string();
@@ -44,11 +44,11 @@ async fn accounts_are_imported_once_and_their_partners_log_in() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_password_hash_of_another_server_is_replaced_at_the_first_login() -> Result<()> {
+async fn an_imported_password_hash_is_replaced_at_the_first_login() -> Result<()> {
     let scene = Scene::start(1).await?;
     let folder = tempfile::tempdir()?;
     let file = folder.path().join("backup.json");
-    // By bcrypt, of "correct horse".
+    // The bcrypt hash of "correct horse".
     let backup = r#"{"users": [{"username": "ann", "status": 1, "permissions": {"/": ["list"]},
         "password": "$2y$04$abcdefghijklmnopqrstuujydOTSfIH/d5oUHpsygqV5X9xJLQc6e"}]}"#;
     std::fs::write(&file, backup)?;
@@ -72,11 +72,11 @@ async fn a_password_hash_of_another_server_is_replaced_at_the_first_login() -> R
 }
 
 #[tokio::test]
-async fn a_table_is_imported_whole_or_not_at_all_and_keys_need_no_password() -> Result<()> {
+async fn a_table_is_imported_atomically_and_accounts_with_keys_need_no_password() -> Result<()> {
     let (scene, folder) = (Scene::start(3).await?, tempfile::tempdir()?);
     let command = async |arguments: &[&str]| scene.cluster.command(1, arguments).await;
     let file = folder.path().join("partners.csv").display().to_string();
-    // With these notes, the accounts need several entries of the log.
+    // With these notes, the accounts need several log entries.
     let row = |number| format!("p{number};yes;;{KEY};{};in=upload-only, out=download-only\n", "n".repeat(1000));
     let rows: String = (0..800).map(row).collect();
     std::fs::write(&file, format!("name;keys_only;groups;ssh_keys;notes;rights\n{rows}zed;;machines;{KEY};;\n"))?;

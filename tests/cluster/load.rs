@@ -1,4 +1,4 @@
-//! A partner that sends small files all the time, an operator who sets a parameter all the time; nothing may be refused.
+//! Background load: a partner that keeps sending small files, or an operator who keeps setting a parameter. No request may be refused.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -18,7 +18,7 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 pub(crate) struct SteadyLoad {
     ends: Arc<AtomicBool>,
     done: Arc<AtomicU64>,
-    /// Why it has ended by itself.
+    /// The error that stopped the load.
     failure: Arc<Mutex<Option<String>>>,
     task: JoinHandle<Result<Duration>>,
 }
@@ -70,11 +70,11 @@ impl SteadyLoad {
         Self { ends, done, failure, task }
     }
 
-    /// Waits until so many more requests were done.
+    /// Waits until this many more requests have completed.
     pub(crate) async fn more(&self, requests: u64) -> Result<()> {
         let goal = self.done.load(Ordering::Relaxed) + requests;
         wait_until("requests go on", DEADLINE, async || {
-            // Panics, since an error would be waited out.
+            // Panic, because the wait would keep retrying on an error.
             if let Some(failure) = self.failure.lock().as_ref() {
                 panic!("the load has ended: {failure}");
             }
@@ -83,7 +83,7 @@ impl SteadyLoad {
         .await
     }
 
-    /// Ends it; gives the longest time that a request took.
+    /// Stops the load and returns the duration of the slowest request.
     pub(crate) async fn finish(self) -> Result<Duration> {
         self.ends.store(true, Ordering::Relaxed);
         self.task.await?

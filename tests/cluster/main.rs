@@ -1,11 +1,11 @@
-//! Clusters of real processes, seen from outside: set up, loaded, killed, frozen, cut short.
+//! Black-box tests of clusters of real processes, which are set up, loaded, killed, frozen and disconnected.
 //!
 //! | file | subject |
 //! |---|---|
 //! | `common`, `load`, `browser`, `terminal`, `receiver`, `collector`, `slow_client` | clusters, clients and receivers that scenarios share |
-//! | `setup`, `procedure`, `by_hand`, `demo`, `servers`, `witness`, `service`, `endings`, `upgrade` | making, changing and running a cluster |
+//! | `setup`, `procedure`, `by_hand`, `demo`, `servers`, `witness`, `service`, `endings`, `upgrade` | creating, changing and running a cluster |
 //! | `failover`, `primary`, `cable`, `clocks`, `synchronisation`, `repair`, `restore`, `backup`, `restored_copy`, `recover` | faults, and recovery from them |
-//! | `files`, `small_files`, `uploads`, `sftp`, `ftps`, `differences`, `partner`, `balancers`, `edge` | transfers of partners |
+//! | `files`, `small_files`, `uploads`, `sftp`, `ftps`, `differences`, `partner`, `balancers`, `edge` | partner transfers |
 //! | `events`, `queue`, `ordering`, `publishing`, `manager`, `commands`, `webhooks`, `automation` | events and steps |
 //! | `certificates`, `port_certificates`, `acme`, `secret` | keys and trust |
 //! | `access`, `client_certificates`, `delegates`, `directory`, `import`, `rules` | logins, rights and accounts |

@@ -1,4 +1,4 @@
-//! Transaction Managers stopped and started, and the modes of the cluster.
+//! Stopping and starting Transaction Managers, and the cluster's modes.
 
 use anyhow::{Context, Result};
 use flotilla_client::api::{ManagerState, ManagerView};
@@ -19,7 +19,7 @@ async fn a_stopped_transaction_manager_leaves_the_work_to_others() -> Result<()>
     let states: Vec<_> = managers(&scene, 2).await?.iter().map(|row| row.state).collect();
     assert_eq!(states, [ManagerState::Running, ManagerState::Stopped, ManagerState::Running]);
     for number in 0..5 {
-        // Its gateway takes files as before.
+        // The node's gateway still accepts files.
         let id = scene.upload(1, "alice", &format!("f{number}"), b"x".to_vec()).await?;
         let row = scene.ended(1, id).await?;
         assert_eq!((row.state.as_str(), row.node.0), ("Processed", 2), "{row:?}");
@@ -41,7 +41,7 @@ async fn a_stopped_transaction_manager_leaves_the_work_to_others() -> Result<()>
 }
 
 #[tokio::test]
-async fn what_is_not_done_in_time_is_given_back() -> Result<()> {
+async fn work_not_finished_in_time_returns_to_the_queue() -> Result<()> {
     let (commands, seen) = (tempfile::tempdir()?, tempfile::tempdir()?);
     std::os::unix::fs::symlink("/bin/sh", commands.path().join("sh"))?;
     let variable = ("FLOTILLA_NODE__COMMANDS_DIR".to_owned(), commands.path().display().to_string());
@@ -68,7 +68,7 @@ async fn what_is_not_done_in_time_is_given_back() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_passive_cluster_serves_on_its_primary_and_a_disabled_one_is_alone() -> Result<()> {
+async fn passive_mode_serves_only_on_the_primary_and_disabled_mode_needs_one_node() -> Result<()> {
     let scene = Scene::start(3).await?;
     scene.partner("alice", &["checksum"]).await?;
     let leader = scene.primary_as_seen_by(0).await?;

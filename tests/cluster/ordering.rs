@@ -1,4 +1,4 @@
-//! Events of one ordering key run one at a time in the whole cluster, whatever happens to the node that has the first of them.
+//! Events with the same ordering key run one at a time across the cluster, whatever happens to the node that runs the first of them.
 
 use anyhow::{Result, ensure};
 use flotilla_local::wait_until;
@@ -7,13 +7,13 @@ use tempfile::TempDir;
 
 use crate::common::{DEADLINE, PASSWORD, Scene};
 
-/// The system lets go of the lock when the last process of a run has ended, however it ends.
+/// The kernel releases the lock when the last process of a run exits, however it exits.
 const SCRIPT: &str = "exec 9>lock\n\
     flock --nonblock 9 || echo $FLOTILLA_EVENT >> overlaps\n\
     echo $FLOTILLA_EVENT >> runs\n\
     while [ -e hold ]; do sleep 0.05; done";
 
-/// Three nodes on this machine, and a folder in which the programs of all of them meet.
+/// Three nodes on this machine, and a folder shared by the programs that they run.
 struct Stage {
     scene: Scene,
     _commands: TempDir,
@@ -69,7 +69,7 @@ impl Stage {
         wait_until(&what, DEADLINE, async || Ok((self.lines("runs").len() >= times).then_some(()))).await
     }
 
-    /// Another node has begun the first event again, which must have ended on node 3 by then. Now the rest may run.
+    /// Another node has restarted the first event, which must have ended on node 3 by then. Now the remaining events may run.
     async fn others_go_on(&self) -> Result<()> {
         self.has_run(2).await?;
         std::fs::remove_file(self.seen.path().join("hold"))?;
@@ -87,7 +87,7 @@ impl Stage {
 }
 
 #[tokio::test]
-async fn a_node_whose_cable_is_pulled_stops_before_others_go_on() -> Result<()> {
+async fn a_node_whose_cable_is_pulled_stops_before_other_nodes_take_over() -> Result<()> {
     let stage = Stage::start(true).await?;
     stage.scene.cluster.nodes[2].cut()?;
     stage.others_go_on().await?;
@@ -96,7 +96,7 @@ async fn a_node_whose_cable_is_pulled_stops_before_others_go_on() -> Result<()> 
 }
 
 #[tokio::test]
-async fn the_programs_of_a_frozen_node_end_before_others_go_on() -> Result<()> {
+async fn the_programs_of_a_frozen_node_end_before_other_nodes_take_over() -> Result<()> {
     let stage = Stage::start(false).await?;
     stage.scene.cluster.nodes[2].pause()?;
     stage.others_go_on().await?;
@@ -105,7 +105,7 @@ async fn the_programs_of_a_frozen_node_end_before_others_go_on() -> Result<()> {
 }
 
 #[tokio::test]
-async fn the_programs_of_a_killed_node_end_before_others_go_on() -> Result<()> {
+async fn the_programs_of_a_killed_node_end_before_other_nodes_take_over() -> Result<()> {
     let mut stage = Stage::start(false).await?;
     stage.scene.cluster.nodes[2].kill()?;
     stage.others_go_on().await?;

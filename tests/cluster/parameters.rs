@@ -1,4 +1,4 @@
-//! Parameters as an operator handles them: carried over in a file, taken back, never half.
+//! An operator's work with parameters: importing them from a file atomically, and reverting them.
 
 use anyhow::{Context, Result};
 use flotilla_client::api::ParameterView;
@@ -14,7 +14,7 @@ async fn value(scene: &Scene, index: usize, name: &str) -> Result<String> {
 }
 
 #[tokio::test]
-async fn a_file_of_parameters_is_set_whole_or_not_at_all() -> Result<()> {
+async fn a_parameter_file_is_applied_atomically() -> Result<()> {
     let scene = Scene::start(3).await?;
     let folder = tempfile::tempdir()?;
     let file = folder.path().join("parameters.toml").display().to_string();
@@ -51,7 +51,7 @@ async fn a_file_of_parameters_is_set_whole_or_not_at_all() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_parameter_goes_back_to_what_it_was() -> Result<()> {
+async fn a_parameter_can_be_reverted() -> Result<()> {
     let scene = Scene::start(1).await?;
     let run = async |arguments: &[&str]| scene.cluster.command(0, arguments).await;
     run(&["param", "set", RETRIES, "7"]).await?;

@@ -1,4 +1,4 @@
-//! The partner's own page, used as a person does: in a browser, against three real nodes.
+//! The partner page, tested as a person uses it: in a browser, against three real nodes.
 
 use std::path::Path;
 
@@ -40,7 +40,7 @@ fn file(folder: &Path, name: &str, length: usize) -> Result<(std::path::PathBuf,
 }
 
 #[tokio::test]
-async fn files_are_sent_seen_fetched_renamed_and_deleted() -> Result<()> {
+async fn files_are_uploaded_listed_downloaded_renamed_and_deleted() -> Result<()> {
     let scene = Scene::start(3).await?;
     scene.partner("alice", &["checksum"]).await?;
     let folder = tempfile::tempdir()?;
@@ -55,13 +55,13 @@ async fn files_are_sent_seen_fetched_renamed_and_deleted() -> Result<()> {
     let (status, stored) = scene.get(1, "alice", "in/march/report%20%C3%A4%20%3Cb%3E.csv").await?;
     ensure!(status == StatusCode::OK && stored == bytes, "{status}, {} bytes", stored.len());
 
-    // The session is the cluster's.
+    // The session is valid on every node.
     browser.open(&page(&scene, 2, "web/files/in/march/")).await?;
     browser.reads("#files", "report ä <b>.csv").await?;
     let downloads = tempfile::tempdir()?;
     browser.downloads_to(downloads.path()).await?;
     browser.click("#files .name a").await?;
-    // Under a name that the browser finds fit for its own system.
+    // The browser may adapt the file name to its operating system.
     let fetched = wait_until("the file is fetched", DEADLINE, async || {
         let mut found = std::fs::read_dir(downloads.path())?.filter_map(Result::ok).map(|entry| entry.path());
         Ok(found.find(|path| path.extension().is_some_and(|kind| kind == "csv")))
@@ -84,7 +84,7 @@ async fn files_are_sent_seen_fetched_renamed_and_deleted() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_file_is_dropped_on_the_page() -> Result<()> {
+async fn a_file_dropped_on_the_page_is_uploaded() -> Result<()> {
     let scene = Scene::start(3).await?;
     scene.partner("alice", &[]).await?;
     let bytes: Vec<u8> = (0..20_000).map(|at| (at / 5 + at % 253) as u8).collect();
@@ -104,7 +104,7 @@ async fn a_file_is_dropped_on_the_page() -> Result<()> {
 }
 
 #[tokio::test]
-async fn folders_are_sent_and_nothing_is_replaced_unasked() -> Result<()> {
+async fn folders_are_uploaded_and_nothing_is_replaced_without_confirmation() -> Result<()> {
     let scene = Scene::start(1).await?;
     scene.partner("alice", &[]).await?;
     let dir = tempfile::tempdir()?;
@@ -132,7 +132,7 @@ async fn folders_are_sent_and_nothing_is_replaced_unasked() -> Result<()> {
     let (_, kept) = scene.get(0, "alice", "2026/january/report.csv").await?;
     let (_, new) = scene.get(0, "alice", "2026/january/report%20(2).csv").await?;
     ensure!(kept == b"1" && new == b"3", "one has replaced the other");
-    // The list is renewed a moment after a file has come, unless something is chosen in it.
+    // The list refreshes shortly after a file has arrived, unless something in it is selected.
     wait_until("the folder is chosen", DEADLINE, async || {
         let is_chosen = browser.has("#files :checked").await?;
         if !is_chosen {
@@ -153,7 +153,7 @@ async fn folders_are_sent_and_nothing_is_replaced_unasked() -> Result<()> {
 }
 
 #[tokio::test]
-async fn an_upload_is_interrupted_and_goes_on_after_the_page_was_left() -> Result<()> {
+async fn an_interrupted_upload_resumes_after_leaving_the_page() -> Result<()> {
     let scene = Scene::start(3).await?;
     scene.partner("alice", &[]).await?;
     let folder = tempfile::tempdir()?;
@@ -191,7 +191,7 @@ async fn an_upload_is_interrupted_and_goes_on_after_the_page_was_left() -> Resul
 }
 
 #[tokio::test]
-async fn a_new_password_is_set_and_the_old_one_opens_nothing() -> Result<()> {
+async fn after_a_password_change_the_old_password_is_rejected() -> Result<()> {
     let scene = Scene::start(3).await?;
     scene.partner("alice", &[]).await?;
     let browser = at(&scene, 0).await?;
@@ -246,7 +246,7 @@ async fn a_partner_adds_an_ssh_key_and_removes_it() -> Result<()> {
 }
 
 #[tokio::test]
-async fn the_page_is_for_everybody() -> Result<()> {
+async fn the_page_is_accessible() -> Result<()> {
     let scene = Scene::start(1).await?;
     scene.partner("alice", &[]).await?;
     scene

@@ -1,4 +1,4 @@
-//! Certificates for people: a CA of the public issues them for servers alone, and no certificate locks out the command line.
+//! Certificates for the user-facing ports. A public CA issues them for server use only, and no certificate may lock out the CLI.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -15,7 +15,7 @@ use crate::common::{DEADLINE, Scene};
 
 const SITE: &str = "files.example.test";
 
-/// Has the made-up public CA issue a certificate for servers with these names: key, certificate and CA in one file.
+/// Issues a server certificate for these names from the mock public CA. One file holds the key, the certificate and the CA.
 fn issue(desk: &Desk, name: &str, names: &str) -> Result<String> {
     desk.openssl(&format!(
         "req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout {name}.key -out {name}.csr -subj /CN={SITE}"
@@ -30,7 +30,7 @@ fn issue(desk: &Desk, name: &str, names: &str) -> Result<String> {
     Ok(desk.text(&format!("{name}-all.pem")))
 }
 
-/// The certificate that a partner sees who trusts the made-up public CA alone.
+/// The certificate seen by a partner that trusts only the mock public CA.
 async fn seen_by_partner(scene: &Scene, desk: &Desk, path: &str) -> Result<(StatusCode, String)> {
     let port = scene.cluster.nodes[0].ports.transfer;
     let client = reqwest::Client::builder()
@@ -58,7 +58,7 @@ async fn wait_shown(scene: &Scene, port: &str, alias: &str) -> Result<PortCertif
 }
 
 #[tokio::test]
-async fn a_certificate_of_a_public_ca_serves_partners_and_is_renewed_without_a_restart() -> Result<()> {
+async fn a_public_ca_certificate_serves_partners_and_is_renewed_without_a_restart() -> Result<()> {
     let (scene, desk) = (Scene::start(1).await?, Desk::new()?);
     desk.make_company()?;
     let names = format!("DNS:{SITE}");
@@ -84,7 +84,7 @@ async fn a_certificate_of_a_public_ca_serves_partners_and_is_renewed_without_a_r
     let said = refused(&scene, 0, &["cert", "delete", "--alias", "site"]).await?;
     assert!(said.contains("Gateway.Crypto.Alias names it"), "{said}");
 
-    // Its successor is in force when the command returns, or a moment later.
+    // The new certificate is in use when the command returns, or shortly after.
     let second = issue(&desk, "second", &names)?;
     let next = run(&scene, 0, &["cert", "import", "--alias", "site", "--replace", "--no-password", &second]).await?;
     let next = next["fingerprint"].as_str().context("no fingerprint")?.to_owned();
@@ -97,7 +97,7 @@ async fn a_certificate_of_a_public_ca_serves_partners_and_is_renewed_without_a_r
 }
 
 #[tokio::test]
-async fn the_command_line_reaches_its_node_whatever_certificate_the_admin_port_shows() -> Result<()> {
+async fn the_cli_reaches_its_node_whatever_certificate_the_admin_port_presents() -> Result<()> {
     let (mut scene, desk) = (Scene::start(1).await?, Desk::new()?);
     desk.make_company()?;
     let elsewhere = issue(&desk, "elsewhere", &format!("DNS:{SITE}"))?;
@@ -115,10 +115,10 @@ async fn the_command_line_reaches_its_node_whatever_certificate_the_admin_port_s
     assert!(said.contains("does not name"), "{said}");
     let key = ["cert", "generate", "--alias", "console", "--replace", "--key", "ed25519"];
     assert!(refused(&scene, 0, &key).await?.contains("browsers do not support"));
-    // The partners' port still shows a certificate of the node's own CA.
+    // The partner port still presents a certificate from the node's own CA.
     assert!(refused(&scene, 0, &["ca", "renew", "--key", "ed25519"]).await?.contains("browsers do not support"));
 
-    // A new node trusts the server that has made its token, and nobody else who has a certificate of that CA.
+    // A new node trusts only the server that issued its token, not every holder of a certificate from that CA.
     scene.cluster.add_node().await?;
 
     // A certificate imported into the folder of a stopped node is used regardless of the names in it.
@@ -144,7 +144,7 @@ async fn the_command_line_reaches_its_node_whatever_certificate_the_admin_port_s
     run(&scene, 0, &["param", "unset", "Admin.Crypto.Alias"]).await.map(drop)
 }
 
-/// Has a CA that is none of a node issue a certificate for all nodes; the file has its key.
+/// Issues a certificate for all nodes from an external CA. The file includes its key.
 fn issue_for_nodes(desk: &Desk, company: &Authority, name: &str, lifetime: Duration) -> Result<String> {
     let parameters = IssueParameters {
         common_name: "all nodes".to_owned(),
@@ -187,7 +187,7 @@ async fn an_expired_certificate_is_replaced_on_running_nodes() -> Result<()> {
             .await?;
         }
     }
-    // The nodes still have a majority, without which no certificate could be taken in.
+    // The nodes still have a majority, which importing a certificate requires.
     let long = issue_for_nodes(&desk, &company, "long.pem", 30 * LIFETIME)?;
     for node in ["1", "2"] {
         let import = ["cert", "import", "--node", node, "--alias", "company", "--replace", "--no-password", &long];
@@ -204,7 +204,7 @@ async fn an_expired_certificate_is_replaced_on_running_nodes() -> Result<()> {
     Ok(())
 }
 
-/// Makes a certificate on node 1 that node 2 gets too, and tells its fingerprint.
+/// Creates a certificate on node 1, copies it to node 2, and returns its fingerprint.
 async fn share(scene: &Scene, desk: &Desk, alias: &str, lifetime: &str) -> Result<String> {
     let file = desk.text(alias);
     let made = run(scene, 0, &["cert", "generate", "--alias", alias, "--shared", "--lifetime", lifetime]).await?;
@@ -225,7 +225,7 @@ async fn succeeded(scene: &Scene, alias: &str, former: &str) -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_shared_certificate_is_renewed_as_a_shared_one() -> Result<()> {
+async fn a_shared_certificate_stays_shared_after_renewal() -> Result<()> {
     let (scene, desk) = (Scene::start(2).await?, Desk::new()?);
     let former = share(&scene, &desk, "by-hand", "30d").await?;
     run(&scene, 0, &["cert", "renew", "--alias", "by-hand"]).await?;

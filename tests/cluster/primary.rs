@@ -1,4 +1,4 @@
-//! The lead: shown, handed over while partners and operators go on, and what is refused.
+//! The primary role: showing it, handing it over while partners and operators keep working, and refused hand-overs.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use flotilla_local::wait_until;
 use crate::common::{DEADLINE, Scene};
 use crate::load::SteadyLoad;
 
-/// A hand-over takes no longer than this where nothing else runs.
+/// The longest that a hand-over takes on an otherwise idle machine.
 const HAND_OVER_MS: u64 = 100;
 
 async fn primary(scene: &Scene, index: usize) -> Result<PrimaryView> {
@@ -17,7 +17,7 @@ async fn primary(scene: &Scene, index: usize) -> Result<PrimaryView> {
 }
 
 #[tokio::test]
-async fn the_lead_is_handed_over_and_no_request_fails() -> Result<()> {
+async fn the_primary_role_is_handed_over_and_no_request_fails() -> Result<()> {
     let scene = Scene::start(3).await?;
     scene.partner("alice", &["checksum"]).await?;
     let mut loads = vec![SteadyLoad::start(&scene, 0), SteadyLoad::start(&scene, 1), SteadyLoad::start(&scene, 2)];
@@ -44,7 +44,7 @@ async fn the_lead_is_handed_over_and_no_request_fails() -> Result<()> {
         }
     }
     assert_eq!(from.0, 1, "the first of the list that did not lead");
-    // One of three, as other tests run beside this one.
+    // Use the best of three, because other tests run at the same time.
     assert!(quickest_ms < HAND_OVER_MS, "{quickest_ms} ms");
     let mut longest = Duration::ZERO;
     for load in loads {
@@ -55,7 +55,7 @@ async fn the_lead_is_handed_over_and_no_request_fails() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_hand_over_that_cannot_be_is_refused_with_the_reason() -> Result<()> {
+async fn an_impossible_hand_over_is_refused_with_the_reason() -> Result<()> {
     let mut scene = Scene::start(3).await?;
     let leader = scene.primary_as_seen_by(0).await?;
     let id = |index: usize| (index + 1).to_string();
@@ -76,7 +76,7 @@ async fn a_hand_over_that_cannot_be_is_refused_with_the_reason() -> Result<()> {
 }
 
 #[tokio::test]
-async fn the_first_of_the_list_follows_and_takes_the_lead_back_if_it_is_to() -> Result<()> {
+async fn the_first_listed_node_takes_the_primary_role_back_only_with_failback() -> Result<()> {
     let mut scene = Scene::start(3).await?;
     scene.cluster.command(0, &["servers", "move", "3", "1"]).await?;
     scene.cluster.command(0, &["servers", "move", "2", "2"]).await?;
@@ -107,7 +107,7 @@ async fn the_first_of_the_list_follows_and_takes_the_lead_back_if_it_is_to() -> 
         let refused = scene.cluster.command(0, &["param", "set", "Cluster.failback", refused]).await;
         assert!(refused.unwrap_err().to_string().contains("write manual or auto"));
     }
-    // As it was written before.
+    // The earlier spelling is still accepted.
     scene.cluster.command(0, &["param", "set", "Cluster.failback", "automatic"]).await?;
     assert_eq!(primary(&scene, 1).await?.failback, "auto");
     wait_until("the first of the list leads again", DEADLINE, async || {

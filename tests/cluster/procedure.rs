@@ -1,4 +1,4 @@
-//! `docs/set-up.md`: every line of the set-up procedure is run, as it stands there.
+//! Runs every line of the setup procedure in `docs/set-up.md` exactly as written.
 
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -9,9 +9,9 @@ use flotilla_local::{free_base_port, wait_until};
 
 use crate::common::binary;
 
-/// Two clusters are set up by it, one after the other.
+/// The procedure sets up two clusters, one after the other.
 const DEADLINE: Duration = Duration::from_secs(180);
-/// The ports of the page: the test has a block of its own.
+/// The port prefix used in the page. The test replaces it with its own block.
 const PAGE_PORTS: &str = "210";
 
 fn commands(page: &str) -> Vec<&str> {
@@ -19,7 +19,7 @@ fn commands(page: &str) -> Vec<&str> {
 }
 
 #[tokio::test]
-async fn every_line_of_the_procedure_does_what_it_says() -> Result<()> {
+async fn every_line_of_the_procedure_works_as_documented() -> Result<()> {
     let page = std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/set-up.md"))?;
     let commands = commands(&page);
     ensure!(commands.len() > 30, "only {} commands were found", commands.len());

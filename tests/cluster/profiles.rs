@@ -1,4 +1,4 @@
-//! Profiles: several nodes behind a name, whose secrets are nobody else's.
+//! Profiles: several nodes under one name, with secrets that only their owner can read.
 
 use std::os::unix::fs::PermissionsExt;
 use std::path::PathBuf;
@@ -11,7 +11,7 @@ use tempfile::TempDir;
 
 use crate::common::{DEADLINE, Scene, binary};
 
-/// Where an administrator works, far from any node.
+/// An administrator's workstation, separate from every node.
 pub(crate) struct Desk {
     dir: TempDir,
 }
@@ -42,7 +42,7 @@ impl Desk {
         Ok(serde_json::from_slice(&output.stdout)?)
     }
 
-    /// A profile `prod` of all nodes, with a token of this role that was given on standard input.
+    /// Creates the profile `prod` for all nodes, with a token of this role passed on standard input.
     pub(crate) async fn with_profile(scene: &Scene, role: &str) -> Result<Self> {
         let desk = Self::new()?;
         let create = ["api-token", "create", "desk", "--role", role, "--owner", "admin"];
@@ -62,7 +62,7 @@ impl Desk {
         Ok(child.wait_with_output()?)
     }
 
-    /// Waits until each node knows the token.
+    /// Waits until the token has reached every node.
     pub(crate) async fn known_everywhere(&self, scene: &Scene) -> Result<()> {
         let token = self.dir.path().join("config/prod.token").display().to_string();
         let authorities = self.dir.path().join("config/prod-ca.pem").display().to_string();
@@ -82,7 +82,7 @@ fn said(output: &Output) -> String {
 }
 
 #[tokio::test]
-async fn a_profile_goes_on_with_the_nodes_that_are_left() -> Result<()> {
+async fn a_profile_fails_over_to_the_remaining_nodes() -> Result<()> {
     let mut scene = Scene::start(3).await?;
     let desk = Desk::with_profile(&scene, "operator").await?;
     desk.known_everywhere(&scene).await?;
@@ -105,14 +105,14 @@ async fn a_profile_goes_on_with_the_nodes_that_are_left() -> Result<()> {
 }
 
 #[tokio::test]
-async fn changes_go_through_a_profile_as_far_as_its_role_reaches() -> Result<()> {
+async fn changes_through_a_profile_are_limited_by_its_role() -> Result<()> {
     let mut scene = Scene::start(3).await?;
     scene.partner("alice", &[]).await?;
     let desk = Desk::with_profile(&scene, "operator").await?;
     desk.known_everywhere(&scene).await?;
     desk.json(&["profile", "use", "prod"])?;
     scene.cluster.nodes[0].kill()?;
-    // A node without a primary refuses; another try, or another node, takes it when there is one again.
+    // A node without a primary refuses the change. A retry or another node accepts it once there is a primary again.
     wait_until("a change is taken", DEADLINE, async || {
         Ok(desk.run(&["queue", "pause", "alice"])?.status.success().then_some(()))
     })
@@ -125,7 +125,7 @@ async fn changes_go_through_a_profile_as_far_as_its_role_reaches() -> Result<()>
 }
 
 #[test]
-fn a_secret_that_others_can_read_is_not_used() -> Result<()> {
+fn a_secret_readable_by_other_users_is_rejected() -> Result<()> {
     let desk = Desk::new()?;
     let (token, ca) = (desk.dir.path().join("t"), desk.dir.path().join("ca.pem"));
     std::fs::write(&token, "flt_secret\n")?;
@@ -153,14 +153,14 @@ fn a_secret_that_others_can_read_is_not_used() -> Result<()> {
 }
 
 #[test]
-fn a_token_that_works_is_replaced_only_when_all_is_well() -> Result<()> {
+fn a_working_token_is_replaced_only_if_the_command_succeeds() -> Result<()> {
     let desk = Desk::new()?;
     let ca = authority(&desk)?.display().to_string();
     let add = ["profile", "add", "prod", "--url", "https://127.0.0.1:1", "--ca", &ca, "--token-stdin"];
     ensure!(desk.run_with_input(&add, "flt_first\n")?.status.success());
     let token = || std::fs::read_to_string(desk.dir.path().join("config/prod.token"));
     assert_eq!(token()?, "flt_first\n");
-    // Nobody is there who could name the other nodes.
+    // No node is reachable that could list the other nodes.
     let failed = desk.run_with_input(&[&add[..], &["--replace", "--all-nodes"]].concat(), "flt_second\n")?;
     assert!(said(&failed).contains("cannot be reached"), "{}", said(&failed));
     assert_eq!(token()?, "flt_first\n");
@@ -169,7 +169,7 @@ fn a_token_that_works_is_replaced_only_when_all_is_well() -> Result<()> {
     Ok(())
 }
 
-/// A CA that nobody uses.
+/// A CA that no node uses.
 fn authority(desk: &Desk) -> Result<PathBuf> {
     let made = desk.run(&["init", "--dir", "node", "--name", "127.0.0.1", "--bind", "127.0.0.1"])?;
     ensure!(made.status.success(), "{}", said(&made));
@@ -177,7 +177,7 @@ fn authority(desk: &Desk) -> Result<PathBuf> {
 }
 
 #[test]
-fn what_names_the_cluster_is_taken_from_the_nearest() -> Result<()> {
+fn the_most_specific_setting_selects_the_cluster() -> Result<()> {
     let desk = Desk::new()?;
     let ca = authority(&desk)?.display().to_string();
     let token = desk.dir.path().join("t");
@@ -202,7 +202,7 @@ fn what_names_the_cluster_is_taken_from_the_nearest() -> Result<()> {
     assert!(used(variable().args(["--profile", "given"]))?.contains("(profile given)"));
     let by_url = used(variable().args(["--url", "https://127.0.0.1:2", "--ca", &ca, "--token-file", "t"]))?;
     assert!(by_url.contains("127.0.0.1:2 cannot be reached") && !by_url.contains("profile"), "{by_url}");
-    // A node's file here is nearer than the profile in use, and further than the variable.
+    // A node file in the current folder overrides the active profile, and the environment variable overrides both.
     std::fs::copy(desk.dir.path().join("node/flotilla.toml"), desk.dir.path().join("flotilla.toml"))?;
     let here = used(&mut desk.command(&["status"]))?;
     assert!(!here.contains("profile"), "{here}");

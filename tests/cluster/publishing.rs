@@ -1,4 +1,4 @@
-//! Applications publish on a long stream while nodes are killed: what was acknowledged is there, once, whatever happened.
+//! Applications publish on a long-lived stream while nodes are killed. Every acknowledged event exists exactly once.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
@@ -12,12 +12,12 @@ use serde_json::{Value, json};
 use crate::common::{DEADLINE, PASSWORD, Scene};
 
 const EVENTS: u64 = 400;
-/// Events without an answer at a time.
+/// The maximum number of unacknowledged events.
 const WINDOW: usize = 32;
-/// Acknowledged before a node is killed.
+/// The number of events acknowledged before a node is killed.
 const BEFORE_THE_KILL: usize = 100;
 
-/// Lines of a response, as they come.
+/// The lines of a response, as they arrive.
 struct Lines {
     response: Response,
     received: Vec<u8>,
@@ -84,8 +84,8 @@ impl Orders {
         Self { open: (0..EVENTS).collect(), acknowledged: BTreeMap::new() }
     }
 
-    /// Sends all open ones on one stream until each has an answer, or the stream breaks. Once enough are acknowledged,
-    /// `victim` is killed, if it still runs.
+    /// Sends all unacknowledged events on one stream until each has a response or the stream breaks. Once enough are acknowledged, kills
+    /// `victim` if it is still running.
     async fn publish(&mut self, scene: &mut Scene, through: usize, victim: usize) -> Result<()> {
         let mut stream = Publisher::open(scene, through).await?;
         let mut to_send: Vec<u64> = self.open.iter().rev().copied().collect();
@@ -159,7 +159,7 @@ async fn assert_each_once(scene: &Scene, index: usize, orders: &Orders) -> Resul
 }
 
 #[tokio::test]
-async fn a_stream_goes_on_when_the_primary_dies() -> Result<()> {
+async fn a_stream_continues_when_the_primary_dies() -> Result<()> {
     let mut scene = Scene::start(3).await?;
     scene.partner("alice", &[]).await?;
     let primary = scene.primary_as_seen_by(0).await?;
@@ -174,7 +174,7 @@ async fn a_stream_goes_on_when_the_primary_dies() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_publisher_whose_node_dies_goes_on_through_another() -> Result<()> {
+async fn a_publisher_whose_node_dies_continues_through_another() -> Result<()> {
     let mut scene = Scene::start(3).await?;
     scene.partner("alice", &[]).await?;
     let primary = scene.primary_as_seen_by(0).await?;
@@ -188,7 +188,7 @@ async fn a_publisher_whose_node_dies_goes_on_through_another() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_stream_on_a_node_that_comes_to_stand_by_ends_with_the_address_that_serves() -> Result<()> {
+async fn a_stream_on_a_node_that_goes_on_standby_ends_with_the_serving_address() -> Result<()> {
     let scene = Scene::start(3).await?;
     scene.partner("alice", &[]).await?;
     let leader = scene.primary_as_seen_by(0).await?;
@@ -212,7 +212,7 @@ async fn a_stream_on_a_node_that_comes_to_stand_by_ends_with_the_address_that_se
         }
     }
 
-    // The primary's own goes on.
+    // A stream on the primary keeps working.
     let mut stream = Publisher::open(&scene, leader).await?;
     stream.send(1)?;
     assert!(stream.answer().await?["id"].is_u64());
@@ -220,7 +220,7 @@ async fn a_stream_on_a_node_that_comes_to_stand_by_ends_with_the_address_that_se
 }
 
 #[tokio::test]
-async fn without_a_majority_a_stream_says_so_and_works_again_after() -> Result<()> {
+async fn a_stream_reports_a_lost_majority_and_recovers_afterwards() -> Result<()> {
     let mut scene = Scene::start(3).await?;
     scene.partner("alice", &[]).await?;
     let mut stream = Publisher::open(&scene, 0).await?;

@@ -1,4 +1,4 @@
-//! The queue in an operator's hands: dead letters, lanes, doubtful steps; and events whose nodes die.
+//! Operating the queue: dead letters, lanes, steps with an unknown outcome, and events whose nodes die.
 
 use anyhow::{Context, Result, ensure};
 use flotilla_client::api::{EventView, LaneView, Page, TransferView};
@@ -23,7 +23,7 @@ impl Scene {
         Ok(page.items)
     }
 
-    /// Waits until so many events are in a state.
+    /// Waits until `count` events are in the given state.
     async fn events_in(&self, index: usize, state: &str, count: usize) -> Result<Vec<EventView>> {
         let what = format!("{count} events are {state}");
         wait_until(&what, DEADLINE, async || {
@@ -33,7 +33,7 @@ impl Scene {
         .await
     }
 
-    /// Waits until a transfer is in a state.
+    /// Waits until a transfer is in the given state.
     async fn transfer_is(&self, index: usize, id: u64, state: &str) -> Result<TransferView> {
         wait_until(&format!("transfer {id} is {state}"), DEADLINE, async || {
             let row = self.transfer(index, id).await?;
@@ -50,7 +50,7 @@ impl Scene {
 }
 
 #[tokio::test]
-async fn dead_letters_are_found_retried_in_bulk_and_given_up() -> Result<()> {
+async fn dead_letters_are_found_retried_in_bulk_and_discarded() -> Result<()> {
     let scene = Scene::start(3).await?;
     let receiver = Receiver::start(0, Behaviour::Answer("404 Not Found"))?;
     scene.partner("alice", &[&format!("webhook={}", receiver.url)]).await?;
@@ -63,14 +63,14 @@ async fn dead_letters_are_found_retried_in_bulk_and_given_up() -> Result<()> {
     assert_eq!(scene.events(1, &["--state", "dead", "--reason", "not found", "--account", "alice"]).await?.len(), 5);
     assert!(scene.events(1, &["--state", "dead", "--older-than", "1d"]).await?.is_empty());
 
-    // Only looked at, and asked for where nobody can answer: nothing changes.
+    // Nothing changes in a dry run, or when the confirmation prompt cannot be answered.
     let seen = scene.queue(1, &["retry", "--all", "--kind", "file.received", "--dry-run"]).await?;
     assert_eq!((&seen["selected"], &seen["changed"]), (&5.into(), &0.into()));
     let refused = scene.queue(1, &["retry", "--all"]).await.unwrap_err().to_string();
     assert!(refused.contains("5 events would be tried again") && refused.contains("--yes"), "{refused}");
     scene.events_in(1, "dead", 5).await?;
 
-    // The two oldest with another route, which leaves the receiver out.
+    // Retry the two oldest with a different route that omits the receiver.
     let other = ["retry", "--all", "--limit", "2", "--yes", "--step", "checksum"];
     assert_eq!(scene.queue(1, &other).await?["changed"], 2);
     let ended: Vec<u64> = dead[..2].iter().filter_map(|event| event.transfer.map(|id| id.0)).collect();
@@ -80,7 +80,7 @@ async fn dead_letters_are_found_retried_in_bulk_and_given_up() -> Result<()> {
     }
     assert_eq!(receiver.requests().len(), 5, "the receiver was left out");
 
-    // The rest when the receiver is repaired, but for one that is given up.
+    // Retry the rest once the receiver is repaired, except for one that is discarded.
     receiver.behave(OK);
     let last = dead[4].id.to_string();
     assert_eq!(scene.queue(2, &["discard", &last]).await?["changed"], 1);
@@ -98,7 +98,7 @@ async fn dead_letters_are_found_retried_in_bulk_and_given_up() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_paused_lane_waits_others_do_not_and_what_waits_may_be_cancelled() -> Result<()> {
+async fn pausing_a_lane_holds_only_its_events_and_they_can_be_cancelled() -> Result<()> {
     let scene = Scene::start(3).await?;
     for name in ["alice", "bob"] {
         scene.partner(name, &["checksum"]).await?;
@@ -135,7 +135,7 @@ async fn a_paused_lane_waits_others_do_not_and_what_waits_may_be_cancelled() -> 
 }
 
 #[tokio::test]
-async fn a_person_answers_for_steps_whose_outcome_is_unknown() -> Result<()> {
+async fn an_operator_resolves_steps_whose_outcome_is_unknown() -> Result<()> {
     let scene = Scene::start(3).await?;
     let receiver = Receiver::start(0, Behaviour::HangUp)?;
     scene.partner("alice", &[&format!("webhook={}", receiver.url)]).await?;
@@ -161,7 +161,7 @@ async fn a_person_answers_for_steps_whose_outcome_is_unknown() -> Result<()> {
 }
 
 #[tokio::test]
-async fn routes_are_set_for_kinds_of_events() -> Result<()> {
+async fn routes_can_be_set_per_event_kind() -> Result<()> {
     let scene = Scene::start(1).await?;
     scene.partner("alice", &["checksum"]).await?;
     let set = ["route", "set", "alice", "--kind", "order.*", "--lane", "bulk", "--priority", "7", "--step"];
@@ -179,12 +179,12 @@ async fn routes_are_set_for_kinds_of_events() -> Result<()> {
 }
 
 #[tokio::test]
-async fn an_event_that_kills_its_process_again_and_again_is_given_up() -> Result<()> {
+async fn an_event_that_repeatedly_kills_its_process_is_abandoned() -> Result<()> {
     let mut scene = Scene::start(1).await?;
     let receiver = Receiver::start(0, Behaviour::Hold)?;
     let hook = format!("webhook={}", receiver.url);
     scene.partner("alice", &[]).await?;
-    // Idempotent: a step that may not be repeated would be held for a person after the first death.
+    // The step is idempotent, because otherwise it would wait for an operator after the first crash.
     let set = ["route", "set", "alice", "--step", &hook, "--webhook-idempotent", "--webhook-timeout", "60000"];
     scene.cluster.command(0, &set).await?;
     let id = scene.upload(0, "alice", "poison.txt", b"hello".to_vec()).await?;
@@ -206,8 +206,8 @@ async fn an_event_that_kills_its_process_again_and_again_is_given_up() -> Result
     Ok(())
 }
 
-/// Uploads through a node that does not lead until an event of it is run by one that does not lead; gives the transfer and
-/// the index of that node. The receiver holds it.
+/// Uploads through a secondary until one of the resulting events runs on a secondary. Returns the transfer and that node's index. The
+/// receiver holds the event's request open.
 async fn run_off_the_primary(scene: &Scene, account: &str, receiver: &Receiver) -> Result<(u64, usize)> {
     for number in 0..10 {
         let primary = scene.primary_as_seen_by(0).await?;
@@ -225,7 +225,7 @@ async fn run_off_the_primary(scene: &Scene, account: &str, receiver: &Receiver) 
         if index != primary {
             return Ok((transfer, index));
         }
-        // The primary was faster to take it: let it go and try once more.
+        // The primary claimed the event first. Release it and try again.
         receiver.behave(OK);
         scene.transfer_is(primary, transfer, "Processed").await?;
         receiver.behave(Behaviour::Hold);
@@ -235,7 +235,7 @@ async fn run_off_the_primary(scene: &Scene, account: &str, receiver: &Receiver) 
 
 #[tokio::test]
 async fn work_on_another_node_runs_once_when_only_the_primary_dies() -> Result<()> {
-    // A step that may be repeated would show a second run as a second call, one that may not as an unknown outcome.
+    // A second run would show up as a second call for an idempotent step, and as an unknown outcome for any other.
     for idempotent in [true, false] {
         let mut scene = Scene::start(3).await?;
         let receiver = Receiver::start(0, Behaviour::Hold)?;
@@ -255,13 +255,13 @@ async fn work_on_another_node_runs_once_when_only_the_primary_dies() -> Result<(
             Ok((scene.primary_as_seen_by(worker).await? != primary).then_some(()))
         })
         .await?;
-        // The new primary has found the old one lost and given back what that one had.
+        // The new primary has declared the old one lost and released its leases.
         wait_until("the old primary counts as lost", DEADLINE, async || {
             let down = scene.status_of(worker).await?.nodes.iter().filter(|node| !node.is_up).count();
             Ok((down == 1).then_some(()))
         })
         .await?;
-        // Another event goes through all of it while the first is still held.
+        // Another event runs to completion while the first is still held.
         scene.partner_through(worker, "bob", &["checksum"]).await?;
         let other = scene.upload(worker, "bob", "b.txt", b"hello".to_vec()).await?;
         scene.transfer_is(worker, other, "Processed").await?;

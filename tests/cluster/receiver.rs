@@ -1,4 +1,4 @@
-//! A receiver of webhooks that keeps what came and behaves as a test tells it to, from one request to the next.
+//! A webhook receiver that records requests. A test can change its behaviour between requests.
 
 use std::io::{Read, Write};
 use std::net::{Ipv4Addr, TcpListener};
@@ -14,13 +14,13 @@ use crate::common::DEADLINE;
 /// The receiver's reaction after reading a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Behaviour {
-    /// Answers with a status line's code and reason.
+    /// Responds with this status code and reason.
     Answer(&'static str),
-    /// Answers with these very bytes.
+    /// Responds with exactly these bytes.
     Say(&'static [u8]),
-    /// Closes the connection without a word.
+    /// Closes the connection without responding.
     HangUp,
-    /// Keeps the sender waiting until another behaviour is set, and behaves so.
+    /// Keeps the sender waiting until another behaviour is set, and then applies that.
     Hold,
 }
 
@@ -36,12 +36,12 @@ pub(crate) struct Receiver {
 }
 
 impl Receiver {
-    /// On `port`; 0 takes any.
+    /// Listens on `port`; 0 picks a free port.
     pub(crate) fn start(port: u16, behaviour: Behaviour) -> Result<Self> {
         Self::start_with(port, behaviour, None)
     }
 
-    /// Over HTTPS, on any port.
+    /// Listens with HTTPS on a free port.
     pub(crate) fn start_secure(behaviour: Behaviour, tls: ServerConfig) -> Result<Self> {
         Self::start_with(0, behaviour, Some(Arc::new(tls)))
     }
@@ -60,7 +60,7 @@ impl Receiver {
                 let tls = tls.clone();
                 std::thread::spawn(move || match tls {
                     None => serve(stream, &shared),
-                    // A configuration that is none shows in the first test that calls.
+                    // An invalid configuration shows up in the first test that connects.
                     Some(tls) => {
                         drop(ServerConnection::new(tls).map(|tls| serve(StreamOwned::new(tls, stream), &shared)))
                     }
@@ -70,7 +70,7 @@ impl Receiver {
         Ok(Self { url, shared })
     }
 
-    /// From now on, and for those that are held.
+    /// Sets the behaviour for future requests and for those that are being held.
     pub(crate) fn behave(&self, behaviour: Behaviour) {
         *self.shared.behaviour.lock() = behaviour;
         self.shared.changed.notify_all();
@@ -80,7 +80,7 @@ impl Receiver {
         self.shared.requests.lock().clone()
     }
 
-    /// Waits until so many requests have come.
+    /// Waits until this many requests have arrived.
     pub(crate) async fn called(&self, times: usize) -> Result<()> {
         let what = format!("the receiver is called {times} times");
         wait_until(&what, DEADLINE, async || Ok((self.requests().len() >= times).then_some(()))).await
@@ -103,7 +103,7 @@ fn serve(mut stream: impl Read + Write, shared: &Shared) {
             break;
         }
     }
-    // Somebody has looked whether it is there.
+    // An empty request is only a connectivity check.
     if text.is_empty() {
         return;
     }

@@ -16,7 +16,7 @@ use crate::receiver::{Behaviour, Receiver};
 use crate::terminal::Terminal;
 use crate::uploads;
 
-/// The recovery of a scene's first node into the folder of a further one.
+/// A recovery of a scene's first node into the folder of a new node.
 pub(crate) struct Attempt {
     old: PathBuf,
     new: PathBuf,
@@ -94,7 +94,7 @@ fn body(length: usize) -> Vec<u8> {
     (0..length).map(|at| (at % 251) as u8).collect()
 }
 
-/// The file of a large content in a node's folder.
+/// The path of a large blob in a node's folder.
 fn stored(node: &Path, length: usize) -> Result<PathBuf> {
     let mut paths = fs::read_dir(node.join("blobs/large"))?.flatten().map(|item| item.path());
     paths.find(|path| text(path).contains(&format!("-{length}-"))).context("the node has no such content")
@@ -105,7 +105,7 @@ const ABSENT_BYTES: usize = 300_001;
 const DAMAGED_BYTES: usize = 300_002;
 const PART_BYTES: usize = 300_003;
 
-/// The state has long dropped the bytes of `in/tiny`. `in/small` was too large for the log.
+/// The state dropped the bytes of `in/tiny` long ago. `in/small` was too large for the log.
 fn finds_small_files_in_the_log(first: &Attempt) -> Result<()> {
     fs::remove_dir_all(first.old.join("blobs/segments"))?;
     let attempt =
@@ -174,7 +174,7 @@ async fn the_last_of_three_nodes_becomes_a_new_cluster() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_recovery_stops_before_an_entry_and_stays_out_of_the_old_folder() -> Result<()> {
+async fn a_recovery_stops_before_an_entry_and_leaves_the_old_folder_untouched() -> Result<()> {
     let mut scene = Scene::start(1).await?;
     scene.partner("alice", &[]).await?;
     let early = (scene.node_status(0).await?.consensus.applied_index + 1).to_string();

@@ -1,4 +1,4 @@
-//! A lost node's copies are made anew on the others, and a node's lost copies on itself.
+//! A lost node's copies are recreated on other nodes, and copies that a node has lost are recreated on that node.
 
 use std::fs::{self, File};
 use std::os::unix::fs::FileExt;
@@ -17,7 +17,7 @@ async fn files_of_a_lost_node_are_copied_again() -> Result<()> {
     scene.partner("alice", &[]).await?;
     let mut bodies = Vec::new();
     for number in 0..12u8 {
-        // Both kinds of storage: small contents share segments, large ones have files.
+        // Cover both kinds of storage: small blobs share segments, and large ones have their own files.
         let body = vec![number; if number % 2 == 0 { 2_000 } else { 900_000 }];
         scene.upload(0, "alice", &format!("{number}"), body.clone()).await?;
         bodies.push(body);
@@ -58,13 +58,13 @@ async fn files_that_a_node_has_lost_are_copied_to_it_again() -> Result<()> {
     .await
 }
 
-/// The files of contents that have one each, in the folder of a node.
+/// The blobs in a node's folder that have their own files.
 fn large_files(node_dir: &Path) -> Result<Vec<PathBuf>> {
     fs::read_dir(node_dir.join("blobs/large"))?.map(|entry| Ok(entry?.path())).collect()
 }
 
 #[tokio::test]
-async fn damaged_bytes_reach_no_partner_and_no_further_copy() -> Result<()> {
+async fn damaged_bytes_are_neither_served_nor_replicated() -> Result<()> {
     let scene = Scene::start(3).await?;
     scene.partner("alice", &[]).await?;
     let body: Vec<u8> = (0..5_000_000_u32).map(|at| (at / 7 + at % 251) as u8).collect();
@@ -74,7 +74,7 @@ async fn damaged_bytes_reach_no_partner_and_no_further_copy() -> Result<()> {
     let answer = part(&scene, 0, &at, 0).body(first.to_vec()).send().await?;
     ensure!(answer.status() == StatusCode::NO_CONTENT, "{}", answer.text().await?);
 
-    // The node that took both has a copy of each.
+    // The node that accepted both uploads has a copy of each.
     let damaged = large_files(&scene.cluster.nodes[0].dir)?;
     assert_eq!(damaged.len(), 2);
     for path in damaged {

@@ -20,7 +20,7 @@ async fn create_token(scene: &Scene, index: usize, name: &str) -> Result<Respons
 }
 
 #[tokio::test]
-async fn a_request_repeated_after_its_node_died_is_answered_as_before() -> Result<()> {
+async fn a_request_repeated_after_its_node_died_gets_the_same_response() -> Result<()> {
     let mut scene = Scene::with_administrator(3, "administrator").await?;
     let primary = scene.primary_as_seen_by(0).await?;
     let (other, third) = ((primary + 1) % 3, (primary + 2) % 3);
@@ -43,7 +43,7 @@ async fn a_request_repeated_after_its_node_died_is_answered_as_before() -> Resul
 }
 
 #[tokio::test]
-async fn a_condition_holds_on_whichever_node() -> Result<()> {
+async fn a_precondition_is_enforced_on_every_node() -> Result<()> {
     let mut scene = Scene::with_administrator(3, "administrator").await?;
     scene.partner("alice", &[]).await?;
     scene.converged().await?;
@@ -68,7 +68,7 @@ async fn a_condition_holds_on_whichever_node() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_certificate_is_changed_only_if_it_is_the_one_that_is_meant() -> Result<()> {
+async fn a_certificate_is_changed_only_if_its_etag_matches() -> Result<()> {
     let scene = Scene::with_administrator(3, "administrator").await?;
     scene.cluster.command(0, &["cert", "generate", "--node", "3", "--alias", "spare"]).await?;
     let path = "certificates/3/spare";
@@ -76,7 +76,7 @@ async fn a_certificate_is_changed_only_if_it_is_the_one_that_is_meant() -> Resul
     let first = seen.headers().get("etag").context("no ETag")?.clone();
     let shown: Value = seen.json().await?;
     assert_eq!(first.to_str()?, format!("{}", shown["fingerprint"]), "the fingerprint in quotes");
-    // Asked through two nodes that are not the one that has it, by two who saw the same certificate.
+    // Two clients that saw the same certificate send their requests through two nodes other than the one that has it.
     let change = async |index: usize, method: Method, path: &str, tag: &HeaderValue| -> Result<Response> {
         Ok(ask(&scene, index, method, path).header("if-match", tag).send().await?)
     };
@@ -99,7 +99,7 @@ async fn a_certificate_is_changed_only_if_it_is_the_one_that_is_meant() -> Resul
     Ok(())
 }
 
-/// The stream of changes of one node.
+/// One node's change stream.
 struct Changes {
     answer: Response,
     text: String,
@@ -114,7 +114,7 @@ impl Changes {
         Ok(Self { answer: request.send().await?.error_for_status()?, text: String::new() })
     }
 
-    /// `None`: the stream has ended, in order or not.
+    /// Returns `None` when the stream has ended, cleanly or not.
     async fn next(&mut self) -> Result<Option<Change>> {
         loop {
             while let Some((event, rest)) = self.text.split_once("\n\n") {
@@ -142,7 +142,7 @@ impl Changes {
 }
 
 #[tokio::test]
-async fn changes_are_followed_from_one_node_to_the_next() -> Result<()> {
+async fn the_change_stream_resumes_on_another_node() -> Result<()> {
     let mut scene = Scene::with_administrator(3, "auditor").await?;
     let primary = scene.primary_as_seen_by(0).await?;
     let (followed, next) = ((primary + 1) % 3, (primary + 2) % 3);

@@ -1,4 +1,4 @@
-//! Nodes whose folders were put back from copies, and nodes whose folders are damaged.
+//! Nodes whose folders were restored from copies, and nodes whose folders are damaged.
 
 use std::path::Path;
 use std::process::Command;
@@ -13,7 +13,7 @@ use crate::common::{DEADLINE, Scene};
 
 const STOP_DEADLINE: Duration = Duration::from_secs(60);
 
-/// Copies a folder as an administrator does, in place of what is there.
+/// Copies a folder as an administrator would, replacing the destination.
 fn copy(from: &Path, to: &Path) -> Result<()> {
     if to.exists() {
         std::fs::remove_dir_all(to)?;
@@ -23,7 +23,7 @@ fn copy(from: &Path, to: &Path) -> Result<()> {
 }
 
 #[tokio::test]
-async fn copies_of_different_moments_come_to_one_state_whoever_starts_last() -> Result<()> {
+async fn copies_from_different_times_converge_whichever_node_starts_last() -> Result<()> {
     let mut scene = Scene::start(3).await?;
     scene.partner("alice", &[]).await?;
     let backup = tempfile::tempdir()?;
@@ -48,7 +48,7 @@ async fn copies_of_different_moments_come_to_one_state_whoever_starts_last() -> 
     }
     scene.upload(0, "alice", "since", b"new".to_vec()).await?;
 
-    // Its copy is newer than the others: it has applied what the cluster does not have any more.
+    // This node's copy is the newest: it has applied entries that the cluster no longer has.
     scene.cluster.start_node(2)?;
     scene.cluster.wait_ready(2).await?;
     scene.settled().await?;
@@ -69,7 +69,7 @@ async fn copies_of_different_moments_come_to_one_state_whoever_starts_last() -> 
     Ok(())
 }
 
-/// The exit codes after which the documented unit does not start a node again.
+/// The exit codes after which the documented systemd unit does not restart a node.
 fn final_exit_codes() -> Result<Vec<i32>> {
     let unit = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/examples/flotilla.service");
     let unit = std::fs::read_to_string(unit)?;
@@ -78,7 +78,7 @@ fn final_exit_codes() -> Result<Vec<i32>> {
 }
 
 #[tokio::test]
-async fn a_node_with_damaged_data_ends_for_good_and_names_the_file() -> Result<()> {
+async fn a_node_with_damaged_data_exits_permanently_and_names_the_file() -> Result<()> {
     let mut scene = Scene::start(1).await?;
     scene.partner("alice", &[]).await?;
     scene.upload(0, "alice", "file", b"contents".to_vec()).await?;

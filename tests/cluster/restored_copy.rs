@@ -20,12 +20,12 @@ pub(crate) struct CountingPort {
 }
 
 impl CountingPort {
-    /// On `port`; 0 takes any.
+    /// Listens on `port`; 0 picks a free port.
     pub(crate) fn open(port: u16) -> Result<Self> {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port))?;
         let (port, connections) = (listener.local_addr()?.port(), Arc::new(AtomicUsize::new(0)));
         let counted = Arc::clone(&connections);
-        // Ends with the test process.
+        // The thread ends with the test process.
         std::thread::spawn(move || {
             for _ in listener.incoming().flatten() {
                 counted.fetch_add(1, Ordering::Relaxed);
@@ -39,7 +39,7 @@ impl CountingPort {
     }
 }
 
-/// The archive of a cluster, in a folder that goes with it.
+/// A cluster's backup archive, in a temporary folder.
 pub(crate) struct Backup(TempDir);
 
 impl Backup {
@@ -53,7 +53,7 @@ impl Backup {
         self.0.path().join("backup.tar").display().to_string()
     }
 
-    /// A running cluster of one node beside the former one, and the report of `restore`.
+    /// Returns a running single-node cluster next to the original one, and the report of `restore`.
     pub(crate) async fn restore(&self, flags: &[&str], environment: &[(String, String)]) -> Result<(Scene, Value)> {
         // The scene of a new cluster supplies the folder and the ports.
         let mut scene = Scene::start_with(1, environment).await?;
@@ -76,13 +76,13 @@ impl Backup {
     }
 }
 
-/// Waits until the loops of a node, which look for work every second, have had two turns.
+/// Waits until a node's loops, which poll for work every second, have run twice.
 pub(crate) async fn loops_have_looked(scene: &Scene, index: usize) -> Result<()> {
     let has_run = async || Ok((scene.node_status(index).await?.uptime_ms > 2_500).then_some(()));
     wait_until("the loops have looked for work", DEADLINE, has_run).await
 }
 
-/// Each command makes the cluster dial `HOST` by itself.
+/// Each command makes the cluster connect to `HOST` on its own.
 const SYSTEMS: [&str; 11] = [
     "integration set site partner --server s3://files user=key endpoint=http://HOST --secret-stdin",
     "integration set site bucket --server s3://files user=key endpoint=http://HOST --secret-stdin",

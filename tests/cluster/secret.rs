@@ -1,4 +1,4 @@
-//! The cluster secret: changed under load, with a node away, and on a node that missed it.
+//! Rotating the cluster secret: under load, while a node is down, and on a node that missed the rotation.
 
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
@@ -15,7 +15,7 @@ async fn secret_of(scene: &Scene, index: usize) -> Result<SecretView> {
     Ok(serde_json::from_value(scene.cluster.command(index, &["taeh", "show-fingerprint"]).await?)?)
 }
 
-/// Waits until a node has let go of its former secret.
+/// Waits until a node has discarded its previous secret.
 async fn changed(scene: &Scene, index: usize) -> Result<SecretView> {
     wait_until("the change of the secret is over", DEADLINE, async || {
         let view = secret_of(scene, index).await?;
@@ -48,7 +48,7 @@ async fn the_secret_changes_under_load_and_no_connection_drops() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_node_that_was_away_gets_the_new_secret_when_it_is_back() -> Result<()> {
+async fn a_node_that_was_down_gets_the_new_secret_when_it_returns() -> Result<()> {
     let mut scene = Scene::start(3).await?;
     let before = secret_of(&scene, 0).await?.fingerprint;
     scene.cluster.nodes[2].kill()?;
@@ -70,7 +70,7 @@ async fn a_node_that_was_away_gets_the_new_secret_when_it_is_back() -> Result<()
 }
 
 #[tokio::test]
-async fn a_node_that_missed_the_change_is_named_and_mended_by_hand() -> Result<()> {
+async fn a_node_that_missed_the_rotation_is_reported_and_repaired_manually() -> Result<()> {
     let mut scene = Scene::start(3).await?;
     let before = secret_of(&scene, 0).await?.fingerprint;
     scene.cluster.nodes[2].kill()?;
@@ -113,7 +113,7 @@ async fn a_node_that_missed_the_change_is_named_and_mended_by_hand() -> Result<(
 }
 
 #[tokio::test]
-async fn a_secret_of_ones_own_is_brought_to_a_running_cluster() -> Result<()> {
+async fn a_user_supplied_secret_is_installed_in_a_running_cluster() -> Result<()> {
     let scene = Scene::start(1).await?;
     let (other, place) = (tempfile::tempdir()?, tempfile::tempdir()?);
     let (dir, file) = (other.path().join("n").display().to_string(), place.path().join("taeh").display().to_string());
@@ -135,7 +135,7 @@ async fn a_secret_of_ones_own_is_brought_to_a_running_cluster() -> Result<()> {
     Ok(())
 }
 
-/// Everything below a folder that is not its owner's.
+/// Collects everything below a folder that does not belong to `owner`.
 fn strangers(folder: &Path, owner: u32, found: &mut Vec<String>) -> Result<()> {
     for entry in std::fs::read_dir(folder)? {
         let path = entry?.path();
@@ -150,7 +150,7 @@ fn strangers(folder: &Path, owner: u32, found: &mut Vec<String>) -> Result<()> {
 }
 
 #[test]
-fn what_root_mends_in_the_folder_of_a_service_user_stays_theirs() -> Result<()> {
+fn files_repaired_by_root_stay_owned_by_the_service_user() -> Result<()> {
     let place = tempfile::tempdir()?;
     let path = |name: &str| place.path().join(name).display().to_string();
     let (node, other, secret, ca) = (path("node"), path("other"), path("taeh"), path("ca.pem"));
@@ -165,7 +165,7 @@ fn what_root_mends_in_the_folder_of_a_service_user_stays_theirs() -> Result<()> 
     run(&["taeh", "export", "--dir", &other, "--out", &secret])?;
     run(&["ca", "export", "--dir", &other, "--out", &ca])?;
     std::fs::remove_dir_all(Path::new(&node).join("pki/requests"))?;
-    // Only root can give a folder away; with anybody else it stays their own.
+    // Only root can change the owner. For any other user the folder keeps its owner.
     Command::new("chown").args(["-R", "12345:12345", &node]).output()?;
     run(&["taeh", "import", "--dir", &node, "--replace", &secret])?;
     run(&["ca", "import", "--dir", &node, &ca])?;

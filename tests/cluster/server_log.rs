@@ -14,7 +14,7 @@ async fn log(scene: &Scene, index: usize, arguments: &[&str]) -> Result<ServerLo
     Ok(serde_json::from_value(answer)?)
 }
 
-/// Three nodes, and an account whose files have a line written when they come.
+/// Three nodes, and an account whose route logs a line for each incoming file.
 async fn scene() -> Result<Scene> {
     let scene = Scene::with_administrator(3, "auditor").await?;
     scene.partner("alice", &["log=a file has come"]).await?;
@@ -27,7 +27,7 @@ async fn processed(scene: &Scene, index: usize, path: &str) -> Result<u64> {
 }
 
 #[tokio::test]
-async fn the_logs_of_all_nodes_are_one_and_a_dead_node_is_named() -> Result<()> {
+async fn the_logs_of_all_nodes_are_merged_and_a_dead_node_is_reported() -> Result<()> {
     let mut scene = scene().await?;
     let event = processed(&scene, 1, "a.txt").await?;
     let all = log(&scene, 0, &["--limit", "1000"]).await?;
@@ -39,7 +39,7 @@ async fn the_logs_of_all_nodes_are_one_and_a_dead_node_is_named() -> Result<()> 
     // Search all nodes for the log lines about one event.
     let of_event = log(&scene, 2, &["--contains", &format!("EVENT={event}")]).await?;
     ensure!(of_event.items.iter().any(|line| line.target == "flotilla::route"), "{:?}", of_event.items);
-    // Page by page it is the same.
+    // Paging returns the same lines.
     let (mut paged, mut cursor) = (Vec::new(), None::<String>);
     loop {
         let mut arguments = vec!["--limit", "7", "--level", "info"];
@@ -64,7 +64,7 @@ async fn the_logs_of_all_nodes_are_one_and_a_dead_node_is_named() -> Result<()> 
 }
 
 #[tokio::test]
-async fn a_frozen_node_does_not_hold_the_others_up() -> Result<()> {
+async fn a_frozen_node_does_not_delay_the_logs_of_other_nodes() -> Result<()> {
     let scene = scene().await?;
     scene.cluster.nodes[2].pause()?;
     let begun = std::time::Instant::now();
@@ -114,7 +114,7 @@ async fn event(answer: &mut Response, text: &mut String) -> Result<(String, Opti
 }
 
 #[tokio::test]
-async fn the_stream_of_one_node_goes_on_at_another() -> Result<()> {
+async fn a_log_stream_resumes_on_another_node() -> Result<()> {
     let mut scene = scene().await?;
     let open = async |scene: &Scene, index: usize, seen: Option<&str>| -> Result<Response> {
         let url = format!("{}{BASE_PATH}/serverLog/stream", scene.cluster.nodes[index].admin_url());
@@ -136,7 +136,7 @@ async fn the_stream_of_one_node_goes_on_at_another() -> Result<()> {
     drop(answer);
     processed(&scene, 1, "d.txt").await?;
     scene.cluster.nodes[0].kill()?;
-    // Through the next node nothing is repeated, and nothing is left out that a living node has said.
+    // On the next node, no line is repeated and no line from a running node is missing.
     let (mut answer, mut text) = (open(&scene, 2, Some(&id)).await?, String::new());
     let mut names = Vec::new();
     loop {
@@ -153,7 +153,7 @@ async fn the_stream_of_one_node_goes_on_at_another() -> Result<()> {
 }
 
 #[tokio::test]
-async fn the_console_shows_it_live() -> Result<()> {
+async fn the_console_shows_the_log_live() -> Result<()> {
     let scene = scene().await?;
     let browser = Browser::start().await?;
     browser.open(&format!("{}/console/log", scene.cluster.nodes[1].admin_url())).await?;

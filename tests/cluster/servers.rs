@@ -1,4 +1,4 @@
-//! The `servers` list: a cluster that grows and shrinks under load, a dead node replaced, and what is refused.
+//! The `servers` list: growing and shrinking a cluster under load, replacing a dead node, and refused changes.
 
 use anyhow::{Context, Result};
 use flotilla_client::api::{FileList, ServerView};
@@ -7,14 +7,14 @@ use flotilla_local::wait_until;
 use crate::common::{DEADLINE, Scene};
 use crate::load::SteadyLoad;
 
-/// The exit code of a node that was taken out.
+/// The exit code of a node that was removed.
 const REMOVED: i32 = 71;
 
 async fn servers(scene: &Scene, index: usize) -> Result<Vec<ServerView>> {
     Ok(serde_json::from_value(scene.cluster.command(index, &["servers", "list"]).await?)?)
 }
 
-/// Waits until so many nodes vote.
+/// Waits until `count` nodes are voters.
 async fn voters(scene: &Scene, count: usize) -> Result<()> {
     wait_until("the voters are as many as they should be", DEADLINE, async || {
         let consensus = scene.node_status(0).await?.consensus;
@@ -61,7 +61,7 @@ async fn a_cluster_grows_and_shrinks_under_load() -> Result<()> {
     assert_eq!(servers(&scene, 2).await?.iter().map(|row| row.node.0).collect::<Vec<_>>(), [1, 2, 3]);
     scene.drained(0).await?;
 
-    // And on to one, the primary among those that go.
+    // Shrink to one node. The primary is among the removed nodes.
     let load = SteadyLoad::start(&scene, 0);
     load.more(3).await?;
     scene.cluster.command(0, &["primary", "handover", "3"]).await?;
@@ -90,7 +90,7 @@ async fn a_dead_node_is_replaced_under_load() -> Result<()> {
     .await?;
     let refused = scene.cluster.command(0, &["servers", "remove", "2"]).await.unwrap_err().to_string();
     assert!(refused.contains("no majority") && refused.contains("node 2"), "{refused}");
-    // Files that only it and another one have get further copies first.
+    // Files that exist only on the dead node and one other get additional copies first.
     wait_until("the dead node is removed", DEADLINE, async || {
         Ok(scene.cluster.command(0, &["servers", "remove", "3"]).await.is_ok().then_some(()))
     })
@@ -103,7 +103,7 @@ async fn a_dead_node_is_replaced_under_load() -> Result<()> {
     let rows = servers(&scene, index).await?;
     assert_eq!(rows.iter().map(|row| row.node.0).collect::<Vec<_>>(), [1, 2, 4]);
 
-    // Started after all, the dead one is let in by nobody, and says so; it was away when it was removed.
+    // The dead node was down when it was removed. If it is started again, every node rejects it, and it logs that.
     dead.start(&[])?;
     wait_until("the removed node says that it is refused", DEADLINE, async || {
         Ok(dead.log_tail(200).contains("every other node refuses this one").then_some(()))
@@ -117,7 +117,7 @@ async fn a_dead_node_is_replaced_under_load() -> Result<()> {
 }
 
 #[tokio::test]
-async fn what_is_lost_with_a_disk_is_found_and_deleted() -> Result<()> {
+async fn files_lost_with_a_disk_are_found_and_deleted() -> Result<()> {
     let mut scene = Scene::start(3).await?;
     scene.cluster.command(0, &["param", "set", "Files.replicas", "1"]).await?;
     scene.partner("alice", &[]).await?;
@@ -146,7 +146,7 @@ async fn what_is_lost_with_a_disk_is_found_and_deleted() -> Result<()> {
 }
 
 #[tokio::test]
-async fn what_only_a_member_has_is_copied_before_it_is_removed() -> Result<()> {
+async fn files_held_only_by_one_member_are_copied_before_it_is_removed() -> Result<()> {
     let mut scene = Scene::start(2).await?;
     scene.cluster.command(0, &["param", "set", "Files.replicas", "1"]).await?;
     scene.partner("alice", &["checksum"]).await?;
@@ -158,7 +158,7 @@ async fn what_only_a_member_has_is_copied_before_it_is_removed() -> Result<()> {
     assert!(refused.contains("20 contents are stored on node") && refused.contains("--wait"), "{refused}");
     scene.cluster.command(1, &["servers", "list"]).await?;
 
-    // An operator may think again.
+    // An operator can cancel the removal.
     let leave = format!("{}/api/v2.0/servers/2/operations/leave", scene.cluster.nodes[0].admin_url());
     let token = std::fs::read_to_string(scene.cluster.nodes[0].dir.join("admin.token"))?;
     let request = scene.cluster.client().post(leave).bearer_auth(token.trim()).json(&());
@@ -204,7 +204,7 @@ async fn a_removal_waits_until_the_other_nodes_have_all_copies() -> Result<()> {
 }
 
 #[tokio::test]
-async fn the_order_is_moved_exported_and_imported() -> Result<()> {
+async fn the_server_list_is_reordered_exported_and_imported() -> Result<()> {
     let scene = Scene::start(3).await?;
     let order = |rows: &[ServerView]| rows.iter().map(|row| row.node.0).collect::<Vec<_>>();
     scene.cluster.command(1, &["servers", "move", "3", "1"]).await?;
@@ -225,7 +225,7 @@ async fn the_order_is_moved_exported_and_imported() -> Result<()> {
         arguments.extend(more);
         scene.cluster.command(0, &arguments).await
     };
-    // As other editors leave it.
+    // The file as another editor might save it.
     let wanted = format!("# our order\r\n\r\n{}\r\n{}\r\n{}\r\n", lines[1], lines[2].replace('\t', "  "), lines[0]);
     let plan = import(&wanted, &["--dry-run"]).await?;
     assert_eq!(plan["order"], serde_json::json!([1, 2, 3]));
@@ -254,14 +254,14 @@ async fn the_order_is_moved_exported_and_imported() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_node_whose_address_changed_is_found_though_the_primary_did_too() -> Result<()> {
+async fn a_node_with_a_new_address_rejoins_even_if_the_primary_changed_too() -> Result<()> {
     let mut scene = Scene::start(3).await?;
     if scene.primary_as_seen_by(0).await? != 0 {
         scene.cluster.command(0, &["primary", "handover", "1"]).await?;
     }
     scene.converged().await?;
     scene.cluster.nodes[2].stop(DEADLINE).await?;
-    // The node remembers a primary that leads no longer, and the one that does cannot call it.
+    // The node remembers a former primary, and the current primary cannot reach it.
     scene.cluster.command(0, &["primary", "handover", "2"]).await?;
     wait_until("its end is known", DEADLINE, async || {
         let status = scene.status_of(0).await?;

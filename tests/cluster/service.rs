@@ -1,4 +1,4 @@
-//! A node as a service: what it tells its manager and the journal, what it does on signals, and volumes that a platform prepares.
+//! A node as a service: its messages to the service manager and the journal, its signal handling, and volumes that a platform prepares.
 
 use std::fs::{self, File, Permissions};
 use std::net::TcpStream;
@@ -51,7 +51,7 @@ impl Host {
         Ok(fs::read_to_string(self.log_file())?)
     }
 
-    /// Without a terminal, as service managers start it.
+    /// Starts the node without a terminal, as service managers do.
     fn start(&self, environment: &[(&str, &str)]) -> Result<Running> {
         let mut command = Command::new("setsid");
         command.arg(binary()).args(["run", "--config", &self.config()]).envs(environment.iter().copied());
@@ -89,7 +89,7 @@ impl Drop for Running {
 struct Manager(UnixDatagram);
 
 impl Manager {
-    /// The next message with this line, and all before it.
+    /// Waits for a message with this line, and returns it along with all earlier messages.
     fn hears(&self, line: &str) -> Result<Vec<String>> {
         let mut messages = Vec::new();
         let mut buffer = [0; 1024];
@@ -106,7 +106,7 @@ impl Manager {
 }
 
 #[tokio::test]
-async fn a_service_manager_is_told_of_each_part_of_a_nodes_life() -> Result<()> {
+async fn the_service_manager_is_notified_of_each_lifecycle_stage() -> Result<()> {
     let host = Host::new()?;
     let path = host.dir.path().join("notify");
     let manager = Manager(UnixDatagram::bind(&path)?);
@@ -148,7 +148,7 @@ async fn the_journal_gets_the_priority_of_each_line_and_other_readers_do_not() -
     ensure!(text.lines().all(is_prioritised), "{text}");
     ensure!(text.contains("<3>flotilla: ") && text.contains("<6>"), "{text}");
 
-    // The variable is inherited by what a service starts, also where the output goes elsewhere.
+    // Processes that a service starts inherit the variable, even if their output goes elsewhere.
     fs::remove_file(host.log_file())?;
     let mut node = host.start(&[("JOURNAL_STREAM", "1:1")])?;
     host.check_that_it_serves()?;
@@ -159,7 +159,7 @@ async fn the_journal_gets_the_priority_of_each_line_and_other_readers_do_not() -
 }
 
 #[tokio::test]
-async fn signals_of_log_rotation_change_nothing_and_orders_to_stop_are_followed() -> Result<()> {
+async fn log_rotation_signals_are_ignored_and_stop_signals_are_obeyed() -> Result<()> {
     let host = Host::new()?;
     for stop in [Signal::TERM, Signal::INT, Signal::QUIT, Signal::POWER] {
         let mut node = host.start(&[])?;
@@ -173,7 +173,7 @@ async fn signals_of_log_rotation_change_nothing_and_orders_to_stop_are_followed(
         }
         host.check_that_it_serves()?;
         node.send(stop)?;
-        // Some programs send an order twice.
+        // Some programs send the signal twice.
         node.send(stop)?;
         let status = node.ended().await?;
         ensure!(status.success() && !host.log()?.contains("ending immediately"), "{stop:?}: {status}\n{}", host.log()?);
@@ -183,7 +183,7 @@ async fn signals_of_log_rotation_change_nothing_and_orders_to_stop_are_followed(
 }
 
 #[tokio::test]
-async fn a_node_stops_in_order_when_its_terminal_is_closed() -> Result<()> {
+async fn a_node_stops_gracefully_when_its_terminal_is_closed() -> Result<()> {
     let host = Host::new()?;
     let (terminal, of_node) = pty_process::blocking::open()?;
     let command = pty_process::blocking::Command::new(binary()).args(["run", "--config", &host.config()]);
@@ -195,7 +195,7 @@ async fn a_node_stops_in_order_when_its_terminal_is_closed() -> Result<()> {
     Ok(())
 }
 
-/// As the kubelet prepares a volume for `fsGroup`: everything is the group's, and folders hand it down.
+/// Prepares a volume as the kubelet does for `fsGroup`: the group owns everything, and folders pass it on to new files.
 fn give_to_group(path: &Path, group: u32) -> Result<()> {
     chown(path, None, Some(group))?;
     let metadata = fs::symlink_metadata(path)?;
@@ -213,7 +213,7 @@ fn give_to_group(path: &Path, group: u32) -> Result<()> {
 async fn a_node_runs_on_a_volume_that_belongs_to_a_group() -> Result<()> {
     let host = Host::new()?;
     for _ in 0..2 {
-        // With each mount.
+        // The kubelet repeats this on each mount.
         give_to_group(&host.data(), getegid().as_raw())?;
         let mut node = host.start(&[])?;
         host.check_that_it_serves()?;

@@ -1,4 +1,4 @@
-//! Making a cluster: what `init`, `token`, `join` and `run` do, and what they say when something is wrong.
+//! Creating a cluster: the behaviour and error messages of `init`, `token`, `join` and `run`.
 
 use std::process::{Command, Output};
 
@@ -15,13 +15,13 @@ fn stderr(output: &Output) -> String {
 }
 
 #[tokio::test]
-async fn one_node_by_itself() -> Result<()> {
+async fn a_single_node_works_on_its_own() -> Result<()> {
     let mut scene = Scene::start(1).await?;
     scene.partner("alice", &["checksum"]).await?;
     let id = scene.upload(0, "alice", "a", b"a".to_vec()).await?;
     let row = scene.ended(0, id).await?;
     assert_eq!((row.state.as_str(), row.replicas.len()), ("Processed", 1));
-    // Killed and started again it has everything.
+    // After a kill and a restart, the node still has everything.
     scene.cluster.nodes[0].kill()?;
     scene.cluster.start_node(0)?;
     scene.cluster.wait_ready(0).await?;
@@ -31,7 +31,7 @@ async fn one_node_by_itself() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_folder_is_made_once() -> Result<()> {
+async fn a_folder_can_be_initialised_only_once() -> Result<()> {
     let dir = tempfile::tempdir()?;
     let place = dir.path().join("n").display().to_string();
     let made = flotilla(&["init", "--dir", &place, "--name", "localhost"])?;
@@ -50,7 +50,7 @@ async fn a_folder_is_made_once() -> Result<()> {
 }
 
 #[test]
-fn an_init_that_was_cut_off_is_repeated_with_the_secret_and_ca_that_are_there() -> Result<()> {
+fn an_interrupted_init_is_repeated_with_the_existing_secret_and_ca() -> Result<()> {
     let place = tempfile::tempdir()?;
     let (folder, file) = (place.path().join("flotilla"), place.path().join("taeh"));
     let dir = folder.display().to_string();
@@ -63,7 +63,7 @@ fn an_init_that_was_cut_off_is_repeated_with_the_secret_and_ca_that_are_there() 
     std::fs::write(&file, secret.to_text().as_bytes())?;
     run(&["taeh", "import", "--dir", &dir, &file.display().to_string()])?;
     let authority = run(&["ca", "generate", "--dir", &dir, "--common-name", "by hand"])?;
-    // Each round is cut off one file earlier.
+    // Each round is interrupted one file earlier.
     let written_last = ["flotilla.toml", "identity.json", "bootstrap.json", "pki/local/flotilla-cluster.pem"];
     for missing in (0..=written_last.len()).map(|count| &written_last[..count]) {
         missing.iter().try_for_each(|file| std::fs::remove_file(folder.join(file)))?;
@@ -75,7 +75,7 @@ fn an_init_that_was_cut_off_is_repeated_with_the_secret_and_ca_that_are_there() 
 }
 
 #[test]
-fn a_name_that_leads_nowhere_is_refused_and_a_certificate_follows_a_new_one() -> Result<()> {
+fn an_unresolvable_name_is_refused_and_the_certificate_follows_a_name_change() -> Result<()> {
     let place = tempfile::tempdir()?;
     let folder = place.path().join("flotilla");
     let dir = folder.display().to_string();
@@ -96,7 +96,7 @@ fn a_name_that_leads_nowhere_is_refused_and_a_certificate_follows_a_new_one() ->
 }
 
 #[tokio::test]
-async fn every_mistake_in_the_node_file_is_told_at_once() -> Result<()> {
+async fn all_mistakes_in_the_node_file_are_reported_together() -> Result<()> {
     let dir = tempfile::tempdir()?;
     let place = dir.path().join("n");
     flotilla(&["init", "--dir", &place.display().to_string(), "--name", "localhost"])?;
@@ -115,7 +115,7 @@ async fn every_mistake_in_the_node_file_is_told_at_once() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_token_is_good_for_one_node() -> Result<()> {
+async fn a_token_is_valid_for_one_node() -> Result<()> {
     let scene = Scene::start(1).await?;
     let token = scene.cluster.command(0, &["token", "create"]).await?["token"].as_str().unwrap_or_default().to_owned();
     let dir = tempfile::tempdir()?;

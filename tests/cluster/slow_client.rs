@@ -1,4 +1,4 @@
-//! A client behind a slow line.
+//! A client on a slow connection.
 
 use std::io::Error;
 use std::time::Duration;
@@ -12,7 +12,7 @@ use tokio::sync::oneshot;
 
 use crate::common::{DEADLINE, PASSWORD, Scene};
 
-/// 3 kB/s, for some five seconds.
+/// 3 kB/s, for about five seconds.
 const PIECE: usize = 300;
 const PAUSE: Duration = Duration::from_millis(100);
 const TOTAL: usize = 48 * PIECE;
@@ -24,9 +24,9 @@ async fn sent(scene: &Scene, index: usize) -> Result<usize> {
     Ok(value.context("no such metric")?.parse()?)
 }
 
-/// The other node must not take a slow client for a dead connection: it gets the bytes while they come.
+/// The other node receives the bytes as they arrive, so it does not mistake a slow client for a dead connection.
 #[tokio::test]
-async fn what_it_has_sent_goes_to_the_other_node_while_it_sends() -> Result<()> {
+async fn a_slow_upload_is_replicated_while_it_is_in_progress() -> Result<()> {
     let scene = Scene::start(3).await?;
     scene.partner("alice", &["checksum"]).await?;
     scene.converged().await?;
@@ -35,7 +35,7 @@ async fn what_it_has_sent_goes_to_the_other_node_while_it_sends() -> Result<()> 
     let mut pieces: Vec<Vec<u8>> = contents.chunks(PIECE).map(<[u8]>::to_vec).collect();
     let last = pieces.pop().context("there is a last piece")?;
     let paced = stream::iter(pieces).then(|piece| async move {
-        // Not in place of a condition: this is what the client is like.
+        // This sleep simulates the slow client. It does not wait for a condition.
         tokio::time::sleep(PAUSE).await;
         Ok::<_, Error>(piece)
     });

@@ -1,4 +1,4 @@
-//! Small files come within the log: they are safe from their receipt on, and get onto the disks of their holders soon after.
+//! Small files travel in the log. They are durable once acknowledged, and reach their holders' disks soon after.
 
 use anyhow::Result;
 use flotilla_local::wait_until;
@@ -6,7 +6,7 @@ use reqwest::StatusCode;
 
 use crate::common::{DEADLINE, Scene};
 
-/// Around the length from which on files are streamed.
+/// Lengths around the threshold above which files are streamed.
 const LENGTHS: [usize; 5] = [0, 1, 5_000, 16 << 10, (16 << 10) + 1];
 
 fn body(number: usize) -> Vec<u8> {
@@ -22,7 +22,7 @@ async fn all_are_there(scene: &Scene, nodes: &[usize], files: usize) -> Result<(
     Ok(())
 }
 
-/// Both copies of each file are on disks.
+/// Waits until both copies of each file are on disk.
 async fn all_are_written(scene: &Scene, nodes: &[usize], files: usize) -> Result<()> {
     wait_until("all files have their copies", DEADLINE, async || {
         let mut copies = 0;
@@ -39,14 +39,14 @@ async fn all_are_written(scene: &Scene, nodes: &[usize], files: usize) -> Result
 }
 
 #[tokio::test]
-async fn they_outlive_all_processes() -> Result<()> {
+async fn small_files_survive_killing_all_processes() -> Result<()> {
     const FILES: usize = 60;
     let mut scene = Scene::start(3).await?;
     scene.partner("alice", &[]).await?;
     for number in 0..FILES {
         scene.upload(number % 3, "alice", &format!("{number}"), body(number)).await?;
     }
-    // Some are on disks already, and some in the log alone.
+    // Some files are already on disk, and some are only in the log.
     scene.cluster.nodes.iter_mut().try_for_each(|node| node.kill())?;
     for index in 0..3 {
         scene.cluster.start_node(index)?;
@@ -58,7 +58,7 @@ async fn they_outlive_all_processes() -> Result<()> {
     all_are_written(&scene, &[0, 1, 2], FILES).await?;
     scene.converged().await?;
 
-    // A node takes new ones along into its grave, and the others have them all the same.
+    // A node dies right after accepting new files. The other nodes still have them.
     for number in FILES..2 * FILES {
         scene.upload(0, "alice", &format!("{number}"), body(number)).await?;
     }

@@ -13,7 +13,7 @@ async fn statistics(scene: &Scene, index: usize, arguments: &[&str]) -> Result<S
 }
 
 #[tokio::test]
-async fn files_are_counted_by_account_and_alike_on_every_node() -> Result<()> {
+async fn every_node_reports_the_same_file_counts_per_account() -> Result<()> {
     let scene = Scene::start(3).await?;
     let receiver = Receiver::start(0, Behaviour::Answer("404 Not Found"))?;
     scene.partner("alice", &["checksum"]).await?;
@@ -47,7 +47,7 @@ async fn history(scene: &Scene, index: usize, arguments: &[&str]) -> Result<Hist
 }
 
 #[tokio::test]
-async fn the_last_hour_of_each_node_is_told_by_any() -> Result<()> {
+async fn any_node_reports_the_last_hour_of_every_node() -> Result<()> {
     let mut scene = Scene::start(3).await?;
     scene.partner("alice", &["checksum"]).await?;
     let transfer = scene.upload(1, "alice", "a.txt", vec![b'x'; 100_000]).await?;
@@ -60,7 +60,7 @@ async fn the_last_hour_of_each_node_is_told_by_any() -> Result<()> {
     })
     .await?;
     for (index, node) in found.nodes.iter().enumerate() {
-        // The queue is the cluster's, partners are each node's own.
+        // Queue figures are cluster-wide, but partner traffic is counted per node.
         let bytes: f64 = node.samples.iter().map(|sample| sample.bytes_in_per_s).sum();
         assert_eq!(bytes > 0.0, index == 1, "{node:?}");
         let process = node.samples.last().and_then(|sample| sample.process);

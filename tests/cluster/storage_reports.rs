@@ -28,7 +28,7 @@ async fn a_failed_snapshot_is_reported_and_the_node_keeps_working() -> Result<()
     for series in ["flotilla_snapshot_failing 0", "flotilla_memory_resident_bytes ", "flotilla_memory_limit_bytes "] {
         assert!(metrics.lines().any(|line| line.starts_with(series)), "{series}");
     }
-    // A folder in the place of the new file makes every attempt fail.
+    // A folder in place of the new file makes every attempt fail.
     std::fs::create_dir(scene.cluster.nodes[follower].dir.join("raft/snapshot.building"))?;
     scene.cluster.command(0, &["sync", "repair", &(follower + 1).to_string()]).await?;
     wait_until("the metric shows the failure", DEADLINE, async || {
@@ -62,13 +62,13 @@ async fn start(scene: &mut Scene) -> Result<()> {
     scene.cluster.wait_ready(0).await
 }
 
-/// Takes the rows of all contents out of the snapshot, as a miscounted reference would.
+/// Removes the rows of all contents from the snapshot, as a wrong reference count would.
 fn forget_contents(raft: &Path) -> Result<()> {
     let mut files = std::fs::read_dir(raft)?.flatten();
     let snapshot = files.find(|file| file.file_name().to_string_lossy().starts_with("snapshot-"));
     let path = snapshot.context("no snapshot")?.path();
     let mut bytes = std::fs::read(&path)?;
-    // Magic, version, length of the meta data, meta data, state, checksum.
+    // The layout is: magic, version, metadata length, metadata, state, checksum.
     let state_at = 14 + u32::from_le_bytes(bytes[10..14].try_into()?) as usize;
     let mut state = State::decode_snapshot(&mut &bytes[state_at..])?;
     state.blobs = Contents::default();
@@ -79,7 +79,7 @@ fn forget_contents(raft: &Path) -> Result<()> {
 }
 
 #[tokio::test]
-async fn files_without_contents_are_named_and_the_rest_is_backed_up() -> Result<()> {
+async fn files_without_contents_are_listed_and_the_rest_is_backed_up() -> Result<()> {
     let mut scene = Scene::start(1).await?;
     scene.partner("alice", &[]).await?;
     scene.upload(0, "alice", "in/forgotten", b"an order".to_vec()).await?;

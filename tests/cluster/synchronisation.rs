@@ -1,4 +1,4 @@
-//! Whether all nodes have the same state: shown, compared, and a node mended whose state was damaged on its disk.
+//! Showing and comparing the nodes' states, and repairing a node whose state was damaged on disk.
 
 use std::path::PathBuf;
 
@@ -32,10 +32,10 @@ async fn reports_difference(scene: &Scene, asked: usize, other: usize) -> Result
     Ok(status.nodes.iter().any(|row| row.node.0 == other as u64 + 1 && row.differs_at_index.is_some()))
 }
 
-/// Writes another state into the file, whole and with the right checksum: as a fault of memory or of the program would.
+/// Writes a different but well-formed state into the file, with a valid checksum, as a memory fault or a bug would.
 fn damage(file: &PathBuf) -> Result<()> {
     let bytes = std::fs::read(file)?;
-    // Magic, version, length of the meta data, meta data, state, checksum.
+    // The layout is: magic, version, metadata length, metadata, state, checksum.
     let meta_length = u32::from_le_bytes(bytes[10..14].try_into()?) as usize;
     let (head, rest) = bytes.split_at(14 + meta_length);
     let mut state = State::decode_snapshot(&mut &rest[..rest.len() - 4])?;
@@ -56,7 +56,7 @@ fn damage(file: &PathBuf) -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_node_whose_state_was_damaged_is_found_and_mended_while_all_work() -> Result<()> {
+async fn a_node_with_a_damaged_state_is_found_and_repaired_under_load() -> Result<()> {
     let mut scene = Scene::start(3).await?;
     scene.partner("alice", &["checksum"]).await?;
     let leader = scene.primary_as_seen_by(0).await?;
@@ -67,7 +67,7 @@ async fn a_node_whose_state_was_damaged_is_found_and_mended_while_all_work() -> 
     let found = verify(&scene, witness).await?;
     assert!(found.is_equal && found.nodes.iter().all(|node| node.is_equal), "{found:?}");
 
-    // A repair of a node that is well does no harm, and leaves a snapshot.
+    // Repairing a healthy node does no harm, and leaves a snapshot.
     scene.cluster.command(witness, &["sync", "repair", &victim_id]).await?;
     let snapshot =
         wait_until("the mended state is on disk", DEADLINE, async || Ok(snapshot_of(&scene, victim).ok())).await?;
@@ -103,7 +103,7 @@ async fn a_node_whose_state_was_damaged_is_found_and_mended_while_all_work() -> 
 }
 
 #[tokio::test]
-async fn a_difference_is_reported_though_nothing_is_written() -> Result<()> {
+async fn a_difference_is_reported_on_an_idle_cluster() -> Result<()> {
     let mut scene = Scene::start(3).await?;
     let leader = scene.primary_as_seen_by(0).await?;
     let (witness, victim) = ((leader + 1) % 3, (leader + 2) % 3);
@@ -134,7 +134,7 @@ async fn a_difference_is_reported_though_nothing_is_written() -> Result<()> {
 }
 
 #[tokio::test]
-async fn states_are_compared_and_a_repair_is_made_or_refused_while_nothing_is_written() -> Result<()> {
+async fn an_idle_cluster_compares_states_and_makes_or_refuses_a_repair() -> Result<()> {
     let mut scene = Scene::start(3).await?;
     let leader = scene.primary_as_seen_by(0).await?;
     let (other, third) = ((leader + 1) % 3, (leader + 2) % 3);
@@ -155,7 +155,7 @@ async fn states_are_compared_and_a_repair_is_made_or_refused_while_nothing_is_wr
     let (found, code, said) = wait_until("the dead one is told of", DEADLINE, async || {
         let output = flotilla(&["sync", "verify", "--json", "--config", &config])?;
         let said = String::from_utf8_lossy(&output.stderr).into_owned();
-        // Nothing can be compared while there is no majority for it.
+        // Nothing can be compared without a majority.
         let Ok(found) = serde_json::from_slice::<Verification>(&output.stdout) else { return Ok(None) };
         let is_told = found.nodes.iter().any(|node| node.failure.is_some());
         Ok(is_told.then_some((found, output.status.code(), said)))

@@ -1,4 +1,4 @@
-//! The program on a terminal of its own, and what stands on it.
+//! Runs the program on a pseudo-terminal and reads its screen.
 
 use std::io::{Read, Write};
 use std::num::NonZeroU16;
@@ -38,7 +38,7 @@ impl Terminal {
             let (pty, parser) = (Arc::clone(&pty), Arc::clone(&parser));
             std::thread::spawn(move || {
                 let mut buffer = [0; 8192];
-                // The end of the program is an error of the terminal.
+                // Reading from the terminal fails when the program exits.
                 while let Ok(count @ 1..) = (&*pty).read(&mut buffer) {
                     parser.lock().process(&buffer[..count]);
                 }
@@ -60,7 +60,7 @@ impl Terminal {
         Ok(self.pty.resize(Size::new(rows, columns))?)
     }
 
-    /// Waits until the screen is as it should be, and gives it.
+    /// Waits until the screen satisfies the predicate, and returns it.
     pub(crate) async fn shows(&self, what: &str, is_so: impl Fn(&str) -> bool) -> Result<String> {
         let seen = wait_until(what, DEADLINE, async || {
             let text = self.text();
@@ -69,12 +69,12 @@ impl Terminal {
         seen.await.with_context(|| format!("the screen:\n{}", self.text()))
     }
 
-    /// Whether what is typed is shown.
+    /// Whether typed input is echoed.
     pub(crate) fn echoes(&self) -> Result<bool> {
         Ok(rustix::termios::tcgetattr(&*self.pty)?.local_modes.contains(LocalModes::ECHO))
     }
 
-    /// The exit code; what was written last is on the screen then.
+    /// Waits for the exit code. The program's last output is on the screen by then.
     pub(crate) async fn ended(&mut self) -> Result<Option<i32>> {
         let status = wait_until("the program ends", DEADLINE, async || Ok(self.child.try_wait()?)).await?;
         if let Some(reader) = self.reader.take() {

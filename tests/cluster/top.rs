@@ -6,7 +6,7 @@ use crate::common::{Scene, flotilla};
 use crate::profiles::Desk;
 use crate::terminal::Terminal;
 
-/// The line of a node: its number stands first in the frame.
+/// Finds a node's line, which starts with its number inside the frame.
 fn node_line(screen: &str, node: usize) -> Option<&str> {
     screen.lines().find(|line| line.trim_start_matches(['│', '┃']).starts_with(&format!("{node} ")))
 }
@@ -30,7 +30,7 @@ async fn try_keys_and_sizes(terminal: &mut Terminal) -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_cluster_is_watched_while_the_node_that_answers_dies() -> Result<()> {
+async fn top_keeps_running_when_the_queried_node_dies() -> Result<()> {
     let mut scene = Scene::start(3).await?;
     scene.partner("alice", &["checksum"]).await?;
     let desk = Desk::with_profile(&scene, "operator").await?;
@@ -43,7 +43,7 @@ async fn a_cluster_is_watched_while_the_node_that_answers_dies() -> Result<()> {
     assert!(screen.contains("profile prod") && screen.contains("cluster local"), "{screen}");
     let answering = scene.cluster.nodes[0].admin_url();
     assert!(screen.contains(&format!("as {answering} sees it")), "{screen}");
-    // Every node tells of itself: workers and disk.
+    // Every node reports its own workers and disk.
     terminal
         .shows("what the nodes say of themselves", |text| {
             (1..=3).all(|node| {
@@ -92,7 +92,7 @@ async fn a_cluster_is_watched_while_the_node_that_answers_dies() -> Result<()> {
 }
 
 #[tokio::test]
-async fn through_a_nodes_own_folder_it_waits_for_that_node_and_ctrl_c_ends_it() -> Result<()> {
+async fn top_with_a_node_folder_waits_for_that_node_and_exits_on_ctrl_c() -> Result<()> {
     let mut scene = Scene::start(1).await?;
     let config = scene.cluster.nodes[0].config_file().display().to_string();
     let mut terminal = Terminal::start(&["top", "--every", "1", "--config", &config], &[], 120, 30)?;
@@ -107,7 +107,7 @@ async fn through_a_nodes_own_folder_it_waits_for_that_node_and_ctrl_c_ends_it() 
 }
 
 #[test]
-fn without_a_terminal_it_says_what_to_use_instead() -> Result<()> {
+fn top_without_a_terminal_suggests_an_alternative() -> Result<()> {
     for arguments in [&["top"][..], &["--json", "top"]] {
         let refused = flotilla(arguments)?;
         let text = String::from_utf8_lossy(&refused.stderr).into_owned();

@@ -1,4 +1,4 @@
-//! Traces: one file, one id, on all nodes; and what a receiver that is away costs.
+//! Traces: one id per file across all nodes, and the effect of an unavailable receiver.
 
 use std::net::{Ipv4Addr, TcpListener};
 use std::time::Duration;
@@ -43,7 +43,7 @@ fn named<'a>(spans: &'a [Received], name: &str) -> Result<&'a Received> {
     spans.iter().find(|received| received.span.name == name).with_context(|| format!("no span {name}"))
 }
 
-/// Uploads through node `index`, as a client that has a trace of its own.
+/// Uploads through node `index`, as a client that has its own trace.
 async fn upload_traced(scene: &Scene, index: usize) -> Result<u64> {
     let request = scene.cluster.client().put(scene.file_url(index, "in/a.txt")).body("hello");
     let request = request.basic_auth("alice", Some(PASSWORD)).timeout(Duration::from_secs(20));
@@ -60,7 +60,7 @@ fn assert_on_node(received: &Received, node: NodeId) {
 }
 
 #[tokio::test]
-async fn one_trace_holds_an_upload_and_all_its_steps() -> Result<()> {
+async fn one_trace_covers_an_upload_and_all_its_steps() -> Result<()> {
     let collector = Collector::start()?;
     let mut scene = traced_to(&collector.endpoint).await?;
     scene.partner("bob", &[]).await?;
@@ -117,7 +117,7 @@ async fn metrics_tell_of_it(scene: &Scene, worker: usize) -> Result<()> {
     assert!(number(&text, "flotilla_event_wait_seconds_count") >= 1);
     let runs = text.lines().filter(|line| line.starts_with("flotilla_gmp_worker_runs_total{worker="));
     assert!(runs.filter_map(|line| line.rsplit(' ').next()?.parse::<u64>().ok()).sum::<u64>() >= 1, "{text}");
-    // The receiver has the spans a moment before the node knows that.
+    // The receiver gets the spans shortly before the node counts them.
     wait_until("the exported spans are counted", DEADLINE, async || {
         let exported = number(&scene.metrics(worker).await?, "flotilla_trace_spans_exported_total");
         Ok((exported >= 3).then_some(()))
@@ -130,13 +130,13 @@ async fn metrics_tell_of_it(scene: &Scene, worker: usize) -> Result<()> {
     Ok(())
 }
 
-/// The value of a metric that counts.
+/// The value of a counter metric.
 fn number(text: &str, name: &str) -> u64 {
     let value = text.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(' '));
     value.and_then(|value| value.parse().ok()).unwrap_or_else(|| panic!("{name} is missing in\n{text}"))
 }
 
-/// Spans that wait when a node is told to stop are sent before it ends.
+/// A node that is asked to stop sends its pending spans before it exits.
 async fn stops_with_all_spans_sent(scene: &mut Scene, collector: &Collector) -> Result<()> {
     let id = scene.upload(2, "bob", "last.txt", b"last".to_vec()).await?;
     let row = scene.transfer(2, id).await?;
@@ -147,9 +147,9 @@ async fn stops_with_all_spans_sent(scene: &mut Scene, collector: &Collector) -> 
     Ok(())
 }
 
-/// The step of a file that came in on one node is taken over by another one, and the trace shows it.
+/// A file arrives on one node and another node takes over its step. The trace shows both.
 #[tokio::test]
-async fn a_trace_goes_on_where_the_work_goes_on() -> Result<()> {
+async fn a_trace_follows_the_work_to_another_node() -> Result<()> {
     let collector = Collector::start()?;
     let mut scene = traced_to(&collector.endpoint).await?;
     let receiver = Receiver::start(0, Behaviour::Hold)?;
@@ -165,7 +165,7 @@ async fn a_trace_goes_on_where_the_work_goes_on() -> Result<()> {
     .await?;
     let row = scene.transfer(0, id).await?;
     spans_of(&collector, &row, &["upload", "store", "commit"]).await?;
-    // On a busy machine another node may have it already; mostly the one that took the file was first.
+    // Usually the node that accepted the file claims it first, but on a busy machine another node may have it.
     let dies = holder == row.node;
     if dies {
         scene.cluster.nodes[1].kill()?;
@@ -186,9 +186,9 @@ async fn a_trace_goes_on_where_the_work_goes_on() -> Result<()> {
     Ok(())
 }
 
-/// The trace that a publisher names holds the publishing, the run and the step, and the receiver of the webhook hears of it.
+/// The publisher's trace includes the publish, the run and the step, and is propagated to the webhook receiver.
 #[tokio::test]
-async fn an_event_of_an_application_goes_on_in_its_publishers_trace() -> Result<()> {
+async fn an_application_event_continues_the_trace_of_its_publisher() -> Result<()> {
     let collector = Collector::start()?;
     let scene = traced_to(&collector.endpoint).await?;
     let receiver = Receiver::start(0, Behaviour::Answer("200 OK"))?;
@@ -218,9 +218,9 @@ async fn an_event_of_an_application_goes_on_in_its_publishers_trace() -> Result<
     Ok(())
 }
 
-/// A receiver that takes connections and never answers is worse than one that is not there.
+/// A receiver that accepts connections and never responds is worse than one that is down.
 #[tokio::test]
-async fn a_receiver_that_never_answers_holds_up_no_upload() -> Result<()> {
+async fn a_receiver_that_never_responds_delays_no_upload() -> Result<()> {
     let silent = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
     let mut scene = traced_to(&format!("http://{}", silent.local_addr()?)).await?;
     scene.partner("alice", &["checksum"]).await?;

@@ -1,4 +1,4 @@
-//! From the first release to this one: old data are there, new features wait for the end of the upgrade, and load balancers notice a stop.
+//! Upgrading from the first release: old data is kept, new features wait until the upgrade is finished, and load balancers notice a stop.
 
 use std::path::Path;
 use std::process::Command;
@@ -11,13 +11,13 @@ use reqwest::{StatusCode, header};
 
 use crate::common::{DEADLINE, PASSWORD, Scene, binary};
 
-/// The folder of a node that was made, used and stopped by 0.1.0. Its keys are of no other cluster.
+/// The folder of a node that was created, used and stopped by 0.1.0. No other cluster uses its keys.
 const SAMPLE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/cluster/golden/node-0.1.0.tar.gz");
-/// Its ports: for nodes, administrators, partners.
+/// The sample's ports for nodes, administrators and partners.
 const PORTS: [&str; 3] = ["23431", "23444", "23443"];
 const STOP_DEADLINE: Duration = Duration::from_secs(30);
 
-/// Starts the node of the sample with this program, on free ports.
+/// Starts the sample node with this program, on free ports.
 async fn upgraded(dir: &Path) -> Result<LocalCluster> {
     let unpacked = Command::new("tar").args(["-xzf", SAMPLE, "-C"]).arg(dir).status()?;
     ensure!(unpacked.success(), "the sample cannot be unpacked");
@@ -40,7 +40,7 @@ async fn upgrade(cluster: &LocalCluster, command: &str) -> Result<UpgradeView> {
 }
 
 #[tokio::test]
-async fn a_node_of_the_first_release_keeps_its_data_and_its_formats_until_the_upgrade_is_finished() -> Result<()> {
+async fn a_first_release_node_keeps_its_data_and_formats_until_the_upgrade_finishes() -> Result<()> {
     let dir = tempfile::tempdir()?;
     let mut cluster = upgraded(dir.path()).await?;
     let url = format!("{}/files/in/second.txt", cluster.nodes[0].transfer_url());
@@ -63,7 +63,7 @@ async fn a_node_of_the_first_release_keeps_its_data_and_its_formats_until_the_up
 
     assert!(upgrade(&cluster, "finish").await?.is_finished);
     cluster.command(0, &webhook).await?;
-    // 0.1.0 says of it that it is of a later version, and does not start.
+    // 0.1.0 would reject a snapshot in the new format as too recent, and refuse to start.
     let snapshot = async || {
         let files = std::fs::read_dir(&raft)?.collect::<std::io::Result<Vec<_>>>()?;
         Ok(files.iter().any(|file| file.file_name().to_string_lossy().starts_with("snapshot-")).then_some(()))

@@ -1,4 +1,4 @@
-//! Resumable uploads, and nodes that die or sleep meanwhile.
+//! Resumable uploads while nodes die or freeze.
 
 use std::time::Duration;
 
@@ -23,7 +23,7 @@ pub(crate) fn part(scene: &Scene, index: usize, at: &str, offset: usize) -> Requ
     request.header("upload-offset", offset.to_string())
 }
 
-/// Opens an upload of so many bytes to `in/large.bin`, and gives its address.
+/// Starts an upload of `length` bytes to `in/large.bin`, and returns its URL.
 pub(crate) async fn begin(scene: &Scene, index: usize, length: usize) -> Result<String> {
     let begun = ask(scene, index, Method::POST, "/uploads").header("upload-length", length.to_string());
     let begun = begun.header("upload-metadata", "path aW4vbGFyZ2UuYmlu").send().await?;
@@ -42,7 +42,7 @@ async fn offset(scene: &Scene, index: usize, at: &str) -> Result<usize> {
 }
 
 #[tokio::test]
-async fn a_node_is_killed_under_an_upload_and_another_one_goes_on() -> Result<()> {
+async fn an_upload_continues_on_another_node_after_its_node_is_killed() -> Result<()> {
     let mut scene = Scene::start(3).await?;
     scene.partner("alice", &["checksum"]).await?;
     let body: Vec<u8> = (0..TOTAL).map(|at| (at / 7 + at % 251) as u8).collect();
@@ -55,7 +55,7 @@ async fn a_node_is_killed_under_an_upload_and_another_one_goes_on() -> Result<()
     let seen = scene.cluster.command(2, &["account", "upload", "list", "alice"]).await?;
     assert_eq!((&seen[0]["path"], &seen[0]["received_bytes"]), (&"in/large.bin".into(), &(8 * MIB).into()), "{seen}");
 
-    // The second part is on its way and does not end by itself.
+    // The second part is in flight and never finishes on its own.
     let (sent, mut sending) = tokio::sync::mpsc::channel(1);
     let pieces: Vec<Vec<u8>> = body[8 * MIB..16 * MIB].chunks(MIB).map(<[u8]>::to_vec).collect();
     let count = pieces.len();
@@ -101,7 +101,7 @@ async fn a_node_is_killed_under_an_upload_and_another_one_goes_on() -> Result<()
 }
 
 #[tokio::test]
-async fn a_node_that_slept_and_is_alone_does_not_deny_what_came_meanwhile() -> Result<()> {
+async fn an_isolated_node_that_was_frozen_does_not_report_new_files_as_missing() -> Result<()> {
     let mut scene = Scene::start(3).await?;
     scene.partner("alice", &[]).await?;
     scene.converged().await?;
@@ -121,11 +121,11 @@ async fn a_node_that_slept_and_is_alone_does_not_deny_what_came_meanwhile() -> R
     }
     scene.cluster.nodes[asleep].resume()?;
 
-    // The log entry of the file may have reached the node's sockets while it slept; then it has the file.
+    // The file's log entry may have reached the node's sockets while it was frozen. In that case it has the file.
     let (status, body) = scene.get(asleep, "alice", "new.bin").await?;
     let is_there = status == StatusCode::OK && body == [7; 1000];
     assert!(is_there || status == StatusCode::SERVICE_UNAVAILABLE, "{status}: {}", String::from_utf8_lossy(&body));
-    // After 404 a client would send everything again.
+    // A 404 would make a client send everything again.
     let status = ask(&scene, asleep, Method::HEAD, &at).send().await?.status();
     assert!(matches!(status, StatusCode::OK | StatusCode::LOCKED), "{status}");
     Ok(())

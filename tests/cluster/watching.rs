@@ -1,4 +1,4 @@
-//! `--watch`: goes on while nodes fail, and ends well.
+//! `--watch` keeps running while nodes fail, and exits cleanly.
 
 use std::io::{BufRead, BufReader};
 use std::process::{Child, Command, Stdio};
@@ -13,7 +13,7 @@ use serde_json::Value;
 use crate::common::{DEADLINE, Scene, binary};
 use crate::terminal::Terminal;
 
-/// A command that goes on, and the lines that it has said.
+/// A long-running command and the lines that it has printed.
 pub(crate) struct Watch {
     child: Child,
     pub(crate) out: Arc<Mutex<Vec<String>>>,
@@ -47,7 +47,7 @@ impl Watch {
         .with_context(|| format!("it said {:?} and {:?}", self.out.lock(), self.complaints.lock()))
     }
 
-    /// Ctrl-C, and the exit code.
+    /// Sends Ctrl-C and returns the exit code.
     pub(crate) async fn interrupted(&mut self) -> Result<Option<i32>> {
         let pid = Pid::from_raw(i32::try_from(self.child.id())?).context("no process")?;
         kill_process(pid, Signal::INT)?;
@@ -64,7 +64,7 @@ impl Drop for Watch {
 }
 
 #[tokio::test]
-async fn a_line_of_json_each_time_and_a_node_that_dies_is_survived() -> Result<()> {
+async fn watch_prints_a_json_line_per_update_and_survives_a_node_failure() -> Result<()> {
     let mut scene = Scene::start(1).await?;
     let config = scene.cluster.nodes[0].config_file().display().to_string();
     let mut watch = Watch::start(&["queue", "stats", "--watch=1", "--json", "--config", &config])?;
@@ -83,7 +83,7 @@ async fn a_line_of_json_each_time_and_a_node_that_dies_is_survived() -> Result<(
 }
 
 #[tokio::test]
-async fn a_refusal_ends_it_and_text_is_drawn_in_place_on_a_terminal() -> Result<()> {
+async fn watch_exits_on_a_refusal_and_redraws_in_place_on_a_terminal() -> Result<()> {
     let scene = Scene::start(1).await?;
     scene.partner("alice", &[]).await?;
     let config = scene.cluster.nodes[0].config_file().display().to_string();

@@ -1,4 +1,4 @@
-//! Webhooks against real receivers: what an answer means, whom a node trusts, and the proxies between.
+//! Webhooks against real receivers: how responses are interpreted, which certificates a node trusts, and proxies.
 
 use std::time::Duration;
 
@@ -91,7 +91,7 @@ async fn a_step_is_repeated_only_after_a_clear_refusal() -> Result<()> {
     scene.event_is(transfer, "waiting").await?;
     assert_eq!(receiver.requests().len(), calls + 1);
 
-    // A receiver that honours the key is asked again after any of them.
+    // A receiver that honours the idempotency key is retried after any of these responses.
     let set = ["route", "set", "alice", "--step", &format!("webhook={}", receiver.url), "--webhook-idempotent"];
     scene.cluster.command(0, &set).await?;
     receiver.behave(Behaviour::Answer("503 Service Unavailable"));
@@ -101,11 +101,11 @@ async fn a_step_is_repeated_only_after_a_clear_refusal() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_refusal_is_kept_as_text_and_told_in_the_log() -> Result<()> {
+async fn a_refusal_is_stored_as_text_and_logged() -> Result<()> {
     let scene = Scene::start(1).await?;
     let refusal: &[u8] =
         b"HTTP/1.1 422 Unprocessable Content\r\nconnection: close\r\n\r\n<b>no order\x1b[2J</b>\r\nfor it: ";
-    // Without an end: a hostile receiver never stops.
+    // The body never ends, as with a hostile receiver.
     let endless: &'static [u8] = [refusal, "ü".repeat(600_000).as_bytes()].concat().leak();
     let receiver = Receiver::start(0, Behaviour::Say(endless))?;
     scene.partner("alice", &[&format!("webhook={}", receiver.url)]).await?;
@@ -138,7 +138,7 @@ async fn a_refusal_is_kept_as_text_and_told_in_the_log() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_receiver_says_when_to_come_again() -> Result<()> {
+async fn a_receiver_can_set_the_retry_time() -> Result<()> {
     let scene = Scene::start(1).await?;
     let in_seconds = b"HTTP/1.1 429 Too Many Requests\r\nretry-after: 7200\r\ncontent-length: 0\r\n\r\n";
     let as_date = b"HTTP/1.1 429 Too Many Requests\r\ndate: Mon, 21 Dec 2026 10:00:00 GMT\r\n\
@@ -151,7 +151,7 @@ async fn a_receiver_says_when_to_come_again() -> Result<()> {
         let transfer = scene.upload(0, "alice", name, b"hello".to_vec()).await?;
         let event = scene.event_is(transfer, "waiting").await?;
         let waits = event.state_at.duration_since(Timestamp::now()).as_secs();
-        // A tenth more at most, so that not all come back at once.
+        // Jitter adds up to a tenth, so that the retries do not all come at the same time.
         ensure!((hours * 3600 - 60..=hours * 3960).contains(&waits), "{name}: {waits} s");
     }
     Ok(())
@@ -179,7 +179,7 @@ fn signed_by(authority: &Authority) -> Result<rustls::ServerConfig> {
 }
 
 #[tokio::test]
-async fn a_receiver_of_the_companys_ca_is_trusted_without_a_restart() -> Result<()> {
+async fn a_receiver_signed_by_the_company_ca_is_trusted_without_a_restart() -> Result<()> {
     let scene = Scene::start(1).await?;
     let (company, other) = (authority("Company CA")?, authority("Other CA")?);
     let receivers = [&company, &other].map(|authority| Receiver::start_secure(OK, signed_by(authority)?));
@@ -222,7 +222,7 @@ async fn a_receiver_of_the_companys_ca_is_trusted_without_a_restart() -> Result<
 }
 
 #[tokio::test]
-async fn without_ca_certificates_only_https_suffers() -> Result<()> {
+async fn missing_ca_certificates_affect_only_https() -> Result<()> {
     let dir = tempfile::tempdir()?;
     let empty = dir.path().join("none.pem");
     std::fs::write(&empty, "")?;
@@ -248,7 +248,7 @@ async fn without_ca_certificates_only_https_suffers() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_proxy_of_the_environment_is_used_by_webhooks_and_by_the_doctor() -> Result<()> {
+async fn webhooks_and_the_doctor_use_the_proxy_from_the_environment() -> Result<()> {
     // The proxy answers in place of the receiver, whose host name does not resolve.
     let proxy = Receiver::start(0, OK)?;
     let address = proxy.url.strip_suffix("/hook").context("no address")?.to_owned();

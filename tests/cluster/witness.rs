@@ -1,4 +1,4 @@
-//! Two full nodes and a witness: the cluster goes on when one of the full ones is lost.
+//! Two full nodes and a witness: the cluster keeps working when one of the full nodes is lost.
 
 use anyhow::{Context, Result};
 use flotilla_client::api::{ManagerState, ManagerView, NodeRole};

@@ -1,6 +1,6 @@
 //! One libFuzzer program for all targets. `cargo xtask fuzz` builds and starts it.
 //!
-//! `FUZZ_TARGET` names the target. With `FUZZ_SEEDS=FOLDER`, the program writes the seeds of all targets, prints their names and ends.
+//! `FUZZ_TARGET` names the target. With `FUZZ_SEEDS=FOLDER`, the program writes the seeds of all targets, prints their names and exits.
 #![no_main]
 
 use std::path::Path;

@@ -13,7 +13,7 @@ fn targets() -> Vec<&'static FuzzTarget> {
     chosen
 }
 
-/// Returns whether the parser accepted the input, or else how to repeat the failure.
+/// Returns whether the parser accepted the input. On failure, the error explains how to reproduce it.
 fn run(target: &FuzzTarget, input: &[u8]) -> Result<bool, String> {
     catch_unwind(|| (target.check)(input)).map_err(|_| {
         let name = target.name;
@@ -32,7 +32,7 @@ fn check_each(check: impl Fn(&FuzzTarget) -> Result<(), String>) {
     assert!(failures.is_empty(), "{}", failures.join("\n"));
 }
 
-/// A seed that the parser refuses would leave the code behind the refusal untested.
+/// A seed that the parser rejects would leave the code after that check untested.
 #[test]
 fn seeds_are_accepted() {
     check_each(|target| {
@@ -46,7 +46,7 @@ fn seeds_are_accepted() {
 }
 
 #[test]
-fn inputs_that_once_failed_pass() {
+fn regression_inputs_pass() {
     for folder in std::fs::read_dir(REGRESSIONS).unwrap() {
         let name = folder.unwrap().file_name();
         assert!(TARGETS.iter().any(|target| name == target.name), "no target reads the inputs in {name:?}");

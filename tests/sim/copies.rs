@@ -1,7 +1,7 @@
-//! Nodes that are put back from older copies of their disks, and logs that lose their end.
+//! Restores nodes from older copies of their disks, and truncates their logs.
 //!
-//! Raft survives a minority that has forgotten something: so one node at a time is treated like this, and the next one only when it
-//! has its vote back.
+//! Raft tolerates data loss on a minority only. These faults therefore hit one node at a time, and the next one only after that node has
+//! regained its vote.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -18,24 +18,24 @@ use crate::world::{NODES, World};
 #[derive(Default)]
 pub(crate) struct Copies {
     kept: Mutex<BTreeMap<NodeId, DiskCopy>>,
-    /// The node that has lost something and may not have its vote back.
+    /// The node that has lost data and may not have regained its vote yet.
     forgetful: Mutex<Option<NodeId>>,
     damaged: Mutex<Option<NodeId>>,
 }
 
 impl Copies {
-    /// Whether the log of this node was shortened: it must not start.
+    /// Whether this node's log was truncated, in which case it must not start.
     pub(crate) fn is_damaged(&self, node: NodeId) -> bool {
         *self.damaged.lock() == Some(node)
     }
 
-    /// An entry that was cut off the node's log was never acknowledged: its name was gone after the crash.
+    /// The node started, so the truncated entry was never acknowledged: the crash had already removed its file name.
     pub(crate) fn has_started(&self, node: NodeId) {
         let mut damaged = self.damaged.lock();
         *damaged = damaged.filter(|damaged| *damaged != node);
     }
 
-    /// Whether a node may lose something now. Of fewer voters, one could be the only one that has it.
+    /// Whether a node may lose data now. With fewer voters, it could hold the only copy.
     fn may_forget(&self, world: &World, node: NodeId) -> bool {
         let primary = world.primary().and_then(|primary| world.running().remove(&primary));
         if !primary.is_some_and(|primary| has_all_voters(&primary.consensus.status())) {
@@ -58,7 +58,7 @@ fn has_all_voters(status: &Status) -> bool {
     status.voters.keys().copied().collect::<BTreeSet<_>>() == BTreeSet::from(NODES) && status.next_voters.is_none()
 }
 
-/// Copies what is durable, if the node votes with all others: a copy knows the members of its time.
+/// Copies a node's durable data, but only while all nodes are voters, because a copy includes the membership of its time.
 pub(crate) fn back_up(world: &World, node: NodeId) {
     let Some(running) = world.running().remove(&node) else { return };
     let status = running.consensus.status();
@@ -68,7 +68,7 @@ pub(crate) fn back_up(world: &World, node: NodeId) {
     }
 }
 
-/// Kills a node and puts its copy back.
+/// Kills a node and restores its copy.
 pub(crate) fn put_back(world: &World, node: NodeId) {
     let Some(copy) = world.copies.kept.lock().get(&node).cloned() else { return };
     if world.copies.is_damaged(node) || !world.copies.may_forget(world, node) {
@@ -79,7 +79,7 @@ pub(crate) fn put_back(world: &World, node: NodeId) {
     world.note(format!("node {node} is put back from its copy"));
 }
 
-/// Kills a node and cuts its newest segment: its next start is refused.
+/// Kills a node and truncates its newest segment, so that it refuses to start.
 pub(crate) fn shorten_log(world: &World, node: NodeId) {
     let disk = &world.disks[&node];
     let is_segment = |name: &String| name.len() == 20 && name.starts_with("log-");
@@ -93,7 +93,7 @@ pub(crate) fn shorten_log(world: &World, node: NodeId) {
     world.note(format!("{name} of node {node} loses its end"));
 }
 
-/// A node that does not start is given an empty disk, as an administrator would do.
+/// Gives an empty disk to a node that does not start, as an administrator would.
 pub(crate) fn replace_damaged(world: &Arc<World>, node: NodeId) {
     let mut damaged = world.copies.damaged.lock();
     if *damaged == Some(node) {

@@ -1,28 +1,34 @@
-//! The seeded simulation: decisions, consensus, log, model and network of three nodes in one deterministic process.
+//! The seeded simulation: the decision logic, consensus, log, model and network of three nodes in one deterministic process.
 //!
-//! Disks lose unsynced writes when a node is killed, messages are delayed and lost, links are cut, members are about to leave and stay.
-//! At the end all is mended, then one node is lost: the others must notice it and finish its work. When it is back, the nodes must come to
-//! one state, and nothing that was acknowledged may be missing.
+//! Disks lose unsynced writes when a node is killed, messages are delayed and lost, links are cut, and members start to leave and then
+//! stay. At the end all faults are repaired, and then one node is lost: the others must detect that and finish its work. When it returns,
+//! the nodes must converge on one state, and nothing that was acknowledged may be missing.
 //!
-//! There are two scenarios, which differ in what joins the nodes. Over wires made for the simulation each message is delayed
-//! or lost by itself, which is the harder test of consensus and fast. Over the mesh (its handshakes, admission, lanes, frames
-//! and back-off, on a network in memory) connections break, stall and are made anew, as in a real node.
+//! There are two scenarios, which differ in how the nodes are connected. Over simulated wires, each message is delayed or lost
+//! independently, which is fast and is the harder test of consensus. Over the mesh (with its handshakes, admission, lanes, frames and
+//! back-off, on an in-memory network), connections break, stall and are re-established, as in a real node.
 //!
-//! A seed decides everything: the same seed gives the same run, event by event, over the mesh too. That needed: selects that
-//! are biased or take turns, no `watch` where several wait (tokio wakes them in random order), no order of a `HashMap`, a
-//! seed for the pauses between dials, times counted from the start of each link. Keys, signatures and nonces are truly
-//! random in each run, as TLS must have them, and change nothing that the trace shows: bytes are carried in pieces of up to
-//! 16 KiB, the delay of a piece does not depend on its length, and a handshake's flight fits into one piece however long
-//! its signatures are. Certificates are checked against the real clock; it decides nothing as long as they are valid.
+//! The seed determines everything: the same seed gives the same run, event by event, even over the mesh. This requires:
 //!
-//! Each node decides by the real cores of its failure detector, membership, ticker and pool of workers (`actors/`). Their supervised
-//! actors are absent, and so is the bulk lane with its files.
+//! - selects that are biased or take turns;
+//! - no `watch` with several waiters, because tokio wakes them in random order;
+//! - no dependence on `HashMap` order;
+//! - a seed for the pauses between dials;
+//! - times that count from the start of each link.
 //!
-//! `cargo xtask sim --seeds 2000` runs many seeds, with our crates optimised. A seed that fails leaves its trace in a file, and the command
-//! that repeats it. With the feature `planted-bugs` the simulation has to find bugs that are put in on purpose: `cargo xtask sim --planted`.
+//! Keys, signatures and nonces are truly random in each run, as TLS requires, but they do not affect the trace. Bytes are carried in pieces
+//! of up to 16 KiB, the delay of a piece does not depend on its length, and a handshake flight fits into one piece however long its
+//! signatures are. Certificates are checked against the real clock, which has no effect as long as they are valid.
 //!
-//! `SIM_SEEDS` says how many seeds to run (by default a few, for CI), `SIM_FIRST_SEED` where to begin. `SIM_LOG=openraft=debug` adds
-//! log lines to the trace.
+//! Each node runs the real cores of its failure detector, membership, ticker and worker pool (`actors/`). The supervised actors around them
+//! are not simulated, nor is the bulk lane with its files.
+//!
+//! `cargo xtask sim --seeds 2000` runs many seeds, with our crates optimised. A failing seed writes its trace to a file and prints the
+//! command that repeats it. With the feature `planted-bugs`, the simulation must find deliberately inserted bugs: `cargo xtask sim
+//! --planted`.
+//!
+//! `SIM_SEEDS` sets the number of seeds (by default a few, for CI), and `SIM_FIRST_SEED` the first one. `SIM_LOG=openraft=debug` adds log
+//! lines to the trace.
 //!
 //! | file | subject |
 //! |---|---|
@@ -53,7 +59,7 @@ mod world;
 use simulation::{Failure, JoinedBy};
 use trace::Trace;
 
-/// When so many seeds fail, further ones would only take time.
+/// Stop after this many failed seeds. Running more would only waste time.
 const FAILURES_MAX: usize = 10;
 
 #[expect(clippy::print_stdout, reason = "the test's report")]
@@ -61,7 +67,7 @@ fn run_seeds(seeds_by_default: u64, joined_by: JoinedBy, test: &str) {
     let failed = seeds::run_all(seeds::wanted(seeds_by_default), FAILURES_MAX, |seed| {
         let Failure { violation, trace } = match simulation::run(seed, joined_by) {
             Ok(trace) => {
-                // Shown with `--nocapture`: equal in every process.
+                // Shown with `--nocapture`. The hash is the same in every process.
                 println!("seed {seed}: run {:016x}", trace.hash());
                 return Ok(());
             }

@@ -1,5 +1,5 @@
-//! An administrator changes the members' list while all else goes wrong: their order, and who is about to leave. The actors bring Raft's
-//! members and voters to what the state wants.
+//! Simulates an administrator who changes the member list during the faults: its order, and which members are leaving. The actors bring
+//! Raft's members and voters in line with the state.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -12,7 +12,7 @@ use tokio::time::{Instant, sleep};
 
 use crate::world::{NODES, World};
 
-/// Changes something about a node.
+/// Makes a random membership change for a node.
 pub(crate) fn change(world: &Arc<World>, node: NodeId) {
     let Some((_, running)) = world.any_running() else { return };
     let command = if random_below(3) == 0 {
@@ -31,7 +31,7 @@ pub(crate) fn change(world: &Arc<World>, node: NodeId) {
     });
 }
 
-/// Waits until nobody is leaving, all members vote, and the state knows the processes of `up`.
+/// Waits until no member is leaving, all members are voters, and the state has registered the processes of `up`.
 pub(crate) async fn settle(world: &World, up: &[NodeId], limit: Duration) -> Result<(), String> {
     let end = Instant::now() + limit;
     while let Err(reason) = check(world, up) {
@@ -51,7 +51,7 @@ pub(crate) async fn settle(world: &World, up: &[NodeId], limit: Duration) -> Res
 
 async fn stay(world: &World, consensus: &Consensus, node: NodeId) {
     let command = Command::SetMemberLeaving { node, is_leaving: false, now_ms: world.now_ms() };
-    // The next look shows what came of it.
+    // The next poll shows the result.
     drop(consensus.propose(command).await);
 }
 
@@ -71,7 +71,7 @@ fn check(world: &World, up: &[NodeId]) -> Result<(), String> {
         {
             return Err(format!("not all members of the state vote: {status:#?}"));
         }
-        // A change of voters that was decided while a node was leaving takes place even if the node stays by now.
+        // A change of voters that was decided while a node was leaving still happens, even if the node is now staying.
         if process.is_changing.load(Ordering::Relaxed) {
             return Err(format!("node {node} is changing the members"));
         }

@@ -1,4 +1,4 @@
-//! Faults, one after the other, drawn at random.
+//! Injects random faults, one after another.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -77,7 +77,7 @@ async fn mishap(world: &Arc<World>) {
     }
 }
 
-/// Several nodes or all die at once, at the worst moment: what has just been acknowledged must be on their disks.
+/// Kills several or all nodes simultaneously at the worst moment. Anything that was just acknowledged must be on their disks.
 async fn fail_power(world: &World) {
     let all = random_below(2) == 0;
     drop(timeout(Duration::from_millis(500), world.oracles.acknowledged.next()).await);
@@ -105,7 +105,7 @@ fn break_disk(world: &World, node: NodeId) {
     world.disks[&node].set_faults(faults);
 }
 
-/// Beside what the failure detectors find out: most often the primary is well, and only an election comes of it.
+/// Raises a suspicion in addition to those of the failure detectors. The primary is usually healthy, so this only causes an election.
 async fn suspect(world: &World) {
     let primary = world.running().values().find_map(|running| running.consensus.status().leader);
     let Some(primary) = primary else { return };

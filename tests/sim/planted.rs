@@ -1,4 +1,4 @@
-//! A simulation that finds nothing may be blind. So bugs are put in on purpose, one after the other, and each has to be found.
+//! Checks that the simulation can find bugs. They are inserted deliberately, one at a time, and each must be found.
 
 use flotilla_model::PlantedBug;
 
@@ -19,7 +19,7 @@ fn every_planted_bug_is_found() {
         println!("{bug:?}: found by seed {seed}: {violation}");
         false
     };
-    // The last ones are found soonest.
+    // Start with the last ones, which are found fastest.
     let missed: Vec<_> = PlantedBug::ALL.into_iter().rev().filter(is_missed).collect();
     assert!(missed.is_empty(), "not found within {SEEDS_MAX} seeds: {missed:?}");
 }

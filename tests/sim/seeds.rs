@@ -1,4 +1,4 @@
-//! Which seeds are run, and running them on all processors.
+//! Selects the seeds and runs them on all processors.
 
 use std::io::Write;
 use std::ops::Range;
@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::{RecvTimeoutError, channel};
 use std::time::Duration;
 
-/// Real time after which a seed counts as hanging. One takes seconds.
+/// Real time after which a seed counts as hung. A seed normally takes seconds.
 const HANGS_AFTER: Duration = Duration::from_secs(600);
 
 fn number(variable: &str) -> Option<u64> {
@@ -15,14 +15,13 @@ fn number(variable: &str) -> Option<u64> {
     Some(text.parse().unwrap_or_else(|_| panic!("{variable} is no number: {text}")))
 }
 
-/// So many seeds unless the environment says otherwise.
+/// The seeds to run: `seeds_by_default` of them, unless the environment overrides that.
 pub(crate) fn wanted(seeds_by_default: u64) -> Range<u64> {
     let first = number("SIM_FIRST_SEED").unwrap_or(0);
     first..first + number("SIM_SEEDS").unwrap_or(seeds_by_default)
 }
 
-/// Runs seeds until all are run or `failures_max` have failed; returns those that failed, in their order. Each run has a thread for
-/// itself while it lasts.
+/// Runs seeds until all are done or `failures_max` have failed, and returns the failures in seed order. Each run has its own thread.
 pub(crate) fn run_all<E: Send>(
     seeds: Range<u64>,
     failures_max: usize,
@@ -52,12 +51,12 @@ pub(crate) fn run_all<E: Send>(
     failed
 }
 
-/// A task that never waits stops the simulated clock, so no limit within the run would end it.
+/// A task that never yields stops the simulated clock, so no timeout inside the run could end it.
 fn watched<T>(seed: u64, run: impl FnOnce() -> T) -> T {
     let (_running, ended) = channel::<()>();
     std::thread::spawn(move || {
         if ended.recv_timeout(HANGS_AFTER) == Err(RecvTimeoutError::Timeout) {
-            // Not `eprintln!`: the test runner would keep the line back.
+            // Not `eprintln!`, because the test runner would capture the line.
             drop(writeln!(std::io::stderr(), "seed {seed} hangs: a task runs without ever waiting"));
             std::process::abort();
         }

@@ -1,4 +1,4 @@
-//! Forms the cluster before anything goes wrong.
+//! Forms the cluster before any faults are injected.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,7 +13,7 @@ use crate::members;
 use crate::oracles::ACCOUNT;
 use crate::world::{NODES, World, address};
 
-/// Waits, in simulated time, until something is true.
+/// Waits in simulated time until the predicate is true.
 pub(crate) async fn wait_until(limit: Duration, predicate: impl Fn() -> bool) -> bool {
     let end = Instant::now() + limit;
     while !predicate() {
@@ -28,7 +28,7 @@ pub(crate) async fn wait_until(limit: Duration, predicate: impl Fn() -> bool) ->
 /// `EventQueue.leaseTimeout`.
 pub(crate) const LEASE_TIMEOUT_MS: u64 = 20_000;
 
-/// The first node forms a cluster, and the state names the others: their actors do the rest.
+/// The first node forms a cluster and adds the others to the state. Their actors do the rest.
 pub(crate) async fn form_cluster(world: &Arc<World>) {
     for node in NODES {
         world.start_node(node).await;
@@ -45,13 +45,13 @@ pub(crate) async fn form_cluster(world: &Arc<World>) {
 fn commands(world: &World) -> Vec<Command> {
     let now_ms = world.now_ms();
     let parameters = [
-        // So little that the data of most events leaves the memory.
+        // Small enough that the data of most events is evicted from memory.
         (parameter_names::MEMORY_BYTES, 100),
         (parameter_names::LEASE_TIMEOUT, LEASE_TIMEOUT_MS / 1000),
         (parameter_names::RETRY_DELAY, 1),
         (parameter_names::INTERNAL_RETRY_DELAY, 1),
         (parameter_names::MAX_RETRY_DELAY, 1),
-        // Nothing is given up: at the end all work must be done.
+        // Never abandon an event, because all work must be done at the end.
         (parameter_names::MAX_RETRY_COUNT, 1_000),
         (parameter_names::POISON_LIMIT, 1_000),
     ];

@@ -1,4 +1,4 @@
-//! One run: form a cluster, let everything go wrong while clients work, mend it, check.
+//! One run: forms a cluster, injects faults while clients work, repairs the faults, and checks the result.
 
 use std::collections::BTreeSet;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -23,7 +23,7 @@ use crate::wires::{DirectWires, MeshWires, Wires};
 use crate::world::{NODES, World};
 
 const WRITERS: u64 = 2;
-/// Simulated time until all nodes must have come to one state after everything was mended.
+/// Simulated time for all nodes to converge after the faults are repaired.
 const CONVERGENCE: Duration = Duration::from_secs(30);
 
 /// Simulated time until all work must be done.
@@ -45,7 +45,7 @@ impl JoinedBy {
     }
 }
 
-/// Something that must hold did not.
+/// A violated invariant.
 pub(crate) struct Failure {
     pub(crate) violation: String,
     pub(crate) trace: Trace,
@@ -96,11 +96,11 @@ async fn live(world: &Arc<World>) {
     }
 }
 
-/// Everything works again; nodes that died are started again, as their supervisor would do.
+/// Repairs all faults, and restarts dead nodes as their supervisor would.
 async fn mend(world: &Arc<World>) {
     world.note("everything is mended for good");
     world.calm();
-    // A log that has failed by now ends its process.
+    // Give a log that has already failed time to end its process.
     sleep(Duration::from_millis(50)).await;
     for node in NODES {
         if !world.running().contains_key(&node) {
@@ -115,7 +115,7 @@ async fn start_again(world: &Arc<World>, node: NodeId) {
     world.start_node(node).await;
 }
 
-/// Two nodes notice that the third is gone and finish all work, its own too. Then it comes back.
+/// Two nodes detect that the third is gone and finish all work, including its share. Then the third node returns.
 async fn check_loss(world: &Arc<World>, lost: NodeId) {
     let others: Vec<NodeId> = NODES.into_iter().filter(|node| *node != lost).collect();
     world.check("the loss of a node", members::settle(world, &others, CONVERGENCE).await);

@@ -28,7 +28,7 @@ pub(crate) fn with_contents(path: &str, mut file: Command) -> Command {
     Command::WithContents { contents: Payload::new(path.as_bytes()), command: EncodedCommand::new(&file) }
 }
 
-/// Until the end of the run.
+/// Runs until the simulation ends.
 pub(crate) async fn write(world: Arc<World>) {
     loop {
         sleep(Duration::from_micros(random_below(400_000) + 1)).await;
@@ -42,7 +42,7 @@ pub(crate) async fn write(world: Arc<World>) {
                     contents.push(*blob);
                 }
                 Err(error) => {
-                    // The disk of a process that was killed meanwhile is gone.
+                    // If the process was killed in the meantime, its disk is gone.
                     if world.running().get(&node).is_some_and(|now| now.session == running.session) {
                         world.check("carried contents", Err(format!("node {node} cannot read {blob}: {error}")));
                     }

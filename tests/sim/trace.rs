@@ -1,4 +1,4 @@
-//! The run as a list of events with their times: equal for equal seeds.
+//! The run as a list of timestamped events. Equal seeds give equal traces.
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::path::{Path, PathBuf};
@@ -35,7 +35,7 @@ impl Trace {
             .map(|position| (position, at(self, position), at(other, position)))
     }
 
-    /// Writes all events to a file of the target folder.
+    /// Writes all events to a file in the target folder.
     pub(crate) fn write(&self, name: &str) -> std::io::Result<PathBuf> {
         let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("sim");
         std::fs::create_dir_all(&folder)?;

@@ -1,4 +1,4 @@
-//! The three nodes, their disks and wires, and what is written down about them.
+//! The three nodes, their disks and wires, and the records kept about them.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -26,9 +26,9 @@ use crate::trace::Trace;
 use crate::wires::Wires;
 
 pub(crate) const NODES: [NodeId; 3] = [NodeId(1), NodeId(2), NodeId(3)];
-/// The simulated clock of the commands begins here.
+/// The start of the simulated clock used for commands.
 const EPOCH_MS: u64 = 1_700_000_000_000;
-/// How far the clocks of the machines are apart at most.
+/// The maximum difference between the machines' clocks.
 const CLOCK_SPREAD_MS: u64 = 300;
 
 #[derive(Clone)]
@@ -45,7 +45,7 @@ pub(crate) struct World {
     pub(crate) oracles: Oracles,
     pub(crate) copies: Copies,
     pub(crate) blob_disks: BlobDisks,
-    /// The number of the administrator's commands about members that wait for their answer.
+    /// The number of the administrator's membership commands that are awaiting a response.
     pub(crate) member_commands: AtomicUsize,
     running: Mutex<BTreeMap<NodeId, Running>>,
     trace: Mutex<Trace>,
@@ -87,7 +87,7 @@ impl World {
         self.trace.lock().clone()
     }
 
-    /// Writes down the first violation of the run; `context` says where.
+    /// Records the first violation of the run. `context` describes where it occurred.
     pub(crate) fn check(&self, context: &str, result: Result<(), String>) {
         if let Err(reason) = result {
             self.note(format!("VIOLATION {context}: {reason}"));
@@ -103,7 +103,7 @@ impl World {
         self.running.lock().clone()
     }
 
-    /// Any node that runs.
+    /// Picks any running node.
     pub(crate) fn any_running(&self) -> Option<(NodeId, Running)> {
         let running = self.running();
         running.into_iter().nth(random_below(self.running.lock().len() as u64) as usize)
@@ -115,7 +115,7 @@ impl World {
         leaders.max_by_key(|status| status.term).map(|status| status.node)
     }
 
-    /// Starts a node from what its disk holds; whatever a crash left there, it must start.
+    /// Starts a node from its disk. It must start, whatever a crash left there.
     pub(crate) async fn start_node(self: &Arc<Self>, node: NodeId) {
         let mut config = Config::new(node);
         config.rank = node.0 as u32 - 1;
@@ -175,11 +175,11 @@ impl World {
         self.wires.unplug(node);
         self.disks[&node].crash();
         self.note(format!("node {node} is killed"));
-        // The rest of the process has neither disk nor network, and ends by itself.
+        // The rest of the process has neither disk nor network, and stops on its own.
         tokio::spawn(async move { gone.consensus.shutdown().await });
     }
 
-    /// A step of a worker begins, and ends when what is returned is dropped.
+    /// Starts a worker's step, which ends when the returned value is dropped.
     pub(crate) fn begin_effect(self: &Arc<Self>, process: &Process, work: &WorkItem, step: u32) -> RunningEffect {
         let (event, attempt) = (work.event.id, work.lease.attempt);
         self.note(format!("node {} begins step {step} of event {event}, attempt {attempt}", process.node));
@@ -188,7 +188,7 @@ impl World {
         RunningEffect { world: Arc::clone(self), number }
     }
 
-    /// Ordinary delays, no losses, sound disks.
+    /// Restores normal delays, no losses, and healthy disks.
     pub(crate) fn calm(&self) {
         let delays = (Duration::from_micros(100), Duration::from_millis(2));
         self.wires.mend();
@@ -197,7 +197,7 @@ impl World {
         self.disks.values().for_each(|disk| disk.set_faults(faults.clone()));
     }
 
-    /// Shows every view and every change of role of one process to the oracles. Ends with the process.
+    /// Reports every view and every role change of one process to the oracles. Ends with the process.
     async fn observe(
         self: Arc<Self>,
         node: NodeId,
@@ -219,7 +219,7 @@ impl World {
             let status = consensus.status();
             self.check("leaders", self.oracles.leaders.status(&status));
             if status.role == Role::Stopped || status.fatal_error.is_some() {
-                // A process whose log has failed ends.
+                // A process exits when its log has failed.
                 if self.running.lock().get(&node).is_some_and(|running| running.session == session) {
                     self.crash_node(node);
                 }
@@ -238,7 +238,7 @@ impl World {
     }
 }
 
-/// A step of a worker while it runs.
+/// A worker's step in progress.
 pub(crate) struct RunningEffect {
     world: Arc<World>,
     number: u64,

@@ -1,4 +1,4 @@
-//! Members with disks and wires: five vote at most, the others follow.
+//! Members with disks and wires. At most five are voters; the rest only follow the log.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -18,7 +18,7 @@ pub(crate) const ACCOUNT: &str = "partner";
 pub(crate) const NOW_MS: u64 = 1_700_000_000_000;
 
 pub(crate) struct Cluster {
-    /// The first one leads.
+    /// The first node is the primary.
     pub(crate) nodes: Vec<Consensus>,
     pub(crate) traffic: Arc<Traffic>,
 }
@@ -28,7 +28,7 @@ fn address(node: NodeId) -> PeerAddress {
 }
 
 impl Cluster {
-    /// The links are slow only once it is formed.
+    /// Forms the cluster. The links become slow only afterwards.
     pub(crate) async fn form(shape: Shape) -> Self {
         let (network, traffic) = (SimNetwork::new(), Arc::<Traffic>::default());
         let mut nodes = Vec::new();
@@ -64,7 +64,7 @@ async fn start(node: NodeId, network: &SimNetwork, traffic: &Arc<Traffic>) -> Co
     consensus
 }
 
-/// Members, an account, a route: what an upload needs.
+/// The commands that an upload depends on: members, an account and a route.
 fn commands(members: u64) -> Vec<Command> {
     let (name, now_ms) = ("sizing".to_owned(), NOW_MS);
     let mut commands = vec![Command::CreateCluster { id: 1, name, parameters: Vec::new(), now_ms }];

@@ -1,4 +1,4 @@
-//! The wires of the simulation, and what goes over them.
+//! Counts the traffic on the simulated wires.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -23,7 +23,7 @@ impl Traffic {
         self.bytes.fetch_add(body.iter().map(Bytes::len).sum::<usize>() as u64, Ordering::Relaxed);
     }
 
-    /// Messages and bytes so far: requests and answers alike.
+    /// Messages and bytes so far, including both requests and responses.
     pub(crate) fn so_far(&self) -> (u64, u64) {
         (self.messages.load(Ordering::Relaxed), self.bytes.load(Ordering::Relaxed))
     }

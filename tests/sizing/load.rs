@@ -1,6 +1,6 @@
 //! Transfers at a steady rate through all members in turn: each is recorded, claimed and completed.
 //!
-//! Time is paused (`main.rs`): a sleep is a step of what is modelled, and takes exactly as long.
+//! Time is paused (`main.rs`): a sleep models a step, and takes exactly the requested time.
 
 use std::time::Duration;
 
@@ -17,16 +17,16 @@ use crate::model::{PERIOD, Shape, TRANSFERS};
 
 /// The measured values that the model is compared with.
 pub(crate) struct Measured {
-    /// Median of a commit proposed on the primary.
+    /// Median latency of a commit proposed on the primary.
     pub(crate) commit_ms: f64,
-    /// All members together, requests and answers.
+    /// Requests and responses of all members together.
     pub(crate) messages_per_s: f64,
-    /// The same, without what an idle cluster sends.
+    /// Bytes of all members per transfer, excluding the traffic of an idle cluster.
     pub(crate) bytes_per_transfer: f64,
 }
 
 pub(crate) async fn measure(cluster: &Cluster, shape: Shape) -> Measured {
-    // Until what was on its way at the higher speed has settled.
+    // Let the messages that were sent at the higher speed settle.
     sleep(Duration::from_secs(5)).await;
     let idle = per_second(cluster, sleep(Duration::from_secs(5))).await;
     let mut latencies = Vec::new();
@@ -56,11 +56,11 @@ async fn per_second(cluster: &Cluster, during: impl Future<Output = ()>) -> PerS
     }
 }
 
-/// How long the commits took that were proposed on the primary.
+/// Returns the latencies of the commits that were proposed on the primary.
 async fn load(cluster: &Cluster, shape: Shape) -> Vec<Duration> {
     let mut transfers = JoinSet::new();
     for number in 0..TRANSFERS {
-        // By chance: in step with the round trips, all would meet the links free, or all busy.
+        // Randomise the gaps. In lockstep with the round trips, all transfers would find the links free, or all would find them busy.
         sleep(Duration::from_micros(random_below(2 * PERIOD.as_micros() as u64))).await;
         let at = (number % shape.members) as usize;
         transfers.spawn(transfer(cluster.nodes[at].clone(), at as u64 + 1, number, shape.members));
@@ -69,7 +69,7 @@ async fn load(cluster: &Cluster, shape: Shape) -> Vec<Duration> {
     all.into_iter().filter(|(node, _)| *node == 1).map(|(_, latency)| latency).collect()
 }
 
-/// Recorded, then claimed and completed by the node that took it.
+/// Records a transfer, then claims and completes it on the node that accepted it.
 async fn transfer(consensus: Consensus, node: u64, number: u64, members: u64) -> (u64, Duration) {
     let begun = Instant::now();
     let applied = consensus.propose(stored(node, number, members)).await.unwrap();

@@ -1,9 +1,9 @@
 //! The cost of a cluster as it grows: checks the sizing model of `docs/how-to/size-and-tune.md` against the real consensus, log and state
 //! of 5 to 100 members in one deterministic process, over links of 1, 10 and 80 ms.
 //!
-//! Time is simulated, so that processors do not count: what is checked is how long a commit waits, how many messages it takes
-//! and how many bytes. `--nocapture` shows both side by side. `SIZING_MEMBERS` says how many members (5 and 7; each doubling
-//! takes four times as long): `cargo xtask sizing` goes up to 100.
+//! Time is simulated, so CPU speed does not matter. The test checks a commit's latency, messages and bytes. `--nocapture` shows the model
+//! and the measurement side by side. `SIZING_MEMBERS` sets the cluster sizes (5 and 7 by default; each doubling takes four times as long).
+//! `cargo xtask sizing` goes up to 100.
 
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
 

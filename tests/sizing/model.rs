@@ -1,26 +1,26 @@
-//! The sizing model: what the reader of `docs/how-to/size-and-tune.md` computes with.
+//! The sizing model, as given in `docs/how-to/size-and-tune.md`.
 
 use std::time::Duration;
 
 use crate::load::Measured;
 
-/// Between two transfers.
+/// The time between two transfers.
 pub(crate) const PERIOD: Duration = Duration::from_millis(50);
 pub(crate) const TRANSFERS: u64 = 200;
 /// An upload, its claim, its completion.
 const COMMANDS_PER_TRANSFER: f64 = 3.0;
 /// Heartbeat rate on the Raft lane, per follower.
 const HEARTBEATS_PER_S: f64 = 10.0;
-/// With entries to each follower, at the pace of a pipeline over a long link.
+/// Appends per second to each follower, at the rate of a pipeline over a long link.
 const APPENDS_PER_S: f64 = 200.0;
 /// Size of one transfer's log entries, sent to each follower.
 const ENTRIES_BYTES: f64 = 210.0;
-/// Around the entries: a message and its answer.
+/// The overhead of a message and its response, excluding the entries.
 const CALL_BYTES: f64 = 68.0;
 /// Bytes per transfer that a follower forwards to the primary, including the responses.
 const FORWARDED_BYTES: f64 = 400.0;
 
-/// A simulated disk takes up to so long for a sync.
+/// The maximum time that a simulated disk takes for a sync.
 pub(crate) struct Sync;
 
 impl Sync {
@@ -30,12 +30,12 @@ impl Sync {
 #[derive(Clone, Copy)]
 pub(crate) struct Shape {
     pub(crate) members: u64,
-    /// From one node to another.
+    /// The one-way delay between two nodes.
     pub(crate) one_way: Duration,
 }
 
 impl Shape {
-    /// More would make every commit wait for more disks.
+    /// More voters would make every commit wait for more disks.
     pub(crate) fn voters(self) -> u64 {
         self.members.min(5)
     }
@@ -52,8 +52,8 @@ impl Expected {
         let transfers_per_s = 1.0 / PERIOD.as_secs_f64();
         let commands_per_s = transfers_per_s * COMMANDS_PER_TRANSFER;
         let followers = (shape.members - 1) as f64;
-        // Each entry takes two messages: the one that brings it, and one that says that it is committed. Two are on their way
-        // to a follower at once, and one more each pace; what comes meanwhile goes with the next.
+        // Each entry needs two messages: one delivers it, and one reports that it is committed. Two messages can be in flight to a
+        // follower, plus one more per pacing interval. Entries that arrive in between go with the next message.
         let turn_s = 2.0 * shape.one_way.as_secs_f64() + Sync::LONGEST.as_secs_f64() / 2.0;
         let appends_per_s = (2.0 * commands_per_s).min(APPENDS_PER_S.max(2.0 / turn_s));
         let heartbeats_per_s = HEARTBEATS_PER_S.min(1.0 / turn_s);
@@ -68,7 +68,7 @@ impl Expected {
         }
     }
 
-    /// The model may be wrong by a third.
+    /// The model may be off by up to a third.
     pub(crate) fn contradictions(&self, measured: &Measured) -> impl Iterator<Item = String> {
         let pairs = [
             ("commit in ms", measured.commit_ms, self.commit_ms),

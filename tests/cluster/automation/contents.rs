@@ -1,4 +1,4 @@
-//! Steps that make new contents, checked with the programs of partners.
+//! Steps that produce new contents, checked with the tools that partners use.
 
 use anyhow::{Context, Result};
 
@@ -6,7 +6,7 @@ use super::{node_key, shell};
 use crate::common::{DEADLINE, PASSWORD, Scene};
 
 #[tokio::test]
-async fn gnupg_and_zip_are_understood_in_both_directions() -> Result<()> {
+async fn gnupg_and_zip_interoperate_in_both_directions() -> Result<()> {
     let (scene, home) = (Scene::automated(3, &[]).await?, tempfile::tempdir()?);
     let (folder, gpg) = (home.path(), "gpg --batch --trust-model always");
     scene.run("pgp generate ours --user-id 'Bank <bank@example.org>'").await?;
@@ -148,7 +148,7 @@ async fn memory_does_not_grow_with_the_file() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_step_whose_change_fits_no_entry_of_the_log_fails_once() -> Result<()> {
+async fn a_step_whose_change_is_too_large_for_a_log_entry_fails_once() -> Result<()> {
     let (folder, scene) = (tempfile::tempdir()?, Scene::automated(1, &[]).await?);
     let long = vec!["x".repeat(199); 20].join("/");
     scene.run(&format!("route set alice --step decompress --step 'move folder={long}'")).await?;

@@ -1,4 +1,4 @@
-//! Each kind of failure appears in each place that reports failures, and leaves it once an operator has settled it.
+//! Each kind of failure appears everywhere that failures are reported, and disappears once an operator has resolved it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
@@ -92,7 +92,7 @@ impl Places {
 }
 
 #[tokio::test]
-async fn each_kind_of_failure_is_a_failure_everywhere_until_it_is_settled() -> Result<()> {
+async fn each_kind_of_failure_is_reported_everywhere_until_it_is_resolved() -> Result<()> {
     let site = tempfile::tempdir()?;
     let (places, (_socket, port)) = (Places::start(site.path()).await?, closed_port()?);
     let scene = &places.scene;
@@ -127,7 +127,7 @@ async fn each_kind_of_failure_is_a_failure_everywhere_until_it_is_settled() -> R
     places.agree_on(&[&["refused", "lost1", "lost2", "unscanned"][..], &of_schedules].concat()).await?;
     assert!(scene.refusal("transfers resubmit 8").await?.contains("has no file"));
 
-    // The corrected routes, one decision for both unknown outcomes, and the release.
+    // Correct the routes, resolve both unknown outcomes with one decision, and release the quarantined file.
     scene.run("route set dead --step checksum").await?;
     scene.run(&format!("{pay} 'send site=bank name=FIXED-{{name}}.xml'")).await?;
     std::fs::write(site.path().join("in/statement"), "1")?;
@@ -151,7 +151,7 @@ async fn each_kind_of_failure_is_a_failure_everywhere_until_it_is_settled() -> R
 }
 
 #[tokio::test]
-async fn a_mail_server_that_is_down_hides_no_failure() -> Result<()> {
+async fn failures_stay_visible_while_the_mail_server_is_down() -> Result<()> {
     let (scene, (_socket, port)) = (Scene::automated(1, &[]).await?, closed_port()?);
     scene.run("param set EventQueue.retryDelayInterval 3600").await?;
     scene.run(&format!("integration set mail relay --server smtp://127.0.0.1:{port} from=files@example.org")).await?;

@@ -1,4 +1,4 @@
-//! Fetching and sending where the site needs care: wrong passwords, unreadable files, markers, and the probe.
+//! Fetching from and sending to difficult sites: wrong passwords, unreadable files, markers, and the probe.
 
 use anyhow::{Context, Result};
 use flotilla_local::wait_until;
@@ -59,7 +59,7 @@ async fn three_nodes_send_a_wrong_password_once_and_continue_with_the_new_one() 
 }
 
 #[tokio::test]
-async fn files_that_cannot_be_fetched_fail_one_run_and_hold_up_no_other() -> Result<()> {
+async fn unfetchable_files_fail_one_run_and_do_not_block_other_files() -> Result<()> {
     let (scene, sshd) = tokio::try_join!(Scene::automated(1, &[]), Sshd::start(""))?;
     set_site(&scene, &sshd, Sshd::PASSWORD).await?;
     let files =
@@ -101,7 +101,7 @@ async fn files_wait_for_their_markers_and_are_moved_with_them() -> Result<()> {
 }
 
 #[tokio::test]
-async fn the_probe_proposes_settings_with_which_a_file_arrives() -> Result<()> {
+async fn the_probe_proposes_settings_that_deliver_a_file() -> Result<()> {
     let restricted = Sshd::start("ForceCommand internal-sftp -P read,rename,posix-rename,stat,lstat,fstat");
     let (scene, usual, restricted) = tokio::try_join!(Scene::automated(1, &[]), Sshd::start(""), restricted)?;
     set_site(&scene, &usual, Sshd::PASSWORD).await?;

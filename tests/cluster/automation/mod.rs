@@ -1,8 +1,8 @@
-//! Transfers that run by themselves, against real servers.
+//! Automated transfers, against real servers.
 //!
 //! | file | subject |
 //! |---|---|
-//! | `routes` | selection, steps on names, the branch for failures, retention, export |
+//! | `routes` | selection, steps that change names, the failure branch, retention, export |
 //! | `contents` | archives, OpenPGP, programs, and their memory |
 //! | `sites` | schedules and monitors while nodes die |
 //! | `habits` | `fetch` and `send` against imitations of difficult servers |
@@ -45,7 +45,7 @@ impl Scene {
         Ok(scene)
     }
 
-    /// A command as it is typed in a shell.
+    /// Runs a command line as it would be typed in a shell.
     pub(crate) async fn run(&self, line: &str) -> Result<Value> {
         self.run_with_secret(line, "").await
     }
@@ -71,7 +71,7 @@ impl Scene {
         .await
     }
 
-    /// Uploads a file of alice and gives the failure of its route; empty if there is none.
+    /// Uploads a file as alice and returns the failure of its route, or an empty string.
     async fn process(&self, path: &str, body: impl Into<Vec<u8>>) -> Result<String> {
         let transfer = self.upload(0, "alice", path, body.into()).await?;
         Ok(self.ended(0, transfer).await?.failure.unwrap_or_default())

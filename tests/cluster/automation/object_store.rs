@@ -9,7 +9,7 @@ use super::object_keys;
 use crate::common::{DEADLINE, PASSWORD, Scene, flotilla};
 
 #[tokio::test]
-async fn large_files_move_to_the_store_and_its_loss_spares_local_copies() -> Result<()> {
+async fn large_files_move_to_the_store_and_local_copies_survive_its_loss() -> Result<()> {
     let (scene, moto) = tokio::try_join!(Scene::automated(3, &[]), Moto::start())?;
     let body: Vec<u8> = (0..300_000_u32).map(|at| (at % 251) as u8).collect();
     scene.add_bucket(&moto).await?;
@@ -19,7 +19,7 @@ async fn large_files_move_to_the_store_and_its_loss_spares_local_copies() -> Res
     let rule = "integration set store cold site=s3 larger_than=100kB keep_local";
     scene.run(&format!("{rule}=1h")).await?;
     scene.shows("integration show cold", "store: 2, only there: 0").await?;
-    // Damage is found before the nodes give up their copies.
+    // Damage is detected before the nodes drop their copies.
     for key in object_keys(&scene, &moto).await? {
         scene
             .run(&format!(

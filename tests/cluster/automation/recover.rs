@@ -1,4 +1,4 @@
-//! A recovery of files whose contents only an S3 server has.
+//! Recovery of files whose contents exist only on an S3 server.
 
 use anyhow::{Context, Result};
 use flotilla_test_servers::moto::Moto;
@@ -9,7 +9,7 @@ use crate::common::Scene;
 use crate::recover::{Attempt, missing};
 
 #[tokio::test]
-async fn a_recovery_downloads_objects_or_names_their_files() -> Result<()> {
+async fn recovery_downloads_objects_or_lists_the_affected_files() -> Result<()> {
     let (mut scene, moto) = tokio::try_join!(Scene::automated(1, &[]), Moto::start())?;
     let body: Vec<u8> = (0..300_000_u32).map(|at| (at % 251) as u8).collect();
     scene.add_bucket(&moto).await?;
@@ -19,7 +19,7 @@ async fn a_recovery_downloads_objects_or_names_their_files() -> Result<()> {
     scene.run("integration set store cold site=s3 larger_than=100kB keep_local=0s").await?;
     scene.shows("integration show cold", "only there: 2").await?;
     scene.run("integration remove cold").await?;
-    // Ids rise with time, so the first key is that of the first file.
+    // Ids increase over time, so the smallest key belongs to the first file.
     let key = object_keys(&scene, &moto).await?.into_iter().min().context("no object")?;
     scene.run(&format!("route set alice --step 'send site=s3 name={key} replaces' --step delete")).await?;
     assert_eq!(scene.process("junk", vec![7; body.len()]).await?, "");

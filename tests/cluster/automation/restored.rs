@@ -90,7 +90,7 @@ async fn the_history_in_the_database_has_each_record_once() -> Result<()> {
 }
 
 #[tokio::test]
-async fn the_objects_of_the_former_cluster_stay() -> Result<()> {
+async fn the_objects_of_the_former_cluster_are_kept() -> Result<()> {
     let (former, moto) = tokio::try_join!(Scene::automated(1, &[]), Moto::start())?;
     former.add_bucket(&moto).await?;
     former.process("large", vec![7; 200_000]).await?;

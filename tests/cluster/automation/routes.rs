@@ -1,4 +1,4 @@
-//! Several routes of one account, steps on names, failures, retention, and the exchange between clusters.
+//! Several routes on one account, steps that change names, failures, retention, and export to another cluster.
 
 use anyhow::Result;
 use flotilla_test_servers::smtp::{CLIENT_SECRET, SmtpServer, USER};
@@ -128,7 +128,7 @@ async fn retention_does_what_its_preview_shows() -> Result<()> {
 }
 
 #[tokio::test]
-async fn an_export_makes_another_cluster_equal() -> Result<()> {
+async fn an_export_reproduces_the_setup_on_another_cluster() -> Result<()> {
     let (test, production, folder) = (Scene::automated(1, &[]).await?, Scene::start(1).await?, tempfile::tempdir()?);
     let example = include_str!("../../../docs/examples/routes.toml")
         .replace("calendar = \"holidays\"", "calendar = \"holidays\", paused = true");

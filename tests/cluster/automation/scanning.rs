@@ -8,7 +8,7 @@ use super::shell;
 use crate::common::{PASSWORD, Scene};
 
 #[tokio::test]
-async fn nobody_gets_a_file_before_the_scanner_has_released_it() -> Result<()> {
+async fn a_file_cannot_be_downloaded_before_the_scanner_releases_it() -> Result<()> {
     let (mut scene, mut clamav) = tokio::try_join!(Scene::automated(3, &[]), ClamAv::start("MaxFileSize 2M"))?;
     let set = format!("integration set scanner av --server {}", clamav.icap_url("avscan"));
     assert!(scene.refusal("account set alice --hold-until-scanned av").await?.contains("no scanner av"));
@@ -56,7 +56,7 @@ async fn nobody_gets_a_file_before_the_scanner_has_released_it() -> Result<()> {
     assert_eq!(scene.process("marked", vec![1; 2000]).await?, "");
     scene.shows("transfers list", "not scanned: marked").await?;
 
-    // A member of a group has no hold of its own, and sends to a folder of alice.
+    // A group member without a hold of its own uploads to one of alice's folders.
     scene.partner("member", &[]).await?;
     scene.run("group set dealers --share orders=alice/orders=upload-only").await?;
     scene.run("account set member --group dealers").await?;

@@ -1,4 +1,4 @@
-//! Secrets with several parts from the command line to real servers, and changes that keep the other settings.
+//! Multi-part secrets, from the command line through to real servers, and changes that preserve the other settings.
 
 use anyhow::Result;
 use flotilla_test_servers::{nginx::Nginx, rsyslog::Rsyslog, sshd::Sshd, tinyproxy::Tinyproxy};
@@ -8,7 +8,7 @@ use super::shell;
 use crate::common::{Scene, binary};
 
 #[tokio::test]
-async fn a_site_gets_key_password_and_proxy_login_one_by_one() -> Result<()> {
+async fn key_password_and_proxy_login_of_a_site_can_be_set_separately() -> Result<()> {
     let (scene, sshd) = tokio::try_join!(Scene::start(1), Sshd::start("AuthenticationMethods publickey,password"))?;
     let proxy = Tinyproxy::start_with(sshd.port, "BasicAuth gate hush").await?;
     let folder = sshd.folder.path();
@@ -50,7 +50,7 @@ async fn webdav_and_syslog_get_a_client_certificate() -> Result<()> {
     let (folder, at) = (rsyslog.folder.path(), rsyslog.folder.path().display());
     let nginx = Nginx::start(&format!("ssl_verify_client on; ssl_client_certificate {at}/ca.pem;")).await?;
     std::fs::write(folder.join("nginx.pem"), nginx.certificate.pem())?;
-    // The server's certificate has no limits on its use, so it serves as a client's too.
+    // The server's certificate has no usage restrictions, so it also works as a client certificate.
     let forms = "cat server.pem server.key > client.pem
         openssl pkcs12 -export -in client.pem -passout pass:phrase -out client.p12";
     shell(folder, forms).await?;

@@ -25,7 +25,7 @@ async fn schedules(scene: &Scene) -> Result<Vec<ScheduleView>> {
     Ok(serde_json::from_value(scene.run("schedule list --account alice").await?)?)
 }
 
-/// Deliveries that a killed node has left uncertain are not at the site, so they are repeated.
+/// Retries the deliveries that a killed node left with an unknown outcome. They have not reached the site.
 async fn settle(scene: &Scene) -> Result<()> {
     scene.drained(0).await?;
     for event in scene.run("queue list --state outcome-unknown").await?["items"].as_array().context("no items")? {
@@ -53,7 +53,7 @@ async fn each_of_200_firings_delivers_once_while_nodes_die() -> Result<()> {
     add_sftp(&scene, &sshd, "").await?;
     scene.add_bucket(&moto).await?;
     scene.partner("bob", &[]).await?;
-    // A slow run must not be given up for its lost workers.
+    // A slow run must not be abandoned because it lost its workers.
     scene.run("param set EventQueue.poisonLimit 10").await?;
     scene.upload(0, "alice", "original", shell(&sshd.root, "seq 9000").await?).await?;
     let make = "--step command=sh --command-returns-files --command-argument -c --command-argument 'seq 9000 > $FLOTILLA_OUTPUT/f'";
@@ -112,7 +112,7 @@ async fn an_interrupted_delivery_continues_or_waits_for_an_operator() -> Result<
         let transfer = scene.upload(0, "alice", name, body.clone()).await?;
         let begun = format!("find . -name '{visible}' -size +0 | grep .");
         wait_until("the delivery begins", DEADLINE, async || shell(&sshd.root, &begun).await.map(Some)).await?;
-        // The attempt under way keeps its settings.
+        // The attempt in progress keeps its settings.
         add_sftp(&scene, &sshd, more).await?;
         if name == "taken" {
             std::fs::remove_file(sshd.root.join(name))?;
@@ -131,7 +131,7 @@ async fn an_interrupted_delivery_continues_or_waits_for_an_operator() -> Result<
 }
 
 #[tokio::test]
-async fn a_monitor_takes_complete_files_once_while_nodes_die() -> Result<()> {
+async fn a_monitor_fetches_each_complete_file_once_while_nodes_die() -> Result<()> {
     let folder = tempfile::tempdir()?;
     let mut scene = Scene::automated(3, &node_key("SITES_DIR", folder.path())).await?;
     scene.run("param set EventQueue.poisonLimit 10").await?;

@@ -72,7 +72,7 @@ async fn readers_miss_nothing_while_nodes_and_the_database_fail() -> Result<()> 
 }
 
 #[tokio::test]
-async fn a_stream_continues_behind_the_last_event() -> Result<()> {
+async fn a_stream_resumes_after_the_last_event() -> Result<()> {
     let scene = Scene::automated(1, &[]).await?;
     let (node, seen) =
         (&scene.cluster.nodes[0], scene.run("tracking list").await?["position"].as_u64().context("no position")?);

@@ -7,10 +7,10 @@ use fantoccini::key::Key;
 use super::Browser;
 
 const TABS_AT_A_TIME: usize = 20;
-/// More than any page has links and fields.
+/// More than the number of links and fields on any page.
 const TABS_MAX: usize = 300;
 
-/// Ignores the further presses of Tab once the focus is at the element, so that many can be sent together.
+/// Ignores further Tab presses once the element has the focus, so that many presses can be sent together.
 const STOP_AT: &str = "const wanted = arguments[0]; window.stopsAt ??= addEventListener('keydown', (event) => { \
     if (event.key === 'Tab' && document.activeElement.matches(window.wanted)) event.preventDefault(); }) ?? true; \
     window.wanted = wanted; return document.activeElement.matches(wanted);";
@@ -45,7 +45,7 @@ impl Browser {
         self.press(text.chars()).await
     }
 
-    /// Opens a page of the console's menu, which is folded on a telephone.
+    /// Opens a page from the console's menu, which is collapsed on a phone.
     pub(crate) async fn enter_menu(&self, page: &str) -> Result<()> {
         if self.run("return document.querySelector('.side nav').offsetParent === null").await? == true {
             self.type_into("#menu", " ").await?;

@@ -1,4 +1,4 @@
-//! Hosts with names, each in a network namespace of its own, whose name servers and addresses a test breaks.
+//! Named hosts, each in its own network namespace. Tests break their name servers and addresses.
 
 use std::net::{IpAddr, Ipv6Addr};
 use std::path::{Path, PathBuf};
@@ -18,14 +18,14 @@ const SERVER: u16 = 253;
 const SILENT: u16 = 252;
 /// A host that no packet reaches.
 pub(super) const NOWHERE: u16 = 99;
-/// `ip netns exec` puts the files of this folder in place of those in `/etc`.
+/// `ip netns exec` mounts the files in this folder over those in `/etc`.
 const FILES: &str = "/etc/netns";
 
 pub(super) struct Hosts {
-    /// Before the network, which cannot go while they run.
+    /// Declared before the network, which cannot be removed while the processes run.
     processes: Vec<Option<Child>>,
     pub(super) names: NameServer,
-    /// Takes questions and answers none.
+    /// Accepts queries and never answers.
     _silent: UdpSocket,
     dir: TempDir,
     pub(super) network: Namespaces,
@@ -77,13 +77,13 @@ impl Hosts {
         self.v4(SILENT)
     }
 
-    /// The name servers that all hosts ask, in this order.
+    /// Sets the name servers of all hosts, in this order.
     pub(super) fn ask(&self, servers: &[IpAddr]) -> Result<()> {
         let text: String = servers.iter().map(|server| format!("nameserver {server}\n")).collect();
         for number in 1..=self.processes.len() as u16 {
             let folder = self.files(number);
             std::fs::create_dir_all(&folder)?;
-            // Written in place: processes that run see it, too.
+            // Write in place, so that running processes see the change too.
             std::fs::write(folder.join("resolv.conf"), &text)?;
         }
         Ok(())
@@ -102,12 +102,12 @@ impl Hosts {
         Ok(())
     }
 
-    /// As if the node had never reached another one.
+    /// Clears the node's address cache, as if it had never reached another node.
     pub(super) fn forget_addresses(&self, number: u16) -> Result<()> {
         Ok(std::fs::remove_file(Path::new(&self.node_dir(number)).join("addresses.json"))?)
     }
 
-    /// Waits until the node has noted where it reached all the others.
+    /// Waits until the node has cached the addresses of all other nodes.
     pub(super) async fn knows_addresses(&self, number: u16) -> Result<()> {
         let file = Path::new(&self.node_dir(number)).join("addresses.json");
         let others: Vec<_> = (1..=self.processes.len() as u16).filter(|other| *other != number).collect();
@@ -132,15 +132,15 @@ impl Hosts {
         format!("{}/flotilla.toml", self.node_dir(number))
     }
 
-    /// Runs the program on a host, to its end.
+    /// Runs the program on a host and waits for it to exit.
     pub(super) async fn run(&self, number: u16, arguments: &[&str]) -> Result<Output> {
         let mut command = self.network.command(number, binary());
         command.args(arguments).stdin(Stdio::null());
-        // The name server of this test has to go on meanwhile.
+        // Do not block the runtime: this test's name server must keep answering.
         Ok(tokio::task::spawn_blocking(move || command.output()).await??)
     }
 
-    /// A command that has to succeed; gives its JSON.
+    /// Runs a command that must succeed, and returns its JSON output.
     pub(super) async fn command(&self, number: u16, arguments: &[&str]) -> Result<Value> {
         let output = self.run(number, &[arguments, &["--json"]].concat()).await?;
         if !output.status.success() {
@@ -149,12 +149,12 @@ impl Hosts {
         Ok(serde_json::from_slice(&output.stdout).unwrap_or_default())
     }
 
-    /// The same with a node of that host.
+    /// Like [`Self::command`], against that host's node.
     pub(super) async fn ask_node(&self, number: u16, arguments: &[&str]) -> Result<Value> {
         self.command(number, &[arguments, &["--config", &self.config(number)]].concat()).await
     }
 
-    /// Sets a node up under the name of its host, with all defaults, and waits until it serves. The first one makes the cluster.
+    /// Sets up a node with its host's name and default settings, and waits until it is ready. The first node creates the cluster.
     pub(super) async fn add_node(&mut self, number: u16) -> Result<()> {
         let (dir, name) = (self.node_dir(number), format!("n{number}.test"));
         let place = ["--dir", &dir, "--name", &name];
@@ -193,7 +193,7 @@ impl Hosts {
         self.ask_node(number, &["status", "--wait", "60"]).await.map(drop).with_context(|| self.log_tail(number))
     }
 
-    /// Waits until the cluster takes a change through this node.
+    /// Waits until the cluster accepts a change through this node.
     pub(super) async fn wait_change(&self, number: u16) -> Result<()> {
         let change = ["param", "set", "EventQueue.maxRetryCount", "6"];
         let changed =
@@ -201,7 +201,7 @@ impl Hosts {
         changed.await.map(drop).with_context(|| self.log_tail(number))
     }
 
-    /// All but node 1 die and come back, one after the other: each has to find the others again.
+    /// Kills and restarts every node except node 1, one after another. Each has to find the other nodes again.
     pub(super) async fn restart_others(&mut self) -> Result<()> {
         for number in 2..=self.processes.len() as u16 {
             self.kill(number)?;
@@ -227,7 +227,7 @@ impl Hosts {
 
 impl Drop for Hosts {
     fn drop(&mut self) {
-        // Nothing is left to tell when even this fails.
+        // There is nowhere to report an error during drop.
         for process in self.processes.iter_mut().flatten() {
             let _ = process.kill();
             let _ = process.wait();
@@ -242,7 +242,7 @@ fn v4(network: &Namespaces, number: u16) -> IpAddr {
     network.address(number.into()).into()
 }
 
-/// In a block of its own, as the IPv4 address is (RFC 4193).
+/// A unique local address (RFC 4193). Like the IPv4 address, it lies in this network's own block.
 fn v6(network: &Namespaces, number: u16) -> IpAddr {
     let [_, high, low, last] = network.address(number.into()).octets();
     Ipv6Addr::new(0xfd00, 0xf107, u16::from(high), u16::from(low), 0, 0, 0, u16::from(last)).into()

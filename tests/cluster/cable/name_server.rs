@@ -48,13 +48,13 @@ async fn serve(socket: UdpSocket, records: Records) {
     while let Ok((length, asker)) = socket.recv_from(&mut question).await {
         let answer = answer(&question[..length], &records.lock());
         if let Some(answer) = answer {
-            // An asker that is gone needs no answer.
+            // A client that is gone needs no answer.
             let _ = socket.send_to(&answer, asker).await;
         }
     }
 }
 
-/// `None`: this is no question.
+/// Returns `None` if the message is not a query.
 fn answer(question: &[u8], records: &BTreeMap<String, Vec<IpAddr>>) -> Option<Vec<u8>> {
     let (mut labels, mut at) = (Vec::new(), HEADER_BYTES);
     while let length @ 1.. = usize::from(*question.get(at)?) {
@@ -75,7 +75,7 @@ fn answer(question: &[u8], records: &BTreeMap<String, Vec<IpAddr>>) -> Option<Ve
     answer.extend([0x81, 0x80 | code, 0, 1, 0, found.len() as u8, 0, 0, 0, 0]);
     answer.extend(question.get(HEADER_BYTES..at + 5)?);
     for address in found {
-        // The name of the question, its type, class IN, valid for a second.
+        // A pointer to the question's name, its type, class IN, and a TTL of one second.
         answer.extend([0xc0, HEADER_BYTES as u8]);
         answer.extend(kind.to_be_bytes());
         answer.extend([0, 1, 0, 0, 0, 1, 0, address.len() as u8]);

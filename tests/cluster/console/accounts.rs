@@ -12,7 +12,7 @@ use crate::{partner, uploads};
 const HALF: usize = 200_000;
 
 #[tokio::test]
-async fn a_session_and_an_upload_of_a_partner_are_seen_and_ended() -> Result<()> {
+async fn a_partners_session_and_upload_can_be_viewed_and_ended() -> Result<()> {
     let scene = Scene::with_administrator(3, "administrator").await?;
     scene.partner("alice", &[]).await?;
     scene.converged().await?;
@@ -47,7 +47,7 @@ async fn a_session_and_an_upload_of_a_partner_are_seen_and_ended() -> Result<()>
         ensure!(answer.status() == StatusCode::NOT_FOUND, "node {} says {}", index + 1, answer.status());
     }
 
-    // The partner is not disturbed by that, but by this.
+    // Ending the upload leaves the partner logged in. Ending the session does not.
     alice.open(&partner::page(&scene, 2, "web/files/")).await?;
     alice.arrives_at("/web/files/").await?;
     browser.click("#sessions form button").await?;
@@ -64,11 +64,11 @@ async fn a_session_and_an_upload_of_a_partner_are_seen_and_ended() -> Result<()>
     browser.close().await
 }
 
-/// With rows in both tables, which [`super::every_page_is_for_everybody_in_light_and_dark`] does not see.
+/// Checks accessibility with rows in both tables, which [`super::every_page_is_accessible_in_light_and_dark_mode`] does not cover.
 async fn is_for_everybody(browser: &Browser, url: &str) -> Result<()> {
     for scheme in ["dark", "light"] {
         browser.looks(false, scheme).await?;
-        // Loaded again: on a page that is shown already, the colours of buttons are on their way for a moment.
+        // Reload, because on a page that is already shown the buttons' colours are briefly in transition.
         browser.open(url).await?;
         let barriers = browser.barriers().await?;
         ensure!(barriers.is_empty(), "{scheme}: {barriers:#?}");

@@ -57,7 +57,7 @@ async fn a_scanner_and_a_schedule_are_set_up_in_forms() -> Result<()> {
     browser.click("tbody button").await?;
     scene.shows("schedule show alice archive", "moved to old/<b>.exe").await?;
 
-    // A run that an operator discards has no page any more.
+    // A run that an operator has discarded no longer has a page.
     scene.run("schedule set alice empty --every 1h --paused --step 'select folder=none required'").await?;
     let event = scene.run("schedule run alice empty").await?["last_run"]["event"].clone();
     scene.shows("schedule show alice empty", "dead").await?;

@@ -1,4 +1,4 @@
-//! Certificates and CAs, made and brought from the browser.
+//! Creating and importing certificates and CAs in the browser.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -10,7 +10,7 @@ use super::{at, console};
 use crate::browser::Browser;
 use crate::common::{DEADLINE, Scene, flotilla};
 
-/// Waits until the browser has kept the whole of a file there.
+/// Waits until the browser has finished downloading a file into `folder`.
 async fn downloaded(folder: &Path, name: &str) -> Result<PathBuf> {
     let file = folder.join(name);
     wait_until(&format!("{name} is downloaded"), DEADLINE, async || {
@@ -35,7 +35,7 @@ async fn generate_shared(browser: &Browser, alias: &str) -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_certificate_is_made_on_one_node_and_carried_to_another() -> Result<()> {
+async fn a_certificate_is_created_on_one_node_and_imported_on_another() -> Result<()> {
     let scene = Scene::with_administrator(2, "administrator").await?;
     let folder = tempfile::tempdir()?;
     let browser = at(&scene, 0, "certificates").await?;
@@ -67,14 +67,14 @@ async fn a_certificate_is_made_on_one_node_and_carried_to_another() -> Result<()
     browser.choose("#import [name=node]", "2").await?;
     browser.click("#import button").await?;
     browser.arrives_at("/console/certificates/2/mesh-b").await?;
-    // Now that all have it, the nodes may show it each other.
+    // Now that all nodes have the certificate, they may present it to each other.
     scene.cluster.command(0, &["param", "set", "Cluster.Crypto.Alias", "mesh-b"]).await?;
     wait_until("both nodes show the new certificate", DEADLINE, async || {
         browser.open(&console(&scene, 0, "certificates/2/mesh-b")).await?;
         Ok(browser.has("h1 .badge.lead").await?.then_some(()))
     })
     .await?;
-    // The one in use is not revoked by mistake, nor deleted.
+    // The certificate in use cannot be deleted, or revoked by mistake.
     ensure!(!browser.has("form[action$=delete]").await?, "the certificate in use may be deleted");
     browser.click("form[action$=revoke] button").await?;
     browser.confirm().await?;
@@ -93,7 +93,7 @@ async fn a_certificate_is_revoked_and_deleted() -> Result<()> {
     let question = browser.confirm().await?;
     ensure!(question.contains("All nodes refuse it"), "{question}");
     browser.reads("[role=status]", "The certificate was revoked").await?;
-    // The node issues it anew at once; only what the page has shown is deleted.
+    // The node reissues the certificate immediately. Only the certificate that the page showed can be deleted.
     wait_until("the page shows the new one", DEADLINE, async || {
         browser.open(&console(&scene, 0, "certificates/1/spare")).await?;
         Ok((!browser.text_of("h1").await?.contains("revoked")).then_some(()))
@@ -109,7 +109,7 @@ async fn a_certificate_is_revoked_and_deleted() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_foreign_ca_is_trusted_and_no_longer() -> Result<()> {
+async fn an_external_ca_can_be_trusted_and_removed() -> Result<()> {
     let scene = Scene::with_administrator(1, "administrator").await?;
     let folder = tempfile::tempdir()?;
     let [node, pem] = ["other", "other.pem"].map(|name| folder.path().join(name).display().to_string());
@@ -140,7 +140,7 @@ async fn a_foreign_ca_is_trusted_and_no_longer() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_request_goes_to_a_foreign_ca_and_its_reply_comes_back() -> Result<()> {
+async fn a_request_is_signed_by_an_external_ca_and_the_reply_is_imported() -> Result<()> {
     let scene = Scene::with_administrator(1, "administrator").await?;
     let folder = tempfile::tempdir()?;
     let file = |name: &str| folder.path().join(name).display().to_string();

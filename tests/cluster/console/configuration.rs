@@ -1,4 +1,4 @@
-//! Values as a file.
+//! Exporting and importing parameter values as a file.
 
 use anyhow::{Result, ensure};
 
@@ -8,7 +8,7 @@ use crate::common::{DEADLINE, Scene};
 const RETRIES: &str = "EventQueue.maxRetryCount";
 
 #[tokio::test]
-async fn values_are_exported_compared_and_set_whole() -> Result<()> {
+async fn values_are_exported_compared_and_applied_together() -> Result<()> {
     let scene = Scene::with_administrator(3, "administrator").await?;
     scene.cluster.command(0, &["param", "set", RETRIES, "8"]).await?;
     scene.converged().await?;

@@ -1,4 +1,4 @@
-//! Forms that are refused, with and without the script, and filters of lists.
+//! Rejected forms, with and without JavaScript, and list filters.
 
 use anyhow::{Result, ensure};
 use serde_json::json;
@@ -32,7 +32,7 @@ async fn without_scripts_a_refused_form_keeps_its_input() -> Result<()> {
 }
 
 #[tokio::test]
-async fn errors_appear_at_their_fields_and_outlive_a_refresh() -> Result<()> {
+async fn errors_appear_next_to_their_fields_and_survive_a_refresh() -> Result<()> {
     let scene = Scene::with_administrator(1, "administrator").await?;
     scene.partner("alice", &["checksum"]).await?;
     let browser = at(&scene, 0, "routes/edit?account=alice").await?;
@@ -47,7 +47,7 @@ async fn errors_appear_at_their_fields_and_outlive_a_refresh() -> Result<()> {
     browser.find("[name='account.2'][aria-invalid]").await?;
     browser.picture("route-refused").await?;
 
-    // REST has another name for this field.
+    // This field has a different name in the REST API.
     browser.open(&console(&scene, 0, "accounts/alice")).await?;
     browser.fill("[name=bandwidth]", "0").await?;
     browser.click("#limits button").await?;
@@ -71,7 +71,7 @@ async fn errors_appear_at_their_fields_and_outlive_a_refresh() -> Result<()> {
 }
 
 #[tokio::test]
-async fn filters_take_local_times_parts_of_names_and_causes() -> Result<()> {
+async fn filters_accept_local_times_partial_names_and_causes() -> Result<()> {
     let scene = Scene::with_administrator(1, "operator").await?;
     let receiver = Receiver::start(0, Behaviour::Answer("404 Not Found"))?;
     scene.partner("medlab", &[&format!("webhook={}", receiver.url)]).await?;

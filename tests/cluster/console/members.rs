@@ -1,4 +1,4 @@
-//! Servers join and leave from the browser; their states are compared and repaired.
+//! Adding and removing servers in the browser, and comparing and repairing their states.
 
 use std::path::Path;
 
@@ -9,7 +9,7 @@ use super::{at, console};
 use crate::browser::Browser;
 use crate::common::{DEADLINE, Scene, flotilla};
 
-/// A server joins in `folder` by the command that the page shows; gives its configuration.
+/// Joins a server in `folder` with the command that the page shows, and returns its configuration.
 pub(super) async fn joined_by_page(scene: &Scene, browser: &Browser, folder: &Path) -> Result<String> {
     browser.open(&console(scene, 0, "cluster")).await?;
     browser.click("a[href$='cluster/add']").await?;
@@ -21,7 +21,7 @@ pub(super) async fn joined_by_page(scene: &Scene, browser: &Browser, folder: &Pa
     let (token, command) = (browser.text_of("#secret").await?, browser.text_of("#command").await?);
     let (line, _) = command.split_once('\n').context("the command has one line")?;
     ensure!(line.starts_with("flotilla join --name 127.0.0.1 --primary https://") && line.ends_with(&token), "{line}");
-    // A host of its own needs no ports; here three nodes share one.
+    // A node on its own host needs no port options, but here three nodes share one host.
     let ports = NodePorts::of(free_base_port(1)?, 1);
     let (dir, [cluster, admin, transfer]) = (
         folder.join("node").display().to_string(),
@@ -36,7 +36,7 @@ pub(super) async fn joined_by_page(scene: &Scene, browser: &Browser, folder: &Pa
 }
 
 #[tokio::test]
-async fn a_server_joins_with_the_command_that_was_shown_and_leaves_in_order() -> Result<()> {
+async fn a_server_joins_with_the_displayed_command_and_leaves_gracefully() -> Result<()> {
     let mut scene = Scene::with_administrator(2, "administrator").await?;
     let browser = at(&scene, 0, "cluster").await?;
     let folder = tempfile::tempdir()?;
@@ -71,7 +71,7 @@ async fn a_server_joins_with_the_command_that_was_shown_and_leaves_in_order() ->
 }
 
 #[tokio::test]
-async fn the_states_are_compared_and_one_is_made_anew() -> Result<()> {
+async fn node_states_are_compared_and_one_is_rebuilt() -> Result<()> {
     let scene = Scene::with_administrator(3, "administrator").await?;
     let browser = at(&scene, 1, "cluster/sync").await?;
     browser.click("form[action$=verify] button").await?;

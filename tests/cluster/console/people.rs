@@ -16,7 +16,7 @@ async fn log_in_as(browser: &Browser, name: &str, password: &str) -> Result<()> 
 }
 
 #[tokio::test]
-async fn an_administrator_is_made_shut_out_and_let_in() -> Result<()> {
+async fn an_administrator_is_created_disabled_and_enabled_again() -> Result<()> {
     let scene = Scene::with_administrator(3, "administrator").await?;
     let (ada, bob) = (at(&scene, 0, "administrators").await?, Browser::start().await?);
     ada.unfold().await?;
@@ -26,7 +26,7 @@ async fn an_administrator_is_made_shut_out_and_let_in() -> Result<()> {
     ada.click("#add button").await?;
     ada.arrives_at("/console/administrators/bob").await?;
     scene.converged().await?;
-    // The password that was given is good for another one only.
+    // The assigned password can only be used to set a new one.
     bob.open(&console(&scene, 1, "queue")).await?;
     log_in_as(&bob, "bob", "given to bob once").await?;
     bob.arrives_at("/console/password").await?;
@@ -98,7 +98,7 @@ async fn a_token_is_shown_once_and_revoked() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_client_certificate_is_registered_and_taken_away() -> Result<()> {
+async fn a_client_certificate_is_registered_and_removed() -> Result<()> {
     let scene = Scene::with_administrator(1, "administrator").await?;
     scene
         .cluster
@@ -129,7 +129,7 @@ async fn a_client_certificate_is_registered_and_taken_away() -> Result<()> {
     browser.reads("[role=status]", "The client certificate was added").await?;
     browser.picture("client-certificates").await?;
     assert_eq!(chosen.client(&scene)?.get(&url).send().await?.status(), StatusCode::OK);
-    // The first row is of the first name: ada's own.
+    // Rows are sorted by name, so the first one is ada's own.
     browser.click("form[action$='client-certificates/remove'] button").await?;
     let question = browser.confirm().await?;
     ensure!(question.contains("of ada") && question.contains("refused from now on"), "{question}");

@@ -1,4 +1,4 @@
-//! A route is written, tried without running it, and set.
+//! Editing a route, trying it in a dry run, and saving it.
 
 use anyhow::{Result, ensure};
 
@@ -6,13 +6,13 @@ use super::{at, console};
 use crate::common::Scene;
 use crate::receiver::{Behaviour, Receiver};
 
-/// A step of the form, which comes back changed after each button.
+/// The selector of a step in the form. The form is rendered again after each button press.
 fn step(place: usize) -> String {
     format!(".route li:nth-child({place}) h2")
 }
 
 #[tokio::test]
-async fn a_route_is_tried_on_a_file_before_it_is_set() -> Result<()> {
+async fn a_route_is_dry_run_on_a_file_before_it_is_saved() -> Result<()> {
     let scene = Scene::with_administrator(3, "administrator").await?;
     let receiver = Receiver::start(0, Behaviour::Answer("204 No Content"))?;
     scene.partner("alice", &[]).await?;
@@ -63,7 +63,7 @@ async fn a_route_is_tried_on_a_file_before_it_is_set() -> Result<()> {
     let request = receiver.requests().remove(0).to_lowercase();
     assert!(request.contains("flotilla-signature: sha256="), "{request}");
 
-    // Somebody else is quicker.
+    // Another administrator changes the route first.
     browser.click("tbody tr .actions a").await?;
     scene.cluster.command(0, &["route", "set", "alice", "--step", "log=other"]).await?;
     scene.converged().await?;
@@ -78,7 +78,7 @@ async fn a_route_is_tried_on_a_file_before_it_is_set() -> Result<()> {
 }
 
 #[tokio::test]
-async fn the_command_line_tries_a_route_as_well() -> Result<()> {
+async fn the_command_line_can_dry_run_a_route_too() -> Result<()> {
     let scene = Scene::start(1).await?;
     scene.partner("alice", &["checksum", "publish=alice:in"]).await?;
     let transfer = scene.upload(0, "alice", "in/a.txt", b"hello".to_vec()).await?;

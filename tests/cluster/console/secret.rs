@@ -1,4 +1,4 @@
-//! The cluster secret, changed and exported from the browser.
+//! Rotating and exporting the cluster secret in the browser.
 
 use anyhow::{Result, ensure};
 
@@ -8,7 +8,7 @@ use super::{at, console, log_in};
 use crate::common::{ADAS_PASSWORD, DEADLINE, Scene};
 
 #[tokio::test]
-async fn the_secret_is_changed_while_the_cluster_works() -> Result<()> {
+async fn the_secret_is_rotated_while_the_cluster_keeps_working() -> Result<()> {
     let scene = Scene::with_administrator(3, "administrator").await?;
     let before = scene.cluster.command(0, &["taeh", "show-fingerprint"]).await?;
     let before = before["fingerprint"].as_str().unwrap_or_default().to_owned();
@@ -24,7 +24,7 @@ async fn the_secret_is_changed_while_the_cluster_works() -> Result<()> {
         Ok((!now["rotation"]["finished_at"].is_null()).then_some(()))
     })
     .await?;
-    // A cookie that was not used meanwhile ended with the old one.
+    // A cookie that was not used during the rotation expires with the old secret.
     browser.open(&console(&scene, 1, "secret")).await?;
     if browser.path().await? == "/console/login" {
         log_in(&browser, ADAS_PASSWORD).await?;

@@ -1,4 +1,4 @@
-//! The procedure as a checklist.
+//! The setup procedure as a checklist.
 
 use std::process::{Child, Command, Stdio};
 
@@ -8,12 +8,12 @@ use super::members::joined_by_page;
 use super::{at, console};
 use crate::common::{Scene, binary};
 
-/// A server's process, killed when this goes.
+/// A server process, killed on drop.
 struct Process(Child);
 
 impl Drop for Process {
     fn drop(&mut self) {
-        // Nothing is left to tell when even this fails.
+        // There is nowhere to report an error during drop.
         let _ = self.0.kill();
         let _ = self.0.wait();
     }
@@ -26,7 +26,7 @@ fn run(config: &str) -> Result<Process> {
 }
 
 #[tokio::test]
-async fn three_servers_are_set_up_by_hand() -> Result<()> {
+async fn three_servers_are_set_up_manually() -> Result<()> {
     let scene = Scene::with_administrator(1, "administrator").await?;
     let browser = at(&scene, 0, "setup").await?;
     browser.reads("[data-live] .checklist li.warn", "There is only one node").await?;
@@ -38,7 +38,7 @@ async fn three_servers_are_set_up_by_hand() -> Result<()> {
     }
     browser.open(&console(&scene, 0, "setup")).await?;
     browser.reads("[data-live] .checklist:not(:has(.warn, .bad))", "3 nodes run").await?;
-    // The hosts are looked at when the page is opened: all servers are up by now.
+    // The hosts are checked when the page is opened. All servers are up by now.
     browser.open(&console(&scene, 0, "setup")).await?;
     browser.reads(".note", "15 of 15").await?;
     browser.reads(".checklist li.ok", "forward and reverse").await?;
@@ -50,13 +50,13 @@ async fn three_servers_are_set_up_by_hand() -> Result<()> {
 }
 
 #[tokio::test]
-async fn the_checklist_follows_what_is_done() -> Result<()> {
+async fn the_checklist_tracks_completed_steps() -> Result<()> {
     let scene = Scene::with_administrator(3, "operator").await?;
     let browser = at(&scene, 0, "setup").await?;
     browser.reads(".note", "15 of 15").await?;
     browser.reads(".checklist li.ok", "forward and reverse").await?;
     browser.picture("setup").await?;
-    // The page is not loaded again for this.
+    // The page updates without a reload.
     scene.cluster.command(1, &["tm", "stop", "2"]).await?;
     browser.reads(".checklist li.warn", "Stopped on").await?;
     browser.reads(".note", "14 of 15").await?;
@@ -72,7 +72,7 @@ async fn the_checklist_follows_what_is_done() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_server_alone_is_told_so() -> Result<()> {
+async fn the_checklist_points_out_a_single_server() -> Result<()> {
     let scene = Scene::with_administrator(1, "auditor").await?;
     let browser = at(&scene, 0, "setup").await?;
     browser.reads(".checklist li.warn", "An operator can open Diagnostics").await?;

@@ -7,7 +7,7 @@ use super::{at, console};
 use crate::common::{DEADLINE, Scene};
 
 #[tokio::test]
-async fn accounts_are_counted_and_the_last_hour_is_drawn_when_the_page_opens() -> Result<()> {
+async fn the_page_opens_with_account_totals_and_charts_of_the_last_hour() -> Result<()> {
     let mut scene = Scene::with_administrator(3, "auditor").await?;
     scene.partner("alice", &["checksum"]).await?;
     let transfer = scene.upload(1, "alice", "a.txt", vec![b'x'; 50_000]).await?;
@@ -22,7 +22,7 @@ async fn accounts_are_counted_and_the_last_hour_is_drawn_when_the_page_opens() -
     browser.fill("[name=account]", "nobody").await?;
     browser.click(".filter button").await?;
     browser.reads("main", "Nothing was sent in this period").await?;
-    // Three nodes, each with its chart, before any script has had time to draw: it comes with the page.
+    // The charts of all three nodes are part of the page, so they are there before any script has run.
     wait_until("the page shows charts", DEADLINE, async || {
         browser.open(&console(&scene, 0, "statistics")).await?;
         Ok(browser.has(".charts .chart:nth-child(3) path.line-1[d*=M]").await?.then_some(()))
@@ -31,7 +31,7 @@ async fn accounts_are_counted_and_the_last_hour_is_drawn_when_the_page_opens() -
     browser.picture("statistics-charts").await?;
     let label = browser.find("[data-live] .chart svg").await?.attr("aria-label").await?.unwrap_or_default();
     ensure!(label.starts_with("CPU in the last 7 days.") && label.contains("now "), "{label}");
-    // A node that was started anew draws what the others have seen of the queue.
+    // A restarted node draws the queue history that the other nodes have recorded.
     scene.cluster.nodes[0].kill()?;
     scene.cluster.start_node(0)?;
     scene.cluster.wait_ready(0).await?;
@@ -39,7 +39,7 @@ async fn accounts_are_counted_and_the_last_hour_is_drawn_when_the_page_opens() -
     browser.open(&console(&scene, 0, "queue")).await?;
     ensure!(browser.has(".chart path.line-1[d*=M]").await?, "{}", browser.text().await?);
     browser.picture("queue-charts").await?;
-    // And one that is away is named.
+    // The page names a node that is down.
     scene.cluster.nodes[2].kill()?;
     browser.open(&console(&scene, 0, "statistics")).await?;
     browser.reads("main", "did not answer").await?;

@@ -1,4 +1,4 @@
-//! The tasks of an operator's day, each as short as it can be.
+//! An operator's daily tasks, each done in as few steps as possible.
 
 use std::time::{Duration, Instant};
 
@@ -16,7 +16,7 @@ async fn press(browser: &Browser, keys: &str) -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_lost_file_is_found_by_its_name_and_a_group_is_retried_at_once() -> Result<()> {
+async fn a_lost_file_is_found_by_name_and_a_group_is_retried_together() -> Result<()> {
     let scene = Scene::with_administrator(3, "operator").await?;
     let receiver = Receiver::start(0, Behaviour::Answer("404 Not Found"))?;
     scene.partner("alice", &["checksum", &format!("webhook={}", receiver.url)]).await?;
@@ -29,7 +29,7 @@ async fn a_lost_file_is_found_by_its_name_and_a_group_is_retried_at_once() -> Re
     .await?;
     let browser = at(&scene, 2, "log").await?;
     browser.reads(".tally", "3").await?;
-    // A part of the name, from any page, without the mouse.
+    // Search for part of the name, from any page, without the mouse.
     browser.run("document.getElementById('main').focus()").await?;
     press(&browser, "/").await?;
     press(&browser, "ARCH\n").await?;
@@ -38,7 +38,7 @@ async fn a_lost_file_is_found_by_its_name_and_a_group_is_retried_at_once() -> Re
     browser.picture("search").await?;
     browser.click("[aria-labelledby=files] tbody a").await?;
     browser.reads("main", "404").await?;
-    // The receiver has the checksum's result already: only what failed is done again.
+    // The checksum step has already succeeded, so only the failed step is repeated.
     browser.reads("main form button", "Retry from step 2").await?;
     browser.picture("file-failed").await?;
 
@@ -56,7 +56,7 @@ async fn a_lost_file_is_found_by_its_name_and_a_group_is_retried_at_once() -> Re
 }
 
 #[tokio::test]
-async fn unclear_deliveries_are_decided_together_and_failed_files_get_the_corrected_route() -> Result<()> {
+async fn unknown_outcomes_are_resolved_in_bulk_and_failed_files_get_the_fixed_route() -> Result<()> {
     let scene = Scene::with_administrator(1, "operator").await?;
     let receiver = Receiver::start(0, Behaviour::HangUp)?;
     let steps = ["rename name=PAY-{name}", &format!("webhook={}", receiver.url)];
@@ -99,16 +99,16 @@ async fn unclear_deliveries_are_decided_together_and_failed_files_get_the_correc
 }
 
 #[tokio::test]
-async fn a_partner_is_added_with_a_drawn_password_and_logs_in_with_it() -> Result<()> {
+async fn a_partner_is_added_with_a_generated_password_and_logs_in_with_it() -> Result<()> {
     let scene = Scene::with_administrator(1, "administrator").await?;
-    // On a telephone, in the dark.
+    // On a phone, in dark mode.
     let browser = at(&scene, 0, "overview").await?;
     browser.looks(true, "dark").await?;
     browser.click("a[href='/console/new-partner']").await?;
     browser.fill("[name=name]", "nordic wind").await?;
     browser.fill("[name=quota_mb]", "a lot").await?;
     browser.click("main form button").await?;
-    // All errors at once, each at its field, and nothing is typed twice.
+    // All errors are shown together, each next to its field, and the input is preserved.
     browser.reads("label:has([name=name]) .error", "etters").await?;
     browser.reads("label:has([name=quota_mb]) .error", "").await?;
     browser.picture("partner-refused").await?;
@@ -132,11 +132,11 @@ async fn a_partner_is_added_with_a_drawn_password_and_logs_in_with_it() -> Resul
 }
 
 #[tokio::test]
-async fn a_dead_node_is_told_on_every_open_page() -> Result<()> {
+async fn a_dead_node_is_reported_on_every_open_page() -> Result<()> {
     let mut scene = Scene::with_administrator(3, "operator").await?;
     let browser = at(&scene, 0, "accounts").await?;
     browser.reads("#health summary", "Healthy").await?;
-    // A busy machine may delay one try.
+    // A busy machine may delay one attempt.
     let mut times = Vec::new();
     loop {
         let begun = Instant::now();
@@ -165,7 +165,7 @@ async fn a_dead_node_is_told_on_every_open_page() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_setting_takes_units_and_a_chart_is_read_by_keyboard() -> Result<()> {
+async fn a_setting_accepts_units_and_a_chart_can_be_read_by_keyboard() -> Result<()> {
     let scene = Scene::with_administrator(1, "administrator").await?;
     let browser = at(&scene, 0, "parameters/EventQueue.retryDelayInterval").await?;
     browser.fill("[name=value]", "2 minutes").await?;

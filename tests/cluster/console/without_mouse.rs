@@ -1,4 +1,4 @@
-//! The usual tasks of operators and partners by keyboard alone: on a desktop and a telephone, light and dark.
+//! Common operator and partner tasks using only the keyboard, on a desktop and a phone, in light and dark mode.
 
 use anyhow::{Result, ensure};
 use flotilla_local::wait_until;
@@ -19,7 +19,7 @@ struct Day {
 }
 
 impl Day {
-    /// Waits for the result of a task, and keeps a picture of it.
+    /// Waits for the result of a task, and saves a screenshot of it.
     async fn sees(&self, task: &str, css: &str, text: &str) -> Result<()> {
         self.browser.reads(css, text).await?;
         self.browser.picture(&format!("task-{task}-{}", self.look)).await?;
@@ -102,7 +102,7 @@ impl Day {
         self.log_in("carol", PASSWORD).await?;
         let sent = folder.path().join("report.csv");
         std::fs::write(&sent, "1;2")?;
-        // The dialog for files belongs to the operating system.
+        // The file picker belongs to the operating system.
         browser.tab_to("[name=file]").await?;
         browser.choose_file("[name=file]", &sent).await?;
         self.sees("send", "#files", "report.csv").await?;
@@ -144,21 +144,21 @@ async fn a_day(is_narrow: bool, scheme: &'static str) -> Result<()> {
 }
 
 #[tokio::test]
-async fn on_a_desktop_in_light_colours() -> Result<()> {
+async fn keyboard_tasks_work_on_a_desktop_in_light_mode() -> Result<()> {
     a_day(false, "light").await
 }
 
 #[tokio::test]
-async fn on_a_desktop_in_dark_colours() -> Result<()> {
+async fn keyboard_tasks_work_on_a_desktop_in_dark_mode() -> Result<()> {
     a_day(false, "dark").await
 }
 
 #[tokio::test]
-async fn on_a_telephone_in_light_colours() -> Result<()> {
+async fn keyboard_tasks_work_on_a_phone_in_light_mode() -> Result<()> {
     a_day(true, "light").await
 }
 
 #[tokio::test]
-async fn on_a_telephone_in_dark_colours() -> Result<()> {
+async fn keyboard_tasks_work_on_a_phone_in_dark_mode() -> Result<()> {
     a_day(true, "dark").await
 }

@@ -1,4 +1,4 @@
-//! Work that stops, work that is done again, and dead letters by the dozen.
+//! Draining work, resubmitting files, and changing dead letters in bulk.
 
 use anyhow::{Result, ensure};
 
@@ -7,7 +7,7 @@ use crate::common::Scene;
 use crate::receiver::{Behaviour, Receiver};
 
 #[tokio::test]
-async fn a_drain_is_counted_down() -> Result<()> {
+async fn a_drain_shows_a_countdown() -> Result<()> {
     let scene = Scene::with_administrator(1, "operator").await?;
     let receiver = Receiver::start(0, Behaviour::Hold)?;
     scene.partner("alice", &[]).await?;
@@ -85,7 +85,7 @@ async fn dead_letters_are_counted_before_they_are_changed() -> Result<()> {
     let browser = at(&scene, 1, "queue/events?state=dead&account=alice").await?;
     browser.click("a[href*='deed=discard']").await?;
     browser.reads(".count", "5 events").await?;
-    // Another comes to fit while somebody thinks: the question is asked anew.
+    // Another event starts to match while the prompt is open, so the console asks again.
     scene.upload(2, "alice", "late.txt", b"hello".to_vec()).await?;
     dead(7).await?;
     browser.click("button.danger").await?;

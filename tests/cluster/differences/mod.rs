@@ -1,10 +1,10 @@
-//! The same requests to Flotilla and to the servers that partners know. A difference fails the test unless `known.py` lists it.
+//! Sends the same requests to Flotilla and to the servers that partners use. A difference fails the test unless `known.py` lists it.
 //!
 //! | file | subject |
 //! |---|---|
 //! | `cases.py` | the commands, requests and names |
 //! | `known.py` | the differences that remain, with their reasons |
-//! | `compare.py` | runs the cases on two servers, and judges |
+//! | `compare.py` | runs the cases on two servers, and compares the results |
 //! | `ftp.py`, `sftp.py` | clients that send a case as it is written |
 //!
 //! `CASES=REGEX` runs only the cases that match, and prints both outcomes of each.
@@ -21,7 +21,7 @@ use crate::common::{PASSWORD, Scene};
 
 const ACCOUNT: &str = "bank";
 const TIMEOUT: Duration = Duration::from_secs(300);
-/// Files in the folders where rights are missing. `compare.py` gives the other server the same.
+/// Files in the folders where rights are missing. `compare.py` gives the other server the same files.
 const PROTECTED: [&str; 2] = ["closed/file", "readonly/file"];
 
 /// Runs `compare.py` with these arguments against a new node.

@@ -1,11 +1,11 @@
-//! People of the company's own directory log in: the real servers, partners with their clients, administrators.
+//! Logins of partners and administrators from a company directory, tested with real servers and clients.
 //!
 //! | file | subject |
 //! |---|---|
-//! | `slapd` | an OpenLDAP server of the test |
-//! | `openldap` | logins of partners and administrators, groups in groups, keys, people who leave |
+//! | `slapd` | the OpenLDAP test server |
+//! | `openldap` | logins of partners and administrators, nested groups, keys, removed users |
 //! | `sign_on` | an OpenID provider, in a browser |
-//! | `samba` | a domain controller in a network namespace of its own |
+//! | `samba` | a domain controller in its own network namespace |
 
 mod openldap;
 mod samba;

@@ -1,4 +1,4 @@
-//! Partners and administrators of an OpenLDAP server.
+//! Partners and administrators from an OpenLDAP server.
 
 use anyhow::{Context, Result};
 use flotilla_local::wait_until;
@@ -9,7 +9,7 @@ use crate::common::{DEADLINE, Scene};
 
 async fn connect(scene: &Scene, slapd: &Slapd) -> Result<()> {
     let (server, ca) = (format!("ldap://127.0.0.1:{}", slapd.port), text(&slapd.certificate()));
-    // The first server is none.
+    // The first server in the list is down.
     let arguments = [
         "integration",
         "set-directory",
@@ -40,10 +40,10 @@ pub(super) async fn log_in(scene: &Scene, node: usize, name: &str, password: &st
 }
 
 #[tokio::test]
-async fn people_of_a_directory_log_in_until_it_shuts_them_out() -> Result<()> {
+async fn directory_users_can_log_in_until_the_directory_locks_them_out() -> Result<()> {
     let groups: [(&str, &[&str]); 3] = [
         ("partners", &[&dn_of("ann"), &dn_of("bob"), &dn_of("carol")]),
-        // A group in a group.
+        // A nested group.
         ("all-partners", &[&group_dn("partners")]),
         ("ops", &[&dn_of("olga")]),
     ];
@@ -55,11 +55,11 @@ async fn people_of_a_directory_log_in_until_it_shuts_them_out() -> Result<()> {
     command(&["param", "set", "Directories.refreshInterval", "10"]).await?;
     connect(&scene, &slapd).await?;
 
-    // Every node gets in at the server that is there, and says so of the other one.
+    // Every node logs in to the running server and reports a failure for the other one.
     let checks = command(&["integration", "test", "corp"]).await.unwrap_err().to_string();
     assert!(checks.contains("3 of 6 logins failed at corp, the first from node 1: "), "{checks}");
 
-    // The account comes with the first login, through any node.
+    // The account is created at the first login, through any node.
     assert_eq!(log_in(&scene, 1, "ann", "pw-ann").await?, StatusCode::OK);
     assert_eq!(log_in(&scene, 2, "ANN", "pw-ann").await?, StatusCode::OK);
     let ann = command(&["account", "show", "ann"]).await?;
@@ -70,7 +70,7 @@ async fn people_of_a_directory_log_in_until_it_shuts_them_out() -> Result<()> {
         assert_eq!(log_in(&scene, 0, name, password).await?, StatusCode::UNAUTHORIZED, "{name} {password}");
     }
 
-    // Guesses stop before the directory would lock the person.
+    // Password guesses are blocked before the directory would lock the user.
     for _ in 0..2 {
         assert_eq!(log_in(&scene, 0, "bob", "guess").await?, StatusCode::UNAUTHORIZED);
     }
@@ -78,7 +78,7 @@ async fn people_of_a_directory_log_in_until_it_shuts_them_out() -> Result<()> {
     scene.converged().await?;
     assert_eq!(log_in(&scene, 2, "bob", "guess").await?, StatusCode::TOO_MANY_REQUESTS);
 
-    // Administrators, with the role of their group.
+    // Administrators get the role of their group.
     let status = async |name: &str, password: &str| {
         let url = format!("{}/api/v2.0/accounts", scene.cluster.nodes[1].admin_url());
         anyhow::Ok(scene.cluster.client().get(url).basic_auth(name, Some(password)).send().await?.status())
@@ -90,13 +90,13 @@ async fn people_of_a_directory_log_in_until_it_shuts_them_out() -> Result<()> {
     let olga = people.as_array().context("no list")?.iter().find(|row| row["name"] == "olga").context("no olga")?;
     assert_eq!(olga["role"], "operator");
 
-    // Without the directory, those who have just logged in go on, and nothing else was checked.
+    // While the directory is down, logins that need it are unavailable, but local accounts still work.
     slapd.stop();
     assert_eq!(log_in(&scene, 0, "dave", "pw-dave").await?, StatusCode::SERVICE_UNAVAILABLE);
     assert_eq!(log_in(&scene, 0, "carol", crate::common::PASSWORD).await?, StatusCode::OK, "a local account");
     slapd.run().await?;
 
-    // A person whom the directory locks loses access, with a key too.
+    // A user whom the directory locks loses access, even with a key.
     slapd.modify(&dn_of("ann"), "add: pwdAccountLockedTime\npwdAccountLockedTime: 000001010000Z\n")?;
     slapd.modify(&group_dn("ops"), "replace: member\nmember: uid=dave,ou=people,dc=example,dc=org\n")?;
     wait_until("they are shut out", DEADLINE, async || {
@@ -111,7 +111,7 @@ async fn people_of_a_directory_log_in_until_it_shuts_them_out() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_key_of_the_directory_opens_sftp() -> Result<()> {
+async fn an_ssh_key_from_the_directory_works_for_sftp() -> Result<()> {
     let slapd = Slapd::start(&["ann"], &[("all-partners", &[&dn_of("ann")])]).await?;
     let (scene, folder) = (Scene::start(1).await?, tempfile::tempdir()?);
     let refused = connect(&scene, &slapd).await.unwrap_err().to_string();

@@ -1,4 +1,4 @@
-//! Active Directory, as Samba speaks it: a domain controller in a network namespace of its own, since it wants the usual ports.
+//! Active Directory, as implemented by Samba. The domain controller has its own network namespace because it needs the standard ports.
 
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
@@ -17,7 +17,7 @@ const ADMINISTRATOR: &str = "Passw0rd.Test1";
 const PEOPLE: &str = "CN=Users,DC=flotilla,DC=test";
 
 struct DomainController {
-    /// Before the network, which cannot go while it runs.
+    /// Declared before the network, which cannot be removed while the process runs.
     process: Child,
     folder: TempDir,
     network: Namespaces,
@@ -84,7 +84,7 @@ impl DomainController {
 }
 
 #[tokio::test]
-async fn people_of_an_active_directory_log_in() -> Result<()> {
+async fn active_directory_users_can_log_in() -> Result<()> {
     let controller = DomainController::start().await?;
     let scene = Scene::start(1).await?;
     scene.cluster.command(0, &["param", "set", "Directories.refreshInterval", "10"]).await?;
@@ -119,7 +119,7 @@ async fn people_of_an_active_directory_log_in() -> Result<()> {
         ("bob@flotilla.test", PASSWORD, StatusCode::OK),
         ("alice", "Partner.Pw2", StatusCode::UNAUTHORIZED),
         ("alice", "", StatusCode::UNAUTHORIZED),
-        // In no group of partners.
+        // Carol is not in any partner group.
         ("carol", PASSWORD, StatusCode::UNAUTHORIZED),
     ] {
         assert_eq!(log_in(&scene, 0, name, password).await?, expected, "{name} {password}");
@@ -138,7 +138,7 @@ async fn people_of_an_active_directory_log_in() -> Result<()> {
         }
     }
 
-    // Disabled, she loses her access until she is enabled again.
+    // While Alice is disabled, she has no access.
     controller.tool(&["user", "disable", "alice"])?;
     wait_until("she is shut out", DEADLINE, async || {
         Ok((log_in(&scene, 0, "alice", PASSWORD).await? == StatusCode::UNAUTHORIZED).then_some(()))

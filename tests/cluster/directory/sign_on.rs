@@ -65,7 +65,7 @@ impl Provider {
     }
 }
 
-/// The provider asks for the password, then whether the server may know who it is.
+/// The provider asks for the password, and then for consent to share the user's identity.
 async fn log_in(browser: &Browser, name: &str) -> Result<()> {
     browser.click("a[href*='/sso/corp']").await?;
     browser.fill("[name=login]", name).await?;
@@ -75,7 +75,7 @@ async fn log_in(browser: &Browser, name: &str) -> Result<()> {
     browser.click("button[type=submit]").await
 }
 
-/// A cluster whose people log in at a provider.
+/// A cluster whose users log in through a provider.
 async fn signing_on(nodes: u16, is_like_ad_fs: bool) -> Result<(Scene, Provider)> {
     let scene = Scene::start(nodes).await?;
     let provider = Provider::start(&scene, is_like_ad_fs).await?;
@@ -103,9 +103,9 @@ async fn signing_on(nodes: u16, is_like_ad_fs: bool) -> Result<(Scene, Provider)
 }
 
 #[tokio::test]
-async fn people_log_in_at_the_companys_provider_and_out_again() -> Result<()> {
+async fn users_log_in_and_out_through_the_companys_provider() -> Result<()> {
     let (scene, provider) = signing_on(2, false).await?;
-    // An administrator comes to the page that was wanted.
+    // An administrator lands on the requested page.
     let olga = Browser::start().await?;
     let console = |node: usize, page: &str| format!("{}/console/{page}", scene.cluster.nodes[node].admin_url());
     olga.open(&console(0, "queue")).await?;
@@ -113,7 +113,7 @@ async fn people_log_in_at_the_companys_provider_and_out_again() -> Result<()> {
     olga.arrives_at("/console/queue").await?;
     olga.reads("body", "olga").await?;
 
-    // A partner; and somebody who is neither.
+    // A partner, and a user who is neither a partner nor an administrator.
     let ann = Browser::start().await?;
     let page = format!("{}/web/login", scene.cluster.nodes[1].transfer_url());
     ann.open(&page).await?;
@@ -156,7 +156,7 @@ async fn another_node_finishes_a_login_and_a_logout_ends_at_the_provider() -> Re
     olga.fill("[name=password]", "any").await?;
     olga.click("button[type=submit]").await?;
     olga.reads("body", "Authorize").await?;
-    // The way back leads to a node that is no more. A load balancer would send the browser to another one.
+    // The redirect leads to a node that is down. A load balancer would send the browser to another node.
     scene.cluster.nodes[0].kill()?;
     // The browser cannot open the page.
     let _ = olga.click("button[type=submit]").await;
@@ -172,7 +172,7 @@ async fn another_node_finishes_a_login_and_a_logout_ends_at_the_provider() -> Re
     .await?;
     olga.reads("body", "olga").await?;
 
-    // A partner's page has the same way out.
+    // The partner page has the same logout.
     let ann = Browser::start().await?;
     ann.open(&format!("{}/web/login", scene.cluster.nodes[1].transfer_url())).await?;
     log_in(&ann, "o'brien").await?;

@@ -1,4 +1,4 @@
-//! An OpenLDAP server with people, groups in groups, a password policy and TLS.
+//! An OpenLDAP server with users, nested groups, a password policy and TLS.
 
 use std::net::{TcpListener, TcpStream};
 use std::path::Path;
@@ -45,7 +45,7 @@ overlay ppolicy
 ppolicy_default cn=policy,dc=example,dc=org
 ";
 
-/// As the `openssh-lpk` schema has it.
+/// The definitions from the `openssh-lpk` schema.
 const KEYS: &str = "attributetype ( 1.3.6.1.4.1.24552.500.1.1.1.13 NAME 'sshPublicKey' EQUALITY octetStringMatch SYNTAX 1.3.6.1.4.1.1466.115.121.1.40 )
 objectclass ( 1.3.6.1.4.1.24552.500.1.1.2.0 NAME 'ldapPublicKey' SUP top AUXILIARY MAY ( sshPublicKey $ uid ) )
 ";
@@ -71,7 +71,7 @@ ou: people
 ";
 
 impl Slapd {
-    /// People with the password `pw-NAME`, and groups with their members.
+    /// Starts a server with these users (password `pw-NAME`) and these groups and members.
     pub(super) async fn start(people: &[&str], groups: &[(&str, &[&str])]) -> Result<Self> {
         let folder = tempfile::tempdir()?;
         let path = folder.path().display().to_string();
@@ -108,7 +108,7 @@ impl Slapd {
         Ok(slapd)
     }
 
-    /// Starts it again on its port.
+    /// Restarts the server on the same port.
     pub(super) async fn run(&mut self) -> Result<()> {
         let mut command = Command::new("/usr/sbin/slapd");
         command.args(["-d", "0", "-f", "slapd.conf", "-h", &format!("ldap://127.0.0.1:{}", self.port)]);
@@ -132,7 +132,7 @@ impl Slapd {
         self.folder.path().join("cert.pem")
     }
 
-    /// Changes an entry, in LDIF behind its first line.
+    /// Modifies an entry. `change` is the LDIF that follows the entry's header.
     pub(super) fn modify(&self, dn: &str, change: &str) -> Result<()> {
         let file = self.folder.path().join("change.ldif");
         std::fs::write(&file, format!("dn: {dn}\nchangetype: modify\n{change}\n"))?;
@@ -157,7 +157,6 @@ pub(super) fn succeed(command: &mut Command) -> Result<()> {
     Ok(())
 }
 
-/// The path as text.
 pub(super) fn text(path: &Path) -> String {
     path.display().to_string()
 }

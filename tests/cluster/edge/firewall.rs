@@ -64,7 +64,7 @@ impl Zones {
         command
     }
 
-    /// Replaces the firewall of a host by one that drops new connections from these hosts.
+    /// Replaces a host's firewall with one that drops new connections from these hosts.
     async fn shut_out(&self, host: u16, from: &[u16]) -> Result<()> {
         let mut rules =
             "add table inet firewall; add chain inet firewall input { type filter hook input priority 0; }; \
@@ -146,7 +146,7 @@ impl Zones {
         Ok(SlowUploads { name, location, clients })
     }
 
-    /// A node that survives keeps all that it has received. Of a dead node, only acknowledged parts remain.
+    /// A surviving node keeps everything that it received. If the node dies, only the acknowledged parts remain.
     async fn resume(&self, browser: &Browser, uploads: SlowUploads, node_survived: bool) -> Result<()> {
         let SlowUploads { name, location, clients } = uploads;
         for mut client in clients {
@@ -192,7 +192,7 @@ async fn all_connected(scene: &Scene, edge: usize) -> Result<()> {
 }
 
 #[tokio::test]
-async fn uploads_outlive_each_edge_and_node_with_no_cable_open_inwards() -> Result<()> {
+async fn uploads_survive_each_edge_and_node_failure_with_no_inbound_cable() -> Result<()> {
     let network = Arc::new(Namespaces::make(OUTSIDE, false)?);
     let mut scene = Scene::start_in(&network, 3).await?;
     let content = (0..FILE_BYTES).map(|at| (at / 7 + at % 251) as u8).collect();
@@ -223,7 +223,7 @@ async fn uploads_outlive_each_edge_and_node_with_no_cable_open_inwards() -> Resu
     }
 
     for (index, host) in INSIDE.into_iter().enumerate() {
-        // Until the uploads run, the Edge has only the node that is going to die.
+        // Until the uploads are running, the Edge is connected only to the node that will be killed.
         let others: Vec<u16> = INSIDE.into_iter().filter(|other| *other != host).collect();
         zones.shut_out(DMZ[0], &others).await?;
         edges[0].restart()?;

@@ -1,4 +1,4 @@
-//! An Edge is managed from inside: ports, networks, limits and keys.
+//! Managing an Edge from the internal network: ports, networks, limits and keys.
 
 use anyhow::{Context, Result, ensure};
 use flotilla_local::wait_until;
@@ -9,7 +9,7 @@ use tokio::time::timeout;
 use super::{ACCOUNT, Edge, reports};
 use crate::common::{DEADLINE, Scene};
 
-/// Runs `flotilla edge VERB NAME …`. The settings are in force afterwards, because a test delivers them.
+/// Runs `flotilla edge VERB NAME …`. The settings are in effect afterwards, because testing the Edge delivers them.
 pub(super) async fn change(scene: &Scene, arguments: &[&str]) -> Result<()> {
     scene.cluster.command(0, &[&["edge"], arguments].concat()).await?;
     scene.cluster.command(0, &["integration", "test", arguments[1]]).await.map(drop)

@@ -18,7 +18,7 @@ use crate::common::{DEADLINE, PASSWORD, Scene, binary};
 
 const ACCOUNT: &str = "bank";
 
-/// A host in a network of its own; `None` is this machine.
+/// A host in its own network namespace. `None` is this machine.
 type Host = Option<(Arc<Namespaces>, u16)>;
 
 struct Edge {
@@ -61,7 +61,7 @@ impl Edge {
         Ok(edge)
     }
 
-    /// As an administrator sets one up: a command in the DMZ, one in the cluster.
+    /// Sets up an Edge as an administrator would, with one command in the DMZ and one in the cluster.
     async fn start_on(host: Host, scene: &Scene, name: &str, [nodes, https, sftp]: [u16; 3]) -> Result<Self> {
         let folder = tempfile::tempdir()?;
         let ip =
@@ -75,7 +75,7 @@ impl Edge {
         let arguments = ["edge", "add", name, address, code, &ports[0], &ports[1]];
         wait_until("the Edge is added", DEADLINE, async || scene.cluster.command(0, &arguments).await.map(Some))
             .await?;
-        // The code is good for one cluster, once.
+        // The code can be used only once, by one cluster.
         let again = scene.cluster.command(0, &arguments).await.err().map(|error| error.to_string());
         ensure!(again.as_ref().is_some_and(|again| again.contains("its code was used")), "{again:?}");
         Ok(edge)
@@ -102,7 +102,7 @@ impl Edge {
         wait_until("partners get in", DEADLINE, async || self.curl(&[]).map(Some)).await.map(drop)
     }
 
-    /// From an address of its own, which the nodes must see.
+    /// Runs curl from a distinct address, which the nodes must see.
     fn curl(&self, arguments: &[&str]) -> Result<String> {
         let url = format!("https://127.0.0.1:{}/files/", self.https);
         let user = format!("{ACCOUNT}:{PASSWORD}");
@@ -115,7 +115,7 @@ impl Edge {
 }
 
 #[tokio::test]
-async fn partners_come_through_an_edge_while_nodes_die() -> Result<()> {
+async fn partners_connect_through_an_edge_while_nodes_die() -> Result<()> {
     let mut scene = Scene::start(3).await?;
     scene.partner(ACCOUNT, &["checksum"]).await?;
     let mut edge = Edge::start(&scene, "edge1").await?;
@@ -129,7 +129,7 @@ async fn partners_come_through_an_edge_while_nodes_die() -> Result<()> {
     let tests = scene.cluster.command(0, &["integration", "test", "edge1"]).await?;
     assert_eq!(tests.as_array().map(Vec::len), Some(3), "every node reaches it: {tests}");
 
-    // Addresses of partners are theirs, for logs and limits.
+    // Logs and limits use the partner's own address.
     wait_until("the partner's address is recorded", DEADLINE, async || {
         let rows = scene.cluster.command(0, &["activity", "list", "--account", ACCOUNT, "--kind", "login"]).await?;
         let rows: Page<ActivityView> = serde_json::from_value(rows)?;
@@ -141,18 +141,18 @@ async fn partners_come_through_an_edge_while_nodes_die() -> Result<()> {
     std::io::Read::read_exact(&mut &banner, &mut first)?;
     assert_eq!(&first, b"SSH-2.0");
 
-    // New partners are served at once, whichever node dies.
+    // New connections are served immediately, whichever node dies.
     scene.cluster.nodes[2].kill()?;
     for _ in 0..20 {
         edge.curl(&[])?;
     }
-    // An Edge that comes back is found again by itself.
+    // The nodes reconnect automatically to an Edge that comes back.
     edge.kill();
     assert!(edge.curl(&[]).is_err());
     edge.restart()?;
     edge.serves().await?;
 
-    // Without a node, the ports close: load balancers notice.
+    // With no node connected, the ports close so that load balancers notice.
     for node in &mut scene.cluster.nodes {
         let _ = node.kill();
     }
@@ -162,14 +162,14 @@ async fn partners_come_through_an_edge_while_nodes_die() -> Result<()> {
     .await
 }
 
-/// Sessions in the usual run. `IDLE_SESSIONS=10000` is the long one.
+/// The default number of sessions. Set `IDLE_SESSIONS=10000` for the long run.
 const IDLE_SESSIONS: usize = 300;
-/// Memory of an Edge: for each session, and for the handshakes of a burst.
+/// Memory limits of an Edge: per session, and for a burst of handshakes.
 const SESSION_BYTES_MAX: usize = 16 << 10;
 const BURST_BYTES_MAX: usize = 16 << 20;
 
 #[tokio::test]
-async fn idle_clients_cost_little_and_hinder_nobody() -> Result<()> {
+async fn idle_clients_use_little_memory_and_block_no_other_clients() -> Result<()> {
     let each = std::env::var("IDLE_SESSIONS").map_or(Ok(IDLE_SESSIONS), |text| text.parse())? / 2;
     let limit = (2 * each + 100).to_string();
     let scene = Scene::start_with(3, &[("FLOTILLA_LIMITS__GATEWAY_CONNECTIONS_MAX".to_owned(), limit.clone())]).await?;

@@ -36,7 +36,7 @@ async fn a_restored_cluster_gets_an_edge_only_by_taking_it_over() -> Result<()> 
     assert!(second.refusal("edge take-over edge1").await?.contains("stop them first"));
     only_serves(&edge, &first, "beside").await?;
 
-    // The served cluster is away, and the Edge forgets what it has not written down.
+    // The cluster being served is down, and the restarted Edge loses whatever it has not persisted.
     first.cluster.nodes[0].kill()?;
     edge.restart()?;
     second.run("edge set edge1 --connections 100").await?;

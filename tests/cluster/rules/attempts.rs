@@ -1,7 +1,7 @@
-//! The files and operations that test each limit. Each way tries the operations that it has.
+//! The files and operations that test each limit. Each way tries the operations that it supports.
 //!
-//! The folder `box` is the account's own, or shared with it. Other paths are always its own. Every operation that changes a file has a
-//! file of its own, so that the controls do not disturb each other.
+//! The folder `box` belongs to the account or is shared with it. All other paths belong to the account. Every operation that changes a file
+//! has its own file, so that the controls do not interfere with each other.
 
 use flotilla_model::Right;
 
@@ -9,7 +9,7 @@ use super::table::{Limit, Source, Spelling};
 use super::ways::Operation::*;
 use super::ways::{Action, Way};
 
-/// A name that no request contains, so an answer with it has revealed it.
+/// A name that appears in no request, so a response that contains it has leaked it.
 pub(super) const HIDDEN_NAME: &str = "undisclosed";
 /// Paths with the first word exist, and paths with the second one do not.
 pub(super) const TWINS: [&str; 2] = ["present", "missing"];
@@ -18,7 +18,7 @@ pub(super) const TWINS: [&str; 2] = ["present", "missing"];
 pub(super) enum Verdict {
     /// Refused with the cell's status, and succeeds without the rule.
     Refused,
-    /// The answer may be a success, but it shows no name, contents or checksum. Without the rule, it does.
+    /// The request may succeed, but the response shows no name, contents or checksum. Without the rule, it does.
     Concealed,
     /// Succeeds in spite of the rule.
     Allowed,
@@ -28,7 +28,7 @@ pub(super) enum Verdict {
 
 #[derive(Default)]
 pub(super) struct Plan {
-    /// The first file always exists, and the others if an attempt concerns them. A slash at the end makes an empty folder.
+    /// The first file always exists, and the others only if an attempt uses them. A trailing slash creates an empty folder.
     pub(super) files: Vec<String>,
     pub(super) rights: Vec<(String, Vec<Right>)>,
     pub(super) attempts: Vec<(Verdict, Action)>,
@@ -99,7 +99,7 @@ fn all_but(right: Right) -> Vec<Right> {
     Right::ALL.into_iter().filter(|other| *other != right).collect()
 }
 
-/// Operations that would bring the names and contents of a folder to where the partner sees them.
+/// Operations that would expose the names and contents in a folder to the partner.
 fn tree_reads() -> [Action; 3] {
     [ReadTree.on("box/tree"), CopyTree.between("box/tree", "copies"), Move.between("box/tree", "moved")]
 }
@@ -156,7 +156,7 @@ fn without_below(right: Right) -> Plan {
     plan.rights("box/tree/inner", &rights)
 }
 
-/// The operations that one right is enough for: allowed in `box`, and refused beside it.
+/// The operations that need only this right. They are allowed in `box` and refused outside it.
 fn only(right: Right) -> Plan {
     let actions = |folder: &str| {
         let path = |name: &str| format!("{folder}/{name}");
@@ -178,7 +178,7 @@ fn only(right: Right) -> Plan {
     };
     let plan = Plan::with_files("box/a box/b box/c box/tree/* other/a other/b other/c other/tree/*");
     let plan = plan.allows(actions("box")).refuses(actions("other"));
-    // The top folder has no rights, but it leads to a folder that has.
+    // The top folder has no rights, but it leads to a folder that does.
     let entering = [Enter.on(""), Enter.on("box")];
     match right {
         Right::List => plan.allows(entering),

@@ -1,4 +1,4 @@
-//! Runs a cell of a change: sessions and slow transfers begin, the account changes, and they must end.
+//! Runs the cell for a change: starts sessions and slow transfers, changes the account, and checks that they end.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -19,7 +19,7 @@ use super::table::{Change, Source};
 use super::ways::{Action, Operation, Way};
 use super::{Findings, brief};
 
-/// The promise is two seconds; the rest is for a busy machine. Slow transfers would last more than twice as long.
+/// The guarantee is two seconds; the rest allows for a busy machine. Slow transfers would last more than twice as long.
 const END_DEADLINE: Duration = Duration::from_secs(10);
 /// The library's large file takes 25 s.
 const BYTES_PER_SECOND: u64 = 250_000;
@@ -29,7 +29,7 @@ const EXPIRES_IN: Duration = Duration::from_millis(1500);
 struct Running {
     action: Action,
     flow: Arc<Flow>,
-    /// The upload sends its rest immediately after the change, so only a check at its end can refuse it.
+    /// The upload sends its remaining bytes immediately after the change, so only a check at its end can refuse it.
     hurries: bool,
     end: watch::Sender<Option<(Instant, Outcome)>>,
 }
@@ -94,7 +94,7 @@ pub(super) async fn run(
 }
 
 impl ChangeCell<'_> {
-    /// Each cell's uploads have names of their own, also in the library.
+    /// Each cell's uploads have unique names, even in the library.
     fn upload_path(&self, hurries: bool) -> String {
         let folder = if self.source == Source::Share { "box" } else { "in" };
         format!("{folder}/{}-upload-{}", self.fixture.account, if hurries { "hurried" } else { "slow" })
@@ -156,7 +156,7 @@ impl ChangeCell<'_> {
         for (transfer, end) in running.iter().zip(ends) {
             match end {
                 Ok((_, Ok(_))) => findings.faults.push(format!("{} succeeded after the change", transfer.name())),
-                // The client has decided when this one ends.
+                // The client determined when this transfer ended.
                 Ok(_) if transfer.hurries => {}
                 Ok((at, _)) => findings.ended_after(at.saturating_duration_since(changed), &transfer.name()),
                 Err(_) => findings.faults.push(format!("{} continues after {END_DEADLINE:?}", transfer.name())),

@@ -15,7 +15,7 @@ use super::table::Source;
 use super::ways::Way;
 use crate::common::{PASSWORD, Scene};
 
-/// [`PASSWORD`] at the lowest cost of Argon2, since there are hundreds of accounts.
+/// [`PASSWORD`] hashed at the lowest Argon2 cost, because there are hundreds of accounts.
 const PASSWORD_HASH: &str =
     "$argon2id$v=19$m=8,t=1,p=1$dGFibGUtb2YtcnVsZXM$yG4YBvIn16W+ou6vPqfhKAzzozRK9Klr3sU4hNz+Z9A";
 /// The scanner is down, so it releases nothing.
@@ -38,7 +38,7 @@ pub(super) fn contents(length: usize) -> Vec<u8> {
 
 pub(super) struct Server {
     scene: Scene,
-    /// Follows no redirection.
+    /// Does not follow redirects.
     pub(super) http: reqwest::Client,
     pub(super) tls: Arc<rustls::ClientConfig>,
     token: String,
@@ -71,7 +71,7 @@ impl Server {
         &self.scene.cluster.nodes[0]
     }
 
-    /// A request of an administrator. `Value::Null` sends no body.
+    /// Sends a request as an administrator. `Value::Null` sends no body.
     pub(super) async fn administer(&self, method: Method, resource: &str, body: Value) -> Result<Value> {
         let url = format!("{}/api/v2.0/{resource}", self.node().admin_url());
         let request = self.http.request(method, url).bearer_auth(&self.token);
@@ -90,7 +90,7 @@ impl Server {
         self.set(&format!("accounts/{name}"), json!({"password_hash": PASSWORD_HASH, "groups": groups})).await
     }
 
-    /// A request of a partner that prepares a cell.
+    /// Sends a request as a partner, to prepare a cell.
     pub(super) async fn prepare(
         &self,
         account: &str,
@@ -103,7 +103,7 @@ impl Server {
         Ok(response)
     }
 
-    /// Returns the token.
+    /// Locks a file and returns the lock token.
     pub(super) async fn lock(&self, account: &str, path: &str) -> Result<String> {
         let response = self.prepare(account, ("LOCK", path), |request| request.body(LOCK)).await?;
         Ok(response.headers().get("lock-token").context("the lock has no token")?.to_str()?.to_owned())
@@ -115,7 +115,7 @@ impl Server {
     }
 }
 
-/// An account in a group of its own, both with the same name.
+/// An account in its own group. Both have the same name.
 pub(super) struct Fixture<'a> {
     pub(super) server: &'a Server,
     pub(super) account: String,
@@ -166,7 +166,7 @@ impl<'a> Fixture<'a> {
         self.server.set(&resource, settings).await
     }
 
-    /// No folders: all rights. A share has rights only for the whole of `box`.
+    /// An empty `folders` grants all rights. A share has rights only for `box` as a whole.
     pub(super) async fn set_rights(&self, source: Source, folders: &[(String, Vec<Right>)]) -> Result<()> {
         if source == Source::Share {
             ensure!(folders.iter().all(|(folder, _)| folder == "box"), "a share has no rights for {folders:?}");

@@ -1,4 +1,4 @@
-//! Runs a cell of a limit: the attempts under the rule, and then the refused ones again without it.
+//! Runs the cell for a limit: makes the attempts under the rule, and then repeats the refused ones without it.
 
 use std::time::{Duration, Instant};
 
@@ -15,7 +15,7 @@ use super::ways::{Action, Operation, Way};
 use super::{Findings, brief};
 
 const BYTES_PER_SECOND: usize = 20_000;
-/// A file of the row for bandwidth takes two seconds. The first one may pass immediately, so two are sent.
+/// In the bandwidth row, a file takes two seconds. The first one may pass immediately, so two are sent.
 const SLOWED_BYTES: usize = 2 * BYTES_PER_SECOND;
 const SLOWED_MIN: Duration = Duration::from_millis(1500);
 
@@ -67,7 +67,7 @@ pub(super) async fn run(
         findings.faults.extend(fault.map(|fault| format!("{}: {fault}", name(verb, action))));
         findings.requests += 1;
     }
-    // After a wrong success, the files that the controls need may be gone.
+    // If an attempt wrongly succeeded, the files that the controls need may be gone.
     if findings.faults.is_empty() {
         cell.lift(imposed).await?;
         cell.run_controls(&mut visitor, findings).await;
@@ -140,7 +140,7 @@ impl<'a> LimitCell<'a> {
         Ok(())
     }
 
-    /// The setting that makes the rule, and its value.
+    /// The setting that imposes the rule, and its value.
     fn setting(&self) -> Option<(&'static str, Value)> {
         match self.limit {
             Limit::Held | Limit::Unscanned => Some(("hold_until_scanned", json!(SCANNER))),

@@ -1,14 +1,14 @@
-//! Every rule for partners, crossed with every way in, against one real node.
+//! Tests every partner rule with every way in (access method), against one real node.
 //!
-//! Each cell has accounts of its own, so cells run side by side. `RULES=text` runs only the cells whose names contain the text.
+//! Each cell has its own accounts, so cells run concurrently. `RULES=text` runs only the cells whose names contain the text.
 //!
 //! | file | subject |
 //! |---|---|
 //! | `table` | the rows, and the expected answer in each cell |
 //! | `ways` | the columns, and their requests for each operation |
 //! | `attempts` | the files and operations that test each limit |
-//! | `limits` | how a cell of a limit is run |
-//! | `changes` | how a cell of a change during transfers is run |
+//! | `limits` | runs the cell for a limit |
+//! | `changes` | runs the cell for a change during transfers |
 //! | `fixture` | the node, and the accounts of a cell |
 //! | `clients` | clients for HTTPS, SFTP and FTP |
 
@@ -40,7 +40,7 @@ use self::table::{Expected, Rule, Source};
 use self::ways::Way;
 use crate::common::DEADLINE;
 
-/// A cell opens up to four connections at a time, and a port accepts 64 of one address before their login.
+/// A cell opens up to four connections at a time, and a port accepts 64 unauthenticated connections per address.
 const CELLS_AT_A_TIME: usize = 16;
 
 /// The result of one cell.
@@ -61,7 +61,7 @@ impl Findings {
     }
 }
 
-/// An outcome in one line.
+/// Formats an outcome as one line.
 fn brief(outcome: &Outcome) -> String {
     let line = |text: &str| {
         let text = text.split_once("<main").map_or(text, |(_, main)| main);
@@ -102,7 +102,7 @@ async fn run_cell(server: &Server, number: usize, (rule, source, way): (Rule, So
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn every_rule_holds_for_every_way_in() -> Result<()> {
+async fn every_rule_holds_for_every_access_method() -> Result<()> {
     let server = &Server::start().await?;
     let filter = std::env::var("RULES").unwrap_or_default();
     let name = |(rule, source, way): (Rule, Source, Way)| format!("{rule:?} on {source:?} over {way:?}");

@@ -1,4 +1,4 @@
-//! The table: its rows, and what each way in answers under each rule.
+//! The table: its rows, and the expected response of each way under each rule.
 
 use flotilla_model::{AccountOption, Right};
 
@@ -56,12 +56,12 @@ pub(super) enum Limit {
 /// A change while sessions are open and transfers run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Change {
-    /// Changes no access, so everything continues. This is the control of the other changes.
+    /// Does not affect access, so everything continues. This is the control for the other changes.
     Notes,
     Disabled,
     Removed,
     Expired,
-    /// The time of expiry passes, without a change at that moment.
+    /// The expiry time passes, without a change at that moment.
     ExpiryReached,
     OtherNetwork,
     OtherProtocols,
@@ -70,7 +70,7 @@ pub(super) enum Change {
     KeyRemoved,
     /// The account is limited to keys, and has logged in with its password.
     KeysOnly,
-    /// The same after a login with a key.
+    /// Like `KeysOnly`, but the account has logged in with a key.
     KeysOnlyWithKey,
     RightsWithdrawn,
     /// A WebDAV client locks the file that an upload will replace.
@@ -171,7 +171,7 @@ pub(super) fn expected(rule: Rule, source: Source, way: Way) -> Expected {
     }
 }
 
-/// One match, without wildcards: a new limit or way does not compile until each of its cells is decided.
+/// One match without wildcards, so that a new limit or way does not compile until each of its cells is decided.
 fn under_limit(limit: Limit, way: Way) -> Expected {
     use Limit::*;
     use Right::{Delete, List, Read, Rename, Write};
@@ -261,7 +261,7 @@ fn under_limit(limit: Limit, way: Way) -> Expected {
     }
 }
 
-/// The same for changes.
+/// Like [`under_limit`], for changes.
 fn after_change(change: Change, source: Source, way: Way) -> Expected {
     use Change::*;
     use Way::{Events, Ftps, Https, Page, Tus, WebDav, Zip};

@@ -31,23 +31,23 @@ pub(super) enum Operation {
     Read,
     ReadTree,
     Put,
-    /// In parallel parts, whose final path is named last.
+    /// Uploads in parallel parts, and names the final path last.
     PutInParts,
     Append,
     MakeFolder,
     Delete,
     DeleteEmptyFolder,
     DeleteTree,
-    /// To a free name.
+    /// Moves to an unused name.
     Move,
     MoveOverFile,
     MoveOverFolder,
-    /// A file, to a free name or over a file.
+    /// Copies a file to an unused name or over another file.
     Copy,
-    /// With a folder as the source or the target.
+    /// Copies with a folder as the source or the target.
     CopyTree,
     SetTime,
-    /// Through a handle that is open for reading.
+    /// Sets the time through a handle that is open for reading.
     SetTimeOfOpenFile,
     Lock,
     Publish,
@@ -105,7 +105,7 @@ impl Way {
         }
     }
 
-    /// The requests for an operation; each of them is tried. Empty: the way does not have the operation.
+    /// The requests for an operation, each of which is tried. Empty if the way does not support the operation.
     pub(super) fn verbs(self, operation: Operation) -> &'static [&'static str] {
         use Operation::*;
         match (self, operation) {

@@ -1,4 +1,4 @@
-//! A partner's folder, key and list of hosts, and the programs in it.
+//! A partner's working folder with a key and known hosts, and the client programs that run in it.
 
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
@@ -24,19 +24,19 @@ pub(super) struct Desk {
     folder: TempDir,
 }
 
-/// Words of a program, on both of its outputs.
+/// The result of a program, with its standard output and standard error.
 pub(super) struct Ended {
     pub(super) is_success: bool,
     pub(super) text: String,
 }
 
 impl Desk {
-    /// A cluster with one partner, whose key it knows.
+    /// Starts a cluster with one partner whose key is registered.
     pub(super) async fn start(nodes: u16) -> Result<Self> {
         Self::start_with(nodes, &[]).await
     }
 
-    /// With these variables in the environment of every node.
+    /// Like [`Self::start`], with these variables in every node's environment.
     pub(super) async fn start_with(nodes: u16, environment: &[(String, String)]) -> Result<Self> {
         let scene = Scene::start_with(nodes, environment).await?;
         scene.partner(ACCOUNT, &["checksum"]).await?;
@@ -50,7 +50,7 @@ impl Desk {
         Ok(desk)
     }
 
-    /// As an administrator gives the list to partners.
+    /// Writes the list of host keys that an administrator would give to partners.
     pub(super) async fn learn_hosts(&self) -> Result<()> {
         let keys = self.scene.cluster.command(0, &["host-key", "list"]).await?;
         let mut lines = String::new();
@@ -72,7 +72,7 @@ impl Desk {
         address.rsplit(':').next().unwrap_or_default().to_owned()
     }
 
-    /// A file of so many bytes, of which no two neighbours of a block are alike.
+    /// Creates a file of the given size in which no two adjacent blocks are equal.
     pub(super) fn file(&self, name: &str, bytes: usize) -> Result<Vec<u8>> {
         let mut state = bytes as u64 | 1;
         let mut next = || {
@@ -95,7 +95,7 @@ impl Desk {
         command
     }
 
-    /// Runs a program to its end.
+    /// Runs a program and waits for it to exit.
     pub(super) async fn run(&self, program: &str, arguments: &[&str], input: &str) -> Result<Ended> {
         ended(self.command(program, arguments), input).await.with_context(|| format!("{program} {arguments:?}"))
     }
@@ -108,7 +108,7 @@ impl Desk {
 
     /// Options that `ssh`, `sftp` and `scp` have in common here.
     pub(super) fn options(&self) -> Vec<String> {
-        // Without the first, `sftp -b` asks for no password.
+        // Without the first option, `sftp -b` does not ask for a password.
         ["BatchMode=no", "UserKnownHostsFile=known_hosts", "GlobalKnownHostsFile=none", "StrictHostKeyChecking=yes"]
             .into_iter()
             .flat_map(|option| ["-o".to_owned(), option.to_owned()])
@@ -125,7 +125,7 @@ impl Desk {
         arguments
     }
 
-    /// Runs commands of `sftp` on one node; all must work.
+    /// Runs `sftp` commands on one node. All of them must succeed.
     pub(super) async fn sftp(&self, index: usize, commands: &str) -> Result<String> {
         let ended = self.sftp_with(index, &[], commands).await?;
         ensure!(ended.is_success, "{commands:?} failed: {}", ended.text);
@@ -137,12 +137,12 @@ impl Desk {
         self.run("sftp", &arguments.iter().map(String::as_str).collect::<Vec<_>>(), commands).await
     }
 
-    /// A program of the Python packages that partners use.
+    /// The path of a program from the Python packages that partners use.
     pub(super) fn python_program(name: &str) -> String {
         format!("{TOOLS}/python/bin/{name}")
     }
 
-    /// One of the scripts in `clients`, which knows the ports of all nodes.
+    /// A command that runs one of the scripts in `clients`, and passes it the ports of all nodes.
     pub(super) fn script_command(&self, program: &str, script: &str, arguments: &[&str]) -> Command {
         let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/cluster/sftp/clients");
         let mut command = self.command(program, &[]);
@@ -153,7 +153,7 @@ impl Desk {
         command
     }
 
-    /// Runs a script to its end.
+    /// Runs a script and waits for it to exit.
     pub(super) async fn script(&self, program: &str, script: &str, arguments: &[&str]) -> Result<String> {
         let command = self.script_command(program, script, arguments);
         let ended = ended(command, "").await.with_context(|| format!("{script} {arguments:?}"))?;
@@ -184,7 +184,7 @@ async fn ended(mut command: Command, input: &str) -> Result<Ended> {
     let mut child = command.spawn()?;
     let mut writer = child.stdin.take().context("no standard input")?;
     let writing = async {
-        // A program that ends early reads no more.
+        // A program that exits early stops reading.
         let _ = writer.write_all(input.as_bytes()).await;
         drop(writer);
     };

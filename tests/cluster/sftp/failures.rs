@@ -1,4 +1,4 @@
-//! Nodes that fail while partners send.
+//! Nodes that fail while partners are uploading.
 
 use anyhow::{Context, Result, ensure};
 use flotilla_local::wait_until;
@@ -15,7 +15,7 @@ const CLIENTS: usize = 4;
 async fn uploads_of_a_killed_node_are_resumed_on_another() -> Result<()> {
     let mut desk = Desk::start(3).await?;
     let content = desk.file("large.bin", 40 * MIB)?;
-    // The quota has no room for a part beside the last complete file.
+    // The quota has no room for a part in addition to the last complete file.
     let quota = (CLIENTS * content.len()).to_string();
     desk.scene.run(&format!("account set {ACCOUNT} --quota-bytes {quota}")).await?;
     let mut clients = Vec::new();

@@ -1,4 +1,4 @@
-//! Clients' habits around an upload: they check it, pause, break off, and resume in more or less careful ways.
+//! Client habits around an upload: checking it, pausing, disconnecting, and resuming more or less carefully.
 
 use anyhow::{Context, Result, ensure};
 use flotilla_local::wait_until;
@@ -13,9 +13,9 @@ fn start(desk: &Desk, scenario: &str) -> Result<Child> {
     Ok(desk.script_command(&Desk::python_program("python"), "habits.py", &[scenario, &ftps]).spawn()?)
 }
 
-/// Lets a scenario continue that waits for a line, and waits for its end.
+/// Sends the line that a scenario is waiting for, and waits for the scenario to finish.
 async fn finish(mut child: Child) -> Result<()> {
-    // A scenario that reads nothing may have ended.
+    // A scenario that reads no input may already have exited.
     let _ = child.stdin.take().context("no standard input")?.write_all(b"\n").await;
     let output = tokio::time::timeout(2 * DEADLINE, child.wait_with_output()).await??;
     ensure!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
@@ -29,7 +29,7 @@ async fn kept_bytes(desk: &Desk) -> Result<Vec<u64>> {
 }
 
 #[tokio::test]
-async fn a_sender_can_check_and_date_a_file_that_a_route_has_taken() -> Result<()> {
+async fn a_sender_can_stat_and_set_the_time_of_a_file_that_a_route_has_taken() -> Result<()> {
     let desk = Desk::start(1).await?;
     desk.scene.run(&format!("route set {ACCOUNT} --step delete")).await?;
     finish(start(&desk, "taken")?).await

@@ -1,4 +1,4 @@
-//! Libraries in the programs of partners.
+//! SFTP libraries that partners' programs use.
 
 use anyhow::Result;
 use reqwest::StatusCode;
@@ -8,13 +8,13 @@ use super::desk::{ACCOUNT, Desk};
 const MIB: usize = 1 << 20;
 
 #[tokio::test]
-async fn paramiko_does_all_it_can_with_files() -> Result<()> {
+async fn all_file_operations_of_paramiko_work() -> Result<()> {
     let desk = Desk::start(3).await?;
     let large = desk.file("large.bin", 40 * MIB)?;
     let python = Desk::python_program("python");
     desk.script(&python, "partner.py", &["files"]).await?;
 
-    // OpenSSH refuses to go on with a file whose size is already that of its own.
+    // OpenSSH refuses to resume if the remote file is already as large as the local one.
     desk.script(&python, "partner.py", &["unclosed"]).await?;
     desk.arriving(1, "unclosed.bin").await?;
     assert_eq!(desk.scene.get(0, ACCOUNT, "unclosed.bin").await?.0, StatusCode::NOT_FOUND);
@@ -24,7 +24,7 @@ async fn paramiko_does_all_it_can_with_files() -> Result<()> {
 }
 
 #[tokio::test]
-async fn asyncssh_and_ssh2_keep_many_requests_under_way() -> Result<()> {
+async fn asyncssh_and_ssh2_keep_many_requests_in_flight() -> Result<()> {
     let desk = Desk::start(1).await?;
     desk.file("small.bin", 70_000)?;
     desk.file("large.bin", 60 * MIB)?;
@@ -34,11 +34,11 @@ async fn asyncssh_and_ssh2_keep_many_requests_under_way() -> Result<()> {
 }
 
 #[tokio::test]
-async fn an_old_jsch_gets_in_and_resumes() -> Result<()> {
+async fn an_old_jsch_logs_in_and_resumes() -> Result<()> {
     let desk = Desk::start(1).await?;
     let large = desk.file("large.bin", 5 * MIB)?;
     std::fs::write(desk.path("small.bin"), &large[..MIB])?;
-    // JSch takes the first line that fits the host, of whichever algorithm.
+    // JSch uses the first line that matches the host, regardless of its algorithm.
     let known = std::fs::read_to_string(desk.path("known_hosts"))?;
     let ecdsa: Vec<&str> = known.lines().filter(|line| line.contains("ecdsa")).collect();
     std::fs::write(desk.path("known_hosts"), ecdsa.join("\n"))?;

@@ -13,7 +13,7 @@ use totp_rs::Totp;
 use super::desk::{ACCOUNT, Desk};
 use crate::common::DEADLINE;
 
-/// Name, failure and key of a login. Empty texts stand for none.
+/// The name, failure and key of a login. An empty string means none.
 type Row = [String; 3];
 
 fn row(name: &str, failure: &str, key: &str) -> Row {
@@ -46,7 +46,7 @@ async fn new_key(desk: &Desk, key: &str) -> Result<String> {
     fingerprint(desk, key).await
 }
 
-/// Whether a client with these keys and no password gets in.
+/// Whether a client with these keys and no password can log in.
 async fn enters(desk: &Desk, name: &str, keys: &[&str]) -> Result<bool> {
     let (port, target) = (desk.port(0), format!("{name}@127.0.0.1"));
     let mut arguments = vec!["-oUserKnownHostsFile=known_hosts", "-oIdentitiesOnly=yes", "-P", &port, "-b", "-"];
@@ -56,7 +56,7 @@ async fn enters(desk: &Desk, name: &str, keys: &[&str]) -> Result<bool> {
 }
 
 #[tokio::test]
-async fn refused_keys_count_only_if_the_client_stays_outside() -> Result<()> {
+async fn refused_keys_are_recorded_only_if_the_login_fails() -> Result<()> {
     let desk = Desk::start(1).await?;
     let command = async |arguments: &[&str]| desk.scene.cluster.command(0, arguments).await;
     let right = fingerprint(&desk, "key").await?;
@@ -86,7 +86,7 @@ async fn refused_keys_count_only_if_the_client_stays_outside() -> Result<()> {
 }
 
 #[tokio::test]
-async fn the_session_limit_codes_and_plain_ftp_leave_refusals_and_no_logins() -> Result<()> {
+async fn the_session_limit_codes_and_plain_ftp_are_recorded_as_refusals_not_logins() -> Result<()> {
     let desk = Desk::start(1).await?;
     let command = async |arguments: &[&str]| desk.scene.cluster.command(0, arguments).await;
     let key = fingerprint(&desk, "key").await?;

@@ -1,9 +1,9 @@
-//! Partners with the SFTP clients that they have. Each scenario runs the real program.
+//! The SFTP clients that partners use. Each scenario runs the real program.
 //!
 //! | file | subject |
 //! |---|---|
-//! | `desk` | a partner's folder, key and list of hosts, and the programs in it |
-//! | `openssh` | `sftp` and `scp`: files, resumed uploads, logins, what is refused |
+//! | `desk` | a partner's working folder, key and known hosts, and the client programs |
+//! | `openssh` | `sftp` and `scp`: files, resumed uploads, logins, refusals |
 //! | `logins` | the record of refused keys, certificates, codes and plain FTP |
 //! | `programs` | rclone, curl, lftp, psftp, sshfs |
 //! | `libraries` | paramiko, asyncssh, ssh2 for Node.js, JSch of 2016 |
@@ -12,7 +12,7 @@
 //! | `rights` | folders, networks, protocols and expiry, over HTTPS, too |
 //! | `shared` | shared folders; limits on connections, bandwidth and passwords |
 //! | `port` | algorithms, host keys of another server, the PROXY protocol, many idle clients |
-//! | `clients` | the scripts of the libraries |
+//! | `clients` | the scripts that use the libraries |
 
 mod desk;
 mod failures;

@@ -1,4 +1,4 @@
-//! `sftp` and `scp` of OpenSSH.
+//! OpenSSH's `sftp` and `scp`.
 
 use anyhow::{Context, Result};
 use flotilla_clock::machine_ms;
@@ -10,7 +10,7 @@ use super::desk::{ACCOUNT, Desk};
 const MIB: usize = 1 << 20;
 
 #[tokio::test]
-async fn files_go_and_come_and_an_upload_that_broke_off_goes_on_at_another_node() -> Result<()> {
+async fn files_transfer_both_ways_and_an_interrupted_upload_resumes_on_another_node() -> Result<()> {
     let desk = Desk::start(3).await?;
     let large = desk.file("large.bin", 100 * MIB)?;
     desk.sftp(0, "mkdir in\nput large.bin in/large.bin\n").await?;
@@ -20,7 +20,7 @@ async fn files_go_and_come_and_an_upload_that_broke_off_goes_on_at_another_node(
     assert_eq!(transfers.len(), 1);
     assert_eq!(transfers[0].replicas.len(), 2, "the receipt comes when two nodes have the file");
 
-    // A smaller file in place of a larger one, as `scp` writes it.
+    // Overwrite a larger file with a smaller one, the way `scp` writes it.
     let small = desk.file("small.bin", 1000)?;
     let mut arguments = desk.options();
     let (port, target) = (desk.port(2), format!("{ACCOUNT}@127.0.0.1:in/large.bin"));
@@ -28,7 +28,7 @@ async fn files_go_and_come_and_an_upload_that_broke_off_goes_on_at_another_node(
     desk.succeed("scp", &arguments.iter().map(String::as_str).collect::<Vec<_>>()).await?;
     assert_eq!(desk.scene.get(0, ACCOUNT, "in/large.bin").await?, (StatusCode::OK, small));
 
-    // The client is killed while it sends: nothing is published, and another node takes the rest.
+    // The client is killed during the upload. Nothing is published, and another node accepts the rest.
     let arguments = desk.sftp_arguments(0, &["-l", "80000"]);
     let mut child = desk.command("sftp", &arguments.iter().map(String::as_str).collect::<Vec<_>>()).spawn()?;
     let mut input = child.stdin.take().context("no standard input")?;
@@ -45,7 +45,7 @@ async fn files_go_and_come_and_an_upload_that_broke_off_goes_on_at_another_node(
 }
 
 #[tokio::test]
-async fn any_size_of_request_and_any_number_under_way_give_the_same_bytes() -> Result<()> {
+async fn contents_are_intact_for_any_request_size_and_number_in_flight() -> Result<()> {
     let desk = Desk::start(1).await?;
     let content = desk.file("data", 50_001)?;
     for size in ["5", "1000", "32000", "64000"] {
@@ -61,14 +61,14 @@ async fn any_size_of_request_and_any_number_under_way_give_the_same_bytes() -> R
 }
 
 #[tokio::test]
-async fn keys_codes_and_certificates_let_partners_in() -> Result<()> {
+async fn partners_log_in_with_keys_codes_and_certificates() -> Result<()> {
     let desk = Desk::start(1).await?;
     let command = async |arguments: &[&str]| desk.scene.cluster.command(0, arguments).await;
     let lists = async |further: &[&str]| desk.sftp_with(0, further, "ls\n").await;
     let no_keys = ["-o", "PubkeyAuthentication=no"];
     assert!(lists(&no_keys).await?.is_success, "the password is enough");
 
-    // A code after the key, each of them once.
+    // A code is required after the key, and each code works only once.
     let enrolled = command(&["account", "second-factor", "enrol", ACCOUNT]).await?;
     let totp = Totp::from_url(enrolled["uri"].as_str().context("no otpauth URI")?)?;
     let code_at = |steps: u64| totp.generate(machine_ms() / 1000 + steps * 30).to_string();
@@ -86,7 +86,7 @@ async fn keys_codes_and_certificates_let_partners_in() -> Result<()> {
     command(&["account", "second-factor", "remove", ACCOUNT]).await?;
     assert!(lists(&[]).await?.is_success);
 
-    // The key only from its network; without it, a certificate of a CA that is trusted.
+    // The key works only from its network. Without the key, a certificate from a trusted CA works.
     let no_passwords = ["-o", "PreferredAuthentications=publickey"];
     let key = desk.path("key.pub").display().to_string();
     command(&["account", "key", "add", ACCOUNT, &key, "--from", "192.0.2.0/24"]).await?;
@@ -110,7 +110,7 @@ async fn fingerprint(desk: &Desk) -> Result<String> {
 }
 
 #[tokio::test]
-async fn there_is_nothing_but_files() -> Result<()> {
+async fn the_server_offers_nothing_but_file_transfer() -> Result<()> {
     let desk = Desk::start(1).await?;
     let (options, port, target) = (desk.options(), desk.port(0), format!("{ACCOUNT}@127.0.0.1"));
     let ssh = async |further: &[&str]| {
@@ -125,7 +125,7 @@ async fn there_is_nothing_but_files() -> Result<()> {
     let address = own.trim_start_matches("https://");
     let forwarded = ssh(&["-W", address, &target]).await?;
     assert!(!forwarded.is_success && forwarded.text.contains("open failed"), "{}", forwarded.text);
-    // After all of that, files work.
+    // File transfer still works after all these refusals.
     desk.sftp(0, "ls\n").await?;
     Ok(())
 }

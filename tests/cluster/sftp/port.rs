@@ -1,4 +1,4 @@
-//! Algorithms and host keys of the port, and the client behind a load balancer.
+//! The port's algorithms and host keys, and clients behind a load balancer.
 
 use std::time::Instant;
 
@@ -30,7 +30,7 @@ async fn objections(desk: &Desk) -> Result<Vec<String>> {
 }
 
 #[tokio::test]
-async fn an_auditor_objects_to_nothing_but_the_nist_curves_which_can_be_left_out() -> Result<()> {
+async fn an_audit_flags_only_the_nist_curves_which_can_be_disabled() -> Result<()> {
     let desk = Desk::start(1).await?;
     let usual = objections(&desk).await?;
     assert!(!usual.is_empty() && usual.iter().all(|name| name.contains("nistp")), "{usual:?}");
@@ -82,13 +82,13 @@ async fn only_the_legacy_port_offers_weak_algorithms_and_only_until_its_last_day
     Ok(())
 }
 
-/// Sessions in the usual run. `IDLE_SESSIONS=10000` is the long one: three minutes, most of them spent by the client.
+/// The default number of sessions. `IDLE_SESSIONS=10000` is the long run: three minutes, mostly spent in the client.
 const IDLE_SESSIONS: usize = 300;
 const SESSION_BYTES_MAX: usize = 256 << 10;
 const ROUND_TRIP_SECONDS_MAX: u64 = 10;
 
 #[tokio::test]
-async fn idle_sessions_cost_little_and_hinder_nobody() -> Result<()> {
+async fn idle_sessions_use_little_memory_and_block_no_other_clients() -> Result<()> {
     let sessions = std::env::var("IDLE_SESSIONS").map_or(Ok(IDLE_SESSIONS), |text| text.parse())?;
     let limit = ("FLOTILLA_LIMITS__GATEWAY_CONNECTIONS_MAX".to_owned(), (sessions + 100).to_string());
     let desk = Desk::start_with(1, &[limit]).await?;
@@ -120,11 +120,11 @@ async fn idle_sessions_cost_little_and_hinder_nobody() -> Result<()> {
 }
 
 #[tokio::test]
-async fn partners_of_another_server_notice_no_change() -> Result<()> {
+async fn partners_migrated_from_another_server_notice_no_change() -> Result<()> {
     let desk = Desk::start(3).await?;
     desk.succeed("ssh-keygen", &["-q", "-t", "rsa", "-b", "3072", "-m", "PEM", "-N", "", "-f", "former"]).await?;
     let public = std::fs::read_to_string(desk.path("former.pub"))?;
-    // The only key that partners have known for years.
+    // The partners know only this key, and have for years.
     std::fs::write(desk.path("known_hosts"), format!("[127.0.0.1]:{} {public}", desk.port(2)))?;
     assert!(!desk.sftp_with(2, &[], "ls\n").await?.is_success);
     let former = desk.path("former").display().to_string();
@@ -135,7 +135,7 @@ async fn partners_of_another_server_notice_no_change() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_load_balancer_names_the_client_of_sftp() -> Result<()> {
+async fn a_load_balancer_passes_the_sftp_client_address() -> Result<()> {
     let variables = [("FLOTILLA_SFTP__PROXY_PROTOCOL".to_owned(), HAPROXY.to_owned())];
     let desk = Desk::start_with(1, &variables).await?;
     let (port, node) = (free_port()?, desk.port(0));

@@ -1,4 +1,4 @@
-//! Programs with which partners copy, mirror and mount.
+//! Programs that partners use to copy, mirror and mount.
 
 use anyhow::{Result, ensure};
 use reqwest::StatusCode;
@@ -31,7 +31,7 @@ async fn rclone_copies_a_tree_through_two_nodes() -> Result<()> {
 }
 
 #[tokio::test]
-async fn curl_appends_and_lftp_goes_on() -> Result<()> {
+async fn curl_appends_and_lftp_resumes() -> Result<()> {
     let desk = Desk::start(1).await?;
     std::fs::write(desk.path("one"), "one\n")?;
     std::fs::write(desk.path("two"), "two\n")?;
@@ -88,7 +88,7 @@ async fn psftp_sends_small_pieces() -> Result<()> {
 async fn a_folder_can_be_mounted() -> Result<()> {
     let desk = Desk::start(1).await?;
     let content = desk.file("content.bin", 500 * KIB)?;
-    // The folder is free afterwards, even if a line fails.
+    // The folder is unmounted afterwards, even if a line fails.
     let script = format!(
         "set -e
          mkdir mount

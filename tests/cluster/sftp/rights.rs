@@ -1,4 +1,4 @@
-//! Rights, networks and expiry of partners: the same over SFTP and HTTPS.
+//! Partner rights, networks and expiry, which work the same over SFTP and HTTPS.
 
 use anyhow::Result;
 use flotilla_client::api::{ActivityView, Page};
@@ -22,7 +22,7 @@ async fn limited() -> Result<Desk> {
 }
 
 #[tokio::test]
-async fn rights_on_folders_hold_over_https() -> Result<()> {
+async fn folder_rights_are_enforced_over_https() -> Result<()> {
     let desk = limited().await?;
     let http = async |method: &str, path: &str, headers: &[(&str, &str)]| -> Result<u16> {
         let request =
@@ -44,7 +44,7 @@ async fn rights_on_folders_hold_over_https() -> Result<()> {
         ("DELETE", "in/a", &[], 403),
         ("MOVE", "in/a", &[("destination", &*to("in/b"))], 403),
         ("MOVE", "in/a", &[("destination", &*to("out/b"))], 403),
-        // How many clients end an upload.
+        // Many clients finish an upload with a rename like this.
         ("PUT", "in/c.filepart", &[], 201),
         ("MOVE", "in/c.filepart", &[("destination", &*to("in/c"))], 201),
         ("MOVE", "in", &[("destination", &*to("mine"))], 403),
@@ -78,7 +78,7 @@ async fn rights_on_folders_hold_over_https() -> Result<()> {
 }
 
 #[tokio::test]
-async fn rights_on_folders_hold_over_sftp() -> Result<()> {
+async fn folder_rights_are_enforced_over_sftp() -> Result<()> {
     let desk = limited().await?;
     desk.sftp(0, "mkdir in/new\n").await?;
     for (commands, is_allowed) in [
@@ -104,12 +104,12 @@ async fn rights_on_folders_hold_over_sftp() -> Result<()> {
 }
 
 #[tokio::test]
-async fn partners_log_in_until_and_from_where_they_may() -> Result<()> {
+async fn logins_are_limited_by_expiry_and_source_network() -> Result<()> {
     let desk = Desk::start(1).await?;
     let command = async |arguments: &[&str]| desk.scene.cluster.command(0, arguments).await;
     let set = async |arguments: &[&str]| command(&[&["account", "set", ACCOUNT], arguments].concat()).await;
     let by_key = ["-o", "PreferredAuthentications=publickey"];
-    // Wrong ones are limited.
+    // Prompt only once, because failed password attempts are limited.
     let by_password = ["-o", "PreferredAuthentications=password", "-o", "NumberOfPasswordPrompts=1"];
     // Over SFTP by key and by password, and over HTTPS.
     let enters = async || -> Result<[bool; 3]> {
@@ -142,7 +142,7 @@ async fn partners_log_in_until_and_from_where_they_may() -> Result<()> {
     let refused = command(&["group", "remove", "banks"]).await.unwrap_err().to_string();
     assert!(refused.contains("accounts are in the group banks"), "{refused}");
 
-    // Administrators see the reason, the partner does not.
+    // Administrators see the reason, but the partner does not.
     wait_until("the reason is recorded", DEADLINE, async || {
         let rows = command(&["activity", "list", "--account", ACCOUNT, "--kind", "login"]).await?;
         let rows: Page<ActivityView> = serde_json::from_value(rows)?;
@@ -162,7 +162,7 @@ async fn the_partners_page_offers_only_what_is_allowed() -> Result<()> {
     browser.fill("[name=name]", ACCOUNT).await?;
     browser.fill("[name=password]", PASSWORD).await?;
     browser.click("main button").await?;
-    // The top folder leads to those with rights, and shows nothing else.
+    // The top folder shows only the folders with rights.
     browser.reads("#files", "in/").await?;
     assert!(!browser.text().await?.contains("top"), "a file that the partner may not see");
     browser.click("a[href$='/out/']").await?;

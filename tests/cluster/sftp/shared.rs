@@ -1,4 +1,4 @@
-//! Shared folders, and limits on connections, bandwidth and passwords, as partners meet them.
+//! Shared folders, and limits on connections, bandwidth and passwords, from the partner's side.
 
 use std::time::{Duration, Instant};
 
@@ -24,7 +24,7 @@ async fn partners_of_a_group_share_a_folder() -> Result<()> {
     command(&["account", "set", ACCOUNT, "--group", "dealers"]).await?;
     desk.file("today", 300_000)?;
     desk.sftp(0, "put today prices/today\nput today own\n").await?;
-    // Its owner has it, on every node and by every protocol; others have nothing.
+    // The owner has the file on every node and over every protocol. Other accounts do not.
     let (status, bytes) = desk.scene.get(1, "ann", "out/prices/today").await?;
     assert_eq!((status, bytes), (StatusCode::OK, std::fs::read(desk.path("today"))?));
     assert_eq!(desk.scene.get(2, "eve", "prices/today").await?.0, StatusCode::NOT_FOUND);
@@ -37,13 +37,13 @@ async fn partners_of_a_group_share_a_folder() -> Result<()> {
     let shown = command(&["account", "show", ACCOUNT]).await?;
     assert_eq!(shown["in_force"]["shared_folders"][0]["account"], "ann");
     assert_eq!(shown["used_files"], 1);
-    // The log tells who has sent it, and their route has run.
+    // The transfer log shows the sender, and the sender's route has run.
     let sent = desk.transfers_of("prices/today").await?;
     assert_eq!(sent.len(), 1);
     let refused = command(&["account", "remove", "ann"]).await.unwrap_err().to_string();
     assert!(refused.contains("has files") || refused.contains("shares the folder"), "{refused}");
 
-    // A file that goes from one's own files to the others'.
+    // Move a file from the account's own folder to the shared one.
     let url = |path: &str| desk.scene.file_url(1, path);
     let request = desk.scene.cluster.client().request(Method::from_bytes(b"MOVE")?, url("own"));
     let request = request.header("destination", url("prices/own")).basic_auth(ACCOUNT, Some(PASSWORD));
@@ -53,7 +53,7 @@ async fn partners_of_a_group_share_a_folder() -> Result<()> {
 }
 
 #[tokio::test]
-async fn an_account_keeps_to_its_connections_and_its_pace() -> Result<()> {
+async fn an_account_is_held_to_its_connection_and_bandwidth_limits() -> Result<()> {
     let desk = Desk::start(1).await?;
     let set = async |arguments: &[&str]| {
         desk.scene.cluster.command(0, &[&["account", "set", ACCOUNT], arguments].concat()).await
@@ -61,7 +61,7 @@ async fn an_account_keeps_to_its_connections_and_its_pace() -> Result<()> {
     desk.file("large", 3_000_000)?;
     desk.sftp(0, "put large large\n").await?;
     set(&["--sessions", "1", "--bandwidth", "1MB"]).await?;
-    // A connection that stays: the second one hears why it has to go.
+    // While one connection stays open, a second one is refused with the reason.
     let mut staying = wait_until("a connection has the only place", DEADLINE, async || {
         let mut first = desk.command("sftp", &[]).args(desk.sftp_arguments(0, &[])).spawn()?;
         first.stdin.as_mut().context("no standard input")?.write_all(b"pwd\n").await?;
@@ -102,7 +102,7 @@ async fn an_account_keeps_to_its_connections_and_its_pace() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_password_alone_does_not_open_https_where_a_code_is_needed() -> Result<()> {
+async fn a_password_alone_is_not_enough_for_https_when_a_code_is_required() -> Result<()> {
     let desk = Desk::start(2).await?;
     desk.scene.cluster.command(0, &["account", "set", ACCOUNT, "--code-for", "https"]).await?;
     assert_eq!(desk.scene.get(0, ACCOUNT, "").await?.0, StatusCode::FORBIDDEN);
@@ -129,7 +129,7 @@ async fn a_password_alone_does_not_open_https_where_a_code_is_needed() -> Result
     browser.click("main button").await?;
     browser.arrives_at("/web/keys").await?;
 
-    // From now on the page asks on every node, and takes no code twice.
+    // From now on the page asks for a code on every node, and accepts each code only once.
     let browser = Browser::start().await?;
     log_in(&browser, 1).await?;
     assert!(!browser.has("a[href^=otpauth]").await?);
@@ -139,7 +139,7 @@ async fn a_password_alone_does_not_open_https_where_a_code_is_needed() -> Result
     browser.fill("[name=code]", &code_at(1)).await?;
     browser.click("main button").await?;
     browser.arrives_at("/web/keys").await?;
-    // Programs with a key are not affected, unless SFTP is to ask, too.
+    // Programs with a key are not affected, unless SFTP is configured to require a code too.
     let by_key = async || desk.sftp_with(0, &["-o", "PreferredAuthentications=publickey"], "ls\n").await;
     assert!(by_key().await?.is_success);
     desk.scene.cluster.command(0, &["account", "set", ACCOUNT, "--code-for", "https", "--code-for", "sftp"]).await?;

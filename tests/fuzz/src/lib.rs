@@ -1,10 +1,10 @@
-//! Fuzz targets for the parsers that this project wrote. `README.md` says how to run them.
+//! Fuzz targets for the project's own parsers. `README.md` explains how to run them.
 //!
 //! | file | subject |
 //! |---|---|
 //! | `targets` | the seeds and checks of each parser |
 //! | `mutator` | the repeatable mutations of the short form |
-//! | `stream` | connections in memory |
+//! | `stream` | in-memory connections |
 
 mod mutator;
 mod stream;
@@ -15,7 +15,7 @@ use std::path::{Path, PathBuf};
 pub use mutator::Mutator;
 pub use targets::TARGETS;
 
-/// The inputs that once failed, in a folder for each target.
+/// Inputs that once caused a failure, in one folder per target.
 pub const REGRESSIONS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/regressions");
 
 /// A parser, and the rules that hold for each of its inputs.
@@ -25,7 +25,7 @@ pub struct FuzzTarget {
     pub check: fn(&[u8]) -> bool,
     /// Inputs that the parser accepts.
     pub seeds: fn() -> Vec<Vec<u8>>,
-    /// Mutations in the short form.
+    /// The number of mutations in the short form.
     pub rounds: u32,
 }
 
@@ -37,7 +37,7 @@ impl FuzzTarget {
     }
 }
 
-/// The files of a folder, in the order of their names.
+/// The files in a folder, sorted by name.
 fn read_folder(folder: &Path) -> Vec<(PathBuf, Vec<u8>)> {
     let read = |entry: std::io::Result<std::fs::DirEntry>| {
         let path = entry?.path();

@@ -1,4 +1,4 @@
-//! Connections in memory. The runtime has no I/O driver, so a target cannot open a socket through it.
+//! In-memory connections. The runtime has no I/O driver, so a target cannot open a socket through it.
 
 use std::io;
 use std::pin::Pin;
@@ -18,7 +18,7 @@ pub(crate) fn block_on<T>(work: impl Future<Output = T>) -> T {
     RUNTIME.with(|runtime| runtime.block_on(work))
 }
 
-/// A size that cuts the input into some 30 pieces at most.
+/// A size that splits the input into at most about 30 pieces.
 pub(crate) fn piece_bytes(input: &[u8]) -> usize {
     1 + input.len() / 32
 }

@@ -8,7 +8,7 @@ pub(crate) struct SimClock {
     start: Instant,
     /// The machine's time at `start`: each machine's clock is a little off.
     machine_start_ms: u64,
-    /// The cluster's time when it was set last.
+    /// The cluster's time when it was last set.
     cluster: Mutex<Option<Now>>,
 }
 

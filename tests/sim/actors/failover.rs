@@ -21,7 +21,7 @@ pub(super) async fn run(process: Arc<Process>) {
         let is_tick = tokio::select! {
             biased;
             _ = ticks.tick() => true,
-            // The result of an order shows in Raft's status.
+            // The result of a command appears in Raft's status.
             Some(()) = pending.next() => continue,
             Some(()) = raft_changes.next() => false,
             Some(()) = link_changes.next() => false,

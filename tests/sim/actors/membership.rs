@@ -1,4 +1,4 @@
-//! Drives membership: this node's announcement, and on the primary the members and voters that the state wants.
+//! Drives membership: announces this node and, on the primary, brings the members and voters in line with the state.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -12,7 +12,7 @@ use tokio::time::interval;
 use super::{Pending, Process, TICK};
 use crate::world::address;
 
-/// How something ended that the core wants to know of.
+/// The result of an operation, to be reported to the core.
 enum Answer {
     Announced(Result<(), String>),
     Changed(Result<(), RaftFailure>),

@@ -1,7 +1,7 @@
-//! The decisions of a running node: the real cores of `flotilla-actors`, over the ports that a real node gives them.
+//! The decision logic of a running node: the real cores of `flotilla-actors`, connected to the same ports as in a real node.
 //!
-//! In place of the supervised actors each core has a task of the simulation's one thread. It wakes where the actor would wake, shows
-//! the core what is, and carries out what comes back.
+//! Instead of a supervised actor, each core has a task on the simulation's single thread. The task wakes when the actor would, passes the
+//! current state to the core, and carries out the effects that it returns.
 //!
 //! | file | subject |
 //! |---|---|
@@ -32,12 +32,12 @@ pub(crate) use clock::SimClock;
 
 use crate::world::World;
 
-/// How often actors look at what is not told as a change, and how often nodes send heartbeats.
+/// How often actors poll for changes that have no notification, and how often nodes send heartbeats.
 const TICK: Duration = Duration::from_millis(250);
-/// `Cluster.connectionTimeout`, as it is by default.
+/// The default of `Cluster.connectionTimeout`.
 const CONNECTION_TIMEOUT_MS: u64 = 1_000;
 
-/// The calls that an actor has begun and waits for.
+/// The calls that an actor has started and is waiting for.
 type Pending<T> = FuturesUnordered<BoxFuture<'static, T>>;
 
 /// A node's process, as its actors see it.
@@ -51,9 +51,9 @@ pub(crate) struct Process {
     pub(crate) beats: Beats,
     pub(crate) clock: Arc<SimClock>,
     pub(crate) fence: Fence,
-    /// Rings for each new view. One task waits for it: tokio wakes several that wait for one channel in random order.
+    /// Notified for each new view. Only one task waits on it, because tokio wakes multiple waiters of a channel in random order.
     pub(crate) has_new_view: Arc<Notify>,
-    /// Whether an announcement or a change of members is under way.
+    /// Whether an announcement or a membership change is in progress.
     pub(crate) is_changing: Arc<AtomicBool>,
 }
 

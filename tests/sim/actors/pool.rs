@@ -1,4 +1,4 @@
-//! Drives the pool of workers.
+//! Drives the worker pool.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -15,13 +15,13 @@ use super::{CONNECTION_TIMEOUT_MS, Pending, Process, TICK};
 use crate::setup::LEASE_TIMEOUT_MS;
 
 const WORKERS: u32 = 2;
-/// How long other nodes leave events to the node that took them, as in a real node.
+/// How long other nodes leave events to the node that accepted them, as in a real node.
 const STEAL_AFTER_MS: u64 = 200;
 
 enum Answer {
-    /// To a proposal of the core.
+    /// The response to one of the core's proposals.
     Round(u64, Result<Applied, ProposalError>),
-    /// To the question whether a majority knows this process, asked at this time.
+    /// The result of checking that a majority recognises this process, and when the check began.
     Contact(Option<View>, u64),
 }
 
@@ -116,7 +116,7 @@ pub(super) async fn run(process: Arc<Process>) {
     }
 }
 
-/// A result that counts completes its event, once.
+/// Checks that an accepted result completes its event exactly once.
 fn check_completions(process: &Process, commands: &[Command], answer: &Result<Applied, ProposalError>) {
     let Some(Command::Complete { results, .. }) = commands.first() else { return };
     let Ok(applied) = answer else { return };

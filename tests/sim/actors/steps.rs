@@ -14,7 +14,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::Process;
 
-/// So many of a hundred steps are long: they outlast the fence of a node that is cut off.
+/// The percentage of steps that are long enough to outlast the fence of a node that is cut off.
 const LONG_STEPS_PERCENT: u64 = 8;
 const WORKER: WorkerId = WorkerId(1);
 
@@ -23,9 +23,9 @@ const WORKER: WorkerId = WorkerId(1);
 pub(super) struct Run {
     pub(super) lease: (EventId, u32),
     started: Instant,
-    /// The lease is lost: nobody wants the result.
+    /// Cancelled when the lease is lost, so the result is no longer needed.
     revoked: CancellationToken,
-    /// Work that can be repeated is given back.
+    /// Cancelled to return repeatable work to the queue.
     interrupted: CancellationToken,
     progress: Arc<Mutex<Progress>>,
 }
@@ -51,7 +51,7 @@ impl Run {
         self.revoked.cancel();
     }
 
-    /// Stops the step that runs, unless it must not be repeated.
+    /// Stops the running step, unless it must not be repeated.
     pub(super) fn interrupt(&self) {
         if self.progress.lock().is_repeatable {
             self.interrupted.cancel();
@@ -114,7 +114,7 @@ async fn repeat_former_report(process: Arc<Process>, (event, attempt): (EventId,
     }
 }
 
-/// Notes in the log that a step is about to run that must not be repeated.
+/// Records in the log that a non-repeatable step is about to run.
 async fn begin(process: &Process, work: &WorkItem, step: u32) -> Result<(), WorkEnd> {
     let command = Command::BeginStep {
         event: work.event.id,
@@ -128,7 +128,7 @@ async fn begin(process: &Process, work: &WorkItem, step: u32) -> Result<(), Work
     match answer.map(|applied| applied.answers.into_iter().next()) {
         Ok(Some(Ok(_))) => Ok(()),
         Ok(Some(Err(Rejection::StaleLease { .. }))) => Err(WorkEnd::Returned),
-        // Noted or not, the step has not run.
+        // Whether or not it was recorded, the step has not run.
         other => Err(WorkEnd::FailedInternally { reason: format!("{other:?}") }),
     }
 }

@@ -1,4 +1,4 @@
-//! Drives the ticker, which moves the log's time.
+//! Drives the ticker, which advances the log's time.
 
 use std::sync::Arc;
 

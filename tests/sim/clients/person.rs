@@ -1,4 +1,4 @@
-//! Somebody who answers for steps whose outcome is unknown, after asking their receiver.
+//! A simulated operator who resolves steps with an unknown outcome, after checking with their receiver.
 
 use std::sync::Arc;
 
@@ -7,7 +7,7 @@ use flotilla_model::{Command, EventAction, EventId, EventState, ResolveAnswer};
 use super::pause;
 use crate::world::World;
 
-/// Until the end of the run.
+/// Runs until the simulation ends.
 pub(crate) async fn answer(world: Arc<World>) {
     loop {
         pause(300).await;

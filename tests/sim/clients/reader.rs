@@ -1,4 +1,4 @@
-//! A client that reads with certainty, through any node.
+//! A client that makes linearizable reads through any node.
 
 use std::sync::Arc;
 
@@ -14,7 +14,7 @@ pub(crate) async fn read(world: Arc<World>, stop: CancellationToken) {
         let Some((node, running)) = world.any_running() else { continue };
         let acknowledged = world.oracles.acknowledged.happened();
         if let Ok(view) = running.consensus.linearizable_view().await {
-            // A process that was killed meanwhile answers nobody, and its disk is gone.
+            // A process that was killed in the meantime cannot respond, and its disk is gone.
             if world.running().get(&node).is_none_or(|now| now.session != running.session) {
                 continue;
             }

@@ -1,4 +1,4 @@
-//! A client that makes changes through any node, each under a key of its own.
+//! A client that makes changes through any node, each under a unique key.
 
 use std::sync::Arc;
 
@@ -29,7 +29,7 @@ fn change(world: &World, node: NodeId, client: u64, number: u64) -> (Key, Comman
             name: name.clone(),
             node: None,
             value: Some("x".repeat(random_below(300) as usize)),
-            // Applied a second time it would be refused: so a change that was made twice shows.
+            // Applying the change a second time would be refused, which exposes a change that was made twice.
             expected_version: Some(0),
             changed_by: "simulation".to_owned(),
             now_ms: world.now_ms(),
@@ -58,7 +58,7 @@ fn change(world: &World, node: NodeId, client: u64, number: u64) -> (Key, Comman
     (Key::File(path), command)
 }
 
-/// An application's event under keys of its own; published again it is the same event.
+/// An application event with its own keys. Publishing it again yields the same event.
 fn publish(world: &World, node: NodeId, data: &str) -> Command {
     let (ordering_key, _) = data.split_once('/').unwrap();
     let kind = if random_below(3) == 0 { "simulation.payment" } else { "simulation.event" };
@@ -82,7 +82,7 @@ pub(crate) async fn write(world: Arc<World>, client: u64, stop: CancellationToke
     while !stop.is_cancelled() {
         pause(80).await;
         let Some((node, running)) = world.any_running() else { continue };
-        // Now and then several at once, so that groups form.
+        // Occasionally send several at the same time, so that batches form.
         let count = if random_below(5) == 0 { 1 + random_below(12) } else { 1 };
         let proposals: Vec<_> = (0..count)
             .map(|_| {
@@ -92,7 +92,7 @@ pub(crate) async fn write(world: Arc<World>, client: u64, stop: CancellationToke
                 tokio::spawn(async move {
                     let mut answer = consensus.propose(command.clone()).await;
                     if matches!((&key, &answer), (Key::Event(_), Err(ProposeError::Unknown))) {
-                        // The change may have happened: its idempotency key makes it safe to say it again.
+                        // The change may have happened. Its idempotency key makes it safe to retry.
                         answer = consensus.propose(command).await.map_err(|_| ProposeError::Unknown);
                     }
                     let outcome = answer.as_ref().map(|applied| (applied.index, applied.outcome.is_ok()));

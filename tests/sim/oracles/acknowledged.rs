@@ -1,4 +1,4 @@
-//! Answers to clients are true: acknowledged changes are there, changes said not to have happened are not.
+//! Checks that responses to clients are true: acknowledged changes exist, and changes reported as not applied do not.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +7,7 @@ use flotilla_model::State;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
-/// A client's knowledge of one of its changes. Each change has a key of its own, so nothing overwrites it.
+/// The outcome of a change as reported to its client. Each change has a unique key, so nothing overwrites it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Known {
     Happened,
@@ -15,14 +15,14 @@ enum Known {
     Unknown,
 }
 
-/// Where a change shows in the state.
+/// Where a change appears in the state.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Key {
     Parameter(String),
     File(String),
     /// A file that the log carries.
     SmallFile(String),
-    /// By its data.
+    /// An event, identified by its data.
     Event(String),
 }
 
@@ -47,7 +47,7 @@ fn is_there(state: &State, key: &Key) -> bool {
 }
 
 impl Acknowledged {
-    /// A client was answered.
+    /// Records a response to a client.
     pub(crate) fn answered(&self, key: Key, answer: &Result<Applied, ProposeError>) {
         let known = match answer {
             Ok(applied) if applied.outcome.is_ok() => Known::Happened,
@@ -66,7 +66,7 @@ impl Acknowledged {
         self.acknowledged.notified().await;
     }
 
-    /// The changes that were acknowledged by now.
+    /// The changes acknowledged so far.
     pub(crate) fn happened(&self) -> Vec<Key> {
         let changes = self.changes.lock();
         changes.iter().filter(|(_, known)| **known == Known::Happened).map(|(key, _)| key.clone()).collect()
@@ -78,7 +78,7 @@ impl Acknowledged {
         self.happened().into_iter().filter_map(path).collect()
     }
 
-    /// A read that began after `before` was taken must show all of that.
+    /// A read that started after `before` was taken must include all of those changes.
     pub(crate) fn check_read(state: &State, before: &[Key]) -> Result<(), String> {
         match before.iter().find(|key| !is_there(state, key)) {
             Some(key) => Err(format!("a certain read does not show {key:?}, which was acknowledged before it began")),
@@ -86,7 +86,7 @@ impl Acknowledged {
         }
     }
 
-    /// At the end: everything acknowledged is there, and nothing that was said not to have happened.
+    /// The final check: every acknowledged change exists, and no change that was reported as not applied does.
     pub(crate) fn check_end(&self, state: &State) -> Result<(), String> {
         for (key, known) in self.changes.lock().iter() {
             match (known, is_there(state, key)) {

@@ -13,7 +13,7 @@ pub(crate) struct Completions {
 }
 
 impl Completions {
-    /// A worker was told that its result counts.
+    /// Records that a worker's result was accepted.
     pub(crate) fn counted(&self, event: EventId) -> Result<(), String> {
         if self.completed.lock().insert(event) { Ok(()) } else { Err(format!("event {event} was completed twice")) }
     }

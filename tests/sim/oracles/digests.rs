@@ -1,5 +1,5 @@
-//! The state is the same on all nodes at the same index, for ever: a committed entry that were lost, or replaced by another
-//! one, would show here as well, since what was once seen at an index is kept for the whole run.
+//! Checks that all nodes always have the same state at the same index. Every digest is kept for the whole run, so this also detects a
+//! committed entry that is lost or replaced.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,7 @@ use parking_lot::Mutex;
 
 #[derive(Default)]
 pub(crate) struct Digests {
-    /// Term and digest by index, and who showed it first.
+    /// For each index: the term, the digest, and the first node that reported it.
     seen: Mutex<BTreeMap<u64, (u64, u64, NodeId)>>,
 }
 

@@ -1,4 +1,4 @@
-//! At most one leader in a term.
+//! Checks that each term has at most one leader.
 
 use std::collections::BTreeMap;
 

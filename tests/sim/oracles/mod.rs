@@ -1,10 +1,10 @@
-//! The checks of a run: one file for each thing that must hold.
+//! The checks of a run: one file per invariant.
 //!
 //! | file | subject |
 //! |---|---|
 //! | `acknowledged` | clients were told the truth |
 //! | `digests`, `leaders` | equal states at an index, one leader in a term |
-//! | `completions`, `order`, `work` | events end once, in order, and never run twice at a time |
+//! | `completions`, `order`, `work` | events end once, in order, and never run twice concurrently |
 //! | `panics` | no task panics |
 
 mod acknowledged;
@@ -19,7 +19,6 @@ pub(crate) use acknowledged::{ACCOUNT, Acknowledged, Key};
 pub(crate) use order::check_order;
 pub(crate) use work::check_leases;
 
-/// All of them.
 #[derive(Default)]
 pub(crate) struct Oracles {
     pub(crate) acknowledged: Acknowledged,

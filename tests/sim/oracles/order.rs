@@ -1,10 +1,10 @@
-//! Applications' events: each is there once, all have ended, and those of one ordering key in their order.
+//! Checks application events: each exists once, all have ended, and those with the same ordering key ended in order.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use flotilla_model::State;
 
-/// At the end of a run, when the queue is empty. An event's data begins with its ordering key.
+/// Called at the end of a run, when the queue is empty. An event's data starts with its ordering key.
 pub(crate) fn check_order(state: &State) -> Result<(), String> {
     let mut seen = BTreeSet::new();
     let mut last_end_ms: BTreeMap<String, u64> = BTreeMap::new();

@@ -1,4 +1,4 @@
-//! No task may panic. tokio would end such a task silently, and the run would go on without it.
+//! No task may panic. tokio would end such a task silently, and the run would continue without it.
 
 use std::cell::RefCell;
 use std::sync::Once;
@@ -7,7 +7,7 @@ thread_local! {
     static FIRST: RefCell<Option<String>> = const { RefCell::new(None) };
 }
 
-/// Begins to record the panics of this thread, which runs all tasks of a seed.
+/// Starts recording the panics of this thread, which runs all tasks of a seed.
 pub(crate) fn record() {
     static HOOK: Once = Once::new();
     HOOK.call_once(|| {
@@ -26,7 +26,7 @@ pub(crate) fn first() -> Option<String> {
 }
 
 #[tokio::test]
-async fn a_panic_of_any_task_is_noticed() {
+async fn a_panic_in_any_task_is_detected() {
     record();
     assert_eq!(first(), None);
     assert!(tokio::spawn(async { panic!("in a task") }).await.is_err());

@@ -1,12 +1,12 @@
-//! Work on events has effects outside the cluster: never two at once for one event or one ordering key, and none again that must not be
-//! repeated.
+//! Checks the external effects of work on events. Two effects never overlap for one event or one ordering key, and a non-repeatable effect
+//! never happens twice.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use flotilla_model::{EventId, EventState, NodeId, SessionId, State, WorkItem};
 use parking_lot::Mutex;
 
-/// A step that runs now.
+/// A step that is currently running.
 struct Effect {
     session: SessionId,
     event: EventId,
@@ -29,7 +29,7 @@ pub(crate) struct Work {
 }
 
 impl Work {
-    /// A step begins; the number is for [`Work::ends`].
+    /// Records the start of a step. Pass the returned number to [`Work::ends`].
     pub(crate) fn begins(&self, node: NodeId, session: SessionId, work: &WorkItem) -> (u64, Result<(), String>) {
         let key = work.event.ordering_key().map(ToString::to_string);
         let name = format!("attempt {} of event {} (key {key:?}) on node {node}", work.lease.attempt, work.event.id);
@@ -55,7 +55,7 @@ impl Work {
         self.seen.lock().running.retain(|_, effect| effect.session != session);
     }
 
-    /// A step that must not be repeated takes effect.
+    /// Records that a non-repeatable step takes effect.
     pub(crate) fn takes_effect(&self, event: EventId, step: u32) -> Result<(), String> {
         if self.seen.lock().taken.insert((event, step)) {
             return Ok(());
@@ -63,7 +63,7 @@ impl Work {
         Err(format!("step {step} of event {event} must not be repeated and was"))
     }
 
-    /// Whether the step has taken effect, as a person finds out who asks the receiver. Nothing while it still runs.
+    /// Whether the step has taken effect, as an operator would learn from the receiver. `None` while it is still running.
     pub(crate) fn has_taken_effect(&self, event: EventId, step: u32) -> Option<bool> {
         let seen = self.seen.lock();
         let is_running = seen.running.values().any(|effect| effect.event == event);
@@ -76,7 +76,7 @@ impl Work {
     }
 }
 
-/// Work belongs to processes that run, as far as the state knows.
+/// Checks that every lease belongs to a process that the state considers running.
 pub(crate) fn check_leases(state: &State) -> Result<(), String> {
     for id in state.leased_events() {
         let Some(EventState::Leased(lease)) = state.events.get(&id).map(|event| event.state.clone()) else { continue };

@@ -1,4 +1,4 @@
-//! Calls without connections: each request and each answer is delayed or lost by itself.
+//! Connectionless calls: each request and each response is delayed or lost independently.
 
 use std::sync::Arc;
 
@@ -25,7 +25,7 @@ impl DirectWires {
 }
 
 impl Drop for DirectWires {
-    /// The network and each attached node hold each other.
+    /// Breaks the reference cycle between the network and each attached node.
     fn drop(&mut self) {
         NODES.into_iter().for_each(|node| self.network.detach(node));
     }

@@ -1,4 +1,4 @@
-//! Consensus over the mesh and back. The node's own joint also serves files, which are no part of this simulation.
+//! Connects the consensus to the mesh in both directions. The real node's adapter also serves files, which are not simulated.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -34,7 +34,7 @@ impl Transport for MeshTransport {
     }
 }
 
-/// Refuses calls until the consensus is there, as a starting node does.
+/// Refuses calls until the consensus is running, as a starting node does.
 #[derive(Clone)]
 pub(super) struct MeshHandler {
     pub(super) consensus: Arc<Mutex<Option<Consensus>>>,

@@ -1,7 +1,7 @@
-//! The news that the mesh's liveness lane would give the actors, over wires that have no connections.
+//! Emulates what the mesh's liveness lane would report to the actors, for wires that have no connections.
 //!
-//! A process that dies leaves evidence a moment later: its connections are reset, and its host refuses new ones. Across a cut nothing
-//! tells whether the other node lives.
+//! A process that dies leaves evidence shortly afterwards: its connections are reset, and its host refuses new ones. Across a cut there is
+//! no way to tell whether the other node is alive.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -18,7 +18,7 @@ use tokio::time::{Instant, sleep_until};
 
 use crate::world::NODES;
 
-/// As the mesh's own limit.
+/// The same limit as in the mesh.
 const SILENCE: Duration = Duration::from_secs(1);
 /// A reset and a refused dial take this long at most.
 const EVIDENCE_MS: u64 = 20;
@@ -32,9 +32,9 @@ struct Process {
 #[derive(Default)]
 struct Known {
     running: BTreeMap<NodeId, Process>,
-    /// Since when the others can know that the process is gone.
+    /// The time from which other nodes can detect that the process is gone.
     gone: BTreeMap<NodeId, Instant>,
-    /// Since when nothing comes from the other end.
+    /// The time since which nothing has arrived from the other end.
     cut: BTreeMap<(NodeId, NodeId), Instant>,
 }
 
@@ -54,7 +54,7 @@ impl Liveness {
         Arc::new(NodeLinks { node, liveness: Arc::clone(self) })
     }
 
-    /// The others reach the node.
+    /// Marks the node as reachable.
     pub(super) fn answers(&self, node: NodeId) {
         self.known.lock().gone.remove(&node);
         self.tell_changes();
@@ -73,7 +73,7 @@ impl Liveness {
         });
     }
 
-    /// One way is enough: a connection without acknowledgements is silent at both ends.
+    /// A cut in one direction is enough, because a connection without acknowledgements is silent at both ends.
     pub(super) fn note_cut(&self, first: NodeId, second: NodeId) {
         let mut known = self.known.lock();
         for line in [(first, second), (second, first)] {

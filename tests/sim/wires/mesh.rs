@@ -1,4 +1,4 @@
-//! The real mesh over a network in memory: handshakes, admission, lanes, framing, back-off, all of it.
+//! The real mesh over an in-memory network, including handshakes, admission, lanes, framing and back-off.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -35,7 +35,7 @@ impl MeshWires {
 }
 
 impl Drop for MeshWires {
-    /// A mesh holds its handler, the handler its consensus, and the consensus the mesh.
+    /// Breaks a reference cycle: the mesh holds its handler, the handler the consensus, and the consensus the mesh.
     fn drop(&mut self) {
         self.handlers.get_mut().iter().for_each(|handler| *handler.consensus.lock() = None);
     }
@@ -69,7 +69,7 @@ impl Wires for MeshWires {
     fn unplug(&self, node: NodeId) {
         self.network.crash(&name(node));
         if let Some(mesh) = self.running.lock().remove(&node) {
-            // Ends when the last task of the mesh has seen that it is over.
+            // This task ends when the mesh's last task has stopped.
             tokio::spawn(async move { mesh.abort().await });
         }
     }
@@ -86,7 +86,7 @@ impl Wires for MeshWires {
         self.network.heal();
     }
 
-    /// A packet that is lost on a stream is sent again, and holds up what follows.
+    /// On a stream, a lost packet is retransmitted and delays everything after it.
     fn set_faults(&self, faults: LinkFaults) {
         let LinkFaults { delay_min, delay_max, losses_per_mille } = faults;
         self.network.set_faults(MemoryFaults { delay_min, delay_max, stalls_per_mille: losses_per_mille });

@@ -1,4 +1,4 @@
-//! The network between the nodes: wires made for the simulation, or the real mesh over a network in memory.
+//! The network between the nodes: either simulated wires, or the real mesh over an in-memory network.
 
 mod direct;
 mod joint;
@@ -23,22 +23,22 @@ pub(crate) struct Plug {
     pub(crate) transport: Arc<dyn Transport>,
     /// The links to the other nodes, as the node's actors see them.
     pub(crate) links: Arc<dyn MeshLinks>,
-    /// Lets the others reach the node, once it is there.
+    /// Makes the node reachable once it is running.
     pub(crate) open: Box<dyn FnOnce(Consensus) + Send>,
 }
 
 #[async_trait]
 pub(crate) trait Wires: Send + Sync {
-    /// A node's process starts. Heartbeats of the others go to `beats`.
+    /// Connects a starting process. Heartbeats from other nodes go to `beats`.
     async fn plug(&self, node: NodeId, beats: Beats) -> Plug;
 
-    /// A node's process dies: what is on its way to and from it is lost.
+    /// Disconnects a dying process. Messages in flight to and from it are lost.
     fn unplug(&self, node: NodeId);
 
-    /// Nothing gets from one node to another, until all is mended.
+    /// Blocks traffic from one node to another until [`Self::mend`] is called.
     fn cut(&self, from: NodeId, to: NodeId);
 
-    /// All connections between two nodes break; new ones can be made.
+    /// Breaks all connections between two nodes. New ones can be opened.
     fn reset(&self, first: NodeId, second: NodeId);
 
     /// Ends all cuts.

@@ -1,4 +1,4 @@
-//! Certificates and secret of the three nodes. Made once a process: keys are expensive, and no run changes them.
+//! The certificates and secret of the three nodes. Generated once per process, because keys are expensive and no run changes them.
 
 use std::collections::BTreeMap;
 use std::sync::OnceLock;

@@ -1,4 +1,4 @@
-//! The server, step and files of a seed.
+//! The server, step and files generated from a seed.
 
 use flotilla_test_servers::habits::Operation::{self, *};
 use flotilla_test_servers::habits::{Distortion, Fault, FaultAnswer, Habit, HabitServer, ServerKind};
@@ -32,9 +32,9 @@ pub(super) enum Task {
 pub(super) struct Sample {
     /// The path on the server.
     pub path: Vec<u8>,
-    /// The part of its name by which a failure is recognised as its own.
+    /// The part of the file's name that identifies it in a failure message.
     pub label: String,
-    /// The same for the subfolder or link through which the file is reached.
+    /// The corresponding label of the subfolder or link through which the file is reached.
     pub folder: Option<String>,
     /// The name cannot be stored, or the file lies behind a link.
     pub is_odd: bool,
@@ -57,7 +57,7 @@ fn pick<T: Copy>(random: &mut ChaCha8Rng, choices: &[T]) -> T {
 }
 
 impl Case {
-    /// The name of its site and its account.
+    /// The name of the case's site and account.
     pub(super) fn name(&self) -> String {
         format!("case{}", self.seed)
     }
@@ -92,10 +92,10 @@ impl Case {
         case
     }
 
-    /// Tells whether the client sees the same as in a case that needs the opposite reaction.
+    /// Whether the client observes the same as in a case that needs the opposite reaction.
     fn is_undecidable(&self) -> bool {
         self.faults().any(|fault| match (self.kind, fault.operation, self.task) {
-            // Amazon advises a repeat after these errors, but the object was stored and is already collected.
+            // Amazon recommends a retry after these errors, but the object was stored and has already been collected.
             (ServerKind::S3, Write, _) => {
                 fault.takes_effect && fault.answer != FaultAnswer::Disconnect && self.collects()
             }
@@ -167,7 +167,7 @@ impl Case {
             _ => &[Stat, Write, Write, Write, Read],
         };
         let operation = pick(random, operations);
-        // The answers, and whether each can follow a request that was carried out.
+        // The possible responses, and whether each can follow a request that took effect.
         let mut answers = vec![(Disconnect, true), (Disconnect, true)];
         match self.kind {
             ServerKind::Sftp => answers.push((Error(0, ""), false)),
@@ -225,7 +225,7 @@ impl Case {
         let label = format!("file{}", self.files.len());
         let inside = folder.map(|name| format!("{name}/")).unwrap_or_default();
         let path = [format!("{}/{inside}{label}", HabitServer::BASE).as_bytes(), ending].concat();
-        // A prime period shows blocks that have changed places.
+        // A prime period reveals blocks that were swapped.
         let mut contents = [label.as_bytes(), &(0..246).collect::<Vec<u8>>()].concat().repeat(length / 251 + 1);
         contents.truncate(length);
         self.files.push(Sample { path, label, folder: folder.map(str::to_owned), is_odd: false, contents });

@@ -1,11 +1,11 @@
-//! Combinations that must not fail. Without them, a program that always fails would keep the rule.
+//! Combinations that must not fail. Without them, a program that always fails would satisfy the rule.
 
 use flotilla_test_servers::habits::{Fault, FaultAnswer, Habit, Operation, ServerKind};
 
 use super::case::{Case, Task};
 
 impl Case {
-    /// Tells whether all files with ordinary names must arrive. A case with several faults may run out of retries.
+    /// Whether all files with ordinary names must arrive. A case with several faults may run out of retries.
     pub(super) fn is_harmless(&self) -> bool {
         self.faults().count() <= 1 && self.habits.iter().all(|habit| self.copes_with(*habit))
     }
@@ -47,7 +47,7 @@ impl Case {
         }
     }
 
-    /// Tells whether a sender can know that a repeat delivers no second copy.
+    /// Whether a sender can be sure that a retry delivers no second copy.
     fn can_repeat_after(&self, fault: Fault, writes_final_name: bool) -> bool {
         let is_blind =
             [Operation::Stat, Operation::Read, Operation::List].iter().any(|right| self.has(Habit::Forbids(*right)));

@@ -1,4 +1,4 @@
-//! A wrong secret, at servers that lock the account after three rejected logins.
+//! Logins with a wrong secret on servers that lock the account after three rejections.
 
 use anyhow::Result;
 use flotilla_client::api::{EventView, Page};

@@ -1,4 +1,4 @@
-//! `fetch` and `send` against servers with drawn habits. Each file arrives whole and once, or stays where it was and is named in a failure.
+//! `fetch` and `send` against servers with random habits. Each file arrives intact and once, or stays where it was and is named in a failure.
 //!
 //! `HABIT_SEEDS=n` runs the first n seeds, and `HABIT_SEED=n` runs one.
 //!
@@ -7,7 +7,7 @@
 //! | `case` | the server, step and files of a seed |
 //! | `harmless` | combinations that must not fail |
 //! | `rule` | the verdict on a case |
-//! | `logins` | a wrong secret, at servers that lock the account |
+//! | `logins` | a wrong secret on servers that lock the account |
 
 mod case;
 mod harmless;
@@ -27,11 +27,11 @@ use self::rule::Observed;
 use crate::common::{PASSWORD, Scene};
 
 const SEEDS_DEFAULT: u64 = 120;
-/// Cases that run side by side on one node, each with its own server, site and account.
+/// The number of cases that run concurrently on one node, each with its own server, site and account.
 const BATCH: usize = 120;
 
 #[tokio::test]
-async fn each_file_arrives_whole_and_once_or_is_named_in_a_failure() -> Result<()> {
+async fn each_file_arrives_intact_exactly_once_or_is_named_in_a_failure() -> Result<()> {
     let number = |name| std::env::var(name).ok().map(|text| text.parse::<u64>().context(name)).transpose();
     let seeds: Vec<_> = match number("HABIT_SEED")? {
         Some(seed) => vec![seed],
@@ -71,7 +71,7 @@ async fn run_side_by_side(cases: Vec<Case>) -> Result<Vec<String>> {
         }
     }
     scene.drained(0).await?;
-    // A second run shows whether a file comes in twice.
+    // A second run shows whether a file is fetched twice.
     let fetching = begun.iter().map(|(case, _)| case).filter(|case| matches!(case.task, Task::Fetch { .. }));
     try_join_all(fetching.map(|case| scene.start_fetch(case))).await?;
     scene.drained(0).await?;
@@ -93,7 +93,7 @@ fn report(Case { seed, kind, habits, task, .. }: &Case, details: &str) -> String
 }
 
 impl Scene {
-    /// A request of REST: the command line would take most of the test's time.
+    /// Sends a REST request. Using the CLI would take most of the test's time.
     async fn rest<T: DeserializeOwned>(&self, method: Method, path: &str, body: Option<Value>) -> Result<T> {
         let node = &self.cluster.nodes[0];
         let token = std::fs::read_to_string(node.dir.join("admin.token"))?;
@@ -112,7 +112,7 @@ impl Scene {
     async fn add_site_of(&self, case: &Case, server: &HabitServer) -> Result<()> {
         let mut site = json!({
             "user": HabitServer::USER, "host_keys": server.host_keys(), "endpoint": server.endpoint(),
-            // Requests then come in one order, so that a seed can be repeated.
+            // One connection makes the request order deterministic, so that a seed is reproducible.
             "max_connections": 1,
         });
         if case.habits.iter().any(|habit| matches!(habit, Habit::SlowRename { .. })) {

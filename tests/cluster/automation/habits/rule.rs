@@ -56,7 +56,7 @@ fn of_fetched(case: &Case, observed: &Observed, file: &Sample, deletes: bool, re
     if file.folder.is_some() && !recursive {
         return found(&file.label, [(arrivals > 0 || !stays, "lies in a subfolder, and was taken")]);
     }
-    // A failure of the site or of a folder stands for the files in it, and a reason has room for only some names.
+    // A failure of the site or of a folder covers the files in it, and a reason has room for only some names.
     let names_it = |reason: &str| {
         case.has(Habit::Forbids(Operation::List))
             || reason.contains(&file.label)
@@ -82,7 +82,7 @@ fn of_fetched(case: &Case, observed: &Observed, file: &Sample, deletes: bool, re
 
 fn of_sent(case: &Case, observed: &Observed, file: &Sample, name_is_taken: bool, replaces: bool) -> Vec<String> {
     let ledger = &observed.ledger;
-    // The partner has all that it has collected, under any name, and all that waits under the final name.
+    // The partner has received everything it collected, under any name, plus whatever is waiting under the final name.
     let collected = ledger.collected.iter().map(|(path, contents)| (path, contents));
     let held: Vec<_> = collected.chain(ledger.remaining.get_key_value(&file.path)).collect();
     // An empty file under another name may be the beginning of any file.

@@ -1,4 +1,4 @@
-//! The bytes of a transfer, through which a test holds the transfer open.
+//! Controls the bytes of a transfer, so that a test can hold the transfer open.
 
 use std::sync::Arc;
 use std::time::Duration;

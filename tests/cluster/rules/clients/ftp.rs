@@ -1,4 +1,4 @@
-//! FTP in passive mode, with explicit TLS or without it.
+//! FTP in passive mode, with or without explicit TLS.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -94,7 +94,7 @@ impl FtpPartner {
         }
     }
 
-    /// The reply decides about a transfer, however its data connection has ended.
+    /// The reply determines a transfer's outcome, however its data connection ended.
     async fn receive(&mut self, line: &str, flow: &Flow) -> Outcome {
         let mut data = self.open_data(line).await?;
         let mut bytes = Vec::new();

@@ -1,4 +1,4 @@
-//! All ways through the HTTPS port: with Basic authentication, or with a session of the page.
+//! All ways through the HTTPS port, using Basic authentication or a session of the partner page.
 
 use std::io::{self, Cursor};
 use std::sync::Arc;
@@ -46,7 +46,7 @@ fn with_contents(request: RequestBuilder, flow: &Arc<Flow>) -> RequestBuilder {
     request.header("content-length", flow.length).body(body(flow.pieces()))
 }
 
-/// The page answers a success with a redirection, and a lost session with a redirection to the login.
+/// The page redirects on success, and redirects to the login if the session is lost.
 async fn accepted(request: RequestBuilder) -> Outcome<Response> {
     let response = request.send().await?;
     let status = response.status().as_u16();
@@ -133,7 +133,7 @@ impl HttpPartner {
         };
         let mut response = accepted(request).await?;
         let text = shown_headers(&response) + &shown(&download(&mut response, flow).await?);
-        // A multi-status answer has its result inside.
+        // A multi-status response carries its result in the body.
         match text.split("HTTP/1.1 ").nth(1).and_then(|rest| rest.get(..3)?.parse().ok()) {
             Some(status @ 400..) => Err(Reply::new(Status::Http(status), text)),
             _ => Ok(text),

@@ -1,4 +1,4 @@
-//! Small clients that report the server's own status. They repeat nothing and check nothing in advance.
+//! Small clients that report the server's own status. They never retry and check nothing in advance.
 
 mod flow;
 mod ftp;
@@ -20,21 +20,21 @@ pub(super) enum Status {
     Http(u16),
     Sftp(u32),
     Ftp(u16),
-    /// SSH has refused the password or the key.
+    /// SSH rejected the password or the key.
     NoLogin,
-    /// The connection or the stream has ended without an answer.
+    /// The connection or the stream ended without a response.
     Broken,
 }
 
-/// The answer that has ended an operation.
+/// The response that ended an operation.
 #[derive(Clone, Debug)]
 pub(super) struct Reply {
     pub(super) status: Status,
-    /// Everything that the answer shows: messages, names, contents and checksums.
+    /// Everything that the response reveals: messages, names, contents and checksums.
     pub(super) text: String,
 }
 
-/// `Ok`: what the server has shown. `Err`: its refusal.
+/// `Ok` holds what the server revealed, and `Err` holds its refusal.
 pub(super) type Outcome<T = String> = Result<T, Reply>;
 
 impl Reply {

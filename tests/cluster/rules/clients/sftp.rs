@@ -43,7 +43,7 @@ const NO_ATTRIBUTES: [u8; 4] = [0; 4];
 const TIMES: [u8; 12] = [0, 0, 0, 8, 59, 0, 0, 0, 59, 0, 0, 0];
 const READ_BYTES: u32 = 32 << 10;
 
-/// The node is the test's own, on loopback.
+/// Safe because the test started the node itself, on loopback.
 struct AnyHostKey;
 
 impl client::Handler for AnyHostKey {
@@ -160,7 +160,7 @@ impl SftpPartner {
         self.call(OPEN, &[path, &flags.to_be_bytes(), &NO_ATTRIBUTES]).await
     }
 
-    /// Real clients close a handle after an error, too.
+    /// Real clients close a handle even after an error.
     async fn close(&mut self, handle: &[u8], result: Outcome<Vec<u8>>) -> Outcome<Vec<u8>> {
         let closed = self.call(CLOSE, &[handle]).await;
         result.and_then(|shown| closed.map(|_| shown))

@@ -18,13 +18,13 @@ pub(super) fn seeds() -> Vec<Vec<u8>> {
     ]
 }
 
-/// The result is DER that stays as it is, is at most a quarter longer than the input, and has the same certificates.
+/// The result is DER that a second conversion leaves unchanged, is at most a quarter longer than the input, and has the same certificates.
 pub(super) fn check(input: &[u8]) -> bool {
     let certificates = read_certificates(input).ok();
     let Some(der) = ber_to_der(input) else { return false };
     assert!(der.len() <= input.len() + input.len() / 4);
     assert_eq!(der_bytes(&der), Some(der.len()), "the result is not DER");
-    // A text in PEM may happen to be BER too.
+    // PEM text may happen to be valid BER too.
     if certificates.is_some() && !input.windows(5).any(|mark| mark == b"-----") {
         assert_eq!(read_certificates(&der).map(|found| found.len()).ok(), certificates.map(|found| found.len()));
     }

@@ -1,4 +1,4 @@
-//! The documents between a node and an Edge. The first byte of an input chooses the kind of document.
+//! The documents exchanged between a node and an Edge. The first byte of an input selects the kind of document.
 
 use flotilla_edge::fuzzing::repeat_document;
 use serde_json::json;

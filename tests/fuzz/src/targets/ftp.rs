@@ -1,4 +1,4 @@
-//! Commands on a control connection of FTP.
+//! Commands on an FTP control connection.
 
 use std::io::Cursor;
 
@@ -9,7 +9,7 @@ use tokio::io::{AsyncRead, AsyncReadExt};
 use super::assert_storable;
 use crate::stream::{Trickle, block_on};
 
-/// The server accepts every line up to this length. A longer one ends the connection, unless it arrives with its end.
+/// The server accepts every line up to this length. A longer one closes the connection, unless it arrives together with its line ending.
 const LINE_BYTES_MAX: usize = 8 << 10;
 
 pub(super) fn seeds() -> Vec<Vec<u8>> {
@@ -21,7 +21,7 @@ pub(super) fn seeds() -> Vec<Vec<u8>> {
     ]
 }
 
-/// Each line is one command and gets a reply of one line, however the network cuts it. Accepted paths can be stored.
+/// Each line is one command and gets a one-line reply, however the network splits it. Accepted paths can be stored.
 pub(super) fn check(input: &[u8]) -> bool {
     let (commands, replies) = converse(Trickle::new(input));
     assert_eq!(replies.matches('\n').count(), commands.len());

@@ -19,7 +19,7 @@ pub(super) fn bodies() -> Vec<Vec<u8>> {
     ])
 }
 
-/// An answer that shows the elements of an accepted body is well-formed, and has the same names, attributes and texts.
+/// A response that echoes the elements of an accepted body is well-formed, and has the same names, attributes and text.
 pub(super) fn check_body(input: &[u8]) -> bool {
     let Ok(body) = str::from_utf8(input) else { return false };
     let Some(answer) = repeat_elements(body) else { return false };
@@ -96,7 +96,7 @@ pub(super) fn paths() -> Vec<Vec<u8>> {
     ])
 }
 
-/// An accepted path can be stored, and the URL that answers give for it names the same path.
+/// An accepted path can be stored, and the URL that responses use for it refers to the same path.
 pub(super) fn check_path(input: &[u8]) -> bool {
     let (state, account) = (State::default(), account());
     let read = |raw| read_url_path(raw, &state, &account);

@@ -19,7 +19,7 @@ const FRAME_HEADER_BYTES: usize = 24;
 const FRAME_MAGIC: [u8; 4] = 0x4652_4d31_u32.to_le_bytes();
 const BLOCK_BYTES: usize = 4096;
 
-/// Bits of an input's first byte. Without the first one, checksums are computed again after the mutation.
+/// Flags in an input's first byte. Without this one, checksums are recomputed after the mutation.
 const KEEP_CHECKSUMS: u8 = 1;
 const NO_MANIFEST: u8 = 2;
 
@@ -48,7 +48,7 @@ pub(super) fn segments() -> Vec<Vec<u8>> {
     [open, sealed, torn, golden].map(|segment| [vec![0], segment].concat()).into()
 }
 
-/// A log that opens has each entry at its index, and opens again with the same entries and nothing more to cut.
+/// A log that opens has each entry at its index, and reopens with the same entries and nothing more to truncate.
 pub(super) fn check_segment(input: &[u8]) -> bool {
     let Some((mode, segment)) = input.split_first() else { return false };
     let mut segment = segment.to_vec();
@@ -75,7 +75,7 @@ pub(super) fn write_file(disk: &SimDisk, name: &str, bytes: &[u8]) {
     disk.create(name).and_then(|file| file.write_at(0, bytes)).expect("a disk without faults can be written");
 }
 
-/// Repairs the header, the list of sectors, and the frames with their records, as far as their lengths lead.
+/// Repairs the checksums of the header, the sector list, and the frames and their records, as far as the length fields allow.
 fn repair_checksums(segment: &mut [u8]) -> Option<()> {
     let number = |bytes: &[u8], at: usize| Some(u32::from_le_bytes(*bytes.get(at..)?.first_chunk()?));
     let repair = |bytes: &mut [u8], covered: std::ops::Range<usize>, at: usize, salt: u32| {

@@ -1,4 +1,4 @@
-//! Bytes between nodes: handshake messages, frames, and the requests of Raft inside the frames.
+//! Traffic between nodes: handshake messages, frames, and the Raft requests inside the frames.
 
 use flotilla_consensus::fuzzing::repeat_raft_request;
 use flotilla_mesh::fuzzing::{repeat_frames, repeat_handshake_message};
@@ -13,7 +13,7 @@ const HEAD_BYTES_MAX: usize = 17;
 const REFUSAL_BYTES_MAX: usize = 1024;
 
 const SNAPSHOT_PIECE: u8 = 4;
-/// A piece of a snapshot has its checksum here: after the version, kind, vote, id, length and offset.
+/// The offset of a snapshot piece's checksum, after the version, kind, vote, id, length and offset.
 const PIECE_CHECKSUM_AT: usize = 2 + 17 + 24;
 
 /// A membership in postcard: one set of voters with node 1, and the name and address of that node.
@@ -32,7 +32,7 @@ pub(super) fn frames() -> Vec<Vec<u8>> {
     ]
 }
 
-/// Frames encode to the bytes that were read, however the network cuts them. An accepted handshake message can be sent again.
+/// Frames encode to the bytes that were read, however the network splits them. An accepted handshake message can be sent again.
 pub(super) fn check_frames(input: &[u8]) -> bool {
     let read = block_on(repeat_frames(input, BODY_BYTES_MAX));
     assert_eq!(block_on(repeat_frames(Trickle::new(input), BODY_BYTES_MAX)), read);

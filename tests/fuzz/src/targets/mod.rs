@@ -4,8 +4,8 @@
 //! |---|---|
 //! | `http` | WebDAV bodies, `If` headers, paths in URLs |
 //! | `sftp`, `ftp` | packets in both directions, commands |
-//! | `scanner` | answers of ICAP servers and clamd |
-//! | `proxy`, `edge`, `mesh` | the beginnings of connections, frames and Raft's requests |
+//! | `scanner` | responses from ICAP servers and clamd |
+//! | `proxy`, `edge`, `mesh` | connection preambles, frames and Raft requests |
 //! | `ber` | certificates and keys in BER |
 //! | `routes` | cron lines, placeholders |
 //! | `log`, `snapshot` | stored data |
@@ -62,7 +62,7 @@ fn assert_storable(path: &str) {
     }
 }
 
-/// A text from outside must not add lines to a log.
+/// Untrusted text must not add lines to a log.
 fn assert_one_line(text: &str) {
     assert!(!text.contains(char::is_control), "{text:?} has a control character");
 }
@@ -74,7 +74,7 @@ fn assert_stable(input: &[u8], repeat: impl Fn(&[u8]) -> Option<Vec<u8>>) -> boo
     true
 }
 
-/// The bytes after their length, as a big-endian `u32`.
+/// Prefixes the bytes with their length, as a big-endian `u32`.
 fn with_length(bytes: &[u8]) -> Vec<u8> {
     [&(bytes.len() as u32).to_be_bytes(), bytes].concat()
 }

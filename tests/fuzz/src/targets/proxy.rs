@@ -1,4 +1,4 @@
-//! Headers of the PROXY protocol.
+//! PROXY protocol headers.
 
 use flotilla_tcp::{canonical, proxied_client};
 
@@ -22,7 +22,7 @@ pub(super) fn seeds() -> Vec<Vec<u8>> {
     ]
 }
 
-/// The parser reads the header and no byte of the client's own, however the network cuts it.
+/// The parser reads the header and none of the client's own bytes, however the network splits the input.
 pub(super) fn check(input: &[u8]) -> bool {
     let mut rest = input;
     let client = block_on(proxied_client(&mut rest)).ok();

@@ -1,4 +1,4 @@
-//! Texts in schedules and routes: cron lines, and patterns with placeholders.
+//! Strings in schedules and routes: cron lines, and patterns with placeholders.
 
 use flotilla_model::{BlobId, FilePath, FileSubject, Sha256, TransferId, WorkFile};
 use flotilla_routes::{Naming, Placeholders};
@@ -67,7 +67,7 @@ pub(super) fn check_pattern(input: &[u8]) -> bool {
     let values = Placeholders { account: "alice", files: &files, at_ms, reason: "{name}", ..Placeholders::default() };
     assert_eq!(values.fill(&pattern.replace('{', "{{"), 0).as_deref(), Ok(pattern));
     let Ok(text) = values.fill(pattern, 0) else { return false };
-    // A placeholder gives a path, or a field of a time with 255 bytes of padding at most.
+    // A placeholder expands to a path, or to a time field with at most 255 bytes of padding.
     assert!(text.len() <= pattern.len() * files[0].file.path.as_str().len().max(255), "{text}");
     if let Ok(folder) = values.folder(pattern, 0) {
         assert_storable(&folder);

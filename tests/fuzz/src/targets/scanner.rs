@@ -1,4 +1,4 @@
-//! Answers of virus scanners: ICAP, and clamd.
+//! Responses from virus scanners: ICAP and clamd.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -9,7 +9,7 @@ use tokio::io::BufReader;
 use super::{assert_one_line, texts};
 use crate::stream::{Trickle, block_on};
 
-/// The length of the file that the answers are about.
+/// The length of the scanned file.
 const FILE_BYTES: u64 = 11;
 const TEXT_CHARACTERS_MAX: usize = 300;
 
@@ -28,7 +28,7 @@ pub(super) fn seeds() -> Vec<Vec<u8>> {
     ])
 }
 
-/// A file is clean only by an answer that says so, however the network cuts it. Texts are short and have one line.
+/// A file counts as clean only if the response says so, however the network splits it. Messages are short and have one line.
 pub(super) fn check(input: &[u8]) -> bool {
     let returned_bytes = AtomicU64::new(0);
     let icap = block_on(read_icap_answer(input, FILE_BYTES, &returned_bytes));

@@ -1,4 +1,4 @@
-//! SFTP packets: the requests that the server reads, and the answers that the client for sites reads.
+//! SFTP packets: the requests that the server reads, and the responses that the site client reads.
 
 use flotilla_partners::partner::resolve;
 use flotilla_remote::fuzzing::{FuzzedFetch, fetch_over_sftp};
@@ -22,7 +22,7 @@ fn attributes(length: u64, mode: u32) -> Vec<u8> {
     [&[0x80, 0, 0, 0x0f][..], &length.to_be_bytes(), &numbers, &with_length(b"name"), &with_length(b"value")].concat()
 }
 
-/// Cuts the first packet off, without its length. A packet that is not complete stays in `rest`.
+/// Splits off the first packet and returns it without its length. An incomplete packet stays in `rest`.
 fn take_packet<'a>(rest: &mut &'a [u8]) -> Option<&'a [u8]> {
     let (length, after) = rest.split_first_chunk()?;
     let (packet, after) = after.split_at_checked(u32::from_be_bytes(*length) as usize)?;
@@ -48,7 +48,7 @@ pub(super) fn requests() -> Vec<Vec<u8>> {
     ]
 }
 
-/// The requests are the packets of the input, however the channel cuts it. Accepted paths can be stored.
+/// The requests are the packets of the input, however the channel splits it. Accepted paths can be stored.
 pub(super) fn check_requests(input: &[u8]) -> bool {
     let requests = read_requests([input].into_iter());
     assert_eq!(read_requests(input.chunks(piece_bytes(input))), requests);
@@ -82,7 +82,7 @@ pub(super) fn answers() -> Vec<Vec<u8>> {
     ]
 }
 
-/// The client ends, returns no more than the server has sent or announced, and reports errors in one line.
+/// The client terminates, returns no more than the server has sent or announced, and reports errors in one line.
 pub(super) fn check_answers(input: &[u8]) -> bool {
     let (client, server) = tokio::io::duplex(1 << 20);
     match block_on(async { tokio::join!(fetch_over_sftp(client, TIMEOUT), answer_requests(server, input)).0 }) {

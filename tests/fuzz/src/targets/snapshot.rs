@@ -63,7 +63,7 @@ pub(super) fn files() -> Vec<Vec<u8>> {
         .collect()
 }
 
-/// A state whose events have their data in the file equals the state that is read into memory. A wrong checksum is refused.
+/// A state that leaves event data in the file equals the state that is read fully into memory. A wrong checksum is rejected.
 pub(super) fn check_file(input: &[u8]) -> bool {
     let meta_bytes = input.get(10..).and_then(<[u8]>::first_chunk).map_or(0, |length| u32::from_le_bytes(*length));
     let (head, rest) = input.split_at(input.len().min(14 + meta_bytes as usize));
