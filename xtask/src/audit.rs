@@ -1,4 +1,4 @@
-//! `cargo xtask audit`: the dependencies against RustSec's advisories.
+//! `cargo xtask audit`: checks the dependencies against RustSec's advisories.
 //!
 //! The audit is not part of `cargo xtask test`: it needs the network, and its result changes without a commit.
 
@@ -40,13 +40,13 @@ pub(crate) fn check(options: &Options) -> Result<()> {
     // An accepted advisory that no longer applies must leave `deny.toml` and `SECURITY.md`.
     command.args(["--deny", "advisory-not-detected", "advisories"]);
     run("audit", command).with_context(|| format!("checked against {database}"))?;
-    println!("==> audit: only the advisories accepted in SECURITY.md apply, by {database}");
+    println!("==> audit: only the advisories accepted in SECURITY.md apply, according to {database}");
     Ok(())
 }
 
 /// Clones the database and returns the folder of the clone.
 fn fetch(deny: &Path, local: Option<&Path>) -> Result<PathBuf> {
-    // A clone from an earlier run must not replace a failed download.
+    // A clone from an earlier run must not hide a failed download.
     if let Ok(clones) = fs::canonicalize(CLONES) {
         let is_inside =
             local.and_then(|local| local.canonicalize().ok()).is_some_and(|local| local.starts_with(clones));

@@ -9,18 +9,18 @@ use crate::step::{cargo, run, run_last};
 pub(crate) const PEERS: &str = "loadtest/peers/Cargo.toml";
 
 pub(crate) fn sizing() -> Result<()> {
-    // Optimised: a hundred members in one process.
+    // Use a release build, because one process runs a hundred members.
     let mut command = cargo(&["test", "--locked", "--release", "-p", "flotilla-tests", "--test", "sizing"]);
     command.args(["--", "--nocapture"]).env("SIZING_MEMBERS", "5,7,20,100");
     run_last("sizing", command)
 }
 
 pub(crate) fn bench(arguments: &[String]) -> Result<()> {
-    // The daemon first: the harness measures the one in the same profile's folder.
+    // Build the daemon first. The harness measures the binary in its own profile's folder.
     run("build", cargo(&["build", "--locked", "--release", "--bin", "flotilla"]))?;
     if arguments.first().is_some_and(|command| command == "compare") {
         needs::protoc()?;
-        // Beside the harness, which looks for it there.
+        // Build it next to the harness, which looks for it there.
         let peers = ["build", "--locked", "--release", "--manifest-path", PEERS, "--target-dir", "target"];
         run("the rivals' clients", cargo(&peers))?;
     }

@@ -15,31 +15,31 @@ use crate::step::{add_component, cargo, describe, run};
 /// The package of the program.
 pub(crate) const PROGRAM: &str = "flotilla";
 
-/// A cargo that compiles our crates with clippy, so that a build is a check as well.
+/// A cargo command that compiles our crates with clippy, so that building also lints.
 pub(crate) fn checked_cargo(arguments: &[&str]) -> Command {
     with_clippy(cargo(arguments))
 }
 
 /// Makes a command that calls cargo compile as [`checked_cargo`] does.
 pub(crate) fn with_clippy(mut command: Command) -> Command {
-    // As `cargo clippy -- -D warnings` sets them.
+    // The variables that `cargo clippy -- -D warnings` sets.
     command
         .env("RUSTC_WORKSPACE_WRAPPER", "clippy-driver")
         .env("CLIPPY_ARGS", "-D__CLIPPY_HACKERY__warnings__CLIPPY_HACKERY__");
     command
 }
 
-/// Programs and examples as the tests have them.
+/// Builds the programs and examples with the same settings as the tests.
 pub(crate) fn build() -> Result<()> {
     build_only(&["--workspace", "--bins", "--examples"])
 }
 
-/// The same with all tests and the benchmark. A single command keeps all processors busy to its end.
+/// Like [`build`], plus all tests and the benchmark. A single command keeps all processors busy until the end.
 pub(crate) fn build_with_tests() -> Result<()> {
     build_only(&["--workspace", "--bins", "--examples", "--tests", "--bench", "parts"])
 }
 
-/// Builds the packages and targets that these arguments of cargo select.
+/// Builds the packages and targets selected by these cargo arguments.
 pub(crate) fn build_only(selection: &[&str]) -> Result<()> {
     add_component("clippy", "clippy")?;
     run("build", checked_cargo(&[&["build", "--locked"], selection].concat()))
@@ -55,12 +55,12 @@ pub(crate) fn built_for_release(name: &str) -> Result<PathBuf> {
     Ok(built("../release")?.join(name))
 }
 
-/// After [`build_with_tests`], fails if `cargo run` or `cargo xtask` would use other builds of the libraries than the tests.
+/// After [`build_with_tests`], fails if `cargo run` or `cargo xtask` would use different builds of the libraries from the tests.
 pub(crate) fn check_shared_libraries() -> Result<()> {
     for package in [PROGRAM, "xtask"] {
         let mut command = checked_cargo(&["build", "--locked", "--quiet", "--message-format=json", "-p", package]);
         let mut cargo = command.stdout(Stdio::piped()).spawn().with_context(|| describe(&command))?;
-        let messages = BufReader::new(cargo.stdout.take().context("standard output was asked for")?);
+        let messages = BufReader::new(cargo.stdout.take().context("standard output was not captured")?);
         if let Some(library) = first_compiled(messages.lines().map_while(Result::ok)) {
             cargo.kill()?;
             cargo.wait()?;
@@ -87,7 +87,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_library_that_is_compiled_again_is_named() {
+    fn a_recompiled_library_is_reported() {
         let artifact = |id: &str, fresh: bool| {
             format!(r#"{{"reason":"compiler-artifact","package_id":"x#{id}","fresh":{fresh}}}"#)
         };

@@ -1,4 +1,4 @@
-//! Cargo's add-ons that the checks run. One that is not installed goes into `target/tools`, without the rights of root.
+//! The cargo plugins that the checks run. Missing ones are installed into `target/tools`, without root.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -31,12 +31,12 @@ impl CargoTool {
             download.arg(&folder).arg(format!("{}={}", self.name, self.version));
             match run_quietly(&step, download) {
                 Ok(()) => return Ok(own),
-                Err(error) => println!("==> {error:#}\n==> {} is compiled instead", self.name),
+                Err(error) => println!("==> {error:#}\n==> compiling {} instead", self.name),
             }
         }
         let mut compile = cargo(&["install", self.name, "--version", self.version, "--locked", "--debug", "--root"]);
         compile.arg(&folder);
-        println!("==> {step}: compiling it takes some minutes");
+        println!("==> {step}: compiling takes a few minutes");
         run_quietly(&step, compile)?;
         Ok(own)
     }

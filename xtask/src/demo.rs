@@ -1,4 +1,4 @@
-//! The demo as a user runs it: a fresh folder, three processes, a real upload; it must end by itself with a good report.
+//! Runs the demo as a user would, with a fresh folder, three processes and a real upload. It must exit on its own and report success.
 
 use std::io::Read;
 use std::process::{Child, Command, ExitStatus, Stdio};
@@ -12,9 +12,9 @@ use serde_json::Value;
 use crate::build::built;
 use crate::step::describe;
 
-/// Three debug processes start and do their work in seconds; a loaded machine gets a lot more.
+/// Three debug processes start and finish in seconds. This allows much more time for a busy machine.
 const DEADLINE: Duration = Duration::from_secs(300);
-/// For a demo that is told to end: it stops its nodes one by one, and gives each half a minute.
+/// Time for the demo to exit after a signal. It stops its nodes one by one, and gives each half a minute.
 const GRACE: Duration = Duration::from_secs(120);
 const NODES: usize = 3;
 
@@ -35,16 +35,16 @@ pub(crate) fn check() -> Result<()> {
     Ok(())
 }
 
-/// Standard output of a command that must succeed in time; it is ended when it does not.
+/// Returns the standard output of a command that must succeed in time. A late command is stopped.
 fn output_within(command: &mut Command, deadline: Duration) -> Result<String> {
     let mut child = command.stdin(Stdio::null()).stdout(Stdio::piped()).spawn()?;
-    let mut stdout = child.stdout.take().context("standard output was asked for")?;
+    let mut stdout = child.stdout.take().context("standard output was not captured")?;
     let (sender, receiver) = mpsc::channel();
-    // Ends with the pipe, that is with the child and its own children.
+    // The thread ends when the pipe closes, that is, when the child and its own children have exited.
     std::thread::spawn(move || {
         let mut text = String::new();
         let read = stdout.read_to_string(&mut text).map(|_| text);
-        // Nobody listens after the deadline.
+        // The receiver is gone after the deadline.
         let _ = sender.send(read);
     });
     let Ok(text) = receiver.recv_timeout(deadline) else {
@@ -56,7 +56,8 @@ fn output_within(command: &mut Command, deadline: Duration) -> Result<String> {
     Ok(text?)
 }
 
-/// Lets it put its own children in order first: killed at once, the demo would leave its nodes. `ended` hears when its output is over.
+/// Lets the child stop its own children first, because killing the demo outright would leave its nodes running. `ended` signals the end of
+/// its output.
 fn end<T>(child: &mut Child, ended: &Receiver<T>, grace: Duration) -> Result<ExitStatus> {
     let id = Pid::from_raw(i32::try_from(child.id())?).context("no process id")?;
     kill_process(id, Signal::TERM)?;
@@ -84,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn a_command_must_end_well_and_in_time() {
+    fn a_command_must_succeed_within_its_deadline() {
         let second = Duration::from_secs(20);
         assert_eq!(output_within(&mut shell("echo done"), second).unwrap(), "done\n");
         assert!(output_within(&mut shell("echo done; exit 3"), second).is_err());
@@ -93,7 +94,7 @@ mod tests {
     }
 
     #[test]
-    fn a_late_command_is_asked_to_end_before_it_is_killed() {
+    fn a_late_command_is_asked_to_stop_before_it_is_killed() {
         use std::os::unix::process::ExitStatusExt;
         for (on_signal, grace, code, signal) in
             [("exit 7", Duration::from_secs(20), Some(7), None), ("", Duration::from_millis(50), None, Some(9))]
@@ -101,7 +102,7 @@ mod tests {
             let mut command = shell(&format!("trap '{on_signal}' TERM; echo; while :; do sleep 0.01; done"));
             let mut child = command.stdout(Stdio::piped()).spawn().unwrap();
             let mut stdout = child.stdout.take().unwrap();
-            // From its first line on it knows what to do.
+            // Once the command has printed its first line, its signal handler is installed.
             stdout.read_exact(&mut [0]).unwrap();
             let (sender, receiver) = mpsc::channel();
             std::thread::spawn(move || sender.send(stdout.read_to_end(&mut Vec::new())));

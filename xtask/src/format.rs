@@ -1,4 +1,4 @@
-//! rustfmt and clippy as chores of their own.
+//! rustfmt and clippy as standalone commands.
 
 use anyhow::Result;
 
@@ -9,7 +9,7 @@ pub(crate) fn format(check: bool) -> Result<()> {
     add_component("rustfmt", "fmt")?;
     let arguments: &[&str] = if check { &["fmt", "--all", "--check"] } else { &["fmt", "--all"] };
     run("format", cargo(arguments))?;
-    // A workspace of its own.
+    // The rivals' clients are a separate workspace.
     let peers = [&arguments[..1], &["--manifest-path", PEERS], &arguments[1..]].concat();
     run("format of the rivals' clients", cargo(&peers))
 }

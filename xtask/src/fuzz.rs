@@ -54,7 +54,7 @@ pub(crate) fn run(options: &Options) -> Result<()> {
     Ok(())
 }
 
-/// Only the workspace's crates are instrumented, so the libraries that the tests have compiled are used again.
+/// Only the workspace's crates are instrumented, so the libraries compiled for the tests are reused.
 fn build() -> Result<PathBuf> {
     let mut command = cargo(&["build", "--locked", "--workspace", "--example", "fuzzer"]);
     command.args(["--features", "flotilla-fuzz/libfuzzer"]);
@@ -68,7 +68,7 @@ fn write_seeds(fuzzer: &Path) -> Result<Vec<String>> {
     let mut command = Command::new(fuzzer);
     let output = command.env("FUZZ_SEEDS", Path::new(FOLDER).join("corpus")).output()?;
     if !output.status.success() {
-        bail!("{} ended with {}\n{}", describe(&command), output.status, String::from_utf8_lossy(&output.stderr));
+        bail!("{} exited with {}\n{}", describe(&command), output.status, String::from_utf8_lossy(&output.stderr));
     }
     Ok(String::from_utf8(output.stdout)?.lines().map(str::to_owned).collect())
 }
@@ -91,7 +91,7 @@ fn fuzz(fuzzer: &Path, target: &str, seconds: NonZero<u32>) -> Result<String> {
     if status.success() {
         return figures(&log).with_context(|| format!("the fuzzer reported no figures; see {log_file}"));
     }
-    let Some(input) = failed_input(&log) else { bail!("the fuzzer ended with {status}; see {log_file}") };
+    let Some(input) = failed_input(&log) else { bail!("the fuzzer exited with {status}; see {log_file}") };
     bail!(
         "FAILED, see {log_file}\nrepeat it with: FUZZ_TARGET={target} {} {} {input}",
         fuzzer.display(),

@@ -1,4 +1,4 @@
-//! Checks that cannot run on this machine, for lack of a program or of the rights of root.
+//! Checks that cannot run on this machine because a program or root access is missing.
 
 use std::fmt;
 use std::process::Command;
@@ -12,11 +12,11 @@ pub(crate) struct LeftOut {
     pub(crate) checks: String,
     /// The reason, such as "chromium is not installed".
     pub(crate) cause: String,
-    /// A shell command that supplies it.
+    /// A shell command that supplies what is missing.
     pub(crate) remedy: String,
 }
 
-/// The remedy for a lack of rights: the command that is running, as root.
+/// The remedy for missing rights: the current command, run as root.
 pub(crate) fn repeat_as_root() -> String {
     let mut command = Command::new("cargo");
     command.arg("xtask").args(std::env::args_os().skip(1));

@@ -11,7 +11,7 @@
 //! | `docs`, `distribution` | generated pages; packages |
 //! | `audit`, `licences` | advisories about the dependencies; their licence notes |
 //! | `step` | one command of a chore |
-#![expect(clippy::print_stdout, clippy::print_stderr, reason = "a tool for a terminal")]
+#![expect(clippy::print_stdout, clippy::print_stderr, reason = "a command-line tool")]
 
 mod api_test;
 mod audit;
@@ -48,61 +48,61 @@ struct Arguments {
 
 #[derive(Subcommand)]
 enum Chore {
-    /// Everything that must pass: format, lints, dependencies, documentation, demo, all tests
+    /// Run everything that must pass: format, lints, dependencies, documentation, demo, all tests
     Test(suite::Options),
-    /// Format all code (--check only looks)
+    /// Format all code (--check only reports differences)
     Fmt {
         #[arg(long)]
         check: bool,
     },
-    /// Clippy on all targets, warnings denied
+    /// Run clippy on all targets, with warnings denied
     Lint,
-    /// Rules that clippy cannot check: long functions, public ones that only tests use, comments without a noun, folders without a table
+    /// Check rules that clippy cannot: long functions, public ones that only tests use, comments without a noun, folders without a table
     Tidy,
-    /// Linters and type checkers on new JavaScript, Python and shell files
+    /// Run linters and type checkers on new JavaScript, Python and shell files
     Scripts,
-    /// Licences, bans and sources of the dependencies
+    /// Check the licences, bans and sources of the dependencies
     Deny,
     /// Check the dependencies against RustSec's advisories; needs the network or a clone of the database
     Audit(audit::Options),
     /// Write docs/reference/licences.md and target/THIRD-PARTY-LICENSES, without a build
     Licences,
-    /// Writes the parts of the book that the program knows itself (--check only compares)
+    /// Write the generated pages of the manual (--check only compares)
     Docs {
         #[arg(long)]
         check: bool,
     },
-    /// The demo cluster from start to end, and its JSON report
+    /// Run the demo cluster from start to finish, and check its JSON report
     Demo,
-    /// A .deb, an .rpm, a .tar.gz and a container image, in target/packages
+    /// Build a .deb, an .rpm, a .tar.gz and a container image in target/packages
     Package(distribution::Options),
-    /// REST against its description: a real node, asked by schemathesis
+    /// Test a real node's REST interface against its description, using schemathesis
     ApiTest {
-        /// Hundreds of requests for each operation instead of a few
+        /// Send hundreds of requests for each operation instead of a few
         #[arg(long)]
         long: bool,
-        /// The same seed asks the same
+        /// Random seed; the same seed sends the same requests
         #[arg(long, default_value_t = 1)]
         seed: u64,
     },
-    /// Three nodes of an earlier release under load: to this build, back, and there for good, without a failed request
+    /// Upgrade three nodes of an earlier release under load, downgrade them, and upgrade for good, without a failed request
     UpgradeTest(upgrade_test::Arguments),
-    /// The seeded simulation
+    /// Run the seeded simulation
     Sim(simulation::Options),
-    /// Coverage-guided fuzzing of the parsers, by libFuzzer; needs a C++ compiler
+    /// Fuzz the parsers with libFuzzer; needs a C++ compiler
     Fuzz(fuzz::Options),
-    /// The sizing model of the book against 5, 7, 20 and 100 simulated members
+    /// Check the manual's sizing model against 5, 7, 20 and 100 simulated members
     Sizing,
-    /// How fast the parts are, as ratios to fixed work; the ratios of a short run are held against recorded ones
+    /// Benchmark the parts as ratios to fixed reference work; a short run is compared with the recorded ratios
     Parts {
-        /// A moment each, built as the tests are
+        /// Run each benchmark briefly, using the test build
         #[arg(long)]
         short: bool,
-        /// Record the ratios of a short run instead of judging them
+        /// Record the ratios of a short run instead of checking them
         #[arg(long, requires = "short")]
         record: bool,
     },
-    /// The load harness and the release build; arguments go to the harness: figures, events, compare, run SCENARIO
+    /// Run the load harness on the release build; arguments go to the harness: figures, events, compare, run SCENARIO
     Bench {
         #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
         arguments: Vec<String>,

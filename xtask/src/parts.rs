@@ -1,6 +1,6 @@
-//! How fast the parts are, as ratios to work that no change of ours makes faster or slower (`loadtest/parts`).
+//! Benchmarks the parts (`loadtest/parts`), as ratios to reference work that our changes cannot affect.
 //!
-//! The ratios of a short run are held against recorded ones, and only a gross difference fails: machines differ, and are busy.
+//! The ratios of a short run are compared with recorded ones. Only a large difference fails, because machines differ and may be busy.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -14,10 +14,10 @@ use crate::step::{cargo, run};
 
 const RECORDED: &str = "loadtest/parts/recorded.json";
 const MEASURED: &str = "target/parts";
-/// A part that takes so many times its recorded ratio fails.
+/// A part fails if it exceeds its recorded ratio by this factor.
 const GROSS: f64 = 6.0;
 
-/// A part, and the work it is held against.
+/// Each part, and the reference work that it is compared with.
 const PARTS: [(&str, &str); 11] = [
     ("log/commit-1", "reference/append-and-sync-4kib"),
     ("log/commit-512", "reference/append-and-sync-4kib"),
@@ -32,15 +32,15 @@ const PARTS: [(&str, &str); 11] = [
     ("files/store-16mib", "reference/write-and-sync-16mib"),
 ];
 
-/// Ratios by the names of the parts.
+/// Ratios by part name.
 type Ratios = BTreeMap<String, f64>;
 
-/// The short run takes a moment, and is built as the tests are.
+/// The short run is brief and uses the test build.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Run {
     Release,
     Short,
-    /// Its ratios become the recorded ones.
+    /// A short run whose ratios replace the recorded ones.
     ShortToRecord,
 }
 
@@ -52,7 +52,7 @@ pub(crate) fn measure(kind: Run) -> Result<()> {
     if short {
         command.args(["--warm-up-time", "0.1", "--measurement-time", "0.5", "--sample-size", "10"]);
     }
-    // A run is judged by itself, not by the one before.
+    // Remove earlier results, so that this run is not compared with the previous one.
     remove(Path::new(MEASURED))?;
     let home = std::env::current_dir()?.join(MEASURED);
     run("parts", {
@@ -102,7 +102,7 @@ fn judge(measured: &Ratios, expected: &Ratios) -> Result<()> {
     println!("{:<24} {:>10} {:>10}", "times its reference", "measured", "recorded");
     let mut gross = Vec::new();
     for (part, ratio) in measured {
-        let expected = *expected.get(part).with_context(|| format!("{RECORDED} does not know {part}"))?;
+        let expected = *expected.get(part).with_context(|| format!("{RECORDED} has no entry for {part}"))?;
         println!("{part:<24} {ratio:>10.2} {expected:>10.2}");
         if *ratio > expected * GROSS {
             gross.push(part.as_str());
@@ -110,7 +110,7 @@ fn judge(measured: &Ratios, expected: &Ratios) -> Result<()> {
     }
     if !gross.is_empty() {
         bail!(
-            "more than {GROSS} times slower than recorded: {} (record anew with --record if it is meant)",
+            "more than {GROSS} times slower than recorded: {} (if this is intended, update the ratios with --record)",
             gross.join(", ")
         );
     }
@@ -126,7 +126,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_gross_difference_fails() {
+    fn only_a_large_slowdown_fails() {
         let ratios = |ratio| Ratios::from([("log/commit-1".to_owned(), ratio)]);
         judge(&ratios(5.9), &ratios(1.0)).unwrap();
         assert!(judge(&ratios(6.1), &ratios(1.0)).unwrap_err().to_string().contains("log/commit-1"));

@@ -7,10 +7,10 @@ use clap::Args;
 
 use crate::step::{cargo, run_last};
 
-/// With this setting a seed takes a tenth of the time, and assertions stay on. Other builds keep their files.
+/// With this setting a seed takes a tenth of the time, and assertions stay on. The artefacts of other builds are not affected.
 const OPTIMISED: [&str; 2] = ["--config", "profile.dev.opt-level=2"];
 
-/// The test that looks for bugs that were put in on purpose.
+/// The test that looks for deliberately inserted bugs.
 const PLANTED: &str = "every_planted_bug_is_found";
 
 #[derive(Args)]
@@ -21,7 +21,7 @@ pub(crate) struct Options {
     /// The first seed
     #[arg(long, default_value_t = 0)]
     first: u64,
-    /// Put bugs in on purpose, one after the other, and fail if one is not found
+    /// Insert known bugs one at a time, and fail if any is not found
     #[arg(long, conflicts_with_all = ["seeds", "first", "test"])]
     planted: bool,
     /// Only tests whose names contain this
@@ -42,7 +42,7 @@ pub(crate) fn run(options: &Options) -> Result<()> {
 
 fn simulation() -> Command {
     let mut command = cargo(&["test", "--locked", "-p", "flotilla-tests", "--test", "sim"]);
-    // One build for both: without `--planted` there are no bugs in it.
+    // One build serves both modes. Without `--planted`, no bug is activated.
     command.args(OPTIMISED).args(["--features", "planted-bugs", "--", "--nocapture"]);
     command
 }

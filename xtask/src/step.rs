@@ -1,4 +1,4 @@
-//! One command of a chore: named, timed, and repeatable by hand when it fails.
+//! One command of a chore. It is named and timed, and can be repeated manually if it fails.
 
 use std::ffi::OsStr;
 use std::path::Path;
@@ -7,20 +7,20 @@ use std::time::Instant;
 
 use anyhow::{Context, Result, bail, ensure};
 
-/// Makes the root of the repository the current folder, from wherever cargo was called.
+/// Changes to the repository's root, wherever cargo was called from.
 pub(crate) fn enter_repository() -> Result<()> {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().context("xtask stands in the repository's root")?;
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().context("xtask must be in the repository's root")?;
     std::env::set_current_dir(root).with_context(|| format!("cannot enter {}", root.display()))
 }
 
-/// A cargo of the same toolchain as this one.
+/// A cargo command from the same toolchain as this program.
 pub(crate) fn cargo(arguments: &[&str]) -> Command {
     let mut command = like_cargo(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
     command.args(arguments);
     command
 }
 
-/// A program that builds, with the environment of the user's shell.
+/// A command for a build tool, with the environment of the user's shell.
 pub(crate) fn like_cargo(program: impl AsRef<OsStr>) -> Command {
     let mut command = Command::new(program);
     // `cargo run` describes xtask's own package in these variables. Some build scripts watch them, and would run again.
@@ -32,7 +32,7 @@ pub(crate) fn like_cargo(program: impl AsRef<OsStr>) -> Command {
     command
 }
 
-/// Runs a step to its end; says how long it took.
+/// Runs a step to completion and prints how long it took.
 pub(crate) fn run(name: &str, command: Command) -> Result<()> {
     let started = Instant::now();
     run_last(name, command)?;
@@ -40,7 +40,7 @@ pub(crate) fn run(name: &str, command: Command) -> Result<()> {
     Ok(())
 }
 
-/// As [`run`], but the command's own words stand last.
+/// Like [`run`], but prints nothing after the command's own output.
 pub(crate) fn run_last(name: &str, mut command: Command) -> Result<()> {
     let line = describe(&command);
     println!("\n==> {name}: {line}");
@@ -51,7 +51,7 @@ pub(crate) fn run_last(name: &str, mut command: Command) -> Result<()> {
     Ok(())
 }
 
-/// Like [`run`], for a step that runs beside others: its output is shown only if it fails.
+/// Like [`run`], for a step that runs concurrently with others. Its output is shown only if it fails.
 pub(crate) fn run_quietly(name: &str, mut command: Command) -> Result<()> {
     let (line, started) = (describe(&command), Instant::now());
     let output = command.output().with_context(|| format!("{name}: cannot start {line}"))?;
@@ -80,12 +80,12 @@ pub(crate) fn add_component(component: &str, subcommand: &str) -> Result<()> {
     run(&format!("install {component}"), command)
 }
 
-/// Whether a command works at all; its words go nowhere.
+/// Whether a command succeeds. Its output is discarded.
 pub(crate) fn works(mut command: Command) -> bool {
     command.output().is_ok_and(|output| output.status.success())
 }
 
-/// The command as one types it in a shell.
+/// The command as it would be typed in a shell.
 pub(crate) fn describe(command: &Command) -> String {
     let program = Path::new(command.get_program());
     let program = program.file_name().unwrap_or(command.get_program()).to_string_lossy();

@@ -1,4 +1,4 @@
-//! An upgrade from an earlier release and the way back, with real processes under load: the scenario `upgrade-and-back`.
+//! Tests an upgrade from an earlier release and the downgrade back, with real processes under load: the scenario `upgrade-and-back`.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -15,14 +15,14 @@ pub(crate) struct Arguments {
     /// The commit of the earlier release, which is built once
     #[arg(long, default_value = "d9113e3", value_name = "COMMIT")]
     from: String,
-    /// A program of the earlier release, instead of building one
+    /// Use this binary of the earlier release instead of building one
     #[arg(long, value_name = "BINARY", conflicts_with = "from")]
     previous: Option<PathBuf>,
 }
 
 pub(crate) fn check(arguments: &Arguments) -> Result<()> {
     let previous = match &arguments.previous {
-        Some(previous) => previous.canonicalize().with_context(|| format!("{} is not there", previous.display()))?,
+        Some(previous) => previous.canonicalize().with_context(|| format!("{} does not exist", previous.display()))?,
         None => release(&arguments.from)?,
     };
     build()?;
@@ -32,7 +32,7 @@ pub(crate) fn check(arguments: &Arguments) -> Result<()> {
     run_last("upgrade and back", command)
 }
 
-/// The program of a commit, from a source tree and a target folder of its own.
+/// Builds the program at a commit, in a separate source tree and target folder.
 fn release(commit: &str) -> Result<PathBuf> {
     let folder = std::env::current_dir()?.join(FOLDER);
     let program = folder.join(format!("flotilla-{commit}"));
@@ -43,12 +43,12 @@ fn release(commit: &str) -> Result<PathBuf> {
     let source = folder.join(format!("source-{commit}"));
     if !source.exists() {
         run("source of the earlier release", git(&["worktree", "add", "--detach"], &source, Some(commit)))
-            .context("a shallow clone does not have it: 'git fetch --unshallow'")?;
+            .context("a shallow clone lacks this commit: run 'git fetch --unshallow'")?;
     }
     let mut compile = cargo(&["build", "--locked", "-p", "flotilla", "--bin", "flotilla", "--target-dir"]);
     compile.arg(folder.join("build")).current_dir(&source);
     run("build of the earlier release", compile)?;
-    // Whole or not at all: what is there is not built again.
+    // Put the binary in place atomically, because an existing file is never rebuilt.
     let unfinished = folder.join("flotilla-unfinished");
     std::fs::copy(folder.join("build/debug/flotilla"), &unfinished)?;
     std::fs::rename(&unfinished, &program)?;

@@ -1,8 +1,7 @@
-//! The REST interface against its own description: a real node, asked by schemathesis with all that the description allows and with
-//! what it does not.
+//! Tests the REST interface against its own description. Schemathesis sends both valid and invalid requests to a real node.
 //!
-//! It fails on a server error that is not described (503 is: the cluster cannot do this now), on a status or a content type that is not
-//! described, on a body that does not match its schema, on methods that should be refused, and where credentials are needed and not asked for.
+//! The test fails on an undocumented server error (503, temporarily unavailable, is documented), an undocumented status or content type, a
+//! body that does not match its schema, an accepted method that should be refused, and a missing credentials check.
 
 mod node;
 mod schemathesis;
@@ -12,9 +11,9 @@ use anyhow::{Context, Result};
 use crate::build::build;
 use crate::step::run;
 
-/// Requests of each operation, besides those that follow from its description: bounded, so that it takes a minute or two.
+/// Generated requests per operation, in addition to those derived from its description. Limited so that the test takes a minute or two.
 const EXAMPLES: u32 = 8;
-/// For a night.
+/// The number for a nightly run.
 const EXAMPLES_LONG: u32 = 400;
 
 pub(crate) fn check(long: bool, seed: u64) -> Result<()> {

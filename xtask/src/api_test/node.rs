@@ -1,7 +1,7 @@
-//! A cluster of one node, for the time of a check.
+//! A single-node cluster that lives for the duration of a check.
 //!
-//! `crates/local` starts whole clusters for tests and the demo; it brings an HTTP client, TLS and a runtime with it, and this is the one
-//! program that is built before anything else.
+//! `crates/local` starts whole clusters for tests and the demo, but it pulls in an HTTP client, TLS and a runtime. xtask is built before
+//! anything else, so it avoids those dependencies.
 
 use std::fs::File;
 use std::net::TcpListener;
@@ -14,7 +14,7 @@ use anyhow::{Context, Result, bail, ensure};
 use crate::build::built;
 use crate::step::{run, works};
 
-/// A new node leads within a second; a loaded machine gets more.
+/// A new node becomes primary within a second. This allows extra time for a busy machine.
 const DEADLINE: Duration = Duration::from_secs(60);
 const LOOK_EVERY: Duration = Duration::from_millis(200);
 
@@ -46,7 +46,7 @@ pub(super) fn start() -> Result<Node> {
     Ok(node)
 }
 
-/// Three that nobody listens on now.
+/// Three ports that are currently free.
 fn free_ports() -> Result<[u16; 3]> {
     let listeners = [0; 3].map(|_| TcpListener::bind("127.0.0.1:0"));
     let mut ports = [0; 3];
@@ -61,15 +61,19 @@ impl Node {
     fn wait_until_it_leads(&mut self, program: &Path) -> Result<()> {
         let until = Instant::now() + DEADLINE;
         loop {
-            // A change is refused as long as nobody leads.
+            // Changes are refused until there is a primary.
             let mut probe = Command::new(program);
             probe.args(["token", "create", "--config"]).arg(self.config());
             if works(probe) {
                 return Ok(());
             }
             let log = self.log();
-            ensure!(self.process.try_wait()?.is_none(), "the node ended: see {}", log.display());
-            ensure!(Instant::now() < until, "the node does not lead after {DEADLINE:?}: see {}", log.display());
+            ensure!(self.process.try_wait()?.is_none(), "the node exited: see {}", log.display());
+            ensure!(
+                Instant::now() < until,
+                "the node is still not the primary after {DEADLINE:?}: see {}",
+                log.display()
+            );
             std::thread::park_timeout(LOOK_EVERY);
         }
     }
@@ -82,7 +86,7 @@ impl Node {
         self.folder.join("node.log")
     }
 
-    /// The token of its folder, with which one may do all.
+    /// The token from the node's folder, which grants full access.
     pub(super) fn token(&self) -> Result<String> {
         let text = std::fs::read_to_string(self.folder.join("admin.token")).context("cannot read the node's token")?;
         Ok(text.trim().to_owned())
@@ -92,10 +96,10 @@ impl Node {
         &self.folder
     }
 
-    /// Ends it; it must have run until now. Its folder goes with it when all was well.
+    /// Stops the node, which must still be running. Its folder is removed if there were no problems.
     pub(super) fn stop(mut self) -> Result<()> {
         if let Some(status) = self.process.try_wait()? {
-            bail!("the node ended by itself with {status}: see {}", self.log().display());
+            bail!("the node exited unexpectedly with {status}: see {}", self.log().display());
         }
         let log = std::fs::read_to_string(self.log()).unwrap_or_default();
         if let Some(line) = log.lines().find(|line| line.contains("panicked")) {
@@ -109,7 +113,7 @@ impl Node {
 
 impl Drop for Node {
     fn drop(&mut self) {
-        // The process may have ended already.
+        // The process may have exited already.
         let _ = self.process.kill();
         let _ = self.process.wait();
     }

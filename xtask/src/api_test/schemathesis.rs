@@ -1,4 +1,4 @@
-//! Schemathesis: installed into the target folder, and called.
+//! Installs Schemathesis into the target folder and runs it.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -13,7 +13,7 @@ use crate::step::{run, works};
 /// Pinned, so that a new release cannot fail an old commit.
 const VERSION: &str = "4.32.5";
 
-/// A folder of Python packages of its own.
+/// A dedicated Python virtual environment.
 fn folder() -> PathBuf {
     Path::new("target/tools").join(format!("schemathesis-{VERSION}"))
 }
@@ -40,22 +40,22 @@ pub(super) fn install_missing() -> Result<PathBuf> {
 
 pub(super) fn command(program: &Path, node: &Node, examples: u32, seed: u64) -> Result<Command> {
     let configuration = node.folder().join("schemathesis.toml");
-    // The token stands in a file of the node's folder, not on a command line that everybody sees.
+    // Pass the token in a file in the node's folder, because every user can see a command line.
     std::fs::write(&configuration, settings(&node.token()?)).context("cannot write the settings of schemathesis")?;
-    // Schemathesis keeps notes in the folder in which it runs.
+    // Schemathesis writes files to its working directory.
     let mut command = Command::new(std::path::absolute(program)?);
     command.current_dir(node.folder()).arg("--config-file").arg(&configuration).arg("run");
     let file = node.folder().join("openapi.json");
     std::fs::write(&file, description()?).context("cannot write the description")?;
-    // The CA is among the things that are changed.
+    // Skip TLS verification, because the requests also change the CA.
     command.arg(file).args(["--url", &node.url, "--tls-verify", "false"]);
     command.arg("--max-examples").arg(examples.to_string()).arg("--seed").arg(seed.to_string());
     command.args(["--request-timeout", "30"]);
     Ok(command)
 }
 
-/// The description, without HTTP Basic and without streams: a wrong password for each operation would soon meet the limit of wrong
-/// passwords, and a stream does not end.
+/// The description without HTTP Basic and without streams. A wrong password for each operation would soon hit the limit on failed logins,
+/// and a stream never ends.
 fn description() -> Result<String> {
     let text = std::fs::read_to_string("docs/reference/openapi.json").context("cannot read the description")?;
     let mut description: Value = serde_json::from_str(&text)?;
@@ -71,7 +71,7 @@ fn description() -> Result<String> {
     Ok(description.to_string())
 }
 
-/// Which promises are checked, and with whose rights.
+/// The Schemathesis settings: which checks run, and with which credentials.
 fn settings(token: &str) -> String {
     format!(
         "warnings = false

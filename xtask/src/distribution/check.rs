@@ -1,7 +1,7 @@
-//! Each package installed, used and removed as an administrator does it, on a copy of this system that is thrown away.
+//! Installs, uses and removes each package as an administrator would, on a throwaway copy of this system.
 //!
-//! The copy is a layer over the system's own files, in name spaces of its own: no port, process or file of this machine is touched, and the
-//! checkout is not there.
+//! The copy is an overlay on the system's own files, in separate namespaces. It touches no port, process or file of this machine, and does
+//! not contain the checkout.
 
 use std::fs;
 use std::path::Path;

@@ -1,4 +1,4 @@
-//! The program with everything that belongs beside it, where each system looks for it.
+//! Lays out the program and its accompanying files where each system expects them.
 
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt;
@@ -10,10 +10,10 @@ use anyhow::{Context, Result, ensure};
 use crate::licences::{NOTICES, notices};
 use crate::step::{output_of, run};
 
-/// The unit of the book, for a program in `/usr/local/bin`.
+/// The manual's systemd unit, for a program in `/usr/local/bin`.
 const UNIT: &str = "docs/examples/flotilla.service";
 
-/// Where a kind of package puts things, below the folder that it is unpacked to.
+/// The install paths of one kind of package, relative to the folder that it is unpacked to.
 pub(super) struct Place {
     prefix: &'static str,
     /// The path of the program that the unit starts.
@@ -71,15 +71,15 @@ pub(super) fn lay_out(program: &Path, root: &Path, place: &Place) -> Result<()> 
     })
 }
 
-/// Writes Flotilla's licence to this path, and the licences of the program's foreign parts beside it.
+/// Writes Flotilla's licence to this path, and the third-party licences next to it.
 pub(super) fn put_licences(licence: &Path) -> Result<()> {
     put(licence, &fs::read("LICENSE")?, 0o644)?;
     put(&licence.with_file_name(NOTICES), notices()?.as_bytes(), 0o644)
 }
 
-/// Makes the file and its folders, whatever mask the caller has.
+/// Creates the file and its folders, regardless of the caller's umask.
 pub(super) fn put(file: &Path, bytes: &[u8], mode: u32) -> Result<()> {
-    let folder = file.parent().context("a file has a folder")?;
+    let folder = file.parent().context("the file has no parent folder")?;
     fs::create_dir_all(folder)?;
     fs::write(file, bytes).with_context(|| format!("cannot write {}", file.display()))?;
     Ok(fs::set_permissions(file, Permissions::from_mode(mode))?)

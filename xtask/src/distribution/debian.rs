@@ -1,4 +1,4 @@
-//! The package for Debian and its relatives, made by `dpkg-deb`.
+//! Builds the package for Debian and its derivatives with `dpkg-deb`.
 
 use std::fs;
 use std::path::Path;
@@ -23,7 +23,7 @@ pub(super) fn make(program: &Path, is_fast: bool) -> Result<()> {
     let architecture = architecture.trim();
     let size_kib =
         output_of(Command::new("du").args(["--summarize", "--apparent-size", "--block-size=1K"]).arg(&root))?;
-    let size_kib = String::from_utf8(size_kib)?.split_whitespace().next().context("du says nothing")?.to_owned();
+    let size_kib = String::from_utf8(size_kib)?.split_whitespace().next().context("du printed nothing")?.to_owned();
     let (major, minor) = libc_version(program)?;
     let control = format!(
         "Package: flotilla\n\
@@ -53,7 +53,7 @@ pub(super) fn make(program: &Path, is_fast: bool) -> Result<()> {
 /// The oldest C library that has all functions that the program calls.
 fn libc_version(program: &Path) -> Result<(u32, u32)> {
     let text = String::from_utf8(output_of(Command::new("objdump").arg("-p").arg(program))?)?;
-    newest_version(&text).context("the program names no version of the C library")
+    newest_version(&text).context("the program references no version of the C library")
 }
 
 fn newest_version(text: &str) -> Option<(u32, u32)> {

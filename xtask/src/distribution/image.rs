@@ -1,5 +1,5 @@
-//! The container image: the program, the libraries that it loads, the system's CAs, their licences, and nothing else. `umoci` makes it
-//! without a daemon and without a registry.
+//! The container image. It holds only the program, the libraries that it loads, the system's CAs, and their licences. `umoci` builds it
+//! without a daemon or a registry.
 
 use std::fs;
 use std::os::unix::fs::chown;
@@ -12,7 +12,7 @@ use super::contents::{put, put_licences};
 use super::{FOLDER, VERSION, work_folder};
 use crate::step::{output_of, run};
 
-/// The user of the container, whom no host knows.
+/// The container's user id, chosen not to exist on any host.
 const USER: u32 = 10_001;
 const DATA: &str = "var/lib/flotilla";
 /// For webhooks and public CAs.
@@ -25,11 +25,11 @@ const SYSTEM_LICENCES: [&str; 4] = ["GPL-2", "GPL-3", "LGPL-2.1", "MPL-2.0"];
 pub(super) fn make(program: &Path) -> Result<()> {
     let work = work_folder("image")?;
     let (layout, bundle) = (work.join("layout"), work.join("bundle"));
-    // Programs that load it call it so.
+    // Tools that load the image use this name.
     let image = format!("{}:flotilla:{VERSION}", layout.display());
     umoci(&["init", "--layout", &layout.display().to_string()])?;
     umoci(&["new", "--image", &image])?;
-    // Files keep their owners only where root makes them.
+    // Files keep their owners only if root creates them.
     let is_root = rustix::process::geteuid().is_root();
     let unpacked = bundle.display().to_string();
     let unpack = ["unpack", "--image", &image, &unpacked];
@@ -86,7 +86,7 @@ fn put_system_licences(root: &Path) -> Result<()> {
     let texts = SYSTEM_LICENCES.map(|licence| format!("usr/share/common-licenses/{licence}"));
     for file in notices.iter().chain(&texts) {
         let text = fs::read(Path::new("/").join(file))
-            .with_context(|| format!("cannot read /{file}; make the image on Debian or Ubuntu"))?;
+            .with_context(|| format!("cannot read /{file}; build the image on Debian or Ubuntu"))?;
         put(&root.join(file), &text, 0o644)?;
     }
     let mut query = Command::new("dpkg-query");
@@ -99,7 +99,7 @@ fn put_system_licences(root: &Path) -> Result<()> {
     put(&root.join("usr/share/doc/flotilla/SYSTEM-PACKAGES"), text.as_bytes(), 0o644)
 }
 
-/// `libc.so.6 => /lib/x86_64-linux-gnu/libc.so.6 (0x…)`, `/lib64/ld-linux-x86-64.so.2 (0x…)`; the kernel's own has no file.
+/// Parses lines like `libc.so.6 => /lib/x86_64-linux-gnu/libc.so.6 (0x…)` and `/lib64/ld-linux-x86-64.so.2 (0x…)`. The vDSO has no file.
 fn paths(libraries: &str) -> impl Iterator<Item = &str> {
     libraries.lines().filter_map(|line| line.split_whitespace().find(|word| word.starts_with('/')))
 }
@@ -115,7 +115,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn libraries_are_those_that_have_a_file() {
+    fn only_libraries_with_a_file_are_listed() {
         let text = "\tlinux-vdso.so.1 (0x00007ffd)\n\tlibc.so.6 => /lib/x86_64-linux-gnu/libc.so.6 (0x00007f01)\n\t/lib64/ld-linux-x86-64.so.2 (0x00007f02)\n";
         let expected = ["/lib/x86_64-linux-gnu/libc.so.6", "/lib64/ld-linux-x86-64.so.2"];
         assert_eq!(paths(text).collect::<Vec<_>>(), expected);

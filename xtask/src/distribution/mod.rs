@@ -3,12 +3,12 @@
 //! | file | subject |
 //! |---|---|
 //! | `contents` | the program with its unit, manual pages and completions, as they are installed |
-//! | `debian`, `rpm` | the `.deb`, whose scripts are in `debian/`, and the `.rpm`, made of `flotilla.spec` |
+//! | `debian`, `rpm` | the `.deb`, whose scripts are in `debian/`, and the `.rpm`, built from `flotilla.spec` |
 //! | `image` | the container image |
-//! | `check` | each of them installed, used and removed on a copy of this system |
+//! | `check` | installs, uses and removes each of them on a copy of this system |
 //! | `source` | `cargo install` from a Git repository |
 //!
-//! The systems' own tools make the packages: nothing has to be compiled for that.
+//! The systems' own tools build the packages, so no packaging tool has to be compiled.
 
 mod check;
 mod contents;
@@ -34,10 +34,10 @@ const FOLDER: &str = "target/packages";
 
 #[derive(Args)]
 pub(crate) struct Options {
-    /// A program that is built already, instead of a new release build
+    /// Use this existing binary instead of a new release build
     #[arg(long)]
     binary: Option<PathBuf>,
-    /// Compress less: faster, for larger packages
+    /// Compress less, which is faster but gives larger packages
     #[arg(long)]
     fast: bool,
     /// Install, use and remove each package on a copy of this system afterwards (as root)
@@ -64,7 +64,7 @@ pub(crate) fn package(options: &Options) -> Result<()> {
     if options.check { check::check(Path::new(FOLDER)) } else { Ok(()) }
 }
 
-/// The same with the program that the tests use, which is built already.
+/// Builds and checks the packages with the binary that was already built for the tests.
 pub(crate) fn check_quickly() -> Result<()> {
     needs::packagers()?;
     make_all(&stripped(&built("flotilla")?)?, true)?;
@@ -86,7 +86,7 @@ fn make_all(program: &Path, is_fast: bool) -> Result<()> {
     Ok(())
 }
 
-/// A copy without symbols, in a folder that has nothing else yet.
+/// Creates a stripped copy of the binary in a freshly emptied folder.
 fn stripped(binary: &Path) -> Result<PathBuf> {
     if Path::new(FOLDER).exists() {
         fs::remove_dir_all(FOLDER).with_context(|| format!("cannot empty {FOLDER}"))?;
@@ -98,15 +98,15 @@ fn stripped(binary: &Path) -> Result<PathBuf> {
     Ok(program)
 }
 
-/// A folder for what a package is made of.
+/// A staging folder for a package's contents.
 fn work_folder(name: &str) -> Result<PathBuf> {
     let folder = Path::new(FOLDER).join("work").join(name);
-    fs::create_dir_all(&folder).with_context(|| format!("cannot make {}", folder.display()))?;
-    // Tools change the folder that they work in.
+    fs::create_dir_all(&folder).with_context(|| format!("cannot create {}", folder.display()))?;
+    // Return an absolute path, because the tools change their working directory.
     Ok(folder.canonicalize()?)
 }
 
-/// For any system: to be unpacked over `/usr/local`.
+/// Builds the archive for any system, to be unpacked over `/usr/local`.
 fn archive(program: &Path, is_fast: bool) -> Result<()> {
     let name = format!("flotilla-{VERSION}-linux-{}", std::env::consts::ARCH);
     let work = work_folder("archive")?;

@@ -1,4 +1,4 @@
-//! The package for systems with RPM, made by `rpmbuild`, which finds out by itself which libraries the program needs.
+//! Builds the RPM package with `rpmbuild`, which detects the required libraries automatically.
 
 use std::fs;
 use std::path::Path;

@@ -1,4 +1,4 @@
-//! `cargo install` from a Git repository: the program is built from what is committed, in a folder of Cargo's own, and used outside of it.
+//! Checks `cargo install` from a Git repository. The program is built from the committed files in Cargo's own folder, and run outside it.
 
 use std::path::Path;
 use std::process::Command;

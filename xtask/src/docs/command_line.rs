@@ -1,4 +1,4 @@
-//! The page of the command line: what each command says of itself, and the exit codes.
+//! Generates the CLI reference page from each command's help and the exit codes.
 
 use std::process::{Command, Stdio};
 
@@ -6,51 +6,51 @@ use anyhow::{Context, Result, ensure};
 
 use crate::build::built;
 
-/// Built beside this program, wherever that is.
+/// The binary is built into the same folder as this program.
 const PROGRAM: &str = "flotilla";
-/// The width of a line of help, so that the page is the same whatever terminal it is made in.
+/// A fixed help width, so that the page does not depend on the terminal.
 const COLUMNS: &str = "110";
 
 const HEAD: &str = "# The command line
 
-Every command has `--help` with more details, and `--json`. Answers go to standard output, errors and logs to
-standard error. `flotilla completions` prints what a shell needs to complete all of it, `flotilla man` writes it as manual pages.
+Every command has `--help` with more details, and `--json`. Results go to standard output, errors and logs to
+standard error. `flotilla completions` prints a shell completion script, and `flotilla man` writes the manual pages.
 
 Commands that need a cluster reach it in one of three ways:
 
-- through a member on this host, by its node file. Whoever may read the folder of the node (its `admin.token`) administers the
-  cluster, without a password;
+- through a member on this host, using its node file. Any user who can read the node's folder (its `admin.token`) can administer the
+  cluster without a password;
 - over the network: `--url` and `--ca`, with `--token-file`, with `--client-cert` and `--client-key`, or with `--user` and the password from
   `--password-file` or the first line of standard input;
-- as a profile says: see [several clusters](#several-clusters).
+- through a profile: see [several clusters](#several-clusters).
 
-What names the cluster is taken from the first of these that is there:
+The first of these that is present selects the cluster:
 
-1. `--url`, `--config` or `--profile`, of which there can be one
+1. `--url`, `--config` or `--profile`, which are mutually exclusive
 2. the variable `FLOTILLA_PROFILE`
 3. `./flotilla.toml`, `./flotilla/flotilla.toml`
-4. the profile of `flotilla profile use`
+4. the profile selected with `flotilla profile use`
 5. `/etc/flotilla/flotilla.toml`, `/var/lib/flotilla/flotilla.toml`
 
-While the node of a folder is down, the other members answer in its place, and a line on standard error says which. Commands about that very
-node fail then: `metrics`, `status --wait`, and those about its keys and certificates.
+If the local node is down, another member responds instead, and a line on standard error names it. Commands about the local node
+itself then fail: `metrics`, `status --wait`, and those about its keys and certificates.
 
-With several URLs (`--url` given again, or a profile) the next node is tried when one cannot be connected, has no quorum or is about to stop;
-a question that changes nothing also when no answer comes. A change that may have been made is never sent twice.
+With several URLs (a repeated `--url`, or a profile), the command tries the next node if one is unreachable, has no quorum or is about to stop.
+A read-only request also moves on if it gets no response. A change that may have been made is never sent twice.
 
-With `--watch`, or `--watch=SECONDS`, commands that show something show it again every 2 s, or as often as told, until Ctrl-C, which ends
-them with 0: drawn in place on a terminal, one after the other elsewhere, with `--json` a line each. While no node answers they say so, on standard
-error where nothing is drawn, and go on; a refusal ends them.
+With `--watch` or `--watch=SECONDS`, commands that show something refresh it every 2 s, or at the given interval, until Ctrl-C, and then exit
+with 0. On a terminal the output is redrawn in place; elsewhere it is appended, and with `--json` each update is one line. While no node responds,
+the command reports that (on standard error if it is not drawing on a terminal) and keeps running. A refusal ends it.
 
-Every node answers; a change that is made through one holds for all. The options of these commands are given here and left out below:
+Every node accepts commands, and a change made through one node applies to all. These commands share the following options, which are omitted below:
 ";
-/// A command with no options but the common ones.
+/// A command that has only the common options.
 const PLAIN: &[&str] = &["session", "end"];
 
 const PROFILES: &str = "
 ## Several clusters
 
-A profile is how one cluster is reached, by a name: `flotilla profile add | list | show | use | remove`. They are in
+A profile stores the connection settings for one cluster under a name: `flotilla profile add | list | show | use | remove`. Profiles are kept in
 `$XDG_CONFIG_HOME/flotilla/profiles.toml`, which is `~/.config/flotilla/profiles.toml`, or in the file that `FLOTILLA_PROFILES` names:
 
 ```toml
@@ -59,12 +59,12 @@ default = \"prod\"
 [profiles.prod]
 urls = [\"https://ft1.example.org:8444\", \"https://ft2.example.org:8444\"]
 ca_file = \"prod-ca.pem\"          # the CAs of all these nodes; relative to this file
-token_file = \"prod.token\"        # or user = \"ada\", with password_file or the password asked for; or certificate_file and key_file
+token_file = \"prod.token\"        # or user = \"ada\", with password_file or a password prompt; or certificate_file and key_file
 ```
 
-The file with a token, a password or a key has to be its owner's alone (mode 0600): else the command ends with 2 and says so. `profile add --token-stdin`
-makes such a file, `--all-nodes` asks the cluster for the URLs and the CAs of the others. Errors name the profile. The commands write the
-file anew, without comments.
+A file with a token, a password or a key must be accessible only to its owner (mode 0600); otherwise the command reports that and exits with 2. `profile add --token-stdin`
+creates such a file, and `--all-nodes` fetches the URLs and CAs of the other nodes from the cluster. Errors name the profile. The commands rewrite the
+profiles file and drop any comments in it.
 
 ```console
 $ (umask 077; flotilla --json api-token create ada-laptop --role operator --owner ada | jq -r .token > token)   # on a member
@@ -73,14 +73,13 @@ $ flotilla --profile prod status
 ```
 ";
 
-/// The whole page.
 pub(super) fn page() -> Result<String> {
     let plain = help(PLAIN)?;
     let common: Vec<&str> = options(&plain).filter_map(flag).collect();
     let (_, shown) = plain.split_once("Options:\n").context("the help of a command lists no options")?;
     let mut page = format!("{HEAD}\n```text\n{}\n```\n", shown.trim_end());
     page.push_str(PROFILES);
-    page.push_str("\n## Exit codes\n\nWhere a command means something closer, its section says it.\n\n| code | meaning |\n|---|---|\n");
+    page.push_str("\n## Exit codes\n\nIf a code has a more specific meaning for a command, that command's section says so.\n\n| code | meaning |\n|---|---|\n");
     let whole = help(&[])?;
     let codes = exit_codes(&whole);
     ensure!(!codes.is_empty(), "the help of {PROGRAM} lists no exit codes");
@@ -91,7 +90,7 @@ pub(super) fn page() -> Result<String> {
     Ok(page)
 }
 
-/// A section for each command that does something itself.
+/// Adds a section for each command that can be run, rather than only grouping subcommands.
 fn add_commands(command: &[&str], common: &[&str], page: &mut String) -> Result<()> {
     let help = help(command)?;
     let children = children(&help);
@@ -110,22 +109,22 @@ fn help(command: &[&str]) -> Result<String> {
     let mut process = Command::new(&program);
     process.args(command).arg("-h").env("COLUMNS", COLUMNS).stdin(Stdio::null());
     let output = process.output().with_context(|| format!("cannot start {}", program.display()))?;
-    ensure!(output.status.success(), "{} -h ended with {}", command.join(" "), output.status);
+    ensure!(output.status.success(), "{} -h exited with {}", command.join(" "), output.status);
     let text = String::from_utf8(output.stdout)?;
     Ok(text.lines().map(|line| line.trim_end().to_owned() + "\n").collect())
 }
 
-/// The lines with which an option begins.
+/// The first line of each option.
 fn options(help: &str) -> impl Iterator<Item = &str> {
     help.lines().skip_while(|line| *line != "Options:").filter(|line| line.trim_start().starts_with('-'))
 }
 
-/// `--url` of `      --url <URL>  Admin URL`.
+/// Extracts `--url` from `      --url <URL>  Admin URL`.
 fn flag(line: &str) -> Option<&str> {
     line.split_whitespace().find(|word| word.starts_with("--"))
 }
 
-/// The help without the options that all have, if this command has all of them.
+/// The help without the common options, if this command has all of them.
 fn without(help: &str, common: &[&str]) -> String {
     let own: Vec<&str> = options(help).filter_map(flag).collect();
     if !common.iter().all(|flag| own.contains(flag)) {
@@ -136,7 +135,7 @@ fn without(help: &str, common: &[&str]) -> String {
     let mut keeps = true;
     for line in list.lines() {
         if line.is_empty() {
-            // The following lines are no options.
+            // The following lines are not options.
             keeps = true;
         } else if line.trim_start().starts_with('-') {
             keeps = flag(line).is_none_or(|flag| !common.contains(&flag));
@@ -152,17 +151,17 @@ fn without(help: &str, common: &[&str]) -> String {
     }
 }
 
-/// The commands below one, as its help lists them.
+/// A command's subcommands, as listed in its help.
 fn children(help: &str) -> Vec<&str> {
     let list = help.lines().skip_while(|line| *line != "Commands:").skip(1);
-    // A description that goes on in the next line is indented further.
+    // The continuation lines of a description are indented further.
     list.take_while(|line| !line.is_empty())
         .filter(|line| !line.starts_with("   "))
         .filter_map(|line| line.split_whitespace().next())
         .collect()
 }
 
-/// Code and meaning of each line behind `Exit codes:`.
+/// The code and meaning on each line after `Exit codes:`.
 fn exit_codes(help: &str) -> Vec<(&str, &str)> {
     let lines = help.lines().skip_while(|line| *line != "Exit codes:").skip(1);
     lines.map_while(|line| line.trim().split_once(' ')).map(|(code, meaning)| (code, meaning.trim())).collect()

@@ -1,4 +1,4 @@
-//! Links from one file of the repository to another that lead nowhere.
+//! Finds broken links between files of the repository.
 
 use std::path::{Path, PathBuf};
 
@@ -14,7 +14,7 @@ pub(super) fn broken(root: &Path) -> Result<Vec<String>> {
         let text = std::fs::read_to_string(&page).with_context(|| format!("cannot read {}", page.display()))?;
         let folder = page.parent().unwrap_or(root);
         let lost = targets(&text).into_iter().filter(|target| !folder.join(target).exists());
-        problems.extend(lost.map(|target| format!("{}: the link to {target} leads nowhere", page.display())));
+        problems.extend(lost.map(|target| format!("{}: the link to {target} is broken", page.display())));
     }
     Ok(problems)
 }
@@ -31,7 +31,7 @@ fn collect(folder: &Path, is_deep: bool, pages: &mut Vec<PathBuf>) -> Result<()>
     Ok(())
 }
 
-/// The files that a text links to: `[words](target)`, without what is behind `#`.
+/// The files that a text links to with `[words](target)`, without the `#` fragment.
 fn targets(text: &str) -> Vec<&str> {
     let ends = text.split("](").skip(1).filter_map(|rest| rest.split_once(')'));
     ends.map(|(target, _)| target.split('#').next().unwrap_or_default())
@@ -44,7 +44,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_links_to_files_count() {
+    fn only_links_to_files_are_checked() {
         let text = "[a](b.md) [c](https://example.org/x) [d](#e) [f](../g.md#h) a](";
         assert_eq!(targets(text), ["b.md", "../g.md"]);
     }

@@ -1,10 +1,10 @@
-//! The parts of the book that the program itself knows: written by `cargo xtask docs`, compared by `cargo xtask test`.
+//! The generated pages of the manual. `cargo xtask docs` writes them, and `cargo xtask test` checks that they are up to date.
 //!
-//! A page that is written by hand is checked for what it must name, and every page for links that lead nowhere.
+//! Handwritten pages are checked for the terms that they must mention, and all pages for broken links.
 //!
 //! | file | subject |
 //! |---|---|
-//! | `command_line`, `node_file`, `parameters`, `rest`, `settings` | written pages |
+//! | `command_line`, `node_file`, `parameters`, `rest`, `settings` | generated pages |
 //! | `links`, `terms`, `observability` | checks of the other pages |
 
 mod command_line;
@@ -23,10 +23,10 @@ use anyhow::{Context, Result, bail, ensure};
 use crate::build::build;
 use crate::licences;
 
-/// Stands at the head of each written page.
+/// The first line of each generated page.
 const MARK: &str = "<!-- Written by `cargo xtask docs`: change the program, not this page. -->\n\n";
 
-/// Writes the pages, or with `check` only says which ones are out of date.
+/// Writes the pages. With `check`, only reports which ones are out of date.
 pub(crate) fn docs(check: bool) -> Result<()> {
     build()?;
     let pages = [
@@ -37,13 +37,13 @@ pub(crate) fn docs(check: bool) -> Result<()> {
         ("docs/reference/steps.md", marked(&settings::steps()?)),
         ("docs/reference/services.md", marked(&settings::services()?)),
         (licences::PAGE, marked(&licences::page()?)),
-        // JSON has no place for the mark.
+        // JSON has no comments, so it cannot carry the mark.
         ("docs/reference/openapi.json", rest::openapi()?),
     ];
     for (path, text) in &pages {
         if check {
             let found = std::fs::read_to_string(path).unwrap_or_default();
-            ensure!(found == *text, "{path} is out of date\nwrite it anew with: cargo xtask docs");
+            ensure!(found == *text, "{path} is out of date\nregenerate it with: cargo xtask docs");
         } else {
             std::fs::write(path, text).with_context(|| format!("cannot write {path}"))?;
         }

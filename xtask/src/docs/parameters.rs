@@ -1,23 +1,22 @@
-//! The page of the parameters, from the catalogue.
+//! Generates the parameters page from the catalogue.
 
 use flotilla_config::parameters::{CATALOGUE, Parameter, Scope};
 
 const HEAD: &str = "# Parameters
 
-What administrators may set while the cluster runs: `flotilla param set NAME VALUE`, or `PUT configurations/options/NAME`
-([REST](rest.md)). A value is checked against this table, goes through the log, and is in force on all nodes at once; nothing
-restarts. Sizes may be written as `64 KiB`, `5 GiB` and so on. `flotilla param unset NAME` goes back to the default.
+Administrators can change these settings while the cluster runs: `flotilla param set NAME VALUE`, or `PUT configurations/options/NAME`
+([REST](rest.md)). A value is checked against this table, goes through the log, and takes effect on all nodes immediately; nothing
+restarts. Sizes may be written as `64 KiB`, `5 GiB` and so on. `flotilla param unset NAME` restores the default.
 
-Where the table says so, one node may have a value of its own instead: `flotilla param set NAME VALUE --node 2`, with the node's id as
-`flotilla status` shows it; `flotilla param unset NAME --node 2` ends that.
+Where the table says so, a node can override the value: `flotilla param set NAME VALUE --node 2`, with the node's id as
+`flotilla status` shows it; `flotilla param unset NAME --node 2` removes the override.
 
-What belongs to one node alone (addresses, limits, its log) is in the [node file](node-file.md).
+Settings that apply to one node only (addresses, limits, its log) are in the [node file](node-file.md).
 
 | parameter | default | values | what it is |
 |---|---|---|---|
 ";
 
-/// The whole page.
 pub(super) fn page() -> String {
     CATALOGUE.iter().fold(HEAD.to_owned(), |page, parameter| page + &row(parameter))
 }

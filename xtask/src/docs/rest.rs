@@ -1,4 +1,4 @@
-//! The description of REST, and the page of its problems: as the server itself tells them.
+//! Generates the OpenAPI document and the page of REST problems from the server's own definitions.
 
 use std::process::Command;
 
@@ -12,7 +12,7 @@ pub(super) fn openapi() -> Result<String> {
     printed("openapi")
 }
 
-/// The page of the problems.
+/// The page that lists the problems.
 pub(super) fn problems() -> Result<String> {
     printed("problems")
 }
@@ -24,7 +24,7 @@ fn printed(page: &str) -> Result<String> {
     let output = command.output().with_context(|| format!("cannot start {line}"))?;
     ensure!(
         output.status.success(),
-        "{line} ended with {}:\n{}",
+        "{line} exited with {}:\n{}",
         output.status,
         String::from_utf8_lossy(&output.stderr)
     );

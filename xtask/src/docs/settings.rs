@@ -1,4 +1,4 @@
-//! The pages with the settings of steps and of services, from the program's own help.
+//! Generates the pages with the settings of steps and services from the program's own help.
 
 use std::process::Command;
 

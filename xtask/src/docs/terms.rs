@@ -1,17 +1,17 @@
-//! Words of the program that a page written by hand must name: metrics, paths of resources.
+//! Checks that handwritten pages mention certain terms from the program: metrics and resource paths.
 
 use std::path::Path;
 
 use anyhow::{Context, Result};
 
-/// Where words stand in the sources, and as what on a page.
+/// How to find terms in the sources, and how they appear on a page.
 struct Rule {
     /// A file, or a folder of files.
     sources: &'static str,
-    /// The text before and behind a word in the source; white space is one space.
+    /// The text before and after a term in the source. Runs of white space count as one space.
     around: (&'static str, &'static str),
     page: &'static str,
-    /// The text before and behind the word on the page.
+    /// The text before and after the term on the page.
     shown: (&'static str, &'static str),
 }
 
@@ -40,14 +40,14 @@ const RULES: &[Rule] = &[
     },
 ];
 
-/// Each word that its page does not name.
+/// Reports each term that its page does not mention.
 pub(super) fn missing() -> Result<Vec<String>> {
     let mut problems = Vec::new();
     for Rule { sources, around, page, shown } in RULES {
         let text = std::fs::read_to_string(page).with_context(|| format!("cannot read {page}"))?;
         let source = one_line(&read(Path::new(sources))?);
         let words = words(&source, *around);
-        anyhow::ensure!(!words.is_empty(), "{sources} has no words between {around:?}: mend the rule");
+        anyhow::ensure!(!words.is_empty(), "{sources} has no words between {around:?}: fix the rule");
         let lacking = words.into_iter().filter(|word| !text.contains(&[shown.0, word, shown.1].concat()));
         problems.extend(lacking.map(|word| format!("{page} lacks {}{word}{} of {sources}", shown.0, shown.1)));
     }
@@ -69,7 +69,7 @@ fn one_line(text: &str) -> String {
     text.split_whitespace().collect::<Vec<_>>().join(" ").replace("( ", "(")
 }
 
-/// The single words that stand between `before` and `after`.
+/// The single words found between `before` and `after`.
 fn words<'a>(text: &'a str, (before, after): (&str, &str)) -> Vec<&'a str> {
     let rests = text.match_indices(before).map(|(start, _)| &text[start + before.len()..]);
     rests
@@ -84,7 +84,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn words_are_found_over_lines() {
+    fn words_are_found_across_line_breaks() {
         let source = one_line(
             "gauge(\n  registry,\n  \"members_up\",\n  \"Members that run\");\ngauge(registry, \"files\", \"a b\")",
         );

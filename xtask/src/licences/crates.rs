@@ -1,4 +1,4 @@
-//! The crates of others that are linked into `flotilla`, on any supported processor.
+//! The third-party crates that are linked into `flotilla`, on any supported architecture.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -51,7 +51,7 @@ struct Metadata {
 
 /// The crates, sorted by name and version.
 pub(super) fn linked() -> Result<Vec<Crate>> {
-    // `cargo metadata` unites the features of the whole workspace; only `cargo tree` resolves those of one program.
+    // `cargo metadata` unifies the features of the whole workspace; only `cargo tree` resolves those of one program.
     let mut tree = cargo(&["tree", "--locked", "--package", "flotilla", "--edges", "normal,no-proc-macro"]);
     tree.args(["--prefix", "none", "--color", "never"]);
     let mut metadata = cargo(&["metadata", "--locked", "--format-version", "1"]);
@@ -64,7 +64,7 @@ pub(super) fn linked() -> Result<Vec<Crate>> {
     select(&tree, metadata.packages)
 }
 
-/// The packages of others that the output of `cargo tree` names.
+/// Selects the third-party packages that appear in the output of `cargo tree`.
 fn select(tree: &str, mut packages: Vec<Crate>) -> Result<Vec<Crate>> {
     let label = |line: &str| line.replacen(" v", " ", 1).split(' ').take(2).collect::<Vec<_>>().join(" ");
     let mut wanted: BTreeSet<String> = tree.lines().filter(|line| !line.is_empty()).map(label).collect();
@@ -83,7 +83,7 @@ mod tests {
     }
 
     #[test]
-    fn only_linked_versions_of_foreign_crates_are_selected() {
+    fn only_linked_versions_of_third_party_crates_are_selected() {
         let tree = "flotilla v0.9.0 (/src)\nrand v0.9.5\nhex v0.4.3\n\nrand v0.9.5 (*)\n";
         let foreign = [("rand", "0.8.8"), ("rand", "0.9.5"), ("proptest", "1.7.0"), ("hex", "0.4.3")];
         let mut packages = Vec::from(foreign.map(|(name, version)| package(name, version, Some("registry"))));

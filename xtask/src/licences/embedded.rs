@@ -1,4 +1,4 @@
-//! Code and data of others that Cargo does not list. Add a row when a new crate bundles C code or tables.
+//! Third-party code and data that Cargo does not list. Add a row when a new crate bundles C code or tables.
 
 use anyhow::{Result, ensure};
 
@@ -7,7 +7,7 @@ use super::crates::Crate;
 pub(super) struct Embedded {
     pub(super) subject: &'static str,
     pub(super) terms: &'static str,
-    /// The crates that contain it; none if the toolchain supplies it.
+    /// The crates that contain this part; empty if the toolchain supplies it.
     crates: &'static [&'static str],
 }
 
@@ -69,7 +69,7 @@ const EMBEDDED: &[Embedded] = &[
     row("Names of object identifiers", AS_THE_CRATE, &["const-oid", "oid-registry"]),
 ];
 
-/// The rows, after a check that they fit the program's crates.
+/// Returns the rows, after checking that they match the program's crates.
 pub(super) fn embedded(linked: &[Crate]) -> Result<&'static [Embedded]> {
     let problems = mismatches(EMBEDDED, linked);
     ensure!(problems.is_empty(), "correct the table in {}:\n{}", file!(), problems.join("\n"));

@@ -1,4 +1,4 @@
-//! The licence notes: everything in the shipped program that others wrote. Nothing is compiled to produce them.
+//! The licence notes: all third-party work in the shipped program. Nothing is compiled to produce them.
 //!
 //! | file | subject |
 //! |---|---|
@@ -19,7 +19,7 @@ use anyhow::{Context, Result};
 pub(crate) use notices::{NOTICES, notices};
 pub(crate) use page::{PAGE, page};
 
-/// Writes the page, and the packages' file into `target`.
+/// Writes the page, and writes the packages' licence file into `target`.
 pub(crate) fn write() -> Result<()> {
     fs::create_dir_all("target")?;
     let page = crate::docs::marked(&page()?);

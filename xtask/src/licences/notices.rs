@@ -18,7 +18,7 @@ use crate::step::output_of;
 pub(crate) const NOTICES: &str = "THIRD-PARTY-LICENSES";
 
 const INTRODUCTION: &str = "\
-The program flotilla contains the work of others that this file lists. All crates are unchanged.
+The program flotilla contains the third-party work listed in this file. All crates are unchanged.
 The source code of each crate, including those under the Mozilla Public License, is available at the address in its entry.
 ";
 
@@ -127,7 +127,7 @@ fn read(path: &Path, bytes_max: u64) -> Result<String> {
     let mut bytes = Vec::new();
     let read = File::open(path).and_then(|file| file.take(bytes_max).read_to_end(&mut bytes));
     if read.with_context(|| format!("cannot read {}", path.display()))? as u64 == bytes_max {
-        // The limit has cut the last line.
+        // The limit has truncated the last line.
         bytes.truncate(bytes.iter().rposition(|byte| *byte == b'\n').unwrap_or(0));
     }
     Ok(String::from_utf8_lossy(&bytes).into_owned())

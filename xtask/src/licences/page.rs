@@ -1,4 +1,4 @@
-//! The page of the documentation that names each foreign part of the program with its licence.
+//! Generates the documentation page that lists each third-party part of the program with its licence.
 
 use std::fmt::Write;
 
@@ -12,8 +12,8 @@ pub(crate) const PAGE: &str = "docs/reference/licences.md";
 const INTRODUCTION: &str = "\
 # Licences
 
-Flotilla is licensed under [Apache-2.0](../../LICENSE). That includes the scripts, styles and icons of its web pages, which use no foreign library or font.
-This page names the parts of the program that others wrote.
+Flotilla is licensed under [Apache-2.0](../../LICENSE). That includes the scripts, styles and icons of its web pages, which use no third-party library or font.
+This page lists the third-party parts of the program.
 
 Each package contains their licence texts and copyright notices in the file `THIRD-PARTY-LICENSES`:
 

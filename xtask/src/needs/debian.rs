@@ -1,4 +1,4 @@
-//! Debian's packages: whether their contents are present, and their installation by apt. Only root installs; `sudo` is never called.
+//! Checks whether Debian packages are present, and installs them with apt. Only root installs; `sudo` is never called.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::os::unix::fs::PermissionsExt;

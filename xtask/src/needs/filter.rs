@@ -1,4 +1,4 @@
-//! A choice of tests that can be both passed to nextest and compared with the tests that exist.
+//! A selection of tests that can be both passed to nextest and compared with the tests that exist.
 
 use std::collections::BTreeMap;
 
@@ -37,7 +37,7 @@ impl Tests {
         is_named(self.names) && !is_named(self.exceptions)
     }
 
-    /// The names that select no test, each after its package.
+    /// The names that select no test, each prefixed with its package.
     pub(super) fn stale_names(&self, existing: &Existing) -> Vec<String> {
         let tests = existing.get(self.package).map_or(&[][..], Vec::as_slice);
         let is_chosen = |test: &&String| !self.exceptions.iter().any(|name| selects(name, test));

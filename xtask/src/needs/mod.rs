@@ -4,10 +4,10 @@
 //! | file | subject |
 //! |---|---|
 //! | `table` | every need, and its tests |
-//! | `filter` | a choice of tests, as a filterset of nextest |
+//! | `filter` | a selection of tests, as a nextest filterset |
 //! | `debian` | Debian's packages: probes and apt |
 //! | `tools` | packages from PyPI and npm, in `target/tools` |
-//! | `rights` | namespaces, FUSE and the rights of root |
+//! | `rights` | namespaces, FUSE and root access |
 
 mod debian;
 mod filter;
@@ -57,10 +57,10 @@ impl Unmet {
 }
 
 struct Need<'a> {
-    /// Completes "the tests with".
+    /// Completes the phrase "the tests with".
     name: &'a str,
     source: Source<'a>,
-    /// Empty for the need of a step other than the tests.
+    /// Empty if the need belongs to a step other than the tests.
     tests: &'a [Tests],
 }
 
@@ -108,7 +108,7 @@ pub(crate) fn check_filters(list: Command) -> Result<()> {
     Ok(())
 }
 
-/// The tools that make and try Flotilla's own packages. Like the functions below, this fails with a [`LeftOut`].
+/// The tools that build and test Flotilla's own packages. Like the functions below, this fails with a [`LeftOut`].
 pub(crate) fn packagers() -> Result<()> {
     require(&table::PACKAGERS)
 }
@@ -118,7 +118,7 @@ pub(crate) fn python() -> Result<()> {
     require(&Need { name: "Python", source: Source::Debian(&[Installer::Pip.package()]), tests: &[] })
 }
 
-/// The compiler that the client of etcd is built with.
+/// The protobuf compiler, which the etcd client needs to build.
 pub(crate) fn protoc() -> Result<()> {
     require(&table::PROTOC)
 }
@@ -147,7 +147,7 @@ fn require(need: &Need<'_>) -> Result<()> {
     supply_all(&[need]).pop().map_or(Ok(()), |unmet| Err(unmet.left_out.into()))
 }
 
-/// Debian's packages come first and in one call: pip, npm and the probes of rights depend on some of them.
+/// Debian packages come first and in one call, because pip, npm and the rights probes depend on some of them.
 fn supply_all(needs: &[&Need<'_>]) -> Vec<Unmet> {
     debian::install(needs.iter().flat_map(|need| need.missing_packages()).map(|package| package.name).collect());
     needs.iter().filter_map(|need| need.complete().err().map(|lack| need.unmet(lack))).collect()
@@ -174,7 +174,7 @@ impl<'a> Need<'a> {
         packages.into_iter().filter(|package| !package.probe.succeeds()).collect()
     }
 
-    /// Does what remains after apt.
+    /// Completes the installation after apt has run.
     fn complete(&self) -> Result<(), Lack> {
         let missing = self.missing_packages();
         if !missing.is_empty() {
@@ -213,7 +213,7 @@ mod tests {
         table::NEEDS.iter().filter(|need| need.is_in(scope)).map(|need| need.name).collect()
     }
 
-    /// The result for a need with these programs, each from a package of its name. Nothing is installed.
+    /// The result for a need with these programs, each from a package of the same name. Nothing is installed.
     fn unmet(programs: &[&str], tests: &[Tests]) -> Option<Unmet> {
         let packages: Vec<_> = programs.iter().map(|name| Package { name, probe: Probe::Program(name) }).collect();
         let need = Need { name: "X", source: Source::Debian(&packages), tests };
@@ -254,14 +254,14 @@ mod tests {
     }
 
     #[test]
-    fn the_reason_of_a_failure_is_the_first_error_of_the_installer() {
+    fn the_failure_reason_is_the_first_error_from_the_installer() {
         let apt = anyhow!("packages ended with 100\nReading lists\nE: Failed to fetch a\nE: Unable to fetch");
         assert_eq!(report_failure(&apt), "E: Failed to fetch a");
         assert_eq!(report_failure(&anyhow!("not found").context("cannot start")), "cannot start: not found");
     }
 
     #[test]
-    fn the_check_of_the_filters_names_missing_tests() {
+    fn the_filter_check_reports_missing_tests() {
         let mut list = Command::new("sh");
         let json = r#"{"rust-suites": {"a": {"package-name": "flotilla", "testcases": {"partner::a": {}}}}}"#;
         list.args(["-c", &format!("echo '{json}'")]);

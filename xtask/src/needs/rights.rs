@@ -16,7 +16,7 @@ pub(super) enum Right {
     /// A mount namespace. An ordinary user gets one inside a user namespace, unless the system forbids those.
     Mounts,
     Fuse,
-    /// Giving files to other users and groups.
+    /// Changing the owner and group of files.
     Ownership,
 }
 
@@ -51,7 +51,7 @@ pub(super) fn is_root() -> bool {
 fn can_make_networks() -> bool {
     let mut probe = Command::new("unshare");
     probe.args(["--mount", "--net"]);
-    // A missing `ip` is reported as a need of its own.
+    // A missing `ip` is reported as a separate need.
     probe.args(if Probe::Program("ip").succeeds() {
         &["ip", "link", "add", "probe", "type", "bridge"][..]
     } else {

@@ -44,7 +44,7 @@ impl Tools<'_> {
             && fs::read_to_string(self.marker()).is_ok_and(|installed| installed == self.wanted.join(" "))
     }
 
-    /// Installs the packages unless they are there. The installer itself must be present.
+    /// Installs the packages unless they are already installed. The installer itself must be present.
     pub(super) fn install(&self) -> Result<(), Lack> {
         if self.are_installed() {
             return Ok(());
@@ -65,7 +65,7 @@ impl Tools<'_> {
         let record =
             |text: &str| fs::write(self.marker(), text).with_context(|| format!("cannot write in {}", self.folder));
         fs::create_dir_all(self.folder).with_context(|| format!("cannot create {}", self.folder))?;
-        // An interrupted installation must not count as the previous one.
+        // An interrupted installation must not be mistaken for the previous, complete one.
         record("")?;
         println!("==> installing {}", self.wanted.join(" "));
         for (name, command) in self.steps() {
@@ -106,7 +106,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn other_versions_or_lost_contents_are_not_installed() {
+    fn wrong_versions_or_missing_contents_count_as_not_installed() {
         let folder = std::env::temp_dir().join(format!("flotilla-tools-{}", std::process::id()));
         let tools = Tools { installer: Installer::Npm, folder: folder.to_str().unwrap(), wanted: &["a@1", "b@2"] };
         fs::create_dir_all(folder.join("node_modules")).unwrap();
@@ -120,7 +120,7 @@ mod tests {
     }
 
     #[test]
-    fn a_failed_installation_gives_its_reason_and_its_commands() {
+    fn a_failed_installation_reports_its_reason_and_its_commands() {
         let tools = Tools { installer: Installer::Pip, folder: "/dev/null/x", wanted: &["a[b]==1"] };
         let lack = tools.install().unwrap_err();
         assert!(lack.cause.contains("cannot create /dev/null/x: Not a directory"), "{}", lack.cause);

@@ -15,7 +15,7 @@ use crate::step::{describe, works};
 
 pub(super) const EXEMPT_LIST: &str = "exempt.txt";
 
-/// Linux reads no more of a `#!` line.
+/// Linux reads at most this many bytes of a `#!` line.
 const HEAD_BYTES: u64 = 256;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -46,7 +46,7 @@ pub(super) struct Script {
 }
 
 impl Script {
-    /// The script that a file is, if any. `head` is the beginning of its contents.
+    /// Recognises a file as a script. `head` is the beginning of its contents.
     pub(super) fn recognise(path: &Path, head: &str) -> Option<Self> {
         let by_interpreter = interpreter(head).and_then(|name| match name {
             "node" | "nodejs" => Some(NO_EXTENSION),
@@ -158,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn the_language_follows_from_the_path_and_the_first_line() {
+    fn the_language_is_detected_from_the_path_and_the_first_line() {
         let cases = [
             ("crates/admin/assets/a.js", "", Some(BROWSER)),
             ("tests/assets/a.mjs", "", Some(BROWSER)),
@@ -188,7 +188,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_folder_named_tests_makes_a_test() {
+    fn only_scripts_in_a_folder_named_tests_count_as_tests() {
         let paths = ["tests/a.py", "crates/a/tests/b/c.py", "tests.py", "contests/a.py"];
         assert_eq!(paths.map(|path| script(path).is_test()), [true, true, false, false]);
     }

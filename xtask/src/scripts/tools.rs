@@ -122,7 +122,7 @@ fn findings(mut command: Command) -> Result<String> {
         return Ok(String::new());
     }
     let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
-    // A tool that a signal ended may have printed only a part of its findings.
+    // A tool that was killed by a signal may have printed only some of its findings.
     let is_complete = output.status.code().is_some() && !text.trim().is_empty();
     Ok(if is_complete { text } else { format!("{text}{line} ended with {}\n", output.status) })
 }

@@ -1,4 +1,4 @@
-//! `cargo xtask test`: the checks that must pass, in the order of what fails soonest.
+//! `cargo xtask test`: the checks that must pass, ordered so that failures show up early.
 
 mod one_package;
 mod record;
@@ -50,7 +50,7 @@ fn is_ci() -> bool {
 
 /// The tests come last, so that their summary is at the end of the output.
 fn workspace(record: &mut Record, is_quick: bool) -> Result<()> {
-    // Installing mostly waits for the network and the disk. The scope ends when it is done, also after a failed build.
+    // Installing mostly waits for the network and the disk. The scope waits for it to finish, even if the build fails.
     let (unmet, install_time) = thread::scope(|scope| {
         let installing = scope.spawn(|| install(is_quick));
         record.step("format", || format::format(true))?;

@@ -9,7 +9,7 @@ use crate::build::{PROGRAM, build_only};
 use crate::needs::{self, Scope};
 use crate::step::cargo;
 
-/// Its tests start the program, which is not one of its own targets.
+/// This crate's tests start the program, which is not one of its own targets.
 const LOAD_HARNESS: &str = "flotilla-loadtest";
 
 #[derive(Deserialize)]
@@ -27,7 +27,7 @@ struct Package {
 struct Target {
     name: String,
     kind: Vec<String>,
-    /// Whether `cargo test` runs it.
+    /// Whether `cargo test` runs this target.
     test: bool,
 }
 

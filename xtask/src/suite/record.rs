@@ -65,7 +65,7 @@ impl Record {
         }
         result?;
         if is_ci {
-            bail!("the checks listed above were left out, which is a failure where the variable CI is set");
+            bail!("the checks listed above were left out, which is a failure when the variable CI is set");
         }
         Ok(())
     }
@@ -92,7 +92,7 @@ mod tests {
     }
 
     #[test]
-    fn a_failure_is_never_taken_for_a_check_that_was_left_out() {
+    fn a_failure_is_never_mistaken_for_a_skipped_check() {
         let mut record = with_a_step_left_out();
         let failure = record.step("demo", || Err(anyhow!("it broke")));
         assert_eq!(record.finish(failure, false).unwrap_err().to_string(), "it broke");

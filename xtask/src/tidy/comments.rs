@@ -1,19 +1,19 @@
-//! Comments that begin with a pronoun or a relative clause, where the noun belongs that they are about.
+//! Finds comments that begin with a pronoun or a relative clause instead of the noun that they are about.
 
 use super::source::Kind;
 use super::{File, Finding};
 
-/// Always a pronoun, or a word that begins a clause in the place of a noun.
+/// Words that are always pronouns, or that begin a clause in place of a noun.
 const PRONOUNS: &[&str] = &[
     "it", "they", "them", "he", "she", "who", "whoever", "whom", "whose", "what", "whatever", "of", "others", "theirs",
 ];
 
-/// Pronouns only before a word of [`AFTER_PRONOUN`]: "one that waits", but not "one line".
+/// Words that are pronouns only before a word in [`AFTER_PRONOUN`]: "one that waits", but not "one line".
 const NUMBERS: &[&str] = &["one", "those"];
 const AFTER_PRONOUN: &[&str] =
     &["that", "who", "which", "whose", "is", "are", "has", "have", "can", "may", "must", "s"];
 
-/// Lines that follow each other are one comment.
+/// Consecutive lines count as one comment.
 pub(super) fn without_noun(files: &[File<'_>]) -> Vec<Finding> {
     let mut found = Vec::new();
     for file in files {
@@ -32,7 +32,7 @@ pub(super) fn without_noun(files: &[File<'_>]) -> Vec<Finding> {
                 found.push(Finding {
                     path: file.path.clone(),
                     line: token.line,
-                    text: format!("no noun begins {}", token.text),
+                    text: format!("the comment does not begin with a noun: {}", token.text),
                 });
             }
         }
@@ -42,7 +42,7 @@ pub(super) fn without_noun(files: &[File<'_>]) -> Vec<Finding> {
 
 fn begins_without_noun(text: &str) -> bool {
     let text = text.trim_start().to_lowercase();
-    // Code and links are no words.
+    // Code and links do not count as words.
     if !text.starts_with(char::is_alphabetic) {
         return false;
     }

@@ -1,4 +1,4 @@
-//! Folders with many files and no table that says what each is for.
+//! Finds folders that have many files and no table that describes them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,7 +6,7 @@ use super::{File, Finding};
 
 const FILES_MAX: usize = 6;
 
-/// Files that a table need not name: each is where its name says.
+/// Files that a table need not list, because their names are self-explanatory.
 const UNNAMED: &[&str] = &["mod", "lib", "main", "tests", "error"];
 
 pub(super) fn without_table(files: &[File<'_>]) -> Vec<Finding> {
@@ -24,7 +24,7 @@ pub(super) fn without_table(files: &[File<'_>]) -> Vec<Finding> {
             format!("{folder}/main.rs"),
             format!("{folder}.rs"),
         ];
-        // A folder without a head holds programs or tests of their own.
+        // A folder without a module root holds standalone programs or tests.
         let Some(head) = heads.iter().find_map(|path| by_path.get(path.as_str())) else { continue };
         let table = table(head.source);
         let missing: Vec<_> =
@@ -37,7 +37,7 @@ pub(super) fn without_table(files: &[File<'_>]) -> Vec<Finding> {
     found
 }
 
-/// The names in the tables of the comment at a file's head.
+/// The names in the tables of a file's top comment.
 fn table(source: &str) -> BTreeSet<&str> {
     let head = source.lines().take_while(|line| line.starts_with("//!"));
     let rows = head.filter_map(|line| line.strip_prefix("//! |"));
@@ -49,7 +49,7 @@ mod unit_tests {
     use super::*;
 
     #[test]
-    fn a_table_names_each_file() {
+    fn the_table_must_list_each_file() {
         let files = |head: &'static str| -> Vec<File<'static>> {
             let others = ["b", "c", "d", "e", "error", "tests"].map(|name| File::new(&format!("a/{name}.rs"), ""));
             [File::new("a/mod.rs", head)].into_iter().chain(others).collect()

@@ -1,4 +1,5 @@
-//! Functions that are too long, and public ones that no program uses. The compiler finds only the unused ones that are not public.
+//! Finds functions that are too long, and public functions that no program uses. The compiler reports unused functions only if they are not
+//! public.
 
 use std::collections::HashSet;
 
@@ -10,9 +11,9 @@ const LINES_MAX: usize = 70;
 /// Code that exists for tests: a cluster of real processes, a simulated disk and network.
 const FOR_TESTS: [&str; 3] = ["crates/test-servers", "crates/local/", "crates/consensus/src/sim/"];
 
-/// The words in the comment of a function that other crates need for their tests.
+/// The marker in the comment of a function that other crates need for their tests.
 const FOR_OTHERS_TESTS: &str = "For tests";
-/// The words in the comment of a function that consists of an exhaustive match.
+/// The marker in the comment of a function that consists of an exhaustive match.
 const ONE_MATCH: &str = "One match";
 
 pub(super) fn too_long(files: &[File<'_>]) -> Vec<Finding> {
@@ -30,7 +31,7 @@ pub(super) fn too_long(files: &[File<'_>]) -> Vec<Finding> {
     found
 }
 
-/// Functions are compared by name: one that shares its name with a used function is not found, and none is reported wrongly.
+/// Functions are compared by name. This misses an unused function that shares its name with a used one, but gives no false positives.
 pub(super) fn only_tested(files: &[File<'_>], templates: &[&str]) -> Vec<Finding> {
     let programs = || files.iter().filter(|file| !file.is_test);
     let used: HashSet<&str> = programs().flat_map(uses).chain(templates.iter().flat_map(|text| calls(text))).collect();
@@ -52,7 +53,7 @@ fn named<'a, 'b>(tokens: &'b [Token<'a>]) -> impl Iterator<Item = (usize, &'b To
     tokens.windows(2).enumerate().filter(move |(_, pair)| is_function(pair)).map(|(at, pair)| (at, &pair[1]))
 }
 
-/// Whether `pub` stands before `fn`, perhaps with `async` and the like between them.
+/// Whether `pub` precedes `fn`, possibly with `async` or similar keywords in between.
 fn is_public(before: &[Token<'_>]) -> bool {
     let is_modifier = |token: &&Token<'_>| ["async", "const", "unsafe", "extern"].iter().any(|word| token.is(word));
     before.iter().rev().find(|token| !is_modifier(token)).is_some_and(|token| token.is("pub"))
@@ -64,13 +65,13 @@ fn is_marked(before: &[Token<'_>], mark: &str) -> bool {
     above.filter(|token| token.kind == Kind::Comment).any(|comment| comment.text.contains(mark))
 }
 
-/// The words of a template that stand before an opening parenthesis.
+/// The words in a template that precede an opening parenthesis.
 fn calls(template: &str) -> impl Iterator<Item = &str> {
     let is_no_letter = |character: char| !character.is_alphanumeric() && character != '_';
     template.match_indices('(').filter_map(move |(at, _)| template[..at].rsplit(is_no_letter).next())
 }
 
-/// The words of a file's code, but for names of functions where they are defined, imported or exported.
+/// The words in a file's code, except function names where they are defined, imported or exported.
 fn uses<'a>(file: &File<'a>) -> HashSet<&'a str> {
     let mut used = HashSet::new();
     let mut is_import = false;
@@ -108,7 +109,7 @@ mod unit_tests {
     }
 
     #[test]
-    fn long_functions() {
+    fn long_functions_are_reported() {
         let long = |lines: usize| format!("trait A {{ fn a(); }}\n/// Text.\nfn b() {{{}}}", "\n".repeat(lines - 1));
         let found = |lines| too_long(&[File::new("a.rs", long(lines).leak())]);
         assert!(found(LINES_MAX).is_empty());
@@ -117,7 +118,7 @@ mod unit_tests {
     }
 
     #[test]
-    fn functions_that_only_tests_use() {
+    fn functions_that_only_tests_use_are_reported() {
         let library = file(
             "crates/a/src/lib.rs",
             "pub use b::exported; pub fn called() {} pub async fn tested() {} fn private() {} pub(crate) fn inner() {}

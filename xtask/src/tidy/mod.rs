@@ -31,7 +31,7 @@ impl<'a> File<'a> {
         Self { path: path.to_owned(), source, tokens, tests, is_test }
     }
 
-    /// Whether the token at this place is compiled for tests only.
+    /// Whether the token at this index is compiled for tests only.
     fn is_test(&self, at: usize) -> bool {
         self.is_test || self.tests.iter().any(|range| range.contains(&at))
     }
@@ -68,7 +68,7 @@ pub(crate) fn check() -> Result<()> {
     Ok(())
 }
 
-/// Files that a `#[cfg(test)] mod name;` names, and those below them, are tests.
+/// Marks files declared by `#[cfg(test)] mod name;`, and the files below them, as tests.
 fn mark_test_modules(files: &mut [File<'_>]) {
     let mut modules = Vec::new();
     for file in files.iter() {
@@ -93,7 +93,7 @@ fn mark_test_modules(files: &mut [File<'_>]) {
     }
 }
 
-/// All Rust files and templates below a folder, except those that are built.
+/// Collects all Rust files and templates below a folder, except build output.
 fn collect(folder: &Path, found: &mut Vec<(String, String)>) -> Result<()> {
     for entry in std::fs::read_dir(folder).with_context(|| format!("cannot read {}", folder.display()))? {
         let path = entry?.path();

@@ -1,4 +1,4 @@
-//! Cargo's profiles stay ordinary: few packages have settings of their own.
+//! Keeps Cargo's profiles ordinary by limiting the number of per-package overrides.
 
 use anyhow::Result;
 use toml::{Table, Value};

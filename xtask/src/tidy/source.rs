@@ -1,4 +1,4 @@
-//! A Rust file as words, symbols and comments: enough to tell code from text, and tests from the rest.
+//! Splits a Rust file into words, symbols and comments. That is enough to tell code from text, and tests from other code.
 
 use std::ops::Range;
 
@@ -59,7 +59,7 @@ fn is_of_word(character: char) -> bool {
     character.is_alphanumeric() || character == '_'
 }
 
-/// The length of a comment that may have others within it.
+/// The length of a block comment, which may contain nested comments.
 fn block_comment(text: &str) -> usize {
     let (mut depth, mut at) = (0, 0);
     while at < text.len() {
@@ -107,7 +107,7 @@ fn quoted(text: &str) -> Option<usize> {
     Some(start + rest.find(|character| !is_of_word(character)).unwrap_or(rest.len()))
 }
 
-/// How far it is to the end of a literal, `end` included. A backslash hides what follows it.
+/// The distance to the end of a literal, including `end`. A backslash escapes the next character.
 fn escaped(text: &str, end: u8) -> usize {
     let mut is_hidden = false;
     for (at, byte) in text.bytes().enumerate() {
@@ -121,7 +121,7 @@ fn escaped(text: &str, end: u8) -> usize {
     text.len()
 }
 
-/// The place after the bracket that closes the one at `open`.
+/// The index after the bracket that closes the one at `open`.
 pub(super) fn after_bracket(tokens: &[Token<'_>], open: usize) -> usize {
     let mut depth = 0_usize;
     for (at, token) in tokens.iter().enumerate().skip(open).filter(|(_, token)| token.kind == Kind::Symbol) {
@@ -137,7 +137,7 @@ pub(super) fn after_bracket(tokens: &[Token<'_>], open: usize) -> usize {
     tokens.len()
 }
 
-/// The items that only tests are compiled with: after `#[cfg(test)]`, `#[test]`, `#[tokio::test]`.
+/// The items that are compiled only for tests: those after `#[cfg(test)]`, `#[test]` or `#[tokio::test]`.
 pub(super) fn tests(tokens: &[Token<'_>]) -> Vec<Range<usize>> {
     let mut found: Vec<Range<usize>> = Vec::new();
     for start in 0..tokens.len() {
@@ -156,7 +156,7 @@ pub(super) fn tests(tokens: &[Token<'_>]) -> Vec<Range<usize>> {
     found
 }
 
-/// The place after the item at `at`: its body, or its semicolon.
+/// The index after the item at `at`, which ends with its body or its semicolon.
 pub(super) fn after_item(tokens: &[Token<'_>], mut at: usize) -> usize {
     while let Some(token) = tokens.get(at) {
         if token.is("{") {
@@ -175,7 +175,7 @@ mod unit_tests {
     use super::*;
 
     #[test]
-    fn text_is_not_code() {
+    fn literals_and_comments_are_not_read_as_code() {
         let source = r##"fn a<'a>(b: &'a str) { let _ = ('{', '\'', b'"', "\"}", r#"" }"#, b"x", br"\"); } // "end
             /* /* } */ " */ r#type"##;
         let found: Vec<_> =
@@ -189,7 +189,7 @@ mod unit_tests {
     }
 
     #[test]
-    fn tests_are_told_from_the_rest() {
+    fn tests_are_distinguished_from_other_code() {
         let source = "fn a() {} #[cfg(test)] mod b { fn c() {} } #[cfg(not(test))] fn d() {} \
             #[tokio::test] async fn e() { [1; 2]; } #[cfg(test)] mod f; #[cfg_attr(test, allow(x))] fn g() {}";
         let tokens = tokens(source);

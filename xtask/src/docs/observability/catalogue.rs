@@ -1,10 +1,10 @@
-//! The series that the page of the metrics tells of.
+//! The series documented on the metrics page.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::promql::{Selector, selectors};
 
-/// Every series has them: Prometheus sets the first two, and `role` marks witnesses in the scrape configuration.
+/// Labels that every series has. Prometheus sets the first two, and `role` marks witnesses in the scrape configuration.
 const OF_THE_TARGET: [&str; 3] = ["job", "instance", "role"];
 const TYPES: [&str; 3] = ["gauge", "counter", "histogram"];
 const HISTOGRAM_SERIES: [&str; 3] = ["_bucket", "_sum", "_count"];
@@ -13,7 +13,7 @@ const HISTOGRAM_SERIES: [&str; 3] = ["_bucket", "_sum", "_count"];
 pub(super) struct Catalogue(BTreeMap<String, BTreeSet<String>>);
 
 impl Catalogue {
-    /// From the rows `| metric | type | unit | labels | meaning |`, and what is wrong with them.
+    /// Parses the rows `| metric | type | unit | labels | meaning |`, and also returns their problems.
     pub(super) fn of(page: &str) -> (Self, Vec<String>) {
         let mut series = BTreeMap::from([("up".to_owned(), BTreeSet::new())]);
         let mut problems = Vec::new();
@@ -43,7 +43,7 @@ impl Catalogue {
                     labels.insert("le".to_owned());
                 }
                 if series.insert(name, labels).is_some() {
-                    problems.push(format!("metrics.md: {metric} stands there twice"));
+                    problems.push(format!("metrics.md: {metric} is listed twice"));
                 }
             }
         }
@@ -82,7 +82,7 @@ mod tests {
                         | `flotilla_wait_seconds` | histogram | s | `kind` | wait |\n";
 
     #[test]
-    fn series_and_labels_that_nobody_tells_of_are_found() {
+    fn undocumented_series_and_labels_are_reported() {
         let (mut catalogue, problems) = Catalogue::of(PAGE);
         assert!(problems.is_empty(), "{problems:?}");
         catalogue.add_recorded("job:flotilla_runs:rate5m");
@@ -108,7 +108,7 @@ mod tests {
     }
 
     #[test]
-    fn rows_that_say_too_little_are_found() {
+    fn incomplete_rows_are_reported() {
         for (row, part) in [
             ("| `flotilla_a` | gauge | 1 | – |", "not five cells"),
             ("| `flotilla_a` | number | 1 | – | a |", "needs a type"),

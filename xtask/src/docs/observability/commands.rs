@@ -1,11 +1,11 @@
-//! Commands in a page, held against the page of the command line.
+//! Checks the commands on a page against the CLI reference.
 
-/// Options of all commands stand before the first one.
+/// The start of a command's section. The common options come before the first section.
 const COMMAND: &str = "\n## flotilla ";
 
 pub(super) struct Commands<'a> {
     common: &'a str,
-    /// Name without `flotilla`, and what the page says of it.
+    /// Each command's name without `flotilla`, and the text of its section.
     sections: Vec<(&'a str, &'a str)>,
 }
 
@@ -16,7 +16,7 @@ impl<'a> Commands<'a> {
         Self { common, sections: parts.filter_map(|part| part.split_once('\n')).collect() }
     }
 
-    /// Unknown commands and options in indented lines and back-quotes that begin with `flotilla`.
+    /// Finds unknown commands and options in indented lines and code spans that begin with `flotilla`.
     pub(super) fn unknown_in(&self, text: &str) -> Vec<String> {
         let lines = text.lines().filter_map(|line| line.strip_prefix("    "));
         let quoted = text.split('`').skip(1).step_by(2);
@@ -25,7 +25,7 @@ impl<'a> Commands<'a> {
     }
 
     fn unknown(&self, line: &str) -> Vec<String> {
-        // A pipe or a comment ends it.
+        // A pipe or a comment ends the command.
         let words: Vec<&str> = line.split_whitespace().take_while(|word| !matches!(*word, "|" | "#" | ">")).collect();
         let is_begun_by = |name: &str| words.iter().take(name.split(' ').count()).copied().eq(name.split(' '));
         let Some((name, section)) = self.sections.iter().find(|(name, _)| is_begun_by(name)) else {
@@ -51,7 +51,7 @@ mod tests {
                         ## flotilla queue resolve\n\n<--happened|--do-it-again>\n\n## flotilla status\n\nShow\n";
 
     #[test]
-    fn commands_and_options_that_are_not_there_are_found() {
+    fn unknown_commands_and_options_are_reported() {
         let commands = Commands::of(PAGE);
         let good = "Text flotilla nothing, `flotilla status --json`.\n\n    flotilla queue list --state dead --json | jq .\n    \
                     flotilla queue resolve 7 --do-it-again\n    flotilla status   # --never\n    curl --fail\n";

@@ -1,4 +1,4 @@
-//! The dashboard, as Grafana imports it.
+//! Checks the dashboard file that Grafana imports.
 
 use std::collections::BTreeSet;
 
@@ -7,12 +7,12 @@ use serde_json::Value;
 
 use super::catalogue::Catalogue;
 
-/// The placeholder that Grafana replaces by its own data source at the import.
+/// The placeholder that Grafana replaces with its own data source on import.
 const DATA_SOURCE: &str = "${datasource}";
 const VARIABLES: [&str; 3] = ["datasource", "job", "instance"];
 
 pub(super) fn problems(text: &str, catalogue: &Catalogue) -> Result<Vec<String>> {
-    let dashboard: Value = serde_json::from_str(text).context("grafana.json is no JSON")?;
+    let dashboard: Value = serde_json::from_str(text).context("grafana.json is not valid JSON")?;
     let mut problems = Vec::new();
     let variables: Vec<&Value> = list(&dashboard["templating"]["list"]).collect();
     for name in VARIABLES {

@@ -1,4 +1,4 @@
-//! Alerts, dashboard and runbooks: that they speak of what there is, and lead to each other.
+//! Checks that the alerts, the dashboard and the runbooks refer only to things that exist, and link to each other.
 //!
 //! | file | subject |
 //! |---|---|
@@ -21,18 +21,18 @@ use anyhow::{Context, Result};
 use catalogue::Catalogue;
 use commands::Commands;
 
-/// The files that belong together.
+/// The files that are checked against each other.
 struct Files {
     metrics: String,
     alerts: String,
     dashboard: String,
-    /// By file name.
+    /// Keyed by file name.
     runbooks: BTreeMap<String, String>,
     index: String,
     command_line: String,
 }
 
-/// Everything that does not fit together.
+/// Returns all inconsistencies.
 pub(super) fn problems() -> Result<Vec<String>> {
     Files::read()?.problems()
 }

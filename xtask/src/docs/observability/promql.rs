@@ -1,18 +1,18 @@
-//! Which series a PromQL expression asks for. Not a parser: whether the expression is well-formed, `promtool` knows.
+//! Extracts the series that a PromQL expression selects. This is not a parser: `promtool` checks that the expression is well-formed.
 
-/// One series that is asked for.
+/// One series selector.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Selector<'a> {
     pub(super) metric: &'a str,
-    /// Labels that it is chosen by.
+    /// The labels that the selector matches on.
     pub(super) labels: Vec<&'a str>,
 }
 
-/// Keywords stand between series, or before a list of labels.
+/// Keywords appear between series, or before a list of labels.
 const KEYWORDS: [&str; 9] = ["and", "or", "unless", "offset", "bool", "inf", "Inf", "nan", "NaN"];
 const BEFORE_LABELS: [&str; 6] = ["by", "without", "on", "ignoring", "group_left", "group_right"];
 
-/// Every series of an expression, in its order.
+/// All selectors of an expression, in order.
 pub(super) fn selectors(expression: &str) -> Vec<Selector<'_>> {
     let mut found: Vec<Selector<'_>> = Vec::new();
     let mut rest = expression;
@@ -42,13 +42,13 @@ pub(super) fn selectors(expression: &str) -> Vec<Selector<'_>> {
     found
 }
 
-/// Whether what stands before is a function or an aggregation.
+/// Whether the preceding name is a function or an aggregation.
 fn is_applied(next: &str) -> bool {
     let word = next.split(|c| !is_name(c)).next();
     next.starts_with('(') || matches!(word, Some("by" | "without"))
 }
 
-/// The labels up to the closing brace, and what stands behind it.
+/// Returns the labels up to the closing brace, and the text after it.
 fn matchers(mut rest: &str) -> (Vec<&str>, &str) {
     let mut labels = Vec::new();
     while let Some(first) = rest.chars().next() {
@@ -71,7 +71,7 @@ fn is_name(letter: char) -> bool {
     letter.is_ascii_alphanumeric() || letter == '_' || letter == ':'
 }
 
-/// The text behind the next `end`.
+/// The text after the next `end`.
 fn behind(text: &str, end: char) -> &str {
     text.split_once(end).map_or("", |(_, rest)| rest)
 }
@@ -80,7 +80,7 @@ fn behind(text: &str, end: char) -> &str {
 mod tests {
     use super::*;
 
-    /// As `a, b{x y}`.
+    /// Formats the selectors as `a, b{x y}`.
     fn found(expression: &str) -> String {
         let text = |Selector { metric, labels }: Selector<'_>| match labels[..] {
             [] => metric.to_owned(),
@@ -90,7 +90,7 @@ mod tests {
     }
 
     #[test]
-    fn series_are_told_from_functions_keywords_labels_and_numbers() {
+    fn series_are_distinguished_from_functions_keywords_labels_and_numbers() {
         for (expression, expected) in [
             ("up == 0", "up"),
             ("max by (job, lane) (a_b) > 2 * 1024", "a_b"),
@@ -105,7 +105,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_cut_off_ends() {
+    fn scanning_a_truncated_expression_terminates() {
         for expression in ["a{x=\"", "a{", "rate(a[5m", "\"", "sum by (", "ä"] {
             selectors(expression);
         }

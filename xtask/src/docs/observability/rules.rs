@@ -1,4 +1,4 @@
-//! The file of alerting and recording rules, as Prometheus reads it.
+//! Checks the Prometheus file of alerting and recording rules.
 
 use std::collections::BTreeMap;
 
@@ -23,7 +23,7 @@ struct Group {
     rules: Vec<Rule>,
 }
 
-/// An alert or a record.
+/// An alerting rule or a recording rule.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Rule {
@@ -38,14 +38,14 @@ pub(super) struct Rule {
     annotations: BTreeMap<String, String>,
 }
 
-/// An alert and the page that it names.
+/// An alert and the runbook that it links to.
 pub(super) struct Alert<'a> {
     pub(super) name: &'a str,
     pub(super) runbook: &'a str,
 }
 
 pub(super) fn parse(text: &str) -> Result<Vec<Rule>> {
-    let file: File = serde_saphyr::from_str(text).context("alerts.yml is no file of rules")?;
+    let file: File = serde_saphyr::from_str(text).context("alerts.yml is not a valid rules file")?;
     Ok(file.groups.into_iter().flat_map(|group| group.rules).collect())
 }
 
@@ -57,7 +57,7 @@ pub(super) fn alerts(rules: &[Rule]) -> Vec<Alert<'_>> {
     named.collect()
 }
 
-/// The faults of the rules. Adds the series that they record to the catalogue.
+/// Returns the problems in the rules, and adds the series that they record to the catalogue.
 pub(super) fn problems(rules: &[Rule], catalogue: &mut Catalogue) -> Vec<String> {
     rules.iter().filter_map(|rule| rule.record.as_deref()).for_each(|name| catalogue.add_recorded(name));
     let mut problems = Vec::new();

@@ -1,4 +1,4 @@
-//! The pages for those who are woken by an alert: one for each, of one form, with commands that exist.
+//! Checks the runbooks: each alert has one, all have the same structure, and their commands exist.
 
 use std::collections::BTreeMap;
 
@@ -6,11 +6,11 @@ use super::commands::Commands;
 use super::rules::Alert;
 
 pub(super) const FOLDER: &str = "docs/runbooks/";
-/// Procedures that other runbooks lead to, without an alert of their own.
+/// Procedures that other runbooks link to, and that have no alert of their own.
 const WITHOUT_ALERT: [&str; 1] = ["recover.md"];
 const SECTIONS: [&str; 5] = ["## Meaning", "## Impact", "## Diagnosis", "## Remedy", "## Solved when"];
 
-/// `pages` by file name; `index` is the page that has to link to each.
+/// `pages` is keyed by file name. `index` is the page that must link to each of them.
 pub(super) fn problems(
     alerts: &[Alert<'_>],
     pages: &BTreeMap<String, String>,

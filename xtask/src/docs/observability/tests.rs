@@ -1,4 +1,4 @@
-//! A small set of files without a mistake, and each mistake that can be made in it.
+//! A small set of correct files, and each mistake that can be introduced into it.
 
 use super::*;
 
@@ -44,15 +44,15 @@ fn files() -> Files {
 }
 
 #[test]
-fn files_that_fit_together_have_no_problem() {
+fn consistent_files_have_no_problems() {
     let problems = files().problems().unwrap();
     assert!(problems.is_empty(), "{problems:#?}");
 }
 
-/// Makes a mistake.
+/// Introduces a mistake.
 type Spoil<'a> = &'a dyn Fn(&mut Files);
 
-/// Replaces a text that has to be there.
+/// Replaces a string that must be present.
 fn change(text: &mut String, from: &str, to: &str) {
     assert!(text.contains(from), "{from} is not in {text}");
     *text = text.replace(from, to);
@@ -97,7 +97,7 @@ fn each_mistake_is_found() {
 }
 
 #[test]
-fn what_cannot_be_read_is_an_error() {
+fn an_unparsable_file_is_an_error() {
     let cases: [Spoil<'_>; 4] = [
         &|f| change(&mut f.alerts, "groups:", "groups: ["),
         &|f| change(&mut f.alerts, "annotations:", "anotations:"),
