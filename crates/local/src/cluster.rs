@@ -201,7 +201,9 @@ impl LocalCluster {
         };
         match wait_until(&what, READY_DEADLINE, ask).await {
             Ok(Ok(())) => Ok(()),
-            Ok(Err(status)) => bail!("node {} exited with {status}; the last lines of its log:\n{}", index + 1, node.log_tail(15)),
+            Ok(Err(status)) => {
+                bail!("node {} exited with {status}; the last lines of its log:\n{}", index + 1, node.log_tail(15))
+            }
             Err(error) => bail!("{error:#}; the last lines of its log:\n{}", node.log_tail(15)),
         }
     }

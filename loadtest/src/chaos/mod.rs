@@ -146,7 +146,7 @@ pub(crate) async fn run(arguments: &ChaosArguments) -> Result<()> {
 fn died(run: &Run) -> Option<Check> {
     let mut ends = run.marks.iter().map(|mark| &mark.text).filter(|text| text.contains(ENDED_BY_ITSELF));
     let detail = ends.find(|text| !text.ends_with(TAKEN_OVER))?.clone();
-    Some(Check { name: "no process dies by itself".to_owned(), passed: false, detail })
+    Some(Check { name: "no process exits unexpectedly".to_owned(), passed: false, detail })
 }
 
 /// The outcome of a round.

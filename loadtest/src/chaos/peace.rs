@@ -37,7 +37,7 @@ impl Peace {
         vec![
             check("every node serves again", serving(site).await),
             check("every file has its copies", copies(site).await),
-            check("no log has an error without an explanation", self.logs(own, plan)),
+            check("no log has an unexpected error", self.logs(own, plan)),
             check("memory and descriptors are bounded", footprint(site, own)),
         ]
     }

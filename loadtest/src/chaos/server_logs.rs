@@ -11,8 +11,14 @@ const LEVEL: &str = " ERROR ";
 /// Expected errors: a substring of the log line, and the reason why it is acceptable.
 const EXPLAINED: &[(&str, &str)] = &[
     ("openraft::raft::raft_inner", "in release 0.1, openraft logs a graceful stop as an error"),
-    ("the first step error", "openraft lost leadership before a change of voters began; the next primary makes the change"),
-    ("the second step error", "openraft lost leadership between the two steps of a change of voters; the next primary completes it"),
+    (
+        "the first step error",
+        "openraft lost leadership before a change of voters began; the next primary makes the change",
+    ),
+    (
+        "the second step error",
+        "openraft lost leadership between the two steps of a change of voters; the next primary completes it",
+    ),
     ("this node's clock is wrong", "a fault shifted the clock"),
     ("failed actor=\"gmp-pool\"", "a node that was removed has no more work to ask for"),
 ];
@@ -22,8 +28,14 @@ const EXPLAINED_BY_DAMAGE: &[(&str, &str)] = &[
     ("the node cannot go on", "the node rejects the damaged log"),
     ("a copy on this node is damaged", "the node's contents are older than the cluster's state"),
     ("the disk has lost a stored blob", "the same"),
-    ("log and snapshots are set aside", "the node's copy is newer than the primary's, so it adopts the primary's state"),
-    ("two nodes have different states", "expected until the node has adopted that state; the states are compared again at the end"),
+    (
+        "log and snapshots are set aside",
+        "the node's copy is newer than the primary's, so it adopts the primary's state",
+    ),
+    (
+        "two nodes have different states",
+        "expected until the node has adopted that state; the states are compared again at the end",
+    ),
 ];
 
 /// The read position in each log.

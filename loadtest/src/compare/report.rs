@@ -56,7 +56,7 @@ impl Report {
     fn markdown(&self) -> String {
         let Machine { processors, memory_mib, kernel } = &self.machine;
         let mut text = format!(
-            "Medians of {} rounds in turns; {processors} processors, {memory_mib} MiB of memory, Linux {kernel}. All servers and their client \
+            "Medians of {} alternating rounds; {processors} processors, {memory_mib} MiB of memory, Linux {kernel}. All servers and their client \
              share them and one disk. Above 1, Flotilla is better.\n",
             self.rounds
         );

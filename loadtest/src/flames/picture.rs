@@ -21,7 +21,10 @@ pub(super) fn draw(title: &str, script: &[u8], file: &Path) -> Result<u64> {
     let mut lines: Vec<String> = folded.lines().map(shortened).collect();
     lines.sort_unstable();
     let count = lines.iter().filter_map(|line| line.rsplit_once(' ')?.1.parse::<u64>().ok()).sum();
-    ensure!(count > 0, "no samples were recorded: check that kernel.perf_event_paranoid lets this user sample processes");
+    ensure!(
+        count > 0,
+        "no samples were recorded: check that kernel.perf_event_paranoid lets this user sample processes"
+    );
 
     let mut options = Options::default();
     options.title = title.to_owned();

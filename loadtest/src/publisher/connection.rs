@@ -72,7 +72,10 @@ impl Connection {
             .with_context(|| format!("cannot connect to {}", target.address))?;
         stream.set_nodelay(true)?;
         let name = ServerName::from(target.address.ip());
-        let tls = TlsConnector::from(Arc::clone(&target.tls)).connect(name, stream).await.context("the TLS handshake failed")?;
+        let tls = TlsConnector::from(Arc::clone(&target.tls))
+            .connect(name, stream)
+            .await
+            .context("the TLS handshake failed")?;
         let mut watch = tokio::time::interval(WATCH_PERIOD);
         watch.set_missed_tick_behavior(MissedTickBehavior::Delay);
         Ok(Self {

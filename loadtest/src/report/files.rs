@@ -54,7 +54,7 @@ pub(crate) fn read(path: &Path) -> Result<Run> {
     let Versioned { version } = serde_json::from_str(&json).with_context(damaged)?;
     ensure!(
         version == VERSION,
-        "{shown} is of version {version}, this program reads version {VERSION}; use the program that wrote it"
+        "{shown} has version {version}, but this program reads version {VERSION}; use the program that wrote it"
     );
     serde_json::from_str(&json).with_context(damaged)
 }
@@ -133,7 +133,7 @@ mod tests {
         fs::write(&file, "{\"version\": 1}").unwrap();
         assert!(error(&file).contains("missing field `scenario`"), "{}", error(&file));
         fs::write(&file, "{\"version\": 2, \"other\": true}").unwrap();
-        assert!(error(&file).contains("is of version 2, this program reads version 1"), "{}", error(&file));
+        assert!(error(&file).contains("has version 2, but this program reads version 1"), "{}", error(&file));
     }
 
     #[test]

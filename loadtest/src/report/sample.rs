@@ -30,7 +30,7 @@ pub(super) fn run() -> Run {
                 detail: "5,000 files".to_owned(),
             },
             Check {
-                name: "every event was worked off once".to_owned(),
+                name: "every event was processed once".to_owned(),
                 passed: true,
                 detail: "250,000 events".to_owned(),
             },

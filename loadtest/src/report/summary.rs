@@ -42,7 +42,7 @@ fn verdict(run: &Run) -> String {
 }
 
 fn circumstances(run: &Run) -> String {
-    let drain = run.drain_s.map_or(String::new(), |drain| format!(", worked off {} later", duration(drain)));
+    let drain = run.drain_s.map_or(String::new(), |drain| format!(", drained {} later", duration(drain)));
     format!(
         "{} with seed {}, program {}: {}, the first {} not counted{drain}",
         run.started_at,
@@ -135,7 +135,7 @@ mod tests {
         run.checks[1].passed = false;
         let shown = text(&run, None);
         assert!(shown.starts_with("steady: FAILED, 1 of 2 checks\n"), "{shown}");
-        assert!(shown.contains("  FAILED  every event was worked off once: 250,000 events"), "{shown}");
+        assert!(shown.contains("  FAILED  every event was processed once: 250,000 events"), "{shown}");
         assert!(!shown.contains("Report:"), "{shown}");
         run.description = "\u{1b}[2J".to_owned();
         assert!(text(&run, None).contains("\\u{1b}[2J"), "nothing steers the terminal");

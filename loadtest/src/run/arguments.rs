@@ -97,7 +97,8 @@ impl RunScenarioArguments {
 pub(crate) fn list(print: Option<&str>) -> Result<()> {
     if let Some(name) = print {
         let shipped = LIBRARY.iter().find(|shipped| shipped.name == name);
-        let shipped = shipped.with_context(|| format!("there is no scenario {name}; omit the name to list all scenarios"))?;
+        let shipped =
+            shipped.with_context(|| format!("there is no scenario {name}; omit the name to list all scenarios"))?;
         return terminal::print(shipped.text);
     }
     let line = |shipped: &Shipped| {

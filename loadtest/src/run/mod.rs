@@ -291,7 +291,7 @@ async fn verify_all(
 ) -> Result<(Option<f64>, Vec<Check>)> {
     let mut checks = Vec::new();
     if let Err(error) = deeds {
-        let name = "what the scenario does to the cluster was done".to_owned();
+        let name = "all actions of the scenario were performed".to_owned();
         checks.push(Check { name, passed: false, detail: format!("{error:#}") });
     }
     join_all(loads.iter().map(|load| load.client.settle())).await;
@@ -308,7 +308,7 @@ async fn verify_all(
         Ok(after) => format!("within {:.1} s after the load", after.as_secs_f64()),
         Err(left) => left.clone(),
     };
-    checks.push(Check { name: "all events are worked off".to_owned(), passed: drained.is_ok(), detail });
+    checks.push(Check { name: "all events are processed".to_owned(), passed: drained.is_ok(), detail });
     // Check first that all nodes have the same state, because any of them may be asked for the counts.
     checks.push(verify::digests(target).await);
     let after = target.ask(Client::event_statistics).await?;

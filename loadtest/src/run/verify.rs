@@ -149,8 +149,9 @@ pub(crate) fn completed(loads: &[Arc<LoadClient>], before: &EventStatistics, aft
         - (before.failed_total + before.discarded_total + before.expired_total + before.cancelled_total)
         + after.queue.outcome_unknown.saturating_sub(before.queue.outcome_unknown);
     let passed = (least..=least + doubtful).contains(&completed) && other == 0;
-    let detail =
-        format!("{least} acknowledged and {doubtful} in doubt; {completed} completed, {other} ended otherwise");
+    let detail = format!(
+        "{least} acknowledged and {doubtful} with an unknown outcome; {completed} completed, {other} ended otherwise"
+    );
     Check { name: "every event has ended exactly once".to_owned(), passed, detail }
 }
 

@@ -137,7 +137,7 @@ impl Load {
         ensure!(is_name, "a name may contain only letters, digits, spaces and -_,.");
         let rates = [Some(self.rate), self.rate_end, self.burst.map(|burst| burst.rate)];
         let is_rate = |rate: f64| (0.0..=1e6).contains(&rate);
-        ensure!(rates.into_iter().flatten().all(is_rate), "a rate must be 0 to 1000000 per second");
+        ensure!(rates.into_iter().flatten().all(is_rate), "a rate must be in the range 0 to 1000000 per second");
         ensure!(rates.into_iter().flatten().any(|rate| rate > 0.0), "a rate must be above 0");
         if let Some(burst) = self.burst {
             ensure!(
@@ -150,18 +150,15 @@ impl Load {
             self.from_s >= 0.0 && self.from_s < until_s && until_s <= duration_s,
             "from_s and until_s must lie within the duration"
         );
-        ensure!((1..=65_536).contains(&self.concurrency_max), "concurrency_max must be 1 to 65536");
-        ensure!((1..=ACCOUNTS_MAX).contains(&self.accounts), "accounts must be 1 to {ACCOUNTS_MAX}");
+        ensure!((1..=65_536).contains(&self.concurrency_max), "concurrency_max must be in the range 1 to 65536");
+        ensure!((1..=ACCOUNTS_MAX).contains(&self.accounts), "accounts must be in the range 1 to {ACCOUNTS_MAX}");
         self.size.check()?;
         match self.kind {
             Kind::Event => {
                 ensure!(self.size.largest() <= 60_000, "an event's data must be at most 60000 bytes");
-                ensure!(
-                    self.work.is_none_or(|work| work != Work::Checksum),
-                    "an event has no file to checksum"
-                );
+                ensure!(self.work.is_none_or(|work| work != Work::Checksum), "an event has no file to checksum");
             }
-            Kind::Download => ensure!((1..=100_000).contains(&self.files), "files must be 1 to 100000"),
+            Kind::Download => ensure!((1..=100_000).contains(&self.files), "files must be in the range 1 to 100000"),
             Kind::Parameter => ensure!(self.work.is_none(), "a parameter load cannot have work"),
             Kind::Rename | Kind::Delete | Kind::Refusal | Kind::Resumable | Kind::History => {
                 ensure!(self.work.is_none(), "only uploads, downloads and events can have work");

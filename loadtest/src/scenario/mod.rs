@@ -101,9 +101,7 @@ impl Scenario {
         }
         let path = Path::new(name);
         let text = std::fs::read_to_string(path).with_context(|| {
-            format!(
-                "{name} is neither a built-in scenario nor a readable file; 'scenarios' lists the built-in ones"
-            )
+            format!("{name} is neither a built-in scenario nor a readable file; 'scenarios' lists the built-in ones")
         })?;
         let stem = path.file_stem().map_or_else(|| name.into(), |stem| stem.to_string_lossy());
         Self::parse(&stem, &text)
@@ -164,11 +162,11 @@ impl Scenario {
     }
 
     pub(crate) fn check(&self) -> Result<()> {
-        ensure!((0.1..=604_800.0).contains(&self.duration_s), "duration_s must be 0.1 to 604800");
+        ensure!((0.1..=604_800.0).contains(&self.duration_s), "duration_s must be in the range 0.1 to 604800");
         ensure!((0.0..self.duration_s).contains(&self.warm_up_s), "warm_up_s must be less than duration_s");
-        ensure!((0.0..=86_400.0).contains(&self.drain_s), "drain_s must be 0 to 86400");
-        ensure!((1..=NODES_MAX).contains(&self.cluster.nodes), "cluster.nodes must be 1 to {NODES_MAX}");
-        ensure!((1..=LOADS_MAX).contains(&self.loads.len()), "there must be 1 to {LOADS_MAX} loads");
+        ensure!((0.0..=86_400.0).contains(&self.drain_s), "drain_s must be in the range 0 to 86400");
+        ensure!((1..=NODES_MAX).contains(&self.cluster.nodes), "cluster.nodes must be in the range 1 to {NODES_MAX}");
+        ensure!((1..=LOADS_MAX).contains(&self.loads.len()), "there must be in the range 1 to {LOADS_MAX} loads");
         for (index, load) in self.loads.iter().enumerate() {
             load.check(self.duration_s).with_context(|| format!("load {}", load.name))?;
             let is_new = self.loads[..index].iter().all(|other| other.name != load.name);

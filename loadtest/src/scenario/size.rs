@@ -45,8 +45,8 @@ impl Size {
 
     pub(crate) fn check(&self) -> Result<()> {
         if let Self::LogNormal(LogNormal { median, sigma, max }) = self {
-            ensure!((0.0..=5.0).contains(sigma), "size.sigma must be 0 to 5");
-            ensure!((1..=max.0).contains(&median.0), "size.median must be 1 to size.max");
+            ensure!((0.0..=5.0).contains(sigma), "size.sigma must be in the range 0 to 5");
+            ensure!((1..=max.0).contains(&median.0), "size.median must be in the range 1 to size.max");
         }
         ensure!(self.largest() <= LARGEST, "a size must be at most 1 TiB");
         Ok(())

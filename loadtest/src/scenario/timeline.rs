@@ -108,7 +108,7 @@ pub(crate) enum Damage {
 impl Deed {
     pub(crate) fn check(&self, nodes: u16) -> Result<()> {
         if let Some(for_s) = self.for_s() {
-            ensure!((0.0..=86_400.0).contains(&for_s), "for_s must be 0 to 86400");
+            ensure!((0.0..=86_400.0).contains(&for_s), "for_s must be in the range 0 to 86400");
         }
         if let Some(node) = self.node() {
             node.check(nodes)?;
@@ -119,7 +119,9 @@ impl Deed {
             Self::DamageLog { .. } | Self::Replace { .. } => {
                 ensure!(nodes > 2, "a node can be replaced only if the other nodes form a majority");
             }
-            Self::LosePackets { percent, .. } => ensure!((1..=100).contains(percent), "percent must be 1 to 100"),
+            Self::LosePackets { percent, .. } => {
+                ensure!((1..=100).contains(percent), "percent must be in the range 1 to 100")
+            }
             _ => {}
         }
         Ok(())

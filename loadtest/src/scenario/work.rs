@@ -42,7 +42,7 @@ impl Default for Webhooks {
 
 impl Webhooks {
     pub(super) fn check(&self) -> Result<()> {
-        ensure!((1..=32).contains(&self.steps), "webhooks.steps must be 1 to 32");
+        ensure!((1..=32).contains(&self.steps), "webhooks.steps must be in the range 1 to 32");
         ensure!(self.ms.max(self.slow_ms) <= 60_000, "webhooks.ms and slow_ms must be at most 60000");
         // To resolve an unknown outcome, the harness has to know which step it belongs to.
         ensure!(self.idempotent || self.steps == 1, "webhooks that are not idempotent must have one step");

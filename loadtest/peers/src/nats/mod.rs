@@ -84,7 +84,9 @@ impl Nats {
             };
             match context.create_stream(configuration).await {
                 Ok(_) => return Ok(()),
-                Err(error) if begun.elapsed() > DEADLINE => return Err(error).context("cannot create a stream with three replicas"),
+                Err(error) if begun.elapsed() > DEADLINE => {
+                    return Err(error).context("cannot create a stream with three replicas");
+                }
                 Err(_) => tokio::time::sleep(LOOK_AGAIN).await,
             }
         }

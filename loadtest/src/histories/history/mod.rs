@@ -131,7 +131,9 @@ impl History {
                 ensure!(self.reference.acknowledged(change), "an operation succeeded that should have been refused");
                 self.tally.count(counted);
             }
-            Err(Failure::Missing(_)) => ensure!(self.reference.saw_no_file(name), "an acknowledged file is reported as missing"),
+            Err(Failure::Missing(_)) => {
+                ensure!(self.reference.saw_no_file(name), "an acknowledged file is reported as missing")
+            }
             Err(failure) if self.is_unknown(&failure, since) => self.unknown(change),
             Err(failure) => self.justify(&failure, since, self.reference.may_refuse(change))?,
         }

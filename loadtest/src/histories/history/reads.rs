@@ -146,7 +146,9 @@ impl History {
                 });
             }
             Ok(bytes) => ensure!(self.reference.saw_file(name, &bytes), "a download has the wrong contents"),
-            Err(Failure::Missing(_)) => ensure!(self.reference.saw_no_file(name), "an acknowledged file is reported as missing"),
+            Err(Failure::Missing(_)) => {
+                ensure!(self.reference.saw_no_file(name), "an acknowledged file is reported as missing")
+            }
             Err(Failure::Refused(_) | Failure::TryAgain(_)) if self.reference.may_show_part(name) => {}
             Err(failure) => return self.justify(&failure, since, false).map(|()| Verdict::Open),
         }

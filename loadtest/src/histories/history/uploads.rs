@@ -108,7 +108,9 @@ impl History {
         if overwrites && way.protocol != Protocol::Https {
             let mark = Change::Mark(name, piece.source);
             match &answer {
-                Ok(()) => ensure!(self.reference.acknowledged(mark), "an overwrite started that should have been refused"),
+                Ok(()) => {
+                    ensure!(self.reference.acknowledged(mark), "an overwrite started that should have been refused")
+                }
                 Err(failure) if self.is_unknown(failure, upload.connection.since) => self.unknown(mark),
                 Err(_) => self.reference.possible(mark),
             }
@@ -173,7 +175,10 @@ impl History {
                     Purpose::Continue if self.reference.is_resume(id) => Counted::Resumes,
                     Purpose::Continue | Purpose::Append => Counted::Appends,
                 };
-                ensure!(self.reference.acknowledged(commit), "an upload succeeded although the bytes that it extends have changed");
+                ensure!(
+                    self.reference.acknowledged(commit),
+                    "an upload succeeded although the bytes that it extends have changed"
+                );
                 self.tally.count(counted);
                 self.latest_puts[name].take_if(|source| *source == upload.piece.source);
                 self.partner.release(upload.connection, &Ok(()));

@@ -53,7 +53,7 @@ fn failed_checks_come_first() {
     run.checks[1].passed = false;
     let html = html(&run);
     assert!(html.contains("<span class=\"verdict bad\"><span aria-hidden=\"true\">✕</span> FAILED</span>"));
-    assert!(html.find("every event was worked off once") < html.find("every acknowledged file is there"));
+    assert!(html.find("every event was processed once") < html.find("every acknowledged file is there"));
 }
 
 #[test]

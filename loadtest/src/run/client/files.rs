@@ -67,7 +67,9 @@ impl LoadClient {
     }
 
     pub(super) async fn rename(&self, gateway: &str, number: u64, attempt: u64) -> Try {
-        let Ok(method) = Method::from_bytes(b"MOVE") else { return Try::Refused("MOVE is not a valid method".to_owned()) };
+        let Ok(method) = Method::from_bytes(b"MOVE") else {
+            return Try::Refused("MOVE is not a valid method".to_owned());
+        };
         let request = self.request(method, self.file_url(gateway, number), number);
         let request = request.header("destination", self.renamed_url("", number)).timeout(SILENCE);
         self.change(request, number, attempt).await

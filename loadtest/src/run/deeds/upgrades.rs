@@ -69,7 +69,7 @@ impl Doer {
                     }
                     Ok(Some(Ok(())))
                 }
-                Ok(_) => Ok(Some(Err(anyhow!("a new feature is not refused during the upgrade")))),
+                Ok(_) => Ok(Some(Err(anyhow!("a new feature was not refused during the upgrade")))),
                 Err(ClientError::Refused { problem, .. }) if !view.is_finished && problem.code == "wrong-state" => {
                     let is_named = view.older_nodes.iter().all(|node| problem.detail.contains(&node.name));
                     let unclear =

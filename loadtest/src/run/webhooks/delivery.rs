@@ -32,7 +32,8 @@ impl Request {
         let path = lines.next().and_then(|line| line.split(' ').nth(1)).context("the request has no path")?;
         let event = lines.filter_map(|line| line.split_once(':'));
         let event = event.into_iter().find(|(name, _)| name.eq_ignore_ascii_case("flotilla-event"));
-        let body = serde_json::from_slice::<serde_json::Value>(&bytes[end + 4..]).context("the body is not valid JSON")?;
+        let body =
+            serde_json::from_slice::<serde_json::Value>(&bytes[end + 4..]).context("the body is not valid JSON")?;
         Ok(Self {
             event: event.context("the webhook has no event")?.1.trim().parse()?,
             step: path.trim_start_matches('/').parse()?,

@@ -100,7 +100,7 @@ mod tests {
         assert!(wrong(&early, &[])[0].contains("event 2 began before event 1"), "{:?}", wrong(&early, &[]));
         let stale = [&good[..], &[(1, 2, 5, 6, NODE)]].concat();
         let found = wrong(&stale, &[]);
-        assert!(found.len() == 1 && found[0].contains("event 1 went on from 198.18.0.1"), "{found:?}");
+        assert!(found.len() == 1 && found[0].contains("event 1 continued from 198.18.0.1"), "{found:?}");
         let until = |s| Interruption { node: NODE, from: start, until: start + Duration::from_secs(s) };
         assert!(wrong(&stale, &[until(5)]).is_empty());
         assert_eq!(wrong(&stale, &[until(4)]).len(), 1);
