@@ -1,5 +1,7 @@
 //! `docs/set-up.md`: every line of the set-up procedure is run, as it stands there.
 
+mod tutorial;
+
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Duration;
