@@ -1,5 +1,7 @@
 //! Runs every line of the setup procedure in `docs/set-up.md` exactly as written.
 
+mod tutorial;
+
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Duration;
