@@ -122,7 +122,7 @@ impl Fetching<'_> {
     ) -> Result<(), StepFailure> {
         let path = &one.file.path;
         if one.is_repeated {
-            tally.note(path, "further files have the same name; each run takes one, and deletes none");
+            tally.note(path, "other files have the same name; each run fetches one, and deletes none");
             return Ok(());
         }
         if !self.step.deletes && self.move_to.is_none() {
@@ -132,7 +132,7 @@ impl Fetching<'_> {
             tally.remark(path, "its time changed during the download, so the next run compares it before removing it");
             return Ok(());
         };
-        // The marker goes first: left behind, it would vouch for the next file of that name.
+        // Remove the marker first. If it were left behind, it would mark the next file with that name as complete.
         if let Some((marker, count)) = one.marker.as_ref().and_then(|path| Some((path, waiting.get_mut(path)?))) {
             *count -= 1;
             if *count == 0
