@@ -1,8 +1,8 @@
-//! The command line: all commands, and what several of them take. The arguments of a command are beside what it does, in `src/commands`.
+//! The command line: the list of commands and their shared arguments. Each command's own arguments are next to its code, in `src/commands`.
 //!
 //! | file | subject |
 //! |---|---|
-//! | `connection`, `node_name`, `units`, `watch` | arguments that several commands take |
+//! | `connection`, `node_name`, `units`, `watch` | arguments shared by several commands |
 //! | `exit_codes`, `rest_operations` | exit codes in the help; a test that REST and the commands match |
 
 mod connection;
@@ -65,8 +65,8 @@ pub(crate) use watch::WatchArguments;
 
 /// An active/active cluster of secure file-transfer servers.
 ///
-/// Two commands make a cluster: `flotilla init` on the first host, `flotilla join` on each further one; `flotilla run` starts a node.
-/// `flotilla demo` shows all of it on this machine.
+/// To create a cluster, run `flotilla init` on the first host and `flotilla join` on each additional host. `flotilla run` starts a node.
+/// `flotilla demo` demonstrates all of this on one machine.
 #[derive(Debug, Parser)]
 #[command(name = "flotilla", version, max_term_width = 110, after_help = crate::exit::listed())]
 pub(crate) struct Cli {
@@ -77,11 +77,11 @@ pub(crate) struct Cli {
     #[arg(long, global = true)]
     pub(crate) json: bool,
 
-    /// Show tables as wide as they are, also where the terminal is narrower.
+    /// Show tables at full width, even if the terminal is narrower.
     #[arg(long, global = true)]
     pub(crate) wide: bool,
 
-    /// Before the command, too: where there is one, it is that of [`ConnectionArguments`], by the same name.
+    /// Also accepted before the command. Shares its name with the option in [`ConnectionArguments`], for commands that have it.
     #[arg(long, global = true, hide = true, value_name = "NAME")]
     pub(crate) profile: Option<String>,
 }
@@ -91,16 +91,16 @@ pub(crate) enum Command {
     /// Start a cluster of processes on this machine and send a file through it.
     #[command(after_help = exit_codes::DEMO)]
     Demo(DemoArguments),
-    /// Make the first node of a cluster.
+    /// Create the first node of a cluster.
     Init(InitArguments),
-    /// Make a further node of a cluster.
+    /// Create an additional node and join it to a cluster.
     Join(JoinArguments),
-    /// Save everything that a running cluster has, files included, or prove that such an archive can be restored.
+    /// Back up a running cluster, including its files, or verify that a backup can be restored.
     #[command(after_help = exit_codes::BACKUP)]
     Backup(BackupArguments),
-    /// Make the first node of a new cluster from a backup.
+    /// Create the first node of a new cluster from a backup.
     Restore(RestoreArguments),
-    /// Make the first node of a new cluster from the folder of a surviving node, which stays unchanged.
+    /// Create the first node of a new cluster from the folder of a surviving node, which stays unchanged.
     #[command(after_help = exit_codes::RECOVER)]
     Recover(RecoverArguments),
     /// Run a node until it is stopped.
@@ -109,18 +109,18 @@ pub(crate) enum Command {
     /// Show nodes, roles, log, event queue, workers.
     #[command(after_help = exit_codes::STATUS)]
     Status(StatusArguments),
-    /// Watch the cluster in the terminal: nodes, queue, lanes, alerts. h shows the keys, q ends it.
+    /// Watch the cluster in the terminal: nodes, queue, lanes, alerts. Press h for help, q to quit.
     Top(TopArguments),
-    /// One-time permissions to join.
+    /// One-time tokens for joining the cluster.
     #[command(subcommand)]
     Token(TokenCommand),
-    /// Parameters of the cluster.
+    /// Cluster parameters.
     #[command(subcommand)]
     Param(ParameterCommand),
-    /// Accounts of partners.
+    /// Partner accounts.
     #[command(subcommand)]
     Account(AccountCommand),
-    /// Groups of partners, with settings that they share.
+    /// Groups of partners with shared settings.
     #[command(subcommand)]
     Group(GroupCommand),
     /// Other systems: directories, partners' sites, virus scanners, mail, event monitors, databases, object stores.
@@ -129,28 +129,28 @@ pub(crate) enum Command {
     /// Routes that run at fixed times: transfers, folder monitors, retention.
     #[command(subcommand)]
     Schedule(ScheduleCommand),
-    /// OpenPGP keys for the steps of routes.
+    /// OpenPGP keys for route steps.
     #[command(subcommand)]
     Pgp(PgpCommand),
     /// Files that a virus scanner has refused.
     #[command(subcommand)]
     Quarantine(QuarantineCommand),
-    /// The feed of all changes of transfers, for event monitors and databases.
+    /// The feed of all transfer updates, for event monitors and databases.
     #[command(subcommand)]
     Tracking(TrackingCommand),
     /// Administrators of the cluster.
     #[command(subcommand, alias = "administrator")]
     Admin(AdministratorCommand),
-    /// API tokens: how programs come in.
+    /// API tokens, with which programs authenticate.
     #[command(subcommand)]
     ApiToken(ApiTokenCommand),
-    /// Sessions of administrators in browsers.
+    /// Administrators' browser sessions.
     #[command(subcommand)]
     Session(SessionCommand),
     /// Routes: the steps that process an account's files and its applications' events.
     #[command(subcommand)]
     Route(RouteCommand),
-    /// The files that accounts have.
+    /// The files stored in accounts.
     #[command(subcommand)]
     Files(FilesCommand),
     /// The transfer log.
@@ -158,9 +158,9 @@ pub(crate) enum Command {
     Transfers(TransfersCommand),
     /// Count the files and events of accounts, by hour or day.
     Statistics(StatisticsArguments),
-    /// Show how the nodes fared in the last hour, ten seconds a row.
+    /// Show the nodes' metrics for the last hour, one row per ten seconds.
     History(HistoryArguments),
-    /// Show the log of all nodes' processes, merged.
+    /// Show the merged server log of all nodes.
     Log(LogArguments),
     /// The event queue: its events, its dead letters, its lanes.
     #[command(subcommand, alias = "events")]
@@ -171,22 +171,22 @@ pub(crate) enum Command {
     /// The primary: show it, or hand the role over to another node.
     #[command(subcommand)]
     Primary(PrimaryCommand),
-    /// An upgrade to a new release, and its end.
+    /// Check and finish an upgrade to a new release.
     #[command(subcommand)]
     Upgrade(UpgradeCommand),
-    /// The Transaction Managers: which nodes work on events.
+    /// The Transaction Managers: control which nodes process events.
     #[command(subcommand)]
     Tm(ManagerCommand),
-    /// Look, from every node, at names, ports, clocks, disks, certificates, agreement.
+    /// Check names, ports, clocks, disks, certificates and consistency from every node.
     #[command(after_help = exit_codes::DOCTOR)]
     Doctor(DoctorArguments),
-    /// Whether all nodes have the same state.
+    /// Check whether all nodes have the same state.
     #[command(subcommand)]
     Sync(SyncCommand),
     /// The cluster secret.
     #[command(subcommand)]
     Taeh(TaehCommand),
-    /// The CAs of the nodes, and whom the cluster trusts.
+    /// The nodes' CAs, and the CAs that the cluster trusts.
     #[command(subcommand)]
     Ca(AuthorityCommand),
     /// The certificates of the nodes.
@@ -201,25 +201,25 @@ pub(crate) enum Command {
     /// The keys by which SFTP clients recognise the cluster.
     #[command(subcommand)]
     HostKey(HostKeyCommand),
-    /// The activity log of partners: logins, downloads and changes of names.
+    /// The partner activity log: logins, downloads, and changes to files and folders.
     #[command(subcommand)]
     Activity(ActivityCommand),
     /// The audit log: who changed what.
     #[command(subcommand)]
     Audit(AuditCommand),
-    /// Profiles of clusters: how each is reached, by a name.
+    /// Named connection profiles for clusters.
     #[command(subcommand)]
     Profile(ProfileCommand),
     /// Print the metrics of the node for Prometheus.
     Metrics(MetricsArguments),
-    /// Print the script with which a shell completes commands and options.
+    /// Print a shell completion script.
     Completions(CompletionsArguments),
-    /// Write the manual, a page for each command.
+    /// Write the man pages, one per command.
     Man(ManArguments),
 }
 
 impl Command {
-    /// Works with a cluster that a profile may name.
+    /// Whether the command connects to a cluster, and so accepts a profile.
     pub(crate) fn takes_profile(&self) -> bool {
         !matches!(
             self,
@@ -243,7 +243,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_profile_is_named_before_or_behind_the_command() {
+    fn a_profile_can_be_given_before_or_after_the_command() {
         for arguments in [["flotilla", "--profile", "prod", "status"], ["flotilla", "status", "--profile", "prod"]] {
             match Cli::try_parse_from(arguments).unwrap().command {
                 Command::Status(status) => assert_eq!(status.connection.profile.as_deref(), Some("prod")),

@@ -1,4 +1,4 @@
-//! The cluster that a backup is taken of. A node may go away in the middle: then another one is asked for the rest.
+//! The connection to the cluster being backed up. If a node fails midway, the rest is fetched from another node.
 
 use std::collections::VecDeque;
 use std::io::{self, Read};
@@ -14,13 +14,13 @@ use tokio::runtime::Handle;
 
 use super::resuming::Resuming;
 
-/// Nothing came for so long, whoever was asked.
+/// How long to keep trying while no node returns any data.
 const PATIENCE: Duration = Duration::from_secs(600);
 const PAUSE: Duration = Duration::from_secs(1);
-/// Files up to this size are read as a whole before they are written: after a broken connection they are asked for again from the beginning.
+/// Files up to this size are buffered before they are written, so after a broken connection they are simply requested again in full.
 const SMALL_BYTES: u64 = 1 << 20;
 
-/// A content to be had.
+/// A blob to fetch.
 #[derive(Clone, Debug)]
 pub(super) struct Wanted {
     pub(super) name: ContentName,
@@ -65,7 +65,7 @@ impl Connection {
         }
     }
 
-    /// Hands over each content once and whole; gives those that no node has.
+    /// Passes on each blob exactly once and in full. Returns the blobs that no node has.
     pub(super) fn contents(
         &self,
         wanted: Vec<Wanted>,
@@ -77,7 +77,7 @@ impl Connection {
             let answer = self.ask(left.iter().map(|content| content.starting_at(0)).collect())?;
             let mut failure = None;
             let read = read_parts(answer, |name, _, bytes| {
-                // Those before it were left out.
+                // The server skipped the blobs before this one.
                 while let Some(other) = left.pop_front_if(|first| first.name != *name) {
                     absent.push(other.name.id);
                 }
@@ -97,7 +97,7 @@ impl Connection {
         Ok(absent)
     }
 
-    /// An error is of the connection, unless it is in `failure`.
+    /// Errors are connection errors unless they are stored in `failure`.
     fn take(
         &self,
         content: &Wanted,
@@ -121,10 +121,10 @@ impl Connection {
         })
     }
 
-    /// The rest of a content, if somebody has it.
+    /// Fetches the rest of a blob, if any node has it.
     pub(super) fn rest(&self, content: &Wanted, from: u64) -> Result<Option<impl Read + use<>>> {
         let mut answer = self.ask(vec![content.starting_at(from)])?;
-        // The head of the one part that was asked for; without it there is nothing but the end.
+        // The header of the requested part. If the part is absent, the response holds only the end marker.
         let mut head = [0; 512];
         answer.read_exact(&mut head)?;
         Ok((head[0] != 0).then(|| answer.take(content.length - from)))
@@ -135,7 +135,7 @@ impl Connection {
         self.until_answered(|| self.client.back_up_contents(&request))
     }
 
-    /// While no node answers, there may be one in a moment.
+    /// Retries while no node responds, since one may come back shortly.
     fn until_answered<T, F: Future<Output = Result<T, ClientError>>>(&self, ask: impl Fn() -> F) -> Result<T> {
         let begun = Instant::now();
         loop {
@@ -147,7 +147,7 @@ impl Connection {
     }
 
     pub(super) fn pause(&self, reason: &dyn std::fmt::Display) {
-        tracing::debug!(%reason, "the connection is made again");
+        tracing::debug!(%reason, "reconnecting");
         std::thread::park_timeout(PAUSE);
     }
 }

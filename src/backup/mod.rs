@@ -1,8 +1,9 @@
-//! Making a backup of a running cluster.
+//! Backs up a running cluster.
 //!
-//! Files come and go meanwhile, and a large cluster takes hours. So it is made in rounds: each asks for the state, and then for the contents that
-//! this state names and earlier ones did not. What was deleted and is gone is missing in the next state, too. The last round takes moments; what is
-//! deleted during that is still on the disks, since nodes keep new contents for ten minutes. Its state, with everything that it names, is the backup.
+//! Files come and go during a backup, which takes hours on a large cluster, so it runs in rounds. Each round fetches the state, then the
+//! blobs that this state references and earlier ones did not. A blob that was deleted and is gone is also absent from the next state. The
+//! last round is short, and blobs deleted during it are still on disk, because nodes keep new blobs for ten minutes. The backup is the last
+//! round's state plus every blob it references.
 
 mod connection;
 mod resuming;
@@ -24,18 +25,18 @@ use flotilla_model::{BlobId, State};
 pub(crate) use connection::Connection;
 use connection::Wanted;
 
-/// Contents of one request.
+/// The number of blobs per request.
 const BATCH: usize = 500;
-/// A node that is started again, with contents that nobody else has, is back sooner.
+/// How long to wait for missing blobs. A restarting node that holds the only copy is back within this time.
 const MISSING_PATIENCE: Duration = Duration::from_secs(60);
-/// Until they are asked for again.
+/// The pause before missing blobs are requested again.
 const PAUSE: Duration = Duration::from_secs(5);
 
 /// The connection, progress counters and options with which a backup is made.
 pub(crate) struct Rounds {
     pub(crate) connection: Connection,
     pub(crate) meter: Arc<Meter>,
-    /// Bytes that there are to write, as far as is known.
+    /// The total number of bytes to write, as far as currently known.
     pub(crate) total_bytes: Arc<AtomicU64>,
     /// A folder with room for the state.
     pub(crate) scratch: PathBuf,
@@ -43,7 +44,7 @@ pub(crate) struct Rounds {
 }
 
 impl Rounds {
-    /// Writes all contents, and gives the state that names no others, and the files whose contents are left out. Blocks.
+    /// Writes all blobs. Returns a state that references no others, and the files whose contents were left out. Blocks.
     pub(crate) fn run<W: Write>(&self, archive: &mut ArchiveWriter<W>) -> Result<(StateFile, End, MissingFiles)> {
         let (mut former, mut missing) = (Vec::<State>::new(), BTreeSet::<BlobId>::new());
         let mut stuck_since: Option<Instant> = None;
@@ -59,7 +60,7 @@ impl Rounds {
             for batch in wanted.chunks(BATCH) {
                 missing.extend(self.write(archive, batch)?);
             }
-            // A deleted content is missing in one round only, because the next state no longer lists it.
+            // A deleted blob is missing in only one round, because the next state no longer lists it.
             let is_stuck = !missing.is_disjoint(&before);
             stuck_since = stuck_since.or_else(|| Some(Instant::now())).filter(|_| is_stuck);
             let is_hopeless = stuck_since.is_some_and(|since| since.elapsed() > MISSING_PATIENCE);
@@ -81,7 +82,7 @@ impl Rounds {
         }
     }
 
-    /// The contents for which the state knows no place. Waiting does not bring them back.
+    /// The blobs for which the state lists no location. Waiting will not bring them back.
     fn lost_contents(&self, state: &State) -> Result<BTreeSet<BlobId>> {
         let mut lost = BTreeSet::new();
         let files = MissingFiles::find(state, |blob| {
@@ -97,7 +98,7 @@ impl Rounds {
         Ok(lost)
     }
 
-    /// Writes a batch, and gives those that are not to be had.
+    /// Writes a batch and returns the blobs that are unavailable.
     fn write<W: Write>(&self, archive: &mut ArchiveWriter<W>, batch: &[Wanted]) -> Result<Vec<BlobId>> {
         let is_needed = |content: &&Wanted| !archive.has(&content.name);
         let needed: Vec<Wanted> = batch.iter().filter(is_needed).cloned().collect();
@@ -111,7 +112,7 @@ impl Rounds {
     }
 }
 
-/// A large content shows how far it is.
+/// Reports progress within a large blob.
 struct Counted<'a> {
     inner: &'a mut dyn Read,
     bytes: &'a AtomicU64,

@@ -1,11 +1,11 @@
-//! A large content, read to its end although connections break: what is written already cannot be taken back.
+//! Reads a large blob to its end across broken connections, since bytes already written to the archive cannot be taken back.
 
 use std::io::{self, Read};
 use std::time::{Duration, Instant};
 
 use super::connection::{Connection, Wanted};
 
-/// Its only holder may be started again meanwhile.
+/// Long enough for the blob's only holder to restart.
 const PATIENCE: Duration = Duration::from_secs(600);
 
 pub(super) struct Resuming<'a> {

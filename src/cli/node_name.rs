@@ -1,4 +1,4 @@
-//! A member on the command line: by its id, or by its host
+//! Identifies a member on the command line, by id or by host.
 
 use std::convert::Infallible;
 use std::str::FromStr;

@@ -1,4 +1,4 @@
-//! Every operation of the REST interface that is documented has a command, or a reason why not.
+//! Checks that every documented REST operation has a command, or a reason for having none.
 
 use std::collections::BTreeSet;
 
@@ -158,23 +158,23 @@ const COMMANDS: &[(&str, &str)] = &[
 /// Method and path, and why no command calls it.
 const WITHOUT: &[(&str, &str)] = &[
     ("POST /sessions", "a cookie for browsers; commands log in with each request"),
-    ("GET /sessions/current", "the session of a browser's cookie"),
+    ("GET /sessions/current", "only applies to a browser session"),
     ("DELETE /sessions/current", "as above"),
-    ("GET /changes", "a stream for programs and pages; people watch the things themselves: --watch, top"),
+    ("GET /changes", "a stream for programs and pages; people use --watch or top"),
     (
         "GET /serverLog/stream",
-        "log --follow asks GET /serverLog with the position that it has, and so goes on through another node",
+        "log --follow polls GET /serverLog from its own position, so it can continue through another node",
     ),
-    ("PATCH /accounts/{name}", "what account set does: it leaves as it is what it is not told"),
+    ("PATCH /accounts/{name}", "covered by account set, which keeps the settings that are not given"),
     ("PATCH /administrators/{name}", "as above: admin role and admin password"),
-    ("PATCH /routes/{account}", "route set sets the whole route, which it has on its command line"),
-    ("GET /", "a page for people; --help and man tell of the commands"),
-    ("GET /openapi.json", "for programs that make a client of it"),
-    ("GET /problems/{code}", "a page for people; commands print the problem's own words and its mend"),
+    ("PATCH /routes/{account}", "route set replaces the whole route from its arguments"),
+    ("GET /", "a page for people; --help and man describe the commands"),
+    ("GET /openapi.json", "for client generators"),
+    ("GET /problems/{code}", "a page for people; commands print the problem's description and remedy"),
     ("GET /tracking/stream", "for programs; tracking list reads the same entries"),
-    ("GET /reader.css", "of those pages"),
-    ("GET /livez", "for load balancers: whether the process answers, which every command tells"),
-    ("POST /events/{id}/operations/retry", "what the same for many does with one id: queue retry"),
+    ("GET /reader.css", "belongs to those pages"),
+    ("GET /livez", "for load balancers; any command shows whether the process responds"),
+    ("POST /events/{id}/operations/retry", "queue retry calls the bulk operation with a single id"),
     ("POST /events/{id}/operations/discard", "as above: queue discard"),
     ("POST /events/{id}/operations/cancel", "as above: queue cancel"),
     ("POST /events/{id}/operations/resolve", "as above: queue resolve"),
@@ -203,7 +203,7 @@ fn documented(page: &str) -> BTreeSet<String> {
 #[test]
 fn every_operation_has_a_command_or_a_reason() {
     let documented = documented(PAGE);
-    assert!(documented.len() > 80, "the tables of the page are not found: {documented:?}");
+    assert!(documented.len() > 80, "the page's tables were not found: {documented:?}");
     let listed: Vec<&str> = COMMANDS.iter().chain(WITHOUT).map(|(operation, _)| *operation).collect();
     let known: BTreeSet<String> = listed.iter().map(|operation| (*operation).to_owned()).collect();
     let lacking: Vec<_> = documented.difference(&known).collect();
@@ -215,7 +215,7 @@ fn every_operation_has_a_command_or_a_reason() {
 }
 
 #[test]
-fn the_commands_are_there_and_answer_in_json() {
+fn the_listed_commands_exist_and_support_json() {
     let mut all = Cli::command();
     all.build();
     for (operation, words) in COMMANDS {
@@ -229,7 +229,7 @@ fn the_commands_are_there_and_answer_in_json() {
 }
 
 #[test]
-fn a_row_without_a_path_is_of_the_one_above() {
+fn a_row_without_a_path_inherits_the_one_above() {
     let page = "| `/a` | GET | R | x |\n| | PUT | A | `{}` |\n| text | more |\n|---|---|\n";
     assert_eq!(documented(page), ["GET /a", "PUT /a"].map(str::to_owned).into());
 }

@@ -1,4 +1,4 @@
-//! Sizes, times and lifetimes on the command line. A number alone has the unit that the option names.
+//! Sizes, durations and lifetimes on the command line. A bare number has the unit that the option names.
 
 use std::str::FromStr;
 
@@ -11,7 +11,7 @@ fn text(error: Mismatch) -> String {
 }
 
 fn within(number: u64, min: u64, max: u64, unit: &str) -> Result<u64, String> {
-    if (min..=max).contains(&number) { Ok(number) } else { Err(format!("it has to be {min} to {max} {unit}")) }
+    if (min..=max).contains(&number) { Ok(number) } else { Err(format!("must be between {min} and {max} {unit}")) }
 }
 
 pub(crate) fn bytes(given: &str) -> Result<u64, String> {
@@ -36,7 +36,7 @@ pub(crate) fn days<const MIN: u64, const MAX: u64>(given: &str) -> Result<u64, S
     }
 }
 
-/// Seconds.
+/// A duration in seconds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Lifetime(pub(crate) u64);
 
@@ -57,7 +57,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_number_alone_has_the_unit_of_its_option() {
+    fn a_bare_number_has_the_unit_of_its_option() {
         for given in ["3600", "3600 s", "60m", "1h"] {
             assert_eq!(seconds::<60, 604_800>(given), Ok(3600), "{given}");
         }

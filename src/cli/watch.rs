@@ -6,7 +6,7 @@ use super::units;
 
 #[derive(Debug, Clone, Copy, Args)]
 pub(crate) struct WatchArguments {
-    /// Show it again every 2 seconds, or as many as are given, until Ctrl-C; with --json a line each.
+    /// Refresh every 2 seconds, or at the given interval, until Ctrl-C. With --json, print one line per refresh.
     #[arg(
         long,
         value_name = "SECONDS",

@@ -47,17 +47,18 @@ pub(crate) enum AccountCommand {
         name: String,
         #[command(flatten)]
         change: AccountArguments,
-        /// Let it in again.
+        /// Allow the account to log in again.
         #[arg(long, conflicts_with = "disable")]
         enable: bool,
-        /// Keep it out.
+        /// Block the account from logging in.
         #[arg(long)]
         disable: bool,
-        /// Make up a new password and print it once.
+        /// Generate a new password and print it once.
         #[arg(long, conflicts_with_all = ["password_stdin", "password_hash_stdin"])]
         new_password: bool,
     },
-    /// Create accounts from a CSV file, or from the backup of an `SFTPGo` server: all of them, or none. Existing accounts stay as they are.
+    /// Create accounts from a CSV file or from the backup of an `SFTPGo` server. Either all are created or none; existing accounts are not
+    /// changed.
     Import(AccountImportArguments),
     /// Remove an account that has no files.
     Remove {
@@ -71,10 +72,10 @@ pub(crate) enum AccountCommand {
     /// One-time codes, for SFTP.
     #[command(subcommand)]
     SecondFactor(AccountFactorCommand),
-    /// Logins on the partner's page.
+    /// Sessions on the partner's page.
     #[command(subcommand)]
     Session(AccountSessionCommand),
-    /// Uploads in parts.
+    /// Resumable uploads.
     #[command(subcommand)]
     Upload(AccountUploadCommand),
 }
@@ -84,21 +85,21 @@ pub(crate) struct AccountArguments {
     /// Read the password from the first line of standard input.
     #[arg(long)]
     pub(crate) password_stdin: bool,
-    /// Read the hash of the password from there, as another server keeps it: by Argon2, '$argon2id$v=19$m=…'.
+    /// Read a password hash from standard input instead, as another server stores it: Argon2, '$argon2id$v=19$m=…'.
     #[arg(long, conflicts_with = "password_stdin")]
     pub(crate) password_hash_stdin: bool,
-    /// Most bytes that its files may have together, such as 10GB; 0 lifts the quota.
+    /// Maximum total size of the account's files, such as 10GB; 0 removes the quota.
     #[arg(long, value_parser = units::bytes)]
     pub(crate) quota_bytes: Option<u64>,
-    /// Most files that it may have; with 0, Files.maxPerAccount applies.
+    /// Maximum number of files; with 0, Files.maxPerAccount applies.
     #[arg(long)]
     pub(crate) quota_files: Option<u64>,
-    /// The person to ask about the partner.
+    /// The contact person for this partner.
     #[arg(long)]
     pub(crate) contact: Option<String>,
     #[arg(long)]
     pub(crate) notes: Option<String>,
-    /// Group whose settings apply where the account has none of its own; may be repeated. `none` takes it out of all groups.
+    /// Group whose settings apply where the account has none of its own; may be repeated. `none` removes the account from all groups.
     #[arg(long = "group", value_name = "NAME")]
     pub(crate) groups: Vec<String>,
     #[command(flatten)]
@@ -133,7 +134,7 @@ fn change(name: &str, arguments: &AccountArguments) -> Result<AccountChange> {
     })
 }
 
-/// Whether a new account with these settings is limited to keys, by itself or by a group.
+/// Whether a new account with these settings is limited to keys, directly or through a group.
 async fn is_keys_only(client: &Client, change: &AccountChange) -> Result<bool> {
     let mut is_keys_only = change.is_keys_only == Some(true);
     for group in change.groups.iter().flatten() {
@@ -162,7 +163,7 @@ pub(super) async fn run(command: AccountCommand, format: Format) -> Result<()> {
                 change.password = Some(password);
                 added
             };
-            // Version 0: only if there is none of that name.
+            // Version 0 means that the account must not exist yet.
             added.answer("account", client.put_account(&name, &change, Some(0)).await)?;
             answer(format, &added, |added| added.text("account"))
         }
@@ -177,15 +178,15 @@ pub(super) async fn run(command: AccountCommand, format: Format) -> Result<()> {
             change.is_enabled = if enable || disable { Some(enable) } else { None };
             ensure!(
                 change != AccountChange::default(),
-                "nothing to change: name what is to change, such as --new-password; see 'flotilla account set --help'"
+                "nothing to change: give an option such as --new-password; see 'flotilla account set --help'"
             );
             let exists = call(client.accounts().await)?.iter().any(|row| row.name == name);
-            ensure!(exists, "there is no account {name:?}: make it with 'flotilla account add'");
+            ensure!(exists, "there is no account {name:?}: create it with 'flotilla account add'");
             let done = call(client.put_account(&name, &change, None).await)?;
             if new_password {
                 return answer(format, &changed, |changed| changed.text("account"));
             }
-            answer(format, &done, |_| format!("account {name} is changed"))
+            answer(format, &done, |_| format!("account {name} changed"))
         }
         AccountCommand::Import(arguments) => account_import::run(arguments, format).await,
         AccountCommand::Key(command) => ssh_keys::keys(command, format).await,
@@ -194,7 +195,7 @@ pub(super) async fn run(command: AccountCommand, format: Format) -> Result<()> {
         AccountCommand::Upload(command) => account_activity::uploads(command, format).await,
         AccountCommand::Remove { connection, name } => {
             let done = call(connect(&connection)?.delete_account(&name).await)?;
-            answer(format, &done, |_| format!("account {name} is removed"))
+            answer(format, &done, |_| format!("account {name} removed"))
         }
     }
 }

@@ -22,14 +22,14 @@ pub(crate) enum AccountSessionCommand {
         #[command(flatten)]
         connection: ConnectionArguments,
         name: String,
-        /// As `list` shows it.
+        /// The id, as shown by `list`.
         id: String,
     },
 }
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum AccountUploadCommand {
-    /// Show the uploads in parts of an account.
+    /// Show an account's resumable uploads.
     List {
         #[command(flatten)]
         connection: ConnectionArguments,
@@ -40,7 +40,7 @@ pub(crate) enum AccountUploadCommand {
         #[command(flatten)]
         connection: ConnectionArguments,
         name: String,
-        /// As `list` shows it.
+        /// The id, as shown by `list`.
         id: String,
     },
 }
@@ -53,7 +53,7 @@ pub(super) async fn sessions(command: AccountSessionCommand, format: Format) -> 
         }
         AccountSessionCommand::End { connection, name, id } => {
             let done = call(connect(&connection)?.end_account_session(&name, &id).await)?;
-            answer(format, &done, |_| format!("session {id} of {name} is ended"))
+            answer(format, &done, |_| format!("session {id} of {name} ended"))
         }
     }
 }
@@ -66,7 +66,7 @@ pub(super) async fn uploads(command: AccountUploadCommand, format: Format) -> Re
         }
         AccountUploadCommand::Cancel { connection, name, id } => {
             let done = call(connect(&connection)?.cancel_account_upload(&name, &id).await)?;
-            answer(format, &done, |_| format!("upload {id} of {name} is given up"))
+            answer(format, &done, |_| format!("upload {id} of {name} cancelled"))
         }
     }
 }

@@ -16,20 +16,20 @@ use crate::saved_text::read_text;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum AcmeCommand {
-    /// Order a certificate from a public CA, and renew it in time. You agree to the CA's terms of service with it.
+    /// Order a certificate from a public CA and renew it automatically. By ordering, you agree to the CA's terms of service.
     Order(AcmeOrderArguments),
-    /// Show the certificates that are ordered from public CAs, and how each stands.
+    /// Show the certificates ordered from public CAs, and their status.
     List {
         #[command(flatten)]
         connection: ConnectionArguments,
     },
-    /// Show one of them, with the CA's reason while it refuses.
+    /// Show one certificate, including the CA's reason if it refused the order.
     Show {
         #[command(flatten)]
         connection: ConnectionArguments,
         alias: String,
     },
-    /// Order another certificate now, with another key.
+    /// Order a new certificate now, with a new key.
     Renew {
         #[command(flatten)]
         connection: ConnectionArguments,
@@ -53,7 +53,7 @@ pub(crate) struct AcmeOrderArguments {
     /// The CA's directory, such as https://acme-v02.api.letsencrypt.org/directory.
     #[arg(long, value_name = "URL")]
     pub(crate) directory: String,
-    /// DNS name or IP address that partners call; may be repeated.
+    /// DNS name or IP address that partners connect to; may be repeated.
     #[arg(long = "name", value_name = "NAME", required = true)]
     pub(crate) names: Vec<String>,
     /// E-mail address for the CA; may be repeated.
@@ -75,7 +75,7 @@ pub(crate) struct AcmeOrderArguments {
 
 #[derive(Clone, Copy, Debug, Default, ValueEnum)]
 pub(crate) enum AcmeChallengeArgument {
-    /// In a TLS handshake with the partners' port, which the CA reaches as port 443.
+    /// By a TLS handshake on the partners' port, which the CA reaches as port 443.
     #[default]
     #[value(name = "tls-alpn-01")]
     TlsAlpn01,
@@ -84,7 +84,7 @@ pub(crate) enum AcmeChallengeArgument {
     Http01,
 }
 
-/// Far more than a key has.
+/// Far larger than any key.
 const KEY_MAX_BYTES: u64 = 64 * 1024;
 
 pub(super) async fn run(command: AcmeCommand, format: Format) -> Result<()> {
@@ -99,13 +99,13 @@ pub(super) async fn run(command: AcmeCommand, format: Format) -> Result<()> {
         AcmeCommand::Renew { connection, alias } => {
             let done = call(connect(&connection)?.renew_acme_certificate(&alias).await)?;
             answer(format, &done, |_| {
-                format!("another certificate {alias} is being ordered: flotilla acme show {alias}")
+                format!("a new certificate {alias} is being ordered: flotilla acme show {alias}")
             })
         }
         AcmeCommand::Forget { connection, alias } => {
             let done = call(connect(&connection)?.forget_acme_certificate(&alias).await)?;
             answer(format, &done, |_| {
-                format!("{alias} is no longer renewed; the nodes keep the certificate until it ends")
+                format!("{alias} is no longer renewed; the nodes keep the certificate until it expires")
             })
         }
     }

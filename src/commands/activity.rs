@@ -29,7 +29,7 @@ pub(crate) enum ActivityCommand {
         /// Number of rows.
         #[arg(long, default_value_t = 20, value_parser = clap::value_parser!(u64).range(1..=1000))]
         limit: u64,
-        /// Go on after a page: the cursor that it printed.
+        /// Continue from the cursor that the previous page printed.
         #[arg(long)]
         cursor: Option<u64>,
     },
@@ -42,7 +42,7 @@ pub(crate) enum ActivityCommand {
         /// Only rows after this one, to continue an export.
         #[arg(long)]
         after: Option<u64>,
-        /// File to write; it must not be there yet. [default: standard output]
+        /// File to write; it must not exist yet. [default: standard output]
         #[arg(long)]
         out: Option<PathBuf>,
     },
@@ -53,10 +53,10 @@ pub(crate) struct SearchArguments {
     /// Only activity of this account.
     #[arg(long)]
     account: Option<String>,
-    /// Only this: login, download, delete, rename, copy, make-folder, upload or refused-change.
+    /// Only this kind: login, download, delete, rename, copy, make-folder, upload or refused-change.
     #[arg(long)]
     kind: Option<String>,
-    /// Only what failed or was refused.
+    /// Only failed or refused operations.
     #[arg(long)]
     failed: bool,
     /// Only paths that contain this text.
@@ -111,7 +111,7 @@ pub(super) async fn run(command: ActivityCommand, format: Format) -> Result<()> 
     }
 }
 
-/// A node gives so many rows at a time; the line of names comes with each part, and is written once.
+/// A node returns the rows in batches. Each batch starts with the header line, which is written only once.
 async fn export(client: &Client, mut query: ActivityQuery, out: &mut impl Write) -> Result<()> {
     let mut is_first = true;
     loop {
@@ -124,7 +124,7 @@ async fn export(client: &Client, mut query: ActivityQuery, out: &mut impl Write)
     }
 }
 
-/// The rows are in the order of their ids, and a cell may have several lines: the last line that begins with a number and a time is a row.
+/// Rows are sorted by id, and a cell may span several lines, so the last row starts at the last line that begins with a number and a time.
 fn last_id(rows: &[u8]) -> Option<u64> {
     let id = |line: &[u8]| {
         let mut cells = std::str::from_utf8(line).ok()?.splitn(3, ',');

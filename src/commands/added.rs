@@ -1,4 +1,4 @@
-//! Someone who got a password: given, or made up and shown this once.
+//! The result of setting a user's password, which was either supplied, or generated and shown once.
 
 use anyhow::{Result, bail};
 use flotilla_client::ClientError;
@@ -10,18 +10,18 @@ use super::call;
 #[derive(Serialize)]
 pub(super) struct Added {
     name: String,
-    /// Only when it was made up here.
+    /// Set only if the password was generated here.
     #[serde(skip_serializing_if = "Option::is_none")]
     password: Option<String>,
 }
 
 impl Added {
-    /// Someone whose password is known already.
+    /// A user whose password need not be shown.
     pub(super) fn new(name: &str) -> Self {
         Self { name: name.to_owned(), password: None }
     }
 
-    /// Takes the password that was given, or makes one up; gives it, too.
+    /// Uses the given password or generates one, and also returns it.
     pub(super) fn with_password(name: &str, given: Option<String>) -> Result<(Self, String)> {
         if let Some(given) = given {
             return Ok((Self::new(name), given));
@@ -30,11 +30,11 @@ impl Added {
         Ok((Self { password: Some(made_up.clone()), ..Self::new(name) }, made_up))
     }
 
-    /// Says in plain words that the name is taken, where the node speaks of versions.
+    /// Turns the node's version conflict into a plain "already exists" error.
     pub(super) fn answer<T>(&self, what: &str, answer: Result<T, ClientError>) -> Result<T> {
         match &answer {
             Err(error) if error.problem().is_some_and(|problem| problem.code == "version-conflict") => {
-                bail!("there is an {what} {:?} already: change it with 'flotilla {what} set'", self.name)
+                bail!("{what} {:?} already exists: change it with 'flotilla {what} set'", self.name)
             }
             _ => call(answer),
         }

@@ -39,13 +39,13 @@ pub(crate) enum AdministratorCommand {
         /// administrator: full access; operator: manage events and nodes; auditor: read only; delegate: manage the named accounts.
         #[arg(long, default_value = "auditor", value_parser = ["administrator", "operator", "auditor", "delegate"])]
         role: String,
-        /// An account that a delegate looks after; once for each.
+        /// An account that the delegate manages; may be repeated.
         #[arg(long = "account", value_name = "NAME")]
         accounts: Vec<String>,
         /// Read the password from the first line of standard input.
         #[arg(long)]
         password_stdin: bool,
-        /// The password is good for one login, at which they set another one.
+        /// The password is valid for one login, at which it must be changed.
         #[arg(long)]
         must_change: bool,
     },
@@ -57,11 +57,11 @@ pub(crate) enum AdministratorCommand {
         /// Read the password from the first line of standard input.
         #[arg(long)]
         password_stdin: bool,
-        /// The password is good for one login, at which they set another one.
+        /// The password is valid for one login, at which it must be changed.
         #[arg(long)]
         must_change: bool,
     },
-    /// Give an administrator another role. Their sessions end.
+    /// Change an administrator's role. This ends their sessions.
     Role {
         #[command(flatten)]
         connection: ConnectionArguments,
@@ -69,17 +69,17 @@ pub(crate) enum AdministratorCommand {
         /// administrator: full access; operator: manage events and nodes; auditor: read only; delegate: manage the named accounts.
         #[arg(value_parser = ["administrator", "operator", "auditor", "delegate"])]
         role: String,
-        /// An account that a delegate looks after, and no others; once for each.
+        /// An account that the delegate manages; may be repeated. Replaces the previous list.
         #[arg(long = "account", value_name = "NAME")]
         accounts: Vec<String>,
     },
-    /// End the lock of an administrator after failed logins.
+    /// Unlock an administrator who was locked out after failed logins.
     Unlock {
         #[command(flatten)]
         connection: ConnectionArguments,
         name: String,
     },
-    /// Shut an administrator out: their sessions and API tokens end. The last one with the role administrator cannot be removed.
+    /// Disable an administrator, ending their sessions and API tokens. The last one with the administrator role cannot be disabled.
     Disable {
         #[command(flatten)]
         connection: ConnectionArguments,
@@ -91,10 +91,10 @@ pub(crate) enum AdministratorCommand {
         connection: ConnectionArguments,
         name: String,
     },
-    /// Client certificates with which they, and programs of theirs, come in.
+    /// Client certificates with which administrators and their programs log in.
     #[command(subcommand)]
     Certificate(AdministratorCertificateCommand),
-    /// One-time codes beside the password.
+    /// One-time codes in addition to the password.
     #[command(subcommand)]
     SecondFactor(SecondFactorCommand),
     /// Remove an administrator, but not the last one.
@@ -105,7 +105,7 @@ pub(crate) enum AdministratorCommand {
     },
 }
 
-/// The role that people call so.
+/// Parses a role from its user-facing name.
 pub(super) fn named_role(name: &str) -> Result<AdministratorRole> {
     let role: Result<_, serde::de::value::Error> = Deserialize::deserialize(name.into_deserializer());
     Ok(role?)
@@ -114,10 +114,10 @@ pub(super) fn named_role(name: &str) -> Result<AdministratorRole> {
 /// Validates the accounts that a delegate manages; no other role may name accounts.
 fn of_delegate(role: &str, accounts: Vec<String>) -> Result<Option<Vec<String>>> {
     match (role, accounts.is_empty()) {
-        ("delegate", true) => Err(coded(USAGE, "name the accounts that the delegate looks after: --account NAME")),
+        ("delegate", true) => Err(coded(USAGE, "name the accounts that the delegate manages: --account NAME")),
         ("delegate", false) => Ok(Some(accounts)),
         (_, true) => Ok(None),
-        _ => Err(coded(USAGE, "--account is for --role delegate")),
+        _ => Err(coded(USAGE, "--account requires --role delegate")),
     }
 }
 
@@ -125,7 +125,7 @@ fn given(name: &str, password_stdin: bool) -> Result<Option<String>> {
     if password_stdin { read_new_password(name).map(Some) } else { Ok(None) }
 }
 
-/// The answer to a change of somebody who has to be there.
+/// Handles the response to a change that requires the administrator to exist.
 fn changed(name: &str, answer: Result<Done, ClientError>) -> Result<Done> {
     match answer {
         Err(error) if error.problem().is_some_and(|problem| problem.code == "not-found") => {
@@ -149,7 +149,7 @@ pub(super) async fn run(command: AdministratorCommand, format: Format) -> Result
             let accounts = of_delegate(&role, accounts)?;
             let client = connect(&connection)?;
             let exists = call(client.administrators().await)?.iter().any(|row| row.name == name);
-            anyhow::ensure!(!exists, "there is an administrator {name:?} already: see 'flotilla admin password'");
+            anyhow::ensure!(!exists, "administrator {name:?} already exists: see 'flotilla admin password'");
             let (added, password) = Added::with_password(&name, given(&name, password_stdin)?)?;
             let role = Some(named_role(&role)?);
             let change = AdministratorChange {
@@ -197,7 +197,7 @@ pub(super) async fn run(command: AdministratorCommand, format: Format) -> Result
         AdministratorCommand::SecondFactor(command) => second_factor::run(command, format).await,
         AdministratorCommand::Remove { connection, name } => {
             let done = call(connect(&connection)?.delete_administrator(&name).await)?;
-            answer(format, &done, |_| format!("administrator {name} is removed"))
+            answer(format, &done, |_| format!("administrator {name} removed"))
         }
     }
 }

@@ -20,12 +20,12 @@ pub(crate) enum AdministratorCertificateCommand {
         connection: ConnectionArguments,
         name: String,
     },
-    /// Register a client certificate, which then works as a login of the administrator.
+    /// Register a client certificate with which the administrator can log in.
     Add {
         #[command(flatten)]
         connection: ConnectionArguments,
         name: String,
-        /// PEM file with the certificate, without its key; of a chain the first counts.
+        /// PEM file with the certificate, without its key. If it holds a chain, the first certificate is used.
         file: PathBuf,
         /// The purpose of the certificate.
         #[arg(long)]
@@ -36,7 +36,7 @@ pub(crate) enum AdministratorCertificateCommand {
         #[command(flatten)]
         connection: ConnectionArguments,
         name: String,
-        /// SHA-256 of the certificate, as `list` shows it.
+        /// SHA-256 of the certificate, as shown by `list`.
         fingerprint: String,
     },
 }
@@ -53,18 +53,18 @@ pub(super) async fn run(command: AdministratorCertificateCommand, format: Format
             let request = AdministratorCertificateRequest { certificate_pem, description };
             let view = call(connect(&connection)?.add_administrator_certificate(&name, &request).await)?;
             answer(format, &view, |view| {
-                format!("whoever shows {} ({}) is {name} until {}", view.fingerprint, view.subject, view.not_after)
+                format!("certificate {} ({}) logs in as {name} until {}", view.fingerprint, view.subject, view.not_after)
             })
         }
         AdministratorCertificateCommand::Remove { connection, name, fingerprint } => {
             let client = connect(&connection)?;
             let done = call(client.remove_administrator_certificate(&name, &fingerprint).await)?;
-            answer(format, &done, |_| format!("certificate {fingerprint} is good for nothing more"))
+            answer(format, &done, |_| format!("certificate {fingerprint} is no longer accepted"))
         }
     }
 }
 
-/// Without what else stands in the file: a key must not leave this host.
+/// Extracts only the certificates, since a private key in the file must not leave this host.
 fn certificates_of(file: &[u8]) -> Result<String, CertificateError> {
     read_certificates(file).map(|certificates| certificates_to_pem(&certificates))
 }
@@ -91,7 +91,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_key_in_the_file_stays_here() {
+    fn a_private_key_in_the_file_is_not_sent() {
         let (common_name, lifetime) = ("ada".to_owned(), Duration::from_secs(60));
         let parameters = AuthorityParameters { common_name, lifetime, algorithm: KeyAlgorithm::default() };
         let made = Authority::generate(&parameters).unwrap();

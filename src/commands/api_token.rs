@@ -12,22 +12,22 @@ use crate::output::{Format, answer, or_dash, table};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ApiTokenCommand {
-    /// Print a token with which a program works for an administrator. It is shown this once.
+    /// Create a token with which a program acts for an administrator. It is shown only once.
     Create {
         #[command(flatten)]
         connection: ConnectionArguments,
-        /// Name of the token, by which the audit log knows it.
+        /// Name of the token, as recorded in the audit log.
         name: String,
         /// Role of the token, at most that of its owner. administrator: full access; operator: manage events and nodes; auditor: read only.
         #[arg(long, default_value = "auditor", value_parser = ["administrator", "operator", "auditor", "delegate"])]
         role: String,
-        /// How long it is good for, in days. [default: until it is revoked]
+        /// How long the token is valid, in days. [default: until it is revoked]
         #[arg(long, value_parser = units::days::<1, 3650>)]
         days: Option<u64>,
         /// The purpose of the token.
         #[arg(long)]
         description: Option<String>,
-        /// Administrator for whom it works; needed, and allowed, through a member's own folder only.
+        /// Administrator who owns the token. Required when connecting through a member's folder, and not allowed otherwise.
         #[arg(long, conflicts_with = "url")]
         owner: Option<String>,
     },
@@ -56,7 +56,7 @@ pub(super) async fn run(command: ApiTokenCommand, format: Format) -> Result<()> 
                 let end =
                     made.view.expires_at.map_or_else(|| "until it is revoked".to_owned(), |end| format!("until {end}"));
                 let (owner, role) = (&made.view.owner, made.view.role.name());
-                format!("{}\n\nShown once. Works for {owner} as {role}, {end}.", made.token)
+                format!("{}\n\nShown once. Acts for {owner} as {role}, {end}.", made.token)
             })
         }
         ApiTokenCommand::List { connection } => {
@@ -65,7 +65,7 @@ pub(super) async fn run(command: ApiTokenCommand, format: Format) -> Result<()> 
         }
         ApiTokenCommand::Revoke { connection, name } => {
             let done = call(connect(&connection)?.revoke_api_token(&name).await)?;
-            answer(format, &done, |_| format!("API token {name} is revoked"))
+            answer(format, &done, |_| format!("API token {name} revoked"))
         }
     }
 }

@@ -16,7 +16,7 @@ use crate::watch;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum AuditCommand {
-    /// Show the changes by administrators, newest first.
+    /// Show changes made by administrators, newest first.
     List {
         #[command(flatten)]
         connection: ConnectionArguments,
@@ -25,10 +25,10 @@ pub(crate) enum AuditCommand {
         /// Only changes by this administrator.
         #[arg(long)]
         who: Option<String>,
-        /// Only this operation, or all of a noun: `parameter.set`, `parameter`.
+        /// Only this operation, such as `parameter.set`, or all operations with a prefix, such as `parameter`.
         #[arg(long)]
         operation: Option<String>,
-        /// Only where the subject contains this text.
+        /// Only rows whose subject contains this text.
         #[arg(long)]
         subject: Option<String>,
         /// Only from this time on, such as 2026-11-27T08:00:00Z.
@@ -40,29 +40,29 @@ pub(crate) enum AuditCommand {
         /// Number of rows.
         #[arg(long, default_value_t = 20, value_parser = clap::value_parser!(u64).range(1..=1000))]
         limit: u64,
-        /// Go on after a page: the cursor that it printed.
+        /// Continue from the cursor that the previous page printed.
         #[arg(long)]
         cursor: Option<u64>,
     },
-    /// Write all rows that are kept, oldest first, a JSON document a line.
+    /// Write all retained rows, oldest first, one JSON document per line.
     Export {
         #[command(flatten)]
         connection: ConnectionArguments,
         /// Only rows after this one, to continue an export.
         #[arg(long)]
         after: Option<u64>,
-        /// File to write; it must not be there yet. [default: standard output]
+        /// File to write; it must not exist yet. [default: standard output]
         #[arg(long)]
         out: Option<PathBuf>,
     },
-    /// Check that no row was changed, inserted or removed, and report the first one.
+    /// Check that no row was changed, inserted or removed, and report the first bad row.
     #[command(after_help = exit_codes::AUDIT_VERIFY)]
     Verify {
         #[command(flatten)]
         connection: ConnectionArguments,
         /// File that `export` wrote; `-` reads standard input. [default: the log of the cluster]
         file: Option<PathBuf>,
-        /// The hash that the newest row has to have, as an earlier check or export said: then no rows were cut off at the end either.
+        /// The expected hash of the newest row, from an earlier check or export. This also detects rows removed from the end.
         #[arg(long)]
         newest: Option<String>,
     },
@@ -116,7 +116,7 @@ fn rows(page: &Page<AuditView>) -> String {
     text
 }
 
-/// With the user of the host's system, where the row has nobody but "local".
+/// Adds the operating-system user if the row only says "local".
 fn who(row: &AuditView) -> String {
     let user =
         row.credential.as_deref().and_then(|credential| credential.strip_prefix("local token")?.split_once(", user "));

@@ -16,7 +16,7 @@ use crate::progress::Progress;
 use crate::signals::Signals;
 use crate::whole_file::WholeFile;
 
-/// No row comes near this; a longer line is no row.
+/// Far longer than any valid row.
 const LINE_BYTES_MAX: u64 = 1 << 20;
 
 /// The result of a check that found nothing wrong.
@@ -25,7 +25,7 @@ pub(super) struct Verified {
     rows: u64,
     /// Always 0, for programs that read it: a row that does not name its predecessor fails the check.
     unlinked: u64,
-    /// Rows of partners that `Audit.maxRecords` has removed between the checked rows.
+    /// Partner rows that `Audit.maxRecords` removed from between the checked rows.
     removed_partner_rows: u64,
     #[serde(skip_serializing_if = "Option::is_none")]
     newest_row: Option<u64>,
@@ -61,13 +61,13 @@ impl Verified {
         let (row, hash) = (self.newest_row.unwrap_or_default(), self.newest_hash.as_deref().unwrap_or("-"));
         let removed = match self.removed_partner_rows {
             0 => String::new(),
-            count => format!("{count} old rows of partners were removed by Audit.maxRecords and cannot be checked\n"),
+            count => format!("{count} old partner rows were removed by Audit.maxRecords and cannot be checked\n"),
         };
-        format!("{removed}{rows} rows hold together; the newest, {row}, has the hash\n{hash}")
+        format!("{removed}{rows} rows are intact; the newest, {row}, has the hash\n{hash}")
     }
 }
 
-/// Every row of the cluster's log, a part at a time.
+/// Fetches every row of the cluster's audit log, in batches.
 async fn rows_of(
     client: &Client,
     after: Option<u64>,
@@ -78,7 +78,7 @@ async fn rows_of(
         let part = call(client.export_audit_log(after).await)?;
         let lines = part.split(|byte| *byte == b'\n').filter(|line| !line.is_empty());
         let rows: Vec<AuditView> =
-            lines.map(serde_json::from_slice).collect::<Result<_, _>>().context("the node's answer holds no rows")?;
+            lines.map(serde_json::from_slice).collect::<Result<_, _>>().context("the node's response does not contain valid rows")?;
         let Some(last) = rows.last() else { return Ok(()) };
         after = Some(last.id);
         take(&part, &rows)?;
@@ -87,7 +87,7 @@ async fn rows_of(
 
 pub(super) async fn export(client: &Client, after: Option<u64>, out: Option<&Path>) -> Result<()> {
     let Some(name) = out else {
-        // Rows that run over the terminal show themselves how far it is.
+        // Rows that scroll past on a terminal already show the progress.
         let progress = (!io::stdout().is_terminal()).then(Progress::on_terminal);
         let written = write_rows(client, after, &mut io::stdout(), progress).await;
         return written.or_else(|error| if is_reader_gone(&error) { Ok(()) } else { Err(error) });
@@ -96,12 +96,12 @@ pub(super) async fn export(client: &Client, after: Option<u64>, out: Option<&Pat
     let mut signals = Signals::new()?;
     tokio::select! {
         written = write_rows(client, after, &mut file, Some(Progress::on_terminal())) => written?,
-        () = signals.any() => bail!("interrupted: {} is not made", name.display()),
+        () = signals.any() => bail!("interrupted: {} was not written", name.display()),
     }
     file.finish()
 }
 
-/// As `head` goes when it has its lines. Calls of nodes fail with errors of other types.
+/// Detects a closed pipe, as when `head` exits. Requests to nodes fail with other error types.
 fn is_reader_gone(error: &anyhow::Error) -> bool {
     error.downcast_ref::<io::Error>().is_some_and(|error| error.kind() == io::ErrorKind::BrokenPipe)
 }
@@ -130,7 +130,7 @@ pub(super) async fn verify_cluster(client: &Client) -> Result<Verified> {
     let progress = Progress::on_terminal();
     rows_of(client, None, |_, rows| {
         rows.iter().try_for_each(|row| follow(row, &mut check))?;
-        progress.say(&format!("{} rows hold together so far", check.rows()));
+        progress.say(&format!("{} rows verified so far", check.rows()));
         Ok(())
     })
     .await?;
@@ -171,7 +171,7 @@ fn follow(row: &AuditView, check: &mut ChainCheck) -> Result<()> {
 mod tests {
     use super::*;
 
-    /// Three rows, whose hashes another program worked out after the reference page.
+    /// Three rows whose hashes were computed independently, following the reference page.
     const EXPORT: &str = include_str!("audit_export.jsonl");
 
     fn refused(text: &str) -> String {
@@ -190,7 +190,7 @@ mod tests {
     }
 
     #[test]
-    fn the_first_row_that_is_wrong_is_named() {
+    fn the_first_bad_row_is_reported() {
         let lines: Vec<&str> = EXPORT.lines().collect();
         let joined = |lines: &[&str]| lines.join("\n");
         let first = lines[0].replace("\"who\":\"", "\"who\":\"x");

@@ -15,21 +15,21 @@ use crate::output::{Format, answer, or_dash, print, table};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum AuthorityCommand {
-    /// Make the internal CA of a node that has none.
+    /// Create the internal CA of a node that has none.
     Generate {
         #[command(flatten)]
         place: StorePlace,
-        /// Its name. [default: made of the node's name]
+        /// Common name. [default: derived from the node's name]
         #[arg(long)]
         common_name: Option<String>,
-        /// Kind of key: ecdsa-p256, ecdsa-p384, ed25519, rsa-2048, rsa-3072, rsa-4096.
+        /// Key type: ecdsa-p256, ecdsa-p384, ed25519, rsa-2048, rsa-3072, rsa-4096.
         #[arg(long, default_value = "ecdsa-p256")]
         key: KeyAlgorithm,
         /// How long it is valid: 3650d, 12h, 30m, 90s.
         #[arg(long)]
         lifetime: Option<Lifetime>,
     },
-    /// Show the CAs that are trusted.
+    /// Show the trusted CAs.
     List {
         #[command(flatten)]
         place: StorePlace,
@@ -50,11 +50,11 @@ pub(crate) enum AuthorityCommand {
         /// File to write instead of standard output.
         #[arg(long)]
         out: Option<PathBuf>,
-        /// All that are trusted.
+        /// Export all trusted CAs.
         #[arg(long, conflicts_with = "name")]
         all: bool,
     },
-    /// Trust the CA certificates of a file: PEM, DER or PKCS#7 (.p7b).
+    /// Trust the CA certificates in a file: PEM, DER or PKCS#7 (.p7b).
     Import {
         #[command(flatten)]
         place: StorePlace,
@@ -65,20 +65,20 @@ pub(crate) enum AuthorityCommand {
     Renew {
         #[command(flatten)]
         place: StorePlace,
-        /// Another kind of key.
+        /// A different key type.
         #[arg(long)]
         key: Option<KeyAlgorithm>,
-        /// Another lifetime: 3650d, 12h, 30m, 90s.
+        /// A different lifetime: 3650d, 12h, 30m, 90s.
         #[arg(long)]
         lifetime: Option<Lifetime>,
     },
-    /// Trust a CA no longer.
+    /// Stop trusting a CA.
     Remove {
         #[command(flatten)]
         place: StorePlace,
         /// Fingerprint, or `ca-old-…`.
         name: String,
-        /// Although certificates of it have not ended: nodes that show them are cut off.
+        /// Remove the CA even if it has unexpired certificates. Nodes that use them are disconnected.
         #[arg(long)]
         force: bool,
     },
@@ -104,7 +104,7 @@ pub(super) async fn run(command: AuthorityCommand, format: Format) -> Result<()>
             export(&rows, out.as_deref(), format)
         }
         C::Import { place, file } => {
-            // The certificates alone leave this host, whatever else is in the file.
+            // Only the certificates leave this host, whatever else is in the file.
             let certificates = read_certificates(read_file(&file)?.bytes());
             let pem = certificates.map(|certificates| certificates_to_pem(&certificates));
             let pem = pem.map_err(|error| coded(CHECK_FAILED, format!("{}: {error}", file.display())))?;
@@ -122,7 +122,7 @@ pub(super) async fn run(command: AuthorityCommand, format: Format) -> Result<()>
         }
         C::Remove { place, name, force } => {
             Target::of_all(&place)?.remove_authority(&name, force).await?;
-            answer(format, &json!({ "removed": name }), |_| format!("{name} is trusted no longer"))
+            answer(format, &json!({ "removed": name }), |_| format!("{name} is no longer trusted"))
         }
     }
 }
@@ -151,7 +151,7 @@ async fn chosen_one(target: &Target, name: Option<&str>) -> Result<AuthorityView
 }
 
 fn one(view: &AuthorityView) -> String {
-    let issuing = if view.is_current { "its node issues with it" } else { "trusted only" };
+    let issuing = if view.is_current { "used by its node to issue certificates" } else { "trusted only" };
     format!(
         "name          {}\nnode          {}\nsubject       {}\nserial        {}\nSHA-256       {}\nvalid         {} to {}\n\
          key           {}\nstate         {issuing}\ncertificates  {} of members\n\n{}",

@@ -32,19 +32,20 @@ use crate::whole_file::WholeFile;
 pub(crate) struct BackupArguments {
     #[command(flatten)]
     pub(crate) connection: ConnectionArguments,
-    /// A file to make; a folder, if it ends with / or is one: a further backup into it writes only files that are new; `-`: standard output.
+    /// File to create, folder, or `-` for standard output. A path is a folder if it ends with / or exists as one; later backups into it
+    /// write only new files.
     #[arg(long, short, value_name = "PLACE", required_unless_present = "verify")]
     pub(crate) out: Option<PathBuf>,
-    /// Instead of a backup: prove that this archive can be restored. `-` reads standard input.
+    /// Verify that this archive can be restored, instead of making a backup. `-` reads standard input.
     #[arg(long, value_name = "ARCHIVE", conflicts_with_all = ["out", "config", "profile", "url"])]
     pub(crate) verify: Option<PathBuf>,
-    /// File with a password, which only its owner may read (mode 0600): it encrypts the archive.
+    /// File with the password that encrypts the archive, readable only by its owner (mode 0600).
     #[arg(long, value_name = "FILE")]
     pub(crate) archive_password_file: Option<PathBuf>,
-    /// Do not read the archive again to prove that it can be restored.
+    /// Do not read the archive back to verify that it can be restored.
     #[arg(long)]
     pub(crate) no_verify: bool,
-    /// Make the backup although no running node has the contents of some files; the archive lists them.
+    /// Make the backup even if no running node has the contents of some files; the archive lists them.
     #[arg(long)]
     pub(crate) allow_missing: bool,
 }
@@ -55,17 +56,17 @@ pub(crate) struct RestoreArguments {
     pub(crate) archive: PathBuf,
     #[command(flatten)]
     pub(crate) place: PlaceArguments,
-    /// File with the password of the archive, which only its owner may read (mode 0600).
+    /// File with the archive's password, readable only by its owner (mode 0600).
     #[arg(long, value_name = "FILE")]
     pub(crate) archive_password_file: Option<PathBuf>,
-    /// Carry out steps that were still to be done and must not be repeated, without asking. Only if the former cluster has done nothing since
-    /// the backup.
+    /// Run pending steps that must not be repeated, without asking. Use only if the former cluster has done nothing since the backup.
     #[arg(long)]
     pub(crate) run_pending_steps: bool,
-    /// Work on no events and contact no other system until `flotilla tm start`: for a look at the backup while the former cluster runs.
+    /// Process no events and contact no other system until `flotilla tm start`. Use this to inspect a backup while the former cluster is
+    /// running.
     #[arg(long)]
     pub(crate) stopped: bool,
-    /// Let each counter in the names of files skip this many numbers, instead of an estimate of those that the former cluster has used.
+    /// Advance each counter used in file names by this amount, instead of by an estimate of how many numbers the former cluster has used.
     #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u64).range(..=1_000_000_000_000))]
     pub(crate) counter_gap: Option<u64>,
 }
@@ -99,7 +100,7 @@ pub(super) async fn run(arguments: &BackupArguments, format: Format) -> Result<(
     let out = arguments.out.as_deref().unwrap_or(Path::new("-"));
     let mut made = if out == Path::new("-") {
         if io::stdout().is_terminal() {
-            return Err(coded(USAGE, "an archive is not for a terminal: send it to a file or a program"));
+            return Err(coded(USAGE, "cannot write an archive to a terminal: redirect it to a file or a program"));
         }
         back_up(arguments, io::stdout(), None, password.clone()).await?.0
     } else {
@@ -112,7 +113,7 @@ pub(super) async fn run(arguments: &BackupArguments, format: Format) -> Result<(
     };
     if !made.is_encrypted {
         remark(
-            "the archive is not encrypted: who reads it has the cluster secret, the hashes of all passwords and all files",
+            "the archive is not encrypted: anyone who can read it gets the cluster secret, all password hashes and all files",
         );
     }
     if !made.is_whole {
@@ -125,10 +126,10 @@ pub(super) async fn run(arguments: &BackupArguments, format: Format) -> Result<(
     }
     answer(format, &made, |made| {
         let proof = match (made.is_verified, made.is_whole) {
-            (true, true) => "read again and found whole",
-            (true, false) => "INCOMPLETE; the rest was read again and can be restored",
-            (false, true) => "not read again",
-            (false, false) => "INCOMPLETE, and not read again",
+            (true, true) => "read back and verified",
+            (true, false) => "INCOMPLETE; the rest was read back and can be restored",
+            (false, true) => "not verified",
+            (false, false) => "INCOMPLETE, and not verified",
         };
         format!("{}: {} files' contents, {}; {proof}", archive.display(), made.contents, bytes(made.content_bytes))
     })
@@ -140,13 +141,12 @@ async fn begin(client: &Client) -> Result<BackupPermission> {
     let problem = begun.as_ref().err().and_then(ClientError::problem);
     let lacks_primary = problem.is_some_and(|problem| matches!(problem.status, 503 | 504));
     call(begun).map_err(|error| {
-        let way_out = "a backup needs a primary. If most nodes are lost for good, 'flotilla recover' makes a new cluster from the folder \
-                       of a surviving node: see docs/runbooks/recover.md";
+        let way_out = "a backup needs a primary. If most nodes are permanently lost, 'flotilla recover' creates a new cluster from the folder of a surviving node: see docs/runbooks/recover.md";
         if lacks_primary { coded(code_of(&error), format!("{error}\n{way_out}")) } else { error }
     })
 }
 
-/// The file, and the folder for contents if a folder is meant.
+/// Returns the archive's path and, if `out` is a folder, the folder for the contents.
 fn place(out: &Path) -> Result<(PathBuf, Option<PathBuf>)> {
     let is_folder = out.is_dir() || out.as_os_str().as_encoded_bytes().ends_with(b"/");
     if !is_folder {
@@ -154,8 +154,8 @@ fn place(out: &Path) -> Result<(PathBuf, Option<PathBuf>)> {
     }
     use std::os::unix::fs::DirBuilderExt;
     let made = std::fs::DirBuilder::new().recursive(true).mode(0o700).create(out);
-    made.with_context(|| format!("cannot make {}", out.display()))?;
-    // Names in the order of time: the last one is the newest.
+    made.with_context(|| format!("cannot create {}", out.display()))?;
+    // Names sort chronologically, so the last one is the newest.
     let time = from_ms(now_ms()).strftime("%Y%m%dT%H%M%SZ").to_string();
     Ok((out.join(format!("{time}.tar")), Some(out.to_owned())))
 }
@@ -214,7 +214,7 @@ pub(super) fn password(file: Option<&Path>) -> Result<Option<Arc<Password>>> {
 /// Opens the archive named on the command line; `-` means standard input.
 pub(super) fn source(archive: &Path) -> Result<Source> {
     if archive == Path::new("-") {
-        ensure!(!io::stdin().is_terminal(), "an archive is expected on standard input");
+        ensure!(!io::stdin().is_terminal(), "expected an archive on standard input");
         return Ok(Source::stream(Box::new(io::stdin())));
     }
     Source::open(archive).map_err(|error| coded(CHECK_FAILED, error))
@@ -249,7 +249,7 @@ pub(super) fn told(archive: &Verified) -> String {
         text += &format!("\nwarning        no contents for {}", archive.files_without_contents);
     }
     for unopened in &archive.unopened {
-        text += &format!("\nwarning        {unopened} does not open: set it again");
+        text += &format!("\nwarning        {unopened} cannot be decrypted: set it again");
     }
     text
 }

@@ -1,4 +1,4 @@
-//! Old and new values of integrations and routes, in words. Secrets are named, but never shown.
+//! Describes changes to integrations and routes as text. Secrets are named but never shown.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -23,7 +23,7 @@ impl ChangedValue {
     }
 }
 
-/// Returns addresses, CAs and settings by name, without those that have their default.
+/// Returns addresses, CAs and settings by name, omitting those at their default.
 pub(super) fn settings_of(request: &IntegrationRequest) -> Map<String, Value> {
     let IntegrationRequest { urls, authorities_pem, directory, sign_on, edge, service, .. } = request;
     let service = service.as_ref().map_or(Value::Null, |service| json!(service)[service.kind()].take());
@@ -66,7 +66,7 @@ pub(super) fn changed_values(old: &Map<String, Value>, new: &Map<String, Value>)
     names.into_iter().map(changed).collect()
 }
 
-/// Returns a line for each setting that differs, and for each secret that the new request brings.
+/// Returns a line for each setting that differs, and for each secret in the new request.
 pub(super) fn of_integration(old: Option<&IntegrationRequest>, new: Option<&IntegrationRequest>) -> Vec<String> {
     let [before, after] = [old, new].map(|request| request.map(settings_of).unwrap_or_default());
     let mut lines: Vec<_> = changed_values(&before, &after).iter().map(ChangedValue::in_words).collect();
@@ -88,7 +88,7 @@ fn step_in_words(step: &StepChange) -> String {
     kind.into_iter().chain(settings).collect::<Vec<_>>().join(" ")
 }
 
-/// Returns the old and the new steps from the first that differs to the last, and changes of lane and priority.
+/// Returns the old and new steps from the first difference to the last, plus changes of lane and priority.
 pub(super) fn of_route(old: Option<&RouteChange>, new: Option<&RouteChange>) -> Vec<String> {
     let [before, after] = [old, new].map(|route| route.map_or(&[][..], |route| route.steps.as_slice()));
     let head = before.iter().zip(after).take_while(|(old, new)| old == new).count();

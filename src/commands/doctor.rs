@@ -17,7 +17,7 @@ pub(crate) struct DoctorArguments {
     pub(crate) connection: ConnectionArguments,
     #[command(flatten)]
     pub(crate) watch: WatchArguments,
-    /// Only as seen from this node, named by its id.
+    /// Run the checks only from the node with this id.
     #[arg(long)]
     pub(crate) node: Option<u64>,
 }

@@ -26,12 +26,12 @@ const USUAL_PORTS: [EdgePort; 2] =
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum EdgeCommand {
-    /// Prepare an Edge on this host, in the DMZ: prints the command that adds it to a cluster. Again, it gives the Edge to another one.
+    /// Prepare an Edge on this DMZ host and print the command that adds it to a cluster. Run it again to move the Edge to another cluster.
     Init {
         /// Folder for its key and settings.
         #[arg(long, default_value = "/var/lib/flotilla-edge")]
         dir: PathBuf,
-        /// Address where it listens for the nodes.
+        /// Address on which the Edge listens for the nodes.
         #[arg(long, default_value = "0.0.0.0:44432")]
         listen: SocketAddr,
         /// Host name or address by which the nodes reach this host.
@@ -43,7 +43,7 @@ pub(crate) enum EdgeCommand {
         #[arg(long, default_value = "/var/lib/flotilla-edge")]
         dir: PathBuf,
     },
-    /// Add an Edge to the cluster, with the address and the code that `flotilla edge init` has printed.
+    /// Add an Edge to the cluster, using the address and code printed by `flotilla edge init`.
     Add(Box<AddArguments>),
     /// Show the Edges, and whether they serve this cluster.
     List(Box<ConnectionArguments>),
@@ -81,7 +81,7 @@ pub(crate) struct BanArguments {
     connection: ConnectionArguments,
     /// Name of the Edge.
     name: String,
-    /// Such as 192.0.2.7 or 2001:db8::/32.
+    /// Addresses or networks, such as 192.0.2.7 or 2001:db8::/32.
     #[arg(required = true, value_parser = parsed::<EdgeNetwork>)]
     networks: Vec<EdgeNetwork>,
 }
@@ -92,10 +92,10 @@ pub(crate) struct AddArguments {
     connection: ConnectionArguments,
     /// Name of the Edge in this cluster.
     name: String,
-    /// Host and port where it listens for the nodes.
+    /// Host and port on which the Edge listens for the nodes.
     #[arg(value_parser = parsed::<HostPort>)]
     address: HostPort,
-    /// The code that `flotilla edge init` has printed.
+    /// The code printed by `flotilla edge init`.
     #[arg(allow_hyphen_values = true)]
     code: String,
     #[command(flatten)]
@@ -166,7 +166,7 @@ pub(super) async fn run(command: EdgeCommand, format: Format) -> Result<()> {
                 format!("{start}\nAdd it, in your cluster: flotilla edge add edge1 {address} {code}")
             })
         }
-        // Has a runtime of its own.
+        // Handled elsewhere, on its own runtime.
         EdgeCommand::Run { .. } => Ok(()),
         EdgeCommand::Add(arguments) => {
             let AddArguments { connection, name, address, code, options } = *arguments;
@@ -175,16 +175,16 @@ pub(super) async fn run(command: EdgeCommand, format: Format) -> Result<()> {
             let former = call(client.integrations().await)?.into_iter().find(|row| row.name == name);
             let new = || EdgeSettings { ports: USUAL_PORTS.into(), ..EdgeSettings::default() };
             let former = former.map_or_else(|| Some(new()), |row| row.edge);
-            let former = former.with_context(|| format!("{name} is another integration: choose another name"))?;
+            let former = former.with_context(|| format!("{name} is already used by another integration: choose another name"))?;
             let request = request(vec![format!("edge://{address}")], Some(code), options.apply(former));
             let done = call(client.put_integration(&name, &request).await)?;
-            answer(format, &done, |_| format!("{name} is added; check it with 'flotilla integration test {name}'"))
+            answer(format, &done, |_| format!("{name} added; check it with 'flotilla integration test {name}'"))
         }
         EdgeCommand::List(connection) => list(&connection, format).await,
         EdgeCommand::TakeOver(arguments) => {
             let name = &arguments.name;
             let done = call(connect(&arguments.connection)?.take_over_edge(name).await)?;
-            answer(format, &done, |_| format!("{name} is taken over; check it with 'flotilla integration test {name}'"))
+            answer(format, &done, |_| format!("{name} taken over; check it with 'flotilla integration test {name}'"))
         }
         EdgeCommand::Set(arguments) => {
             let EdgeSetArguments { connection, name, options } = *arguments;
@@ -203,7 +203,7 @@ pub(super) async fn run(command: EdgeCommand, format: Format) -> Result<()> {
             let lift = |mut settings: EdgeSettings| {
                 for network in &ban.networks {
                     let is_listed = settings.banned.contains(network);
-                    ensure!(is_listed, "{network} is not among the bans: see 'flotilla integration show {}'", ban.name);
+                    ensure!(is_listed, "{network} is not banned: see 'flotilla integration show {}'", ban.name);
                 }
                 settings.banned.retain(|network| !ban.networks.contains(network));
                 Ok(settings)
@@ -245,7 +245,7 @@ pub(super) fn describe(edge: &EdgeSettings) -> Vec<(&'static str, String)> {
     lines
 }
 
-/// Serves until a signal comes. Partners' connections end with the process.
+/// Serves until a signal arrives. Partners' connections end with the process.
 pub(super) fn relay(dir: &Path) -> Result<()> {
     let folder = Folder::open(dir)?;
     let _log = logging::start(LogFormat::Text, "info")?;

@@ -14,7 +14,7 @@ use crate::standard_input::confirm;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum FilesCommand {
-    /// Show files of accounts, by account and path, and which nodes have copies.
+    /// Show files, sorted by account and path, and which nodes have copies.
     List {
         #[command(flatten)]
         connection: ConnectionArguments,
@@ -23,44 +23,44 @@ pub(crate) enum FilesCommand {
         /// Number of rows.
         #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(u64).range(1..=1_000_000))]
         limit: u64,
-        /// Go on after a page: the cursor that it printed.
+        /// Continue from the cursor that the previous page printed.
         #[arg(long)]
         cursor: Option<String>,
     },
-    /// Delete files of an account, or those of which no copy is left.
+    /// Delete an account's files, or files that have no copy left.
     #[command(group = clap::ArgGroup::new("which").args(["paths", "all", "unavailable"]).multiple(true).required(true))]
     Delete {
         #[command(flatten)]
         connection: ConnectionArguments,
         #[command(flatten)]
         filter: FileFilterArguments,
-        /// Files of the account that `--account` names.
+        /// Paths within the account given by `--account`.
         #[arg(requires = "account", conflicts_with_all = ["all", "unavailable", "contains"])]
         paths: Vec<String>,
-        /// All files of the account, or those that `--contains` finds.
+        /// All of the account's files, or those that match `--contains`.
         #[arg(long, requires = "account")]
         all: bool,
-        /// Do not ask.
+        /// Do not ask for confirmation.
         #[arg(long)]
         yes: bool,
     },
 }
 
-/// Which files.
+/// Filters that select files.
 #[derive(Debug, Args)]
 pub(crate) struct FileFilterArguments {
-    /// Only those of one account.
+    /// Only files of this account.
     #[arg(long)]
     pub(crate) account: Option<String>,
-    /// Only those with this text in their path.
+    /// Only files whose path contains this text.
     #[arg(long, value_name = "TEXT")]
     pub(crate) contains: Option<String>,
-    /// Only those of which no running node has a copy.
+    /// Only files that have no copy on a running node.
     #[arg(long)]
     pub(crate) unavailable: bool,
 }
 
-/// Rows of one request, at most.
+/// The maximum number of rows per request.
 const PAGE_ROWS: usize = 1000;
 
 #[derive(Debug, Serialize)]
@@ -84,13 +84,13 @@ pub(super) async fn run(command: FilesCommand, format: Format) -> Result<()> {
                 _ => found(&client, &filter, yes).await?,
             };
             delete(&client, &files).await?;
-            let text = |deleted: &Deleted| format!("{} files are deleted", deleted.deleted);
+            let text = |deleted: &Deleted| format!("{} files deleted", deleted.deleted);
             answer(format, &Deleted { deleted: files.len() as u64 }, text)
         }
     }
 }
 
-/// Up to `limit` files behind `cursor`. One request looks at a bounded number, so a rare filter takes several.
+/// Collects up to `limit` files after `cursor`. Each request scans a bounded number of files, so a selective filter needs several requests.
 async fn collect(
     client: &Client,
     filter: &FileFilterArguments,
@@ -119,8 +119,8 @@ async fn collect(
 async fn found(client: &Client, filter: &FileFilterArguments, yes: bool) -> Result<Vec<FileName>> {
     let files = collect(client, filter, usize::MAX, None).await?.items;
     if !files.is_empty() && !yes {
-        let fate = if filter.unavailable { ", though a node that comes back may bring them back" } else { "" };
-        confirm(&format!("{} files would be deleted{fate}. Go on?", files.len()))?;
+        let fate = if filter.unavailable { ", although a returning node may still have them" } else { "" };
+        confirm(&format!("{} files would be deleted{fate}. Continue?", files.len()))?;
     }
     let name = |file: FileView| FileName { account: file.account, path: file.path, sha256: Some(file.sha256) };
     Ok(files.into_iter().map(name).collect())
@@ -129,7 +129,7 @@ async fn found(client: &Client, filter: &FileFilterArguments, yes: bool) -> Resu
 async fn delete(client: &Client, files: &[FileName]) -> Result<()> {
     for (count, file) in files.iter().enumerate() {
         let deleted = call(client.delete_file(file).await);
-        deleted.with_context(|| format!("{} of {} files are deleted; not {}", count, files.len(), file.path))?;
+        deleted.with_context(|| format!("{} of {} files were deleted; cannot delete {}", count, files.len(), file.path))?;
     }
     Ok(())
 }

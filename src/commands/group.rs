@@ -23,7 +23,7 @@ pub(crate) enum GroupCommand {
         connection: ConnectionArguments,
         name: String,
     },
-    /// Create or change a group. Each setting applies to the accounts in it that have none of their own.
+    /// Create or change a group. Each setting applies to member accounts that do not set it themselves.
     Set(Box<GroupArguments>),
     /// Remove a group that has no accounts, and that no directory or provider maps partners to.
     Remove {
@@ -41,14 +41,14 @@ pub(crate) struct GroupArguments {
     /// The purpose of the group.
     #[arg(long)]
     notes: Option<String>,
-    /// Most bytes that the files of one account may have together, such as 10GB; 0 lifts the quota.
+    /// Maximum total size of each account's files, such as 10GB; 0 removes the quota.
     #[arg(long, value_parser = units::bytes)]
     quota_bytes: Option<u64>,
-    /// Most files that one account may have; with 0, Files.maxPerAccount applies.
+    /// Maximum number of files per account; with 0, Files.maxPerAccount applies.
     #[arg(long)]
     quota_files: Option<u64>,
-    /// Folder of another account that the accounts in the group have among their own files: the name that they see, the account and
-    /// its folder, and their rights, such as prices=bank/out/prices=download-only; may be repeated. `none` ends it.
+    /// Share another account's folder with the group's accounts; may be repeated. Give the name that they see, the account and folder, and
+    /// their rights, such as prices=bank/out/prices=download-only. `none` removes all shares.
     #[arg(long = "share", value_name = "NAME=ACCOUNT/FOLDER=RIGHTS")]
     shares: Vec<String>,
     #[command(flatten)]
@@ -89,11 +89,11 @@ pub(super) async fn run(command: GroupCommand, format: Format) -> Result<()> {
                 shared_folders: list("--share", "none", &shares, SharedFolderView::parse_list)?,
             };
             let done = call(connect(&connection)?.put_group(&name, &change, None).await)?;
-            answer(format, &done, |_| format!("group {name} is set"))
+            answer(format, &done, |_| format!("group {name} saved"))
         }
         GroupCommand::Remove { connection, name } => {
             let done = call(connect(&connection)?.delete_group(&name).await)?;
-            answer(format, &done, |_| format!("group {name} is removed"))
+            answer(format, &done, |_| format!("group {name} removed"))
         }
     }
 }

@@ -11,9 +11,9 @@ use crate::connection::connect;
 use crate::output::{Format, bytes, or_dash, table};
 use crate::watch;
 
-/// Time of which each node has samples every ten seconds.
+/// The period for which each node keeps ten-second samples.
 const HOUR_S: u64 = 3600;
-/// Length of the means over a longer time.
+/// The number of rows that a longer period is averaged into.
 const ROWS_SHOWN: u64 = 60;
 
 #[derive(Debug, Args)]
@@ -25,7 +25,7 @@ pub(crate) struct HistoryArguments {
     /// Only this node.
     #[arg(long)]
     pub(crate) node: Option<u64>,
-    /// How far back: 90s, 30m, 7d. Beyond an hour you get means, up to 30 days back.
+    /// How far back to look: 90s, 30m, 7d. Periods longer than an hour show averages, up to 30 days back.
     #[arg(long, default_value = "5m")]
     pub(crate) last: Lifetime,
 }
@@ -50,7 +50,7 @@ fn text(history: &History) -> String {
 fn of_node(node: &NodeHistory) -> String {
     let head = format!("node {}: {}", node.node, node.name);
     if let Some(failure) = &node.failure {
-        return format!("{head}\nhas not told of itself: {failure}");
+        return format!("{head}\ndid not report: {failure}");
     }
     let header = [
         "at",
@@ -100,7 +100,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn samples_are_rows_and_a_silent_node_is_named() {
+    fn samples_become_rows_and_an_unresponsive_node_is_reported() {
         let sample = Sample {
             at: from_ms(1_795_824_010_000),
             queue: QueueStatus { ready: 12, dead: 3, oldest_ready_age_ms: 2_500, ..QueueStatus::default() },

@@ -19,7 +19,7 @@ const PEM_MAX_BYTES: u64 = 64 << 10;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum IntegrationCommand {
-    /// Show all integrations, and whether they answer the node that is asked.
+    /// Show all integrations, and whether the responding node can reach them.
     List {
         #[command(flatten)]
         connection: ConnectionArguments,
@@ -32,29 +32,30 @@ pub(crate) enum IntegrationCommand {
     },
     /// Set a site, a virus scanner, a mail server, a reader of the tracking feed, an object store or a calendar. Replaces all its settings.
     Set(Box<service::ServiceArguments>),
-    /// Change single settings, addresses or secrets of an integration, and keep the others.
+    /// Change individual settings, addresses or secrets of an integration, and keep the rest.
     Change(Box<service::ChangeArguments>),
     /// Change only the password, the key or another part of the secret of an integration.
     SetSecret(Box<service::ServiceSecretArguments>),
     /// Show the kinds for `set`, or the settings of one kind.
     Settings { kind: Option<String> },
-    /// Let people of a directory log in: LDAP or Active Directory.
+    /// Let users from an LDAP or Active Directory server log in.
     SetDirectory(Box<DirectoryArguments>),
-    /// Let people log in with their browser at an OpenID provider, such as Entra ID, Okta or Keycloak.
+    /// Let users log in through an OpenID provider, such as Entra ID, Okta or Keycloak.
     SetSignOn(Box<SignOnArguments>),
-    /// Let every node log in at every server of an integration.
+    /// Test the login from every node to every server of an integration.
     Test {
         #[command(flatten)]
         connection: ConnectionArguments,
         name: String,
-        /// For a site: send a small file to learn the server's habits, and print the settings that fit. The partner may see and collect it.
+        /// For a site: upload a small file to probe the server's behaviour, and print suitable settings. The partner may see and collect
+        /// the file.
         #[arg(long)]
         probe: bool,
         /// The folder at the site for that file. Default: the site's own folder.
         #[arg(long, requires = "probe")]
         folder: Option<String>,
     },
-    /// Remove an integration. Its people can no longer log in.
+    /// Remove an integration. Its users can no longer log in.
     Remove {
         #[command(flatten)]
         connection: ConnectionArguments,
@@ -66,7 +67,7 @@ pub(crate) enum IntegrationCommand {
 pub(crate) enum Kind {
     /// OpenLDAP, 389 Directory Server and others.
     Ldap,
-    /// Active Directory, also by Samba.
+    /// Active Directory, including Samba.
     Ad,
 }
 
@@ -77,30 +78,29 @@ pub(crate) struct DirectoryArguments {
     name: String,
     #[arg(long, value_enum, default_value = "ldap")]
     kind: Kind,
-    /// Server, such as <ldaps://dc1.example.org>; may be repeated. The next one is asked when one does not answer. With ldap://, the
-    /// connection changes to TLS first.
+    /// Server, such as <ldaps://dc1.example.org>; may be repeated. If one does not respond, the next is tried. With ldap://, the connection
+    /// is upgraded to TLS first.
     #[arg(long = "server", value_name = "URL", required = true)]
     servers: Vec<String>,
-    /// DN of the account with which people are searched.
+    /// DN of the account used to search for users.
     #[arg(long)]
     bind_dn: String,
     /// Read the password of that account from the first line of standard input. Without it, the former password is kept.
     #[arg(long)]
     password_stdin: bool,
-    /// DN below which people are searched.
+    /// DN under which to search for users.
     #[arg(long)]
     base_dn: String,
-    /// Group of the directory whose members are partners; may be repeated. `DN => GROUP` puts them into a group of partners here.
+    /// Directory group whose members are partners; may be repeated. `DN => GROUP` also puts them into a partner group in Flotilla.
     #[arg(long = "partners", value_name = "DN")]
     partners: Vec<String>,
-    /// Role for the members of a group of the directory, such as `operator => CN=ops,DC=example,DC=org`; may be repeated, and the first that
-    /// fits counts.
+    /// Role for the members of a directory group, such as `operator => CN=ops,DC=example,DC=org`; may be repeated. The first match applies.
     #[arg(long = "role", value_name = "ROLE => DN")]
     roles: Vec<String>,
     /// PEM file with the CA of the servers' certificates, if the system does not trust it.
     #[arg(long)]
     server_ca: Option<PathBuf>,
-    /// Attribute with the name under which people log in. Default: uid, in Active Directory `sAMAccountName`.
+    /// Attribute that holds the login name. Default: uid, or `sAMAccountName` in Active Directory.
     #[arg(long)]
     name_attribute: Option<String>,
     /// Attribute with SSH keys. Default: `sshPublicKey`.
@@ -112,9 +112,9 @@ pub(crate) struct DirectoryArguments {
 pub(crate) struct SignOnArguments {
     #[command(flatten)]
     connection: ConnectionArguments,
-    /// Shown on the button for the login.
+    /// Name shown on the login button.
     name: String,
-    /// As the provider writes it, such as <https://login.example.org/realms/company>.
+    /// The issuer exactly as the provider reports it, such as <https://login.example.org/realms/company>.
     #[arg(long, value_name = "URL")]
     issuer: String,
     #[arg(long)]
@@ -122,19 +122,19 @@ pub(crate) struct SignOnArguments {
     /// Read the client secret from the first line of standard input. Without it, the former one is kept.
     #[arg(long)]
     client_secret_stdin: bool,
-    /// Group of the provider whose members are partners; may be repeated. `NAME => GROUP` puts them into a group of partners here.
+    /// Provider group whose members are partners; may be repeated. `NAME => GROUP` also puts them into a partner group in Flotilla.
     #[arg(long = "partners", value_name = "NAME")]
     partners: Vec<String>,
-    /// Role for the members of a group of the provider, such as `operator => ft-ops`; may be repeated, and the first that fits counts.
+    /// Role for the members of a provider group, such as `operator => ft-ops`; may be repeated. The first match applies.
     #[arg(long = "role", value_name = "ROLE => NAME")]
     roles: Vec<String>,
     /// Default: openid profile email.
     #[arg(long)]
     scopes: Option<String>,
-    /// Claim with the name of a person. Default: `preferred_username`.
+    /// Claim that holds the user's name. Default: `preferred_username`.
     #[arg(long)]
     name_claim: Option<String>,
-    /// Claim with the groups of a person. Default: groups.
+    /// Claim that holds the user's groups. Default: groups.
     #[arg(long)]
     groups_claim: Option<String>,
     /// PEM file with the CA of the provider's certificate, if the system does not trust it.
@@ -216,13 +216,13 @@ pub(super) async fn run(command: IntegrationCommand, format: Format) -> Result<(
             let client = connect(&arguments.connection)?;
             let done = service::replace(&client, &arguments.name, &arguments.request()?).await?;
             let name = &arguments.name;
-            answer(format, &done, |_| format!("{name} is set; check it with 'flotilla integration test {name}'"))
+            answer(format, &done, |_| format!("{name} saved; check it with 'flotilla integration test {name}'"))
         }
         IntegrationCommand::SetSignOn(arguments) => {
             let client = connect(&arguments.connection)?;
             let done = service::replace(&client, &arguments.name, &arguments.request()?).await?;
             let name = &arguments.name;
-            answer(format, &done, |_| format!("{name} is set; check it with 'flotilla integration test {name}'"))
+            answer(format, &done, |_| format!("{name} saved; check it with 'flotilla integration test {name}'"))
         }
         IntegrationCommand::Test { connection, name, probe: true, folder } => {
             let probe = SiteProbe { folder: folder.unwrap_or_default() };
@@ -238,7 +238,7 @@ pub(super) async fn run(command: IntegrationCommand, format: Format) -> Result<(
         }
         IntegrationCommand::Remove { connection, name } => {
             let done = call(connect(&connection)?.delete_integration(&name).await)?;
-            answer(format, &done, |_| format!("integration {name} is removed"))
+            answer(format, &done, |_| format!("integration {name} removed"))
         }
     }
 }
@@ -253,8 +253,8 @@ fn list(rows: &[IntegrationView]) -> String {
 
 fn habits(name: &str, found: &SiteHabits) -> String {
     let advice = match found.settings.join(" ") {
-        settings if settings.is_empty() => "the present settings fit".to_owned(),
-        settings => format!("these settings fit:\n    flotilla integration change {name} {settings}"),
+        settings if settings.is_empty() => "the current settings are suitable".to_owned(),
+        settings => format!("suggested settings:\n    flotilla integration change {name} {settings}"),
     };
     format!("{}\n\n{advice}", found.observations.join("\n"))
 }

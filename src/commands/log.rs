@@ -23,30 +23,30 @@ pub(crate) struct LogArguments {
     /// Only the log of one node, named by its id.
     #[arg(long)]
     pub(crate) node: Option<u64>,
-    /// Only lines that are at least as severe.
+    /// Only lines of this level or a more severe one.
     #[arg(long, value_parser = ["error", "warn", "info", "debug", "trace"])]
     pub(crate) level: Option<String>,
     /// Only from this time on, such as 2026-11-27T08:00:00Z.
     #[arg(long)]
     pub(crate) since: Option<Timestamp>,
-    /// Only lines with this text, in any case; `event=17` finds what was said of that event.
+    /// Only lines that contain this text, ignoring case; `event=17` finds the lines about that event.
     #[arg(long)]
     pub(crate) contains: Option<String>,
     /// Number of lines.
     #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(u64).range(1..=1000))]
     pub(crate) limit: u64,
-    /// Go on after a page: the cursor that it printed.
+    /// Continue from the cursor that the previous page printed.
     #[arg(long, conflicts_with = "follow")]
     pub(crate) cursor: Option<String>,
-    /// Go on with what is said from now on, until Ctrl-C; with --json a line each.
+    /// Keep printing new lines until Ctrl-C. With --json, print one document per line.
     #[arg(long, short)]
     pub(crate) follow: bool,
 }
 
 const ASK_EVERY: Duration = Duration::from_secs(1);
-/// Lines of each node in one answer: as many as there can be.
+/// The number of lines requested from each node, which is the maximum allowed.
 const FOLLOWED_LINES_MAX: usize = 1000;
-/// An answer ends with [`FOLLOWED_LINES_MAX`] lines of a node or 1 MiB of them: one of so many may have been cut.
+/// A response is capped at [`FOLLOWED_LINES_MAX`] lines or 1 MiB per node, so one with this many lines may have been truncated.
 const MANY_LINES: usize = 100;
 
 pub(super) async fn run(arguments: LogArguments, format: Format) -> Result<()> {
@@ -62,7 +62,7 @@ pub(super) async fn run(arguments: LogArguments, format: Format) -> Result<()> {
     answer(format, &log, text)
 }
 
-/// Oldest first, as a terminal is read.
+/// Formats the lines oldest first, the natural order on a terminal.
 fn text(log: &ServerLog) -> String {
     let mut lines: Vec<String> = log.items.iter().rev().map(line).collect();
     if let Some(cursor) = &log.next_cursor {
@@ -101,15 +101,15 @@ async fn go_on(client: &Client, mut query: ServerLogQuery, mut log: ServerLog, f
     }
 }
 
-/// Makes the query one for what was said since this answer, and says how long to wait with it. A node keeps its lines for a time
-/// only: who is behind does not wait.
+/// Advances the query past this response, and returns how long to wait before sending it. Nodes keep lines only for a limited time, so a
+/// follower that is behind does not wait.
 fn go_behind(query: &mut ServerLogQuery, log: &ServerLog) -> Duration {
     query.after = Some(log.position.clone());
     query.limit = Some(FOLLOWED_LINES_MAX);
     if log.items.len() < MANY_LINES { ASK_EVERY } else { Duration::ZERO }
 }
 
-/// Asks until somebody answers; `None`: it is enough.
+/// Retries until a node responds. Returns `None` if the command should stop.
 async fn again(
     client: &Client,
     query: &ServerLogQuery,
@@ -138,13 +138,13 @@ async fn again(
     }
 }
 
-/// Says once which nodes are missing, and when they are there again.
+/// Reports once when a node's log becomes unavailable, and once when it is back.
 fn complain(nodes: &[LogSourceView], missing: &mut BTreeMap<NodeId, bool>) {
     for source in nodes {
         let was_missing = missing.insert(source.node, source.failure.is_some()).unwrap_or(false);
         match &source.failure {
             Some(reason) if !was_missing => remark(&format!("the log of node {} is missing: {reason}", source.node)),
-            None if was_missing => remark(&format!("the log of node {} is there again", source.node)),
+            None if was_missing => remark(&format!("the log of node {} is available again", source.node)),
             _ => {}
         }
     }
@@ -170,7 +170,7 @@ mod tests {
     }
 
     #[test]
-    fn who_follows_catches_up() {
+    fn a_follower_that_is_behind_catches_up() {
         let mut query = ServerLogQuery { limit: Some(1), ..ServerLogQuery::default() };
         for (count, waits) in [(1, true), (FOLLOWED_LINES_MAX, false), (250, false), (0, true)] {
             assert_eq!(go_behind(&mut query, &answer_of(count)) > Duration::ZERO, waits, "{count}");

@@ -18,25 +18,25 @@ use crate::watch;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ManagerCommand {
-    /// Let a node, or all, work on events again. This also ends the isolation of a copy that was restored with --stopped.
+    /// Resume event processing on one node or all. This also ends the isolation of a copy that was restored with --stopped.
     Start {
         #[command(flatten)]
         connection: ConnectionArguments,
         #[command(flatten)]
         which: WhichNodes,
     },
-    /// Let a node, or all, take no new events: what is begun may end within TransactionManager.GracefulShutdownTimeout, then it is
-    /// given back. The node votes, stores and serves partners as before.
+    /// Stop event processing on one node or all. Events in progress have TransactionManager.GracefulShutdownTimeout to finish; the rest go
+    /// back to the queue. The node still votes, stores files and serves partners.
     Stop {
         #[command(flatten)]
         connection: ConnectionArguments,
         #[command(flatten)]
         which: WhichNodes,
-        /// Do not wait until the events in progress have ended.
+        /// Do not wait for events in progress to finish.
         #[arg(long)]
         no_wait: bool,
     },
-    /// Show how each node stands.
+    /// Show the status of each node.
     Status {
         #[command(flatten)]
         connection: ConnectionArguments,
@@ -98,7 +98,8 @@ async fn select(client: &Client, node: Option<NodeId>) -> Result<Vec<ManagerView
     }
 }
 
-/// Waits until nothing runs on the nodes that are reached. It ends by itself: work that is not done in time is given back.
+/// Waits until no events are running on the reachable nodes. This always ends, because work that does not finish in time goes back to the
+/// queue.
 async fn drained(client: &Client, node: Option<NodeId>) -> Result<Vec<ManagerView>> {
     let progress = Progress::on_terminal();
     loop {
@@ -107,7 +108,7 @@ async fn drained(client: &Client, node: Option<NodeId>) -> Result<Vec<ManagerVie
         if rows.iter().all(has_ended) {
             return Ok(rows);
         }
-        progress.say(&format!("{running} events are being finished"));
+        progress.say(&format!("waiting for {running} events to finish"));
         tokio::time::sleep(POLL).await;
     }
 }

@@ -1,4 +1,4 @@
-//! `flotilla completions` and `flotilla man`: made from the command line as it is.
+//! `flotilla completions` and `flotilla man`, generated from the command-line definition.
 
 use std::path::{Path, PathBuf};
 
@@ -42,13 +42,13 @@ pub(super) fn completions(arguments: &CompletionsArguments, format: Format) -> R
 
 pub(super) fn man(arguments: &ManArguments, format: Format) -> Result<()> {
     let dir = &arguments.out;
-    std::fs::create_dir_all(dir).with_context(|| format!("cannot make {}", dir.display()))?;
+    std::fs::create_dir_all(dir).with_context(|| format!("cannot create {}", dir.display()))?;
     let mut all = Cli::command().disable_help_subcommand(true);
     all.build();
     let mut pages = Vec::new();
     write_pages(&all, dir, &mut pages)?;
     pages.sort();
-    answer(format, &json!({ "pages": pages }), |_| format!("{} pages are in {}", pages.len(), dir.display()))
+    answer(format, &json!({ "pages": pages }), |_| format!("{} pages written to {}", pages.len(), dir.display()))
 }
 
 fn write_pages(command: &clap::Command, dir: &Path, pages: &mut Vec<PathBuf>) -> Result<()> {
@@ -62,7 +62,7 @@ fn write_pages(command: &clap::Command, dir: &Path, pages: &mut Vec<PathBuf>) ->
     Ok(())
 }
 
-/// The page, with a section of exit codes as manuals have it.
+/// Renders the page, with the customary section on exit codes.
 fn render(command: &clap::Command, page: &Man) -> Result<String> {
     let mut text = Vec::new();
     page.render_title(&mut text)?;
@@ -79,7 +79,7 @@ fn render(command: &clap::Command, page: &Man) -> Result<String> {
     Ok(plain(&String::from_utf8(text).context("the page is not text")?))
 }
 
-/// In characters that every roff reads, whatever encoding it takes for granted.
+/// Uses only characters that every roff reads, whatever encoding it assumes.
 fn plain(text: &str) -> String {
     let mut plain = String::with_capacity(text.len());
     for c in text.chars() {
@@ -96,7 +96,7 @@ fn exit_status(command: &clap::Command) -> Roff {
         section.text([roman(code.to_string())]);
         section.text([roman(meaning)]);
     }
-    // That of the program itself lists the same.
+    // The program's own help text lists the same codes.
     let own = command.get_after_help().map(ToString::to_string).filter(|_| command.get_name() != PROGRAM);
     if let Some(own) = own {
         section.control("PP", []);

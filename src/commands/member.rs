@@ -9,7 +9,7 @@ use crate::cli::NodeName;
 use crate::exit::{USAGE, coded};
 use crate::output::list;
 
-/// Its id. Hosts are looked up in the `servers` list: a replaced host has another id than before.
+/// Returns the member's id. Hosts are looked up in the `servers` list, since a replaced host gets a new id.
 pub(super) async fn member(client: &Client, name: &NodeName) -> Result<NodeId> {
     match name {
         NodeName::Id(id) => Ok(NodeId(*id)),

@@ -2,7 +2,7 @@
 //!
 //!     cargo run --release -p flotilla-gateway --example event_stream_cost
 //!
-//! A client publishes events of 1 KiB over TLS on loopback, at most 512 without an answer; the log answers at once. The CPU
+//! A client publishes events of 1 KiB over TLS on loopback, with at most 512 in flight; the log responds instantly. The CPU
 //! time is that of the gateway's own threads, as the system counts it.
 
 #![expect(clippy::print_stdout, reason = "it is what the program is for")]
@@ -34,7 +34,7 @@ const WINDOW: usize = 512;
 const EVENT_BYTES: usize = 1024;
 const PASSWORD: &str = "correct horse";
 
-/// A log that answers at once.
+/// A log that responds instantly.
 struct InstantLog {
     state: Arc<State>,
     last_event: AtomicU64,

@@ -1,4 +1,4 @@
-//! The numbers of this crate, each with its reason, and what it is built on.
+//! The gateway's settings and dependencies.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -14,25 +14,24 @@ use crate::metrics::Metrics;
 #[derive(Clone, Debug)]
 pub struct GatewayConfig {
     pub listen: SocketAddr,
-    /// Connections beyond this are closed as they come; each costs some 100 KiB.
+    /// Connections beyond this limit are closed immediately. Each connection uses about 100 KiB.
     pub connections_max: usize,
     /// Load balancers whose connections begin with the PROXY protocol.
     pub proxy_protocol: Vec<IpNet>,
-    /// Proxies whose `X-Forwarded-For` is believed.
+    /// Proxies whose `X-Forwarded-For` is trusted.
     pub forwarded_for: Vec<IpNet>,
     /// Threads that serve connections.
     pub workers: usize,
-    /// A TLS handshake takes at most this long.
     pub handshake_timeout: Duration,
-    /// The head of a request takes at most this long.
+    /// The time limit for receiving a request's headers.
     pub header_timeout: Duration,
-    /// While a body moves, so much waiting for the client is allowed for each [`GatewayConfig::body_progress_bytes`].
+    /// How long a body transfer may wait for the client per [`GatewayConfig::body_progress_bytes`].
     pub body_timeout: Duration,
-    /// Less than this in one `body_timeout` is no progress: a byte now and then must not hold an upload.
+    /// The minimum progress per `body_timeout`, so that a trickle of bytes cannot keep an upload open.
     pub body_progress_bytes: u64,
-    /// A follower of events hears something at least this often: proxies cut connections that are silent for a minute.
+    /// The maximum time between frames sent to an event follower. Proxies close connections that are idle for a minute.
     pub heartbeat: Duration,
-    /// Where the gateway's own loop shows that it was started again.
+    /// Records restarts of the gateway's background loop.
     pub loops: Loops,
 }
 
@@ -54,10 +53,9 @@ impl GatewayConfig {
     }
 }
 
-/// The parts that a gateway works with.
 #[derive(Clone)]
 pub struct Dependencies {
-    /// Keeps the traces of two clusters' events apart.
+    /// Keeps the trace ids of different clusters distinct.
     pub cluster_id: u128,
     pub partners: Arc<Partners>,
     /// Logins at OpenID providers. `None` in tests.

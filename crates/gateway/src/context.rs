@@ -22,7 +22,7 @@ use crate::{Dependencies, GatewayConfig};
 
 pub(crate) use flotilla_partners::{new_id, now_ms};
 
-/// Parts that only HTTP needs. Those that all protocols share are read as if they were here.
+/// The parts that only HTTP needs. Dereferences to the parts that all protocols share.
 pub(crate) struct Context {
     pub(crate) partners: Arc<Partners>,
     pub(crate) config: GatewayConfig,
@@ -30,26 +30,27 @@ pub(crate) struct Context {
     pub(crate) cluster_id: u128,
     pub(crate) metrics: Arc<Metrics>,
     pub(crate) observed: Observed,
-    /// The gateway is about to stop: each answer ends its connection, so that no client has an idle one when the port closes.
+    /// Cancelled when the gateway is about to stop. Each response then closes its connection, so that no client holds an idle connection
+    /// when the port closes.
     pub(crate) leaving: CancellationToken,
-    /// The gateway stops: streams are to end.
+    /// Cancelled when the gateway stops. Streams must then end.
     pub(crate) draining: CancellationToken,
-    /// Streams on which events are published, and followed.
+    /// Slots for streams that publish or follow events.
     pub(crate) publishers: Slots,
     pub(crate) followers: Slots,
-    /// Archives that are being made for downloads, and the large ones among them.
+    /// Slots for archive downloads, and for the large ones among them.
     pub(crate) archives: Slots,
     pub(crate) large_archives: Slots,
     pub(crate) large_requests: LargeRequests,
-    /// Bytes of events that are read as a whole.
+    /// The memory budget, in bytes, for event bodies that are buffered whole.
     pub(crate) bodies: Semaphore,
     pub(crate) parts: PartsUnderWay,
-    /// Uploads whose parts are being put together here.
+    /// Uploads whose parts this node is assembling.
     pub(crate) finishing: Mutex<HashSet<UploadId>>,
 }
 
 impl Context {
-    /// To be called on a tokio runtime.
+    /// Must be called on a tokio runtime.
     pub(crate) fn new(config: GatewayConfig, dependencies: Dependencies, connections: &Connections) -> Self {
         let Dependencies { cluster_id, partners, sign_ons, metrics } = dependencies;
         let observed = observe(&partners.log, &partners.standby, &config.loops);

@@ -1,7 +1,7 @@
-//! Requests that need much memory or processor time: long listings, large pages and large forms.
+//! Limits for requests that need a lot of memory or CPU time: long listings, large pages and large forms.
 //!
-//! A slot bounds the memory, since a client can be slow on each of thousands of connections. A turn bounds the processor time, and keeps the
-//! work off the threads that serve connections.
+//! Slots bound the memory, since a client can be slow on each of thousands of connections. Turns bound the CPU time and keep the work off
+//! the threads that serve connections.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,11 +12,11 @@ use flotilla_partners::slots::{Slot, Slots};
 use flotilla_partners::{Problem, codes};
 use tokio::sync::Semaphore;
 
-/// Slots of a node; an account gets half of them. A request holds about 2 MiB at worst.
+/// Slots per node; one account may use half of them. A request holds about 2 MiB at worst.
 const SLOTS_MAX: usize = 128;
-/// A request waits this long for a slot, so that a burst is served in turns. Then it is refused.
+/// How long a request waits for a slot before it is refused. Waiting lets a burst be served in sequence.
 const SLOT_PATIENCE: Duration = Duration::from_secs(2);
-/// Pieces of work that run at a time. Further ones wait in order, one for each connection at most.
+/// The number of jobs that run concurrently. The rest wait in order, at most one per connection.
 const TURNS_MAX: usize = 2;
 
 #[derive(Clone)]

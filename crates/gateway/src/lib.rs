@@ -1,7 +1,7 @@
-//! HTTPS for partners: their files with HTTP Basic, folder listings and as much WebDAV as rclone needs; resumable uploads (tus 1.0.0);
-//! events of applications, published and followed; a page for browsers.
+//! HTTPS for partners: file access with HTTP Basic, folder listings and as much WebDAV as rclone needs; resumable uploads (tus 1.0.0);
+//! publishing and following application events; a web page for browsers.
 //!
-//! A [`Gateway`] reads HTTP and writes answers. Logins, the file space and uploads are those of [`flotilla_partners`], as for every
+//! A [`Gateway`] handles only HTTP. Logins, the file space and uploads come from [`flotilla_partners`], as for every
 //! protocol.
 //!
 //! The phases of a request, in order:
@@ -12,20 +12,20 @@
 //! | `Expect: 100-continue`: a PUT is refused before its body | `server/service`, `files/upload` |
 //! | dispatch by path and method | `server/service` |
 //! | login: password or session, with a limit for wrong passwords | `access` |
-//! | path, headers and conditions are read | `request` |
+//! | parsing of path, headers and conditions | `request` |
 //! | a file: upload, download, listing, removal | `files` |
 //! | a resumable upload | `resumable` |
 //! | an event: publish, follow, look up | `events` |
 //! | a page for a browser | `page` |
-//! | a refusal becomes an answer | `problem` |
+//! | conversion of errors to responses | `problem` |
 //!
 //! All phases share:
 //!
 //! | file | subject |
 //! |---|---|
-//! | `config`, `context` | the settings, what the requests of a gateway share, the interface to the log |
+//! | `config`, `context` | the settings, the state shared by all requests, the interface to the log |
 //! | `large_requests` | bounds for the memory and time of long listings, large pages and large forms |
-//! | `observer`, `metrics` | notices of changes in the log, counters |
+//! | `observer`, `metrics` | change notifications from the log, counters |
 
 mod access;
 mod config;

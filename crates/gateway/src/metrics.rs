@@ -1,4 +1,4 @@
-//! Figures of the gateway, as plain counters that the node publishes.
+//! Gateway metrics: plain counters that the node publishes.
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
@@ -6,43 +6,43 @@ use std::time::Duration;
 
 use flotilla_partners::{Counters, add};
 
-/// Names of the methods that are counted apart.
+/// The methods that are counted separately.
 pub const METHODS: [&str; 11] =
     ["GET", "HEAD", "PUT", "DELETE", "OPTIONS", "PROPFIND", "MKCOL", "MOVE", "POST", "PATCH", "other"];
-/// Upper bounds of the latency buckets in milliseconds; one more bucket is for all beyond.
+/// Upper bounds of the latency buckets in milliseconds. One extra bucket counts everything slower.
 pub const LATENCY_BOUNDS_MS: [u64; 14] = [1, 2, 5, 10, 20, 50, 100, 200, 500, 1000, 2000, 5000, 10_000, 60_000];
 
 #[derive(Debug, Default)]
 pub struct Metrics {
-    /// By method (as in [`METHODS`]) and class of status (0: 1xx to 4: 5xx). 507 is apart (5): a partner has reached a bound of their own, and nothing is
-    /// wrong here.
+    /// Counts by method (as in [`METHODS`]) and status class (0 for 1xx to 4 for 5xx). 507 is counted separately (5), because it means that
+    /// a partner reached their own limit, not that the server failed.
     pub requests: [[AtomicU64; 6]; METHODS.len()],
-    /// From the head of the request to the last byte of the answer, by method. Streams of events are not in it.
+    /// Time from the request headers to the last response byte, by method. Excludes event streams.
     pub latency: [Histogram; METHODS.len()],
-    /// Figures that all protocols count together.
+    /// Counters shared by all protocols.
     pub shared: Arc<Counters>,
     pub requests_in_flight: AtomicU64,
     pub connections_open: AtomicU64,
     pub connections_accepted: AtomicU64,
-    /// Closed at once because there were too many.
+    /// Connections closed immediately because the limit was reached.
     pub connections_refused: AtomicU64,
     pub handshakes_failed: AtomicU64,
     /// Parts of resumable uploads that were stored.
     pub upload_parts: AtomicU64,
-    /// Interrupted parts among them, whose received bytes were kept.
+    /// Stored parts that were interrupted and whose received bytes were kept.
     pub upload_parts_interrupted: AtomicU64,
-    /// Resumable uploads that have become a file.
+    /// Completed resumable uploads.
     pub uploads_resumable: AtomicU64,
-    /// Applications' events, by what became of them.
+    /// Application events, counted by outcome.
     pub events_published: AtomicU64,
-    /// Published before under their idempotency key.
+    /// Events that had already been published under the same idempotency key.
     pub events_repeated: AtomicU64,
     pub events_refused: AtomicU64,
-    /// Events told to followers, each time.
+    /// Events sent to followers, counted once per delivery.
     pub events_followed: AtomicU64,
-    /// Streams on which events are published, open now.
+    /// Open streams that publish events.
     pub event_streams: AtomicU64,
-    /// Streams on which events are followed, open now.
+    /// Open streams that follow events.
     pub followers: AtomicU64,
 }
 

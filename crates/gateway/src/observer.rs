@@ -1,5 +1,5 @@
-//! Watches the log for all streams and uploads of a gateway, so that each is woken for what concerns it only: most entries
-//! change no account, add no event and leave the primary where it is.
+//! Watches the log on behalf of all streams and uploads, so that each is woken only by relevant changes. Most log entries change no
+//! account, add no event and do not move the primary role.
 
 use std::sync::Arc;
 
@@ -12,7 +12,7 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 
 use flotilla_partners::{Standby, settings_digest};
 
-/// Changes for which streams and uploads wait. Receivers hold the latest value: a late reader misses only older ones.
+/// Changes that streams and uploads wait for. Receivers hold the latest value, so a slow reader skips only outdated ones.
 #[derive(Clone)]
 pub(crate) struct Observed {
     /// The digest of all accounts and groups.
@@ -21,9 +21,9 @@ pub(crate) struct Observed {
     pub(crate) uploads: watch::Receiver<u64>,
     /// The newest event of the journal.
     pub(crate) journal: watch::Receiver<EventId>,
-    /// Whether this node only stands by.
+    /// Whether this node is on standby.
     pub(crate) standby: watch::Receiver<bool>,
-    /// The task ends with the last holder.
+    /// Stops the task when the last clone is dropped.
     _task: Arc<DropGuard>,
 }
 
@@ -34,7 +34,7 @@ struct Senders {
     standby: watch::Sender<bool>,
 }
 
-/// Starts the task; it ends with the log or when nobody holds what it observes.
+/// Starts the task, which ends when the log closes or the last [`Observed`] is dropped.
 pub(crate) fn observe(log: &Arc<dyn ReplicatedLog>, standby: &Standby, loops: &Loops) -> Observed {
     let state = log.view().state;
     let (accounts_sender, accounts) = watch::channel(settings_digest(&state));
@@ -54,7 +54,7 @@ pub(crate) fn observe(log: &Arc<dyn ReplicatedLog>, standby: &Standby, loops: &L
     let observing = loops.keep("gateway-observer", move || {
         let (log, standby, senders) = (Arc::clone(&log), Arc::clone(&stands_by), Arc::clone(&senders));
         async move {
-            // Before the look, so that nothing falls between.
+            // Subscribe before reading the state, so that no change is missed.
             let mut changes = log.changes();
             senders.look(&log.view().state, standby().is_some());
             while changes.next().await.is_some() {
@@ -84,7 +84,7 @@ impl Senders {
     }
 }
 
-/// The newest event that the journal has or had.
+/// The newest event ever added to the journal.
 pub(crate) fn newest(state: &State) -> EventId {
     state.journal.newest().unwrap_or(state.journal_lost())
 }

@@ -1,4 +1,4 @@
-//! Problems as documents (RFC 9457).
+//! Problem details documents (RFC 9457).
 
 use actix_web::HttpResponse;
 use actix_web::http::header;
@@ -17,7 +17,7 @@ struct Document<'a> {
     mend: &'a str,
 }
 
-/// An error among other answers.
+/// The short form of an error, used within a list of results.
 #[derive(Serialize)]
 struct Short<'a> {
     error: ShortError<'a>,
@@ -33,7 +33,7 @@ struct ShortError<'a> {
     retry_after_s: Option<u64>,
 }
 
-/// `{"error":{...}}` on one line, among other answers.
+/// Writes `{"error":{...}}` on one line, as one result among others.
 pub(crate) fn write_short(problem: &Problem, out: &mut Vec<u8>) {
     let error = ShortError {
         code: problem.code().code,
@@ -41,7 +41,7 @@ pub(crate) fn write_short(problem: &Problem, out: &mut Vec<u8>) {
         field: problem.field_name(),
         retry_after_s: problem.seconds_to_retry(),
     };
-    // Texts and numbers always serialise, and a vector takes all.
+    // Strings and numbers always serialise, and writing to a vector cannot fail.
     let _ = serde_json::to_writer(out, &Short { error });
 }
 

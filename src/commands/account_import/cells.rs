@@ -1,16 +1,16 @@
-//! The rows of a CSV file as text, without the empty ones.
+//! Reads the non-empty rows of a CSV file as text.
 
 /// One row; a cell may contain line breaks.
 pub(super) struct Row<'a> {
     pub(super) line: u64,
-    /// With the blanks at their ends.
+    /// The cells, not trimmed.
     pub(super) cells: Vec<String>,
     written: &'a str,
     separator: char,
 }
 
 impl Row<'_> {
-    /// Whether the file has the cell in quotes that end where the cell ends. The CSV library does not tell, and accepts quotes that never end.
+    /// Whether the cell is properly quoted in the file. The CSV library does not report this, and accepts unterminated quotes.
     pub(super) fn is_quoted(&self, cell: &str) -> bool {
         let quoted = format!("\"{}\"", cell.replace('"', "\"\""));
         let ends_cell = |rest: &str| rest.is_empty() || rest.starts_with([self.separator, '\r', '\n']);
@@ -18,7 +18,7 @@ impl Row<'_> {
     }
 }
 
-/// Commas, semicolons or tabs, whatever the header has most of: spreadsheets of some countries write semicolons.
+/// Picks comma, semicolon or tab, whichever is most frequent in the header. Spreadsheets in some locales write semicolons.
 fn separator(text: &str) -> u8 {
     let header = text.lines().find(|line| line.contains(char::is_alphanumeric)).unwrap_or_default();
     let count = |separator: &u8| header.bytes().filter(|byte| byte == separator).count();
@@ -26,7 +26,7 @@ fn separator(text: &str) -> u8 {
 }
 
 pub(super) fn rows(text: &str) -> Result<Vec<Row<'_>>, String> {
-    // Excel writes the separator into a line of its own.
+    // Excel declares the separator on a line of its own.
     let (text, lines_before) = match text.split_once('\n') {
         Some((first, rest)) if first.trim().trim_matches('"').to_lowercase().starts_with("sep=") => (rest, 1),
         _ => (text, 0),
@@ -46,7 +46,7 @@ pub(super) fn rows(text: &str) -> Result<Vec<Row<'_>>, String> {
         let row = Row { line, cells: record.iter().map(str::to_owned).collect(), written, separator: separator.into() };
         if row.cells.iter().any(|cell| cell.contains('\n') && !row.is_quoted(cell)) {
             return Err(format!(
-                "line {line}: the quotes of a cell do not end, so it would swallow the following lines"
+                "line {line}: a cell has an unclosed quote, so it would swallow the following lines"
             ));
         }
         if row.cells.iter().any(|cell| !cell.trim().is_empty()) {

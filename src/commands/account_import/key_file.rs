@@ -1,10 +1,10 @@
-//! Partners in an `authorized_keys`: the comment behind a key says whose it is.
+//! Reads partners from an `authorized_keys` file. The comment after each key names its owner.
 
 use flotilla_ssh_keys::{LineError, parse_authorized_keys};
 
 use super::records::Record;
 
-/// Whether the text has a key in its first line that says something.
+/// Whether the first significant line of the text holds a key.
 pub(super) fn is_one(text: &str) -> bool {
     let first = text.lines().map(str::trim).find(|line| !line.is_empty() && !line.starts_with('#'));
     let key = first.and_then(|line| parse_authorized_keys(line).pop());
@@ -26,7 +26,7 @@ pub(super) fn partners(text: &str) -> (Vec<Record>, Vec<String>) {
         // Clients write `ann@desk`.
         let name = key.key.comment.split('@').next().unwrap_or_default().trim();
         if name.is_empty() {
-            problems.push(format!("{place}: no name stands behind the key"));
+            problems.push(format!("{place}: no name follows the key"));
             continue;
         }
         match records.iter_mut().find(|record| record.name == name) {
@@ -44,7 +44,7 @@ mod tests {
     const KEY: &str = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAILM+rvN+ot98qgEN796jTiQfZfG1KaT0PtFDJ/XFSqti";
 
     #[test]
-    fn keys_belong_to_whom_their_comments_name() {
+    fn keys_are_assigned_to_the_account_named_in_their_comment() {
         let text = format!("# partners\n{KEY} ann@desk\nfrom=\"10.0.0.0/8\" {KEY} bob\n{KEY} ann\n");
         let records = read(&text).unwrap();
         let found: Vec<_> = records.iter().map(|record| (record.name.as_str(), record.public_keys.len())).collect();

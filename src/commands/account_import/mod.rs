@@ -5,7 +5,7 @@
 //! | `records` | the accounts of a file, whatever its format |
 //! | `spreadsheet`, `cells` | CSV: its columns, and its rows as text |
 //! | `sftpgo`, `key_file` | the formats of other servers |
-//! | `report` | the answer |
+//! | `report` | the output |
 
 mod cells;
 mod key_file;
@@ -33,17 +33,17 @@ use crate::output::{Format, answer};
 use crate::progress::Progress;
 use crate::saved_text::read_text;
 
-/// Some ten thousand partners with their keys.
+/// Enough for tens of thousands of partners with their keys.
 const TEXT_MAX_BYTES: u64 = 32 << 20;
 
 #[derive(Debug, Args)]
 pub(crate) struct AccountImportArguments {
     #[command(flatten)]
     pub(crate) connection: ConnectionArguments,
-    /// CSV file with the column name and others (see the manual), the JSON backup of an `SFTPGo` server, or an `authorized_keys` whose
-    /// comments name the partners; `-` reads standard input.
+    /// CSV file with a name column and optional others (see the manual), the JSON backup of an `SFTPGo` server, or an `authorized_keys`
+    /// file whose comments name the partners; `-` reads standard input.
     pub(crate) file: PathBuf,
-    /// Make every check of the import and show the limits that each account would have, but create nothing.
+    /// Run all checks and show the limits that each account would have, but create nothing.
     #[arg(long)]
     pub(crate) dry_run: bool,
 }
@@ -100,11 +100,11 @@ async fn check(client: &Client, plan: &AccountImport) -> Result<Vec<ImportedAcco
         _ => {}
     }
     let planned = call(planned)?;
-    ensure!(planned.len() == plan.accounts.len(), "nothing was imported: the node's answer lacks accounts");
+    ensure!(planned.len() == plan.accounts.len(), "nothing was imported: accounts are missing from the node's response");
     Ok(planned)
 }
 
-/// The inner error leaves open whether the accounts exist, so their passwords must still be shown.
+/// After the inner error it is unknown whether the accounts exist, so their passwords must still be shown.
 async fn create(
     client: &Client,
     mut accounts: Vec<AccountToImport>,

@@ -1,4 +1,4 @@
-//! Accounts in a file, checked as a whole before one of them is created.
+//! The accounts in a file. All are validated before any is created.
 
 use std::collections::BTreeSet;
 
@@ -11,11 +11,11 @@ use super::{key_file, sftpgo, spreadsheet};
 
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Record {
-    /// Where the record stands in the file, for messages.
+    /// The record's location in the file, for messages.
     pub(super) place: String,
     pub(super) name: String,
     pub(super) change: AccountChange,
-    /// Lines of an `authorized_keys`.
+    /// Lines in `authorized_keys` format.
     pub(super) public_keys: Vec<String>,
     /// Properties that have no counterpart.
     pub(super) remarks: Vec<String>,
@@ -27,7 +27,7 @@ impl Record {
     }
 }
 
-/// All records, or all problems.
+/// Returns either all records or all problems.
 pub(super) fn read(text: &str) -> Result<Vec<Record>, Vec<String>> {
     let (mut records, mut problems) = if text.trim_start().starts_with('{') {
         sftpgo::users(text)
@@ -39,7 +39,7 @@ pub(super) fn read(text: &str) -> Result<Vec<Record>, Vec<String>> {
     let mut names = BTreeSet::new();
     for record in &mut records {
         if !names.insert(record.name.to_lowercase()) {
-            problems.push(format!("{}: the name {:?} is in the file twice", record.place, record.name));
+            problems.push(format!("{}: the name {:?} appears twice in the file", record.place, record.name));
         }
         check(record, &mut problems);
     }
@@ -76,7 +76,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn hashes_of_unknown_kinds_give_way_to_a_new_password() {
+    fn an_unsupported_hash_is_replaced_by_a_new_password() {
         let records = read("name,password_hash\nann,$1$saltsalt$abc\nbob,$2y$04$abcdefghijklmnopqrstuujydOTSfIH/d5oUHpsygqV5X9xJLQc6e\n").unwrap();
         assert_eq!(records[0].change.password_hash, None);
         assert!(records[0].remarks[0].contains("send the partner the new password"));

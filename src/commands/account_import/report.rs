@@ -1,4 +1,4 @@
-//! The answer of an import, and of its dry run.
+//! The output of an import or its dry run.
 
 use flotilla_client::api::{AccessView, ImportResult, ImportedAccount, LoginState};
 use serde::Serialize;
@@ -13,7 +13,7 @@ const WOULD_BE_CREATED: &str = "would be created";
 pub(super) struct Imported {
     name: String,
     result: &'static str,
-    /// Only if it was created here; shown once.
+    /// Set only if the password was generated here; shown once.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) password: Option<String>,
     ssh_keys: u64,
@@ -87,7 +87,7 @@ pub(super) fn list(rows: &[Imported]) -> String {
     table(["account", "result", "password (shown once)", "SSH keys", "remarks"], rows.iter().map(line))
 }
 
-/// The limits follow the table, which would shorten them on a terminal.
+/// Prints the limits below the table, because the table would truncate them on a terminal.
 pub(super) fn with_limits(rows: &[Imported]) -> String {
     let limits: Vec<_> = rows.iter().map(|row| format!("  {}: {}", row.name, row.limits())).collect();
     format!("{}\nlimits, including those of groups:\n{}", list(rows), limits.join("\n"))

@@ -56,7 +56,7 @@ struct Group {
 struct Filters {
     allowed_ip: Option<Vec<String>>,
     denied_ip: Option<Vec<String>>,
-    /// Some of SSH, FTP, DAV and HTTP.
+    /// Any of SSH, FTP, DAV and HTTP.
     denied_protocols: Option<Vec<String>>,
     denied_login_methods: Option<Vec<String>>,
     file_patterns: Option<Vec<IgnoredAny>>,
@@ -75,7 +75,7 @@ impl Filters {
         self.denied_login_methods.iter().flatten().any(|denied| denied == method)
     }
 
-    /// Limits on access that have no counterpart. Without them the account would be more open than it was.
+    /// Access restrictions that Flotilla has no equivalent for. Dropping them would give the account more access than before.
     fn lost_limits(&self) -> Vec<&'static str> {
         let is_known = |name: &String| ["SSH", "FTP", "DAV", "HTTP"].contains(&name.as_str());
         let denies_other = self.denies("publickey") || (self.denies("password-over-SSH") && !self.denies("password"));
@@ -94,7 +94,7 @@ impl Filters {
 pub(super) fn users(text: &str) -> (Vec<Record>, Vec<String>) {
     let refusal = |user: &User| {
         let lost = user.filters.lost_limits().join(", ");
-        let advice = "remove that from the file, and limit the account in another way";
+        let advice = "remove that from the file, and restrict the account in another way";
         (!lost.is_empty()).then(|| format!("user {}: Flotilla cannot enforce {lost}: {advice}", user.username))
     };
     match serde_json::from_str::<Backup>(text) {
@@ -128,7 +128,7 @@ fn record(user: User) -> Record {
         ),
         (is_set(user.virtual_folders.as_ref()), "virtual folders"),
         (user.upload_bandwidth > 0 || user.download_bandwidth > 0, "bandwidth"),
-        (user.filters.max_upload_file_size > 0, "the largest size of a file"),
+        (user.filters.max_upload_file_size > 0, "the maximum file size"),
         (
             denied.iter().filter(|name| ["HTTP", "DAV"].contains(&name.as_str())).count() == 1,
             "the difference between HTTP and WebDAV",
@@ -160,7 +160,7 @@ fn record(user: User) -> Record {
     }
 }
 
-/// Those of the three encrypted protocols that are not denied.
+/// The encrypted protocols, out of the three, that are not denied.
 fn protocols(denied: &[String]) -> Vec<Protocol> {
     let is_denied = |name: &str| denied.iter().any(|other| other == name);
     let ours = [
@@ -171,7 +171,7 @@ fn protocols(denied: &[String]) -> Vec<Protocol> {
     ours.iter().filter(|(_, is_denied)| !is_denied).map(|(protocol, _)| *protocol).collect()
 }
 
-/// `None`: everything is allowed. What has no counterpart, such as changes of owners, does not exist here.
+/// `None` means that everything is allowed. Permissions for operations that Flotilla lacks, such as changing owners, are ignored.
 fn rights(permissions: BTreeMap<String, Vec<String>>) -> Option<Vec<FolderRightsView>> {
     let right = |permission: &str| match permission {
         "list" => Some(Right::List),
@@ -197,7 +197,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn users_keep_what_has_a_counterpart() {
+    fn users_keep_the_settings_that_have_an_equivalent() {
         let backup = r#"{"version": 17, "users": [
             {"id": 1, "status": 1, "username": "ann", "password": "$2y$04$abcdefghijklmnopqrstuujydOTSfIH/d5oUHpsygqV5X9xJLQc6e", "quota_size": 1000, "quota_files": 0,
              "permissions": {"/": ["*"]}, "home_dir": "/srv/ann",

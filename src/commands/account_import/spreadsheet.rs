@@ -1,4 +1,4 @@
-//! Accounts in a table, as spreadsheets save it.
+//! Reads accounts from a CSV table as saved by a spreadsheet.
 
 use flotilla_client::api::{AccountChange, FolderRightsView};
 use flotilla_config::parse_size;
@@ -28,7 +28,7 @@ const COLUMNS: [&str; 15] = [
 const LISTS: [&str; 4] = ["groups", "networks", "protocols", "rights"];
 /// Columns that accept any text.
 const TEXTS: [&str; 4] = ["password", "password_hash", "contact", "notes"];
-/// Names that spreadsheets give to a last row of sums.
+/// Names that spreadsheets give to a final totals row.
 const SUMS: [&str; 5] = ["total", "totals", "sum", "summe", "gesamt"];
 
 pub(super) fn rows(text: &str) -> (Vec<Record>, Vec<String>) {
@@ -54,7 +54,7 @@ pub(super) fn rows(text: &str) -> (Vec<Record>, Vec<String>) {
     if let [_, .., last] = records.as_slice()
         && is_sum(last)
     {
-        problems.push(format!("{}: {:?} looks like a row of sums: remove it, or move it up", last.place, last.name));
+        problems.push(format!("{}: {:?} looks like a totals row: remove it, or move it up", last.place, last.name));
     }
     (records, problems)
 }
@@ -65,7 +65,7 @@ fn header_problems(header: &[String], line: u64) -> Vec<String> {
         if !COLUMNS.contains(&name.as_str()) {
             problems.push(format!("line {line}: the column {name:?} is unknown: use {}", COLUMNS.join(", ")));
         } else if header[..index].contains(name) {
-            problems.push(format!("line {line}: the column {name:?} is there twice: merge them"));
+            problems.push(format!("line {line}: the column {name:?} appears twice: merge the two"));
         }
     }
     if !header.iter().any(|name| name == "name") {
@@ -79,7 +79,7 @@ fn check_shape(header: &[String], row: &Row<'_>) -> Result<(), String> {
     const ADVICE: &str = "put a value that contains the separator in double quotes";
     let (cells, columns) = (&row.cells, header.len());
     if cells.iter().zip(header).all(|(cell, name)| cell.trim().eq_ignore_ascii_case(name)) {
-        return Err("the row repeats the names of the columns: remove it".to_owned());
+        return Err("the row repeats the column names: remove it".to_owned());
     }
     let is_filled = |index: &usize| !cells[*index].trim().is_empty();
     if let Some(index) =
@@ -89,12 +89,12 @@ fn check_shape(header: &[String], row: &Row<'_>) -> Result<(), String> {
     }
     let is_of = |index: usize, kinds: [&str; 4]| kinds.contains(&header[index].as_str()) && is_filled(&index);
     let is_short = header.iter().skip(cells.len()).any(|name| !name.is_empty());
-    // The second half of a list would pass for a text, and push an empty cell out at the end.
+    // The second half of an unquoted list would be read as the text column, and push an empty cell off the end.
     let may_be_shifted =
         cells.len() > columns && (1..columns).any(|index| is_of(index - 1, LISTS) && is_of(index, TEXTS));
     if is_short || may_be_shifted {
         return Err(format!(
-            "the row has {} cells for {columns} columns: give each column one, and {ADVICE}",
+            "the row has {} cells for {columns} columns: give each column one cell, and {ADVICE}",
             cells.len()
         ));
     }
@@ -113,7 +113,7 @@ fn yes_or_no(text: &str) -> Result<bool, String> {
     match text.to_lowercase().as_str() {
         "yes" | "true" | "1" | "enabled" => Ok(true),
         "no" | "false" | "0" | "disabled" => Ok(false),
-        _ => Err("write yes or no".to_owned()),
+        _ => Err("expected yes or no".to_owned()),
     }
 }
 
@@ -126,7 +126,7 @@ fn record(place: String, header: &[String], row: &Row<'_>) -> Result<Record, Vec
     let password = match cell("password").filter(|cell| !cell.trim().is_empty() && cell.trim() != *cell) {
         Some(cell) if row.is_quoted(cell) => Some(cell.to_owned()),
         Some(cell) => {
-            remarks.push("blanks around the password were removed: quote it to keep them".to_owned());
+            remarks.push("spaces around the password were removed: quote it to keep them".to_owned());
             Some(cell.trim().to_owned())
         }
         None => text("password"),
@@ -160,7 +160,7 @@ fn record(place: String, header: &[String], row: &Row<'_>) -> Result<Record, Vec
     Ok(Record { name: text("name").unwrap_or_default(), change, public_keys, remarks, place })
 }
 
-/// Cells of a row, and what is wrong with them.
+/// The cells of a row, and the problems found in them.
 struct Checked<'c, V> {
     value: &'c V,
     place: &'c str,
@@ -196,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn a_repeated_header_is_no_account() {
+    fn a_repeated_header_is_not_read_as_an_account() {
         let (records, problems) = super::rows("name,enabled\nann,yes\nName,enabled\n");
         assert_eq!((records.len(), problems.len()), (1, 1), "{problems:?}");
     }
@@ -214,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn a_table_may_say_all_that_an_account_can_have() {
+    fn a_table_can_set_every_account_setting() {
         let text = "name;contact;groups;expires;networks;protocols;rights\n\
             ann;Ann Lee;banks edi;2027-12-31T00:00:00Z;10.0.0.0/8, 192.0.2.7;sftp;\"in=upload-only;/out=list,read\"\n";
         let records = read(text).unwrap();
@@ -263,7 +263,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_quoted_password_keeps_its_blanks() {
+    fn only_a_quoted_password_keeps_its_spaces() {
         let records = read("name,password\nann,\" a \"\"long\"\" one \"\nbob, a long one\n").unwrap();
         assert_eq!(records[0].change.password.as_deref(), Some(" a \"long\" one "));
         assert_eq!((records[1].change.password.as_deref(), records[1].remarks.len()), (Some("a long one"), 1));

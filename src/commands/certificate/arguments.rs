@@ -8,13 +8,13 @@ use crate::cli::{ConnectionArguments, Lifetime, StorePlace};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum CertificateCommand {
-    /// Have the internal CA of a node issue a certificate.
+    /// Issue a certificate from a node's internal CA.
     Generate {
         #[command(flatten)]
         place: StorePlace,
         #[command(flatten)]
         alias: AliasArgument,
-        /// For all nodes, which get it by `cert export` and `cert import`: it names no node.
+        /// Issue a certificate that is not bound to a node. Distribute it with `cert export` and `cert import`.
         #[arg(long)]
         shared: bool,
         #[command(flatten)]
@@ -22,7 +22,7 @@ pub(crate) enum CertificateCommand {
         /// How long it is valid: 397d, 12h, 30m, 90s.
         #[arg(long)]
         lifetime: Option<Lifetime>,
-        /// Takes the place of one with this alias.
+        /// Replace an existing certificate with this alias.
         #[arg(long)]
         replace: bool,
     },
@@ -38,24 +38,24 @@ pub(crate) enum CertificateCommand {
         #[command(flatten)]
         alias: AliasArgument,
     },
-    /// Write a certificate with its chain and key to a file, under a password.
+    /// Write a certificate with its chain and key to a password-protected file.
     Export {
         #[command(flatten)]
         place: StorePlace,
         #[command(flatten)]
         alias: AliasArgument,
-        /// File to write; it must not be there yet.
+        /// File to write; it must not exist yet.
         #[arg(long)]
         out: PathBuf,
         #[arg(long, value_enum, default_value_t)]
         format: FileFormat,
         #[command(flatten)]
         password: PasswordArguments,
-        /// With --format pem: leave the private key readable for everyone who gets the file.
+        /// With --format pem: leave the private key unencrypted, readable by anyone who gets the file.
         #[arg(long, conflicts_with = "file_password")]
         no_password: bool,
     },
-    /// Take a certificate with its key into a node, from PKCS#12 or PEM.
+    /// Import a certificate and its key into a node, from PKCS#12 or PEM.
     Import {
         #[command(flatten)]
         place: StorePlace,
@@ -69,18 +69,18 @@ pub(crate) enum CertificateCommand {
         /// The file is PEM with a key that is not encrypted, or PKCS#12 with an empty password.
         #[arg(long, conflicts_with = "file_password")]
         no_password: bool,
-        /// Takes the place of one with this alias.
+        /// Replace an existing certificate with this alias.
         #[arg(long)]
         replace: bool,
     },
-    /// Renew a certificate of an internal CA: the same names and lifetime, a new key.
+    /// Renew a certificate from an internal CA, with the same names and lifetime and a new key.
     Renew {
         #[command(flatten)]
         place: StorePlace,
         #[command(flatten)]
         alias: AliasArgument,
     },
-    /// Refuse a certificate on all nodes, within a second, also on connections that are up.
+    /// Revoke a certificate on all nodes. Takes effect within a second, even on open connections.
     Revoke {
         #[command(flatten)]
         place: StorePlace,
@@ -90,10 +90,10 @@ pub(crate) enum CertificateCommand {
         /// Alias of the certificate, on the node named by --node.
         #[arg(long)]
         alias: Option<String>,
-        /// For the record.
+        /// The reason to record.
         #[arg(long, default_value = "")]
         reason: String,
-        /// Although a node shows it: the node is cut off until it has another one.
+        /// Revoke even if a node uses the certificate. The node is disconnected until it has another one.
         #[arg(long)]
         force: bool,
     },
@@ -120,11 +120,11 @@ pub(crate) enum CertificateCommand {
         /// File to write instead of standard output.
         #[arg(long)]
         out: Option<PathBuf>,
-        /// Give up a request that waits for its reply, and its key.
+        /// Cancel a pending request and delete its key.
         #[arg(long, conflicts_with_all = ["out", "common_name", "san"])]
         cancel: bool,
     },
-    /// Show the requests of a node that wait for their reply.
+    /// Show a node's pending certificate requests.
     Requests {
         #[command(flatten)]
         place: StorePlace,
@@ -153,23 +153,23 @@ pub(crate) struct SubjectArguments {
     /// Common name. [default: the name of the node, or of the cluster for a shared one]
     #[arg(long)]
     pub(crate) common_name: Option<String>,
-    /// DNS name or address that it stands for, in place of the default; may be repeated. [default: those of the node, or of all nodes for a
+    /// DNS name or address for the certificate, replacing the default; may be repeated. [default: those of the node, or of all nodes for a
     /// shared one]
     #[arg(long)]
     pub(crate) san: Vec<String>,
-    /// Kind of key: ecdsa-p256, ecdsa-p384, ed25519, rsa-2048, rsa-3072, rsa-4096.
+    /// Key type: ecdsa-p256, ecdsa-p384, ed25519, rsa-2048, rsa-3072, rsa-4096.
     #[arg(long, default_value = "ecdsa-p256")]
     pub(crate) key: flotilla_pki::KeyAlgorithm,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct PasswordArguments {
-    /// File whose first line is the password of the certificate's file; without it it is read from standard input.
+    /// File whose first line is the password of the certificate file. Without this option, the password is read from standard input.
     #[arg(long)]
     pub(crate) file_password: Option<PathBuf>,
 }
 
-/// Forms of a certificate with its key.
+/// File formats for a certificate with its key.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, ValueEnum)]
 pub(crate) enum FileFormat {
     /// PKCS#12 with AES-256 and SHA-256.

@@ -1,4 +1,4 @@
-//! Files with keys: read within bounds, written for their owner alone.
+//! Key files: read with a size limit, and written so that only their owner can read them.
 
 use std::fs::File;
 use std::io::{Read, Write};
@@ -15,7 +15,7 @@ use crate::output::remark;
 use crate::saved_text::read_text;
 use crate::standard_input::read_line;
 
-/// More than is read of any of them, so that a file that was cut here is refused as too large.
+/// One byte above the largest accepted size, so that a file truncated here is refused as too large.
 const FILE_MAX_BYTES: u64 = CERTIFICATES_MAX_BYTES as u64 + 1;
 
 pub(in crate::commands) fn read_file(file: &Path) -> Result<Hidden> {
@@ -29,17 +29,17 @@ pub(in crate::commands) fn read_file(file: &Path) -> Result<Hidden> {
     Ok(Hidden::new(bytes.to_vec()))
 }
 
-/// Makes a file that its owner alone can read; one that is there is not touched.
+/// Creates a file that only its owner can read. Never overwrites an existing file.
 pub(super) fn write_new(file: &Path, bytes: &[u8]) -> Result<()> {
     let made = File::options().write(true).create_new(true).mode(0o600).open(file);
-    let mut written = made.with_context(|| format!("cannot make {}", file.display()))?;
+    let mut written = made.with_context(|| format!("cannot create {}", file.display()))?;
     written
         .write_all(bytes)
         .and_then(|()| written.sync_all())
         .with_context(|| format!("cannot write {}", file.display()))
 }
 
-/// The password of a certificate's file; never an argument, which other users of the host could read.
+/// Reads the password of a certificate file. It is never an argument, since other users of the host could see that.
 pub(super) fn password(arguments: &PasswordArguments) -> Result<Password> {
     let Some(file) = &arguments.file_password else {
         return Ok(Password::new(read_line("the password of the certificate's file")?));
@@ -53,9 +53,9 @@ pub(super) fn password(arguments: &PasswordArguments) -> Result<Password> {
 pub(super) fn password_in(file: &Path) -> Result<Password> {
     let text = read_text(file, FILE_MAX_BYTES)?;
     let first = text.lines().next().unwrap_or_default();
-    // The file that it opens may have been made with them.
+    // Keep surrounding spaces, since the certificate file may have been encrypted with them.
     if first.trim() != first {
-        remark(&format!("the password in {} begins or ends with a blank, which counts", file.display()));
+        remark(&format!("the password in {} begins or ends with a space, which counts as part of it", file.display()));
     }
     Ok(Password::new(first))
 }

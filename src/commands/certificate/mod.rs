@@ -68,7 +68,7 @@ pub(super) async fn run(command: CertificateCommand, format: Format) -> Result<(
         }
         C::Csr { place, alias, cancel: true, .. } => {
             Target::of(&place)?.delete_request(&alias.alias).await?;
-            let given_up = |_: &_| format!("the request for {} is given up", alias.alias);
+            let given_up = |_: &_| format!("the request for {} was cancelled", alias.alias);
             answer(format, &json!({ "cancelled": alias.alias }), given_up)
         }
         C::Csr { place, alias, subject, out, cancel: false } => {
@@ -92,7 +92,7 @@ fn show(what: &str, view: &CertificateView, format: Format) -> Result<()> {
 async fn export_to(target: &Target, alias: &str, export: ExportCertificate, out: &Path, format: Format) -> Result<()> {
     let exported = target.export(alias, export).await?;
     files::write_new(out, exported.file.bytes())?;
-    // The file alone has the key: what is printed goes to logs.
+    // Only the file gets the key, because printed output ends up in logs.
     let told = ExportedCertificate { file: Default::default(), ..exported };
     answer(format, &told, |told| format!("{} (SHA-256 {}) written to {}", told.alias, told.fingerprint, out.display()))
 }
@@ -104,7 +104,7 @@ fn export_of(form: FileFormat, password: &PasswordArguments, no_password: bool) 
         FileFormat::Pem => ExportFormat::Pem,
     };
     if no_password && form != FileFormat::Pem {
-        return Err(coded(USAGE, "PKCS#12 needs a password; only --format pem goes without one"));
+        return Err(coded(USAGE, "PKCS#12 needs a password; only --format pem works without one"));
     }
     let password = if no_password { None } else { Some(files::password(password)?) };
     Ok(ExportCertificate { format, password })
@@ -124,7 +124,7 @@ fn import_password(
         return files::password_in(file).map(Some);
     }
     if file == Path::new("-") {
-        let both = "the file comes from standard input: name the file of its password with --file-password";
+        let both = "the file is read from standard input, so give its password with --file-password";
         return Err(coded(USAGE, both));
     }
     files::password(password).map(Some)
@@ -140,7 +140,7 @@ async fn request_to(target: &Target, request: RequestCertificate, out: Option<&P
     answer(format, &view, |view| format!("the request for {} is in {}", view.alias, out.display()))
 }
 
-/// Beside the answer, which may be a file.
+/// Prints to standard error, because standard output may be redirected to a file.
 #[expect(clippy::print_stderr, reason = "for a person at a terminal")]
 fn warn(text: &str) {
     eprintln!("warning: {text}");

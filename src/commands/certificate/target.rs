@@ -1,4 +1,4 @@
-//! Where certificates are: on the nodes of a cluster, or in the folder of a node that does not run. Both are asked alike.
+//! One interface to both certificate locations: the nodes of a cluster, and the folder of a stopped node.
 
 use anyhow::Result;
 use flotilla_admin::nodes::{NodeProblem, PkiAnswer, PkiRequest};
@@ -16,11 +16,11 @@ use crate::exit::{CHECK_FAILED, coded};
 
 pub(in crate::commands) enum Target {
     Folder(FolderPki),
-    /// The cluster, and the node that is meant, if one is named.
+    /// The cluster, and the selected node, if any.
     Cluster(Client, Option<NodeId>),
 }
 
-/// A refusal, with what to do.
+/// Turns a refusal into an error that includes the remedy.
 fn refused(problem: NodeProblem) -> anyhow::Error {
     match &problem.mend {
         Some(mend) => coded(CHECK_FAILED, format!("{}: {mend}", problem.detail)),
@@ -29,7 +29,7 @@ fn refused(problem: NodeProblem) -> anyhow::Error {
 }
 
 fn strange() -> anyhow::Error {
-    anyhow::anyhow!("the store answered something else")
+    anyhow::anyhow!("unexpected response from the store")
 }
 
 fn ask(folder: &FolderPki, request: PkiRequest) -> Result<PkiAnswer> {
@@ -49,7 +49,7 @@ fn ask_authority(folder: &FolderPki, request: PkiRequest) -> Result<AuthorityVie
     found.ok_or_else(strange)
 }
 
-/// The node that is meant: the one that answers, if none is named.
+/// The selected node, or the responding node if none is selected.
 async fn node_of(client: &Client, node: Option<NodeId>) -> Result<NodeId> {
     match node {
         Some(node) => Ok(node),
@@ -61,13 +61,13 @@ impl Target {
     pub(in crate::commands) fn of(place: &StorePlace) -> Result<Self> {
         match &place.dir {
             Some(dir) => Ok(Self::Folder(FolderPki::open(dir).map_err(|error| coded(CHECK_FAILED, error))?)),
-            // The keys that are meant are those of the node that is asked, unless one is named.
+            // Unless a node is named, use the keys of the node that we connect to.
             None if place.node.is_none() => Ok(Self::Cluster(connect_to_this_node(&place.connection)?, None)),
             None => Self::of_all(place),
         }
     }
 
-    /// For what is the same whichever node answers.
+    /// For requests whose result is the same on every node.
     pub(in crate::commands) fn of_all(place: &StorePlace) -> Result<Self> {
         match &place.dir {
             Some(_) => Self::of(place),
@@ -214,7 +214,7 @@ impl Target {
         }
     }
 
-    /// The internal CA of the node that is meant.
+    /// The internal CA of the selected node.
     pub(in crate::commands) async fn own_authority(&self) -> Result<Option<AuthorityView>> {
         let node = match self {
             Self::Folder(_) => None,

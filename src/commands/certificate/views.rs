@@ -1,4 +1,4 @@
-//! Certificates for people.
+//! Human-readable output for certificates.
 
 use flotilla_client::api::{CertificateView, RequestView, RevocationView};
 use flotilla_config::parameters::TlsPort;
@@ -64,7 +64,7 @@ pub(super) fn revocations(rows: &[RevocationView]) -> String {
 
 pub(super) fn requests(rows: &[RequestView]) -> String {
     if rows.is_empty() {
-        return "no request waits for its reply".to_owned();
+        return "no pending requests".to_owned();
     }
     let one = |view: &RequestView| {
         let (node, alias, names) = (or_dash(view.node), &view.alias, list(&view.names));

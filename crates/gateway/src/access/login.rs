@@ -1,4 +1,4 @@
-//! The account of a request: by its session, or by name and password.
+//! Authenticates a request by its session or by name and password.
 
 use actix_web::http::header;
 use flotilla_credentials::{BasicCredentials, parse_basic};
@@ -11,7 +11,7 @@ use crate::context::Context;
 use crate::request::head::Head;
 use crate::webdav::named_locks;
 
-/// The partner who has sent the request.
+/// Identifies the partner who sent the request.
 pub(crate) async fn authenticate(context: &Context, head: Head<'_>) -> Result<Caller, Problem> {
     if !head.headers.contains_key(header::AUTHORIZATION)
         && let Some(session) = Session::of(context, head).await
@@ -20,11 +20,11 @@ pub(crate) async fn authenticate(context: &Context, head: Head<'_>) -> Result<Ca
         return Ok(session.caller.holding(named_locks(head)));
     }
     let credentials = credentials(context, head).map_err(|problem| {
-        // A page's script, whose session is over: the browser is not to ask for a password by itself.
+        // The request comes from a page's script whose session has ended. The browser must not prompt for a password.
         if head.headers.contains_key(CSRF_HEADER) { problem.without(header::WWW_AUTHENTICATE) } else { problem }
     })?;
     let (account, state) = check_password(context, &credentials, head.client()).await?;
-    // Requests of programs have no place for a code.
+    // API requests cannot carry a one-time code.
     if state.asks_for_code(&account, Protocol::Https) {
         context.activity.refused(&account, head.client(), "a one-time code is needed");
         return Err(Problem::new(&codes::CODE_NEEDED, "name and password alone are not enough for this account"));
@@ -38,7 +38,7 @@ pub(crate) async fn authenticate(context: &Context, head: Head<'_>) -> Result<Ca
 fn credentials(context: &Context, head: Head<'_>) -> Result<BasicCredentials, Problem> {
     let value = head.headers.get(header::AUTHORIZATION).ok_or_else(refused)?;
     value.to_str().ok().and_then(parse_basic).ok_or_else(|| {
-        // A scheme alone is how Microsoft Office asks for the challenge.
+        // Microsoft Office sends just the scheme to request the challenge.
         if value.as_bytes().contains(&b' ') {
             context.activity.refused_as(None, head.client(), "the credentials are not valid HTTP Basic", None);
         }

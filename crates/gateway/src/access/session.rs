@@ -1,4 +1,4 @@
-//! Partners who are logged in with a browser: the cookie on a request, and the row that it belongs to.
+//! Browser sessions of partners: the request's cookie and the session row it refers to.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,11 +12,11 @@ use crate::request::head::Head;
 use flotilla_partners::{Caller, Problem, Proof, codes};
 
 pub(crate) const COOKIE: CookieKind = CookieKind::new("__Host-flotilla-partner", b"flotilla v1 partner's cookie");
-/// The same cookie for a login at which the account asked for a one-time code.
+/// The same cookie, for a login that required a one-time code.
 const COOKIE_AFTER_CODE: CookieKind =
     CookieKind::new("__Host-flotilla-partner", b"flotilla v1 partner's cookie with code");
 
-/// The cookie of a login in this state.
+/// The kind of cookie that a login to this account gets.
 pub(crate) fn cookie_kind(state: &State, account: &AccountName) -> CookieKind {
     if state.asks_for_code(account, Protocol::Https) { COOKIE_AFTER_CODE } else { COOKIE }
 }
@@ -30,7 +30,7 @@ pub(crate) struct Session {
 }
 
 impl Session {
-    /// `None`: the request has no cookie of a session in force.
+    /// Returns `None` if the request has no cookie for a valid session.
     pub(crate) async fn of(context: &Context, head: Head<'_>) -> Option<Self> {
         let (Opened { cookie, .. }, had_code) = opened(context, head)?;
         let (now_ms, mut state) = (now_ms(), context.state());
@@ -54,12 +54,12 @@ impl Session {
         Some(Self { account, state, cookie, caller })
     }
 
-    /// For a form, which brings the CSRF token in a field.
+    /// Checks the CSRF token from a form field.
     pub(crate) fn check_token(&self, shown: &[u8]) -> Result<(), Problem> {
         if self.cookie.has_csrf_token(shown) { Ok(()) } else { Err(token_wrong()) }
     }
 
-    /// For other requests, which bring it in a header.
+    /// Checks the CSRF token in the header, for requests other than forms.
     pub(super) fn check_header(&self, head: Head<'_>) -> Result<(), Problem> {
         let shown = head.headers.get(CSRF_HEADER).map(HeaderValue::as_bytes).unwrap_or_default();
         let is_permitted = self.cookie.permits(head.method.as_str(), shown);
@@ -68,10 +68,10 @@ impl Session {
 }
 
 fn token_wrong() -> Problem {
-    Problem::new(&codes::CSRF_TOKEN_WRONG, "what comes from a session needs the token of its page")
+    Problem::new(&codes::CSRF_TOKEN_WRONG, "a request made with a session requires the CSRF token of its page")
 }
 
-/// The cookie, and whether its login had a code.
+/// Returns the cookie, and whether its login used a one-time code.
 fn opened(context: &Context, head: Head<'_>) -> Option<(Opened, bool)> {
     let headers = head.headers.get_all(header::COOKIE).filter_map(|value| value.to_str().ok());
     let (value, secrets) = (COOKIE.among(headers)?, context.secrets.current());
@@ -83,7 +83,7 @@ fn idle_timeout(context: &Context, state: &State) -> Duration {
     context.parameters(state).session_idle_timeout()
 }
 
-/// `Set-Cookie` for the answer, if the cookie of the request is to be renewed. A cookie that cannot be sealed is no reason to refuse the request.
+/// Returns `Set-Cookie` for the response if the cookie is due for renewal. Failing to seal the cookie does not fail the request.
 pub(crate) fn renewed(context: &Context, head: Head<'_>) -> Option<HeaderValue> {
     let (opened, had_code) = opened(context, head)?;
     let (state, now_ms) = (context.state(), now_ms());

@@ -1,4 +1,4 @@
-//! How answers to events are written: a line each on a stream, an element each for a batch.
+//! Writes the results of events: one line each on a stream, one array element each for a batch.
 
 use crate::problem::write_short;
 use flotilla_model::EventId;
@@ -57,6 +57,6 @@ pub(crate) fn write_one(answer: &Answer<'_>, out: &mut Vec<u8>) {
 }
 
 fn write(value: &impl Serialize, out: &mut Vec<u8>) {
-    // Numbers and booleans always serialise, and a vector takes all.
+    // Numbers and booleans always serialise, and writing to a vector cannot fail.
     let _ = serde_json::to_writer(out, value);
 }

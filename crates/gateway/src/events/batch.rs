@@ -1,27 +1,27 @@
-//! Events that are proposed together, and the answer to each.
+//! A batch of events that are proposed together, and the result for each.
 
 use flotilla_model::{EventId, NewEvent, Publication};
 
 use flotilla_partners::Problem;
 
-/// A command is not filled further than this; the log takes 512 KiB, the last event has up to 64 KiB.
+/// The size at which a command is full. The log accepts 512 KiB, and the last event may add up to 64 KiB.
 const BYTES_MAX: usize = 256 << 10;
-/// Nor with more events: some milliseconds of work for each node.
+/// The maximum number of events per command, which takes each node a few milliseconds to apply.
 const EVENTS_MAX: usize = 512;
 /// The overhead of an event, in addition to its data and its keys.
 const EVENT_BYTES: usize = 64;
-/// Seconds after which an event that was not taken may be sent again. Events are small and the queue moves fast.
+/// Seconds after which a refused event may be resent. Events are small and the queue moves fast.
 const RETRY_AFTER_S: u64 = 1;
 
-/// Events in their order, those among them that were refused before the log saw them included.
+/// Events in order, including those that were refused before they reached the log.
 #[derive(Default)]
 pub(crate) struct Batch {
     events: Vec<NewEvent>,
-    /// Each with the number of events before it.
+    /// Each refusal, with the number of events before it.
     refused: Vec<(usize, Problem)>,
     bytes: usize,
     has_order: bool,
-    /// How many have an idempotency key.
+    /// The number of events that have an idempotency key.
     keyed: usize,
 }
 
@@ -64,12 +64,12 @@ impl Batch {
         self.bytes >= BYTES_MAX || self.events.len() + self.refused.len() >= EVENTS_MAX
     }
 
-    /// Whether the order in which it is published, among other batches, matters.
+    /// Whether the batch must be published in order relative to other batches.
     pub(crate) fn has_order(&self) -> bool {
         self.has_order
     }
 
-    /// Whether it may be published twice without harm.
+    /// Whether the batch can safely be published twice.
     pub(crate) fn is_idempotent(&self) -> bool {
         self.keyed == self.events.len()
     }
@@ -78,7 +78,7 @@ impl Batch {
         &self.events
     }
 
-    /// Refuses events that `reason` gives a reason for.
+    /// Refuses each event for which `reason` returns a problem.
     pub(crate) fn refuse(&mut self, mut reason: impl FnMut(&NewEvent) -> Option<Problem>) {
         let (events, refused) = (std::mem::take(&mut self.events), std::mem::take(&mut self.refused));
         (self.bytes, self.has_order, self.keyed) = (0, false, 0);
@@ -109,7 +109,7 @@ pub(crate) struct Unanswered {
 }
 
 impl Unanswered {
-    /// `outcome` has one publication for each event, or says why there is none for any of them.
+    /// `outcome` holds one publication per event, or the problem that failed the whole batch.
     pub(crate) fn answered(self, outcome: Result<Vec<Publication>, Problem>) -> Answers {
         let publications = outcome.map_err(|problem| (self.count, problem.retried_within(RETRY_AFTER_S)));
         let refused = self.refused.into_iter().map(|(before, problem)| (before, problem.retried_within(RETRY_AFTER_S)));
@@ -117,7 +117,7 @@ impl Unanswered {
     }
 }
 
-/// How many events became what.
+/// Event counts by outcome.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Tally {
     pub(crate) published: u64,
@@ -139,7 +139,7 @@ impl Answers {
         tally
     }
 
-    /// Goes through them in the order of the events.
+    /// Visits the answers in event order.
     pub(crate) fn each(&self, mut take: impl FnMut(Answer<'_>)) {
         let mut refused = self.refused.iter().peekable();
         let count = match &self.publications {
@@ -211,7 +211,7 @@ mod tests {
     }
 
     #[test]
-    fn a_batch_without_outcome_answers_each_event() {
+    fn a_failed_batch_answers_each_event() {
         let mut batch = Batch::default();
         [Ok(event("a")), bad("b"), Ok(event("c"))].into_iter().for_each(|event| batch.add(event));
         let (_, unanswered) = batch.split();
@@ -220,7 +220,7 @@ mod tests {
     }
 
     #[test]
-    fn events_that_are_refused_keep_their_places() {
+    fn refused_events_keep_their_positions() {
         let mut batch = Batch::default();
         for event in [Ok(event("a")), bad("b"), Ok(event("c")), Ok(event("a")), bad("d")] {
             batch.add(event);
@@ -235,7 +235,7 @@ mod tests {
     }
 
     #[test]
-    fn it_is_full_by_number_or_by_bytes() {
+    fn a_batch_is_limited_by_count_and_by_bytes() {
         let mut batch = Batch::default();
         (0..EVENTS_MAX - 1).for_each(|_| batch.add(Ok(event("a"))));
         assert!(!batch.is_full());

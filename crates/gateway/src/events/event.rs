@@ -1,4 +1,4 @@
-//! An application's event as it comes: one JSON object. It is read in place; the data is checked to be JSON and not built.
+//! Parses an application's event from a JSON object, in place. The data is validated as JSON but not deserialised.
 
 use std::borrow::Cow;
 use std::fmt;
@@ -11,17 +11,17 @@ use serde_json::value::RawValue;
 use flotilla_partners::Problem;
 use flotilla_partners::codes;
 
-/// Longest text of a JSON error that a client gets back: it may quote what the client sent.
+/// The maximum length of a JSON error returned to a client. The error may quote the client's input.
 const DETAIL_MAX: usize = 200;
 
 const FIELDS: [&str; 7] = ["kind", "data", "ordering_key", "idempotency_key", "priority", "not_before", "expires"];
 
-/// Reads events of one request.
+/// Reads the events of one request.
 #[derive(Default)]
 pub(crate) struct EventReader {
     /// W3C trace id of the request.
     trace_id: Option<u128>,
-    /// A publisher's next event is most often of the kind of the last one: they share the text.
+    /// Consecutive events usually have the same kind, so they share the string.
     last_kind: Option<KindName>,
 }
 
@@ -41,7 +41,7 @@ impl EventReader {
         let kind = fields.kind.ok_or_else(|| missing("kind"))?;
         let data = fields.data.ok_or_else(|| missing("data"))?;
         if data.get().len() > Payload::MAX_LENGTH {
-            let detail = format!("{} bytes of data are more than {}", data.get().len(), Payload::MAX_LENGTH);
+            let detail = format!("the data is {} bytes long, but the limit is {}", data.get().len(), Payload::MAX_LENGTH);
             return Err(Problem::new(&codes::EVENT_TOO_LARGE, detail).field("data"));
         }
         Ok(NewEvent {
@@ -66,7 +66,7 @@ impl EventReader {
     }
 }
 
-/// A key that an application gave.
+/// Parses a key supplied by an application.
 pub(crate) fn event_key(text: &str, field: &'static str) -> Result<EventKey, Problem> {
     EventKey::parse(text).map_err(|error| Problem::new(&codes::BAD_EVENT, error).field(field))
 }
@@ -74,7 +74,7 @@ pub(crate) fn event_key(text: &str, field: &'static str) -> Result<EventKey, Pro
 fn time_ms(text: &str, field: &'static str) -> Result<u64, Problem> {
     let refused = |detail: String| Problem::new(&codes::BAD_EVENT, detail).field(field);
     let time: jiff::Timestamp =
-        text.parse().map_err(|error| refused(format!("not a time of RFC 3339: {error:.100}")))?;
+        text.parse().map_err(|error| refused(format!("not an RFC 3339 timestamp: {error:.100}")))?;
     u64::try_from(time.as_millisecond()).map_err(|_| refused("the time is before 1970".to_owned()))
 }
 
@@ -104,7 +104,7 @@ struct Fields<'a> {
     expires: Option<Text<'a>>,
 }
 
-/// Reads the object and notes which field it is at, for the error.
+/// Reads the object and tracks the current field for error messages.
 struct Reading<'f> {
     at: &'f mut Option<&'static str>,
 }
@@ -138,7 +138,7 @@ impl<'de> Visitor<'de> for Reading<'_> {
             seen |= 1 << index;
             match index {
                 0 => fields.kind = Some(map.next_value()?),
-                // Not as an option, of which null would be none: null is data.
+                // Not read as an `Option`, which would turn null into `None`: null is valid data.
                 1 => fields.data = Some(map.next_value()?),
                 2 => fields.ordering_key = map.next_value()?,
                 3 => fields.idempotency_key = map.next_value()?,
@@ -205,14 +205,14 @@ mod tests {
     }
 
     #[test]
-    fn null_is_data_and_no_option() {
+    fn null_is_valid_data_but_leaves_optional_fields_unset() {
         let event = read(r#"{"kind":"a","data":null,"ordering_key":null,"priority":null}"#).unwrap();
         assert_eq!(&*event.data.read().unwrap(), b"null");
         assert_eq!((event.ordering_key, event.priority), (None, None));
     }
 
     #[test]
-    fn what_is_refused_names_the_field() {
+    fn a_refusal_names_the_field() {
         let long = format!(r#"{{"kind":"a","data":"{}"}}"#, "x".repeat(Payload::MAX_LENGTH));
         let key = format!(r#"{{"kind":"a","data":1,"ordering_key":"{}"}}"#, "k".repeat(129));
         for (json, code, field) in [
@@ -250,20 +250,20 @@ mod tests {
     }
 
     #[test]
-    fn bytes_that_are_no_text_are_refused() {
+    fn invalid_utf8_is_refused() {
         for json in [&b"{\"kind\":\"a\",\"data\":\"\xff\"}"[..], b"{\"kind\":\"\xff\",\"data\":1}", b"\xff"] {
             read(json).unwrap_err();
         }
     }
 
     #[test]
-    fn deep_data_takes_no_stack() {
+    fn deeply_nested_data_does_not_overflow_the_stack() {
         let depth = 30_000;
         let json = format!(r#"{{"kind":"a","data":{}{}}}"#, "[".repeat(depth), "]".repeat(depth));
         assert_eq!(read(json).unwrap().data.len(), 2 * depth);
     }
 
-    /// The same object as serde takes it by itself.
+    /// The same object with a derived deserialiser, for comparison.
     #[derive(serde::Deserialize)]
     #[serde(deny_unknown_fields)]
     struct Reference {
@@ -317,12 +317,12 @@ mod tests {
 
     proptest! {
         #[test]
-        fn any_bytes_are_read_or_refused(bytes in prop::collection::vec(any::<u8>(), 0..300)) {
+        fn arbitrary_bytes_are_parsed_or_refused(bytes in prop::collection::vec(any::<u8>(), 0..300)) {
             check(&bytes)?;
         }
 
         #[test]
-        fn it_takes_exactly_what_serde_takes(
+        fn the_reader_accepts_exactly_what_serde_accepts(
             data in values(),
             options in prop::collection::vec((0..FIELDS.len(), values()), 0..3),
             changes in prop::collection::vec((any::<prop::sample::Index>(), any::<u8>()), 0..3),
@@ -342,7 +342,7 @@ mod tests {
         }
 
         #[test]
-        fn data_goes_through_as_it_is_written(data in values()) {
+        fn data_passes_through_verbatim(data in values()) {
             let event = read(json!({"data": data, "kind": "k"}).to_string()).unwrap();
             let written = data.to_string();
             prop_assert_eq!(&*event.data.read().unwrap(), written.as_bytes());

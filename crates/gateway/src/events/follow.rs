@@ -1,7 +1,7 @@
-//! `GET /events/stream`: the account's events from a position on, as server-sent events.
+//! `GET /events/stream`: the account's events from a given position, as server-sent events.
 //!
-//! A follower reads the journal of the newest state from where it is, whenever the journal has grown: it depends on no
-//! notice, and nothing is queued for it. One who does not keep up with the journal is told what he missed.
+//! Whenever the journal grows, a follower reads the latest state's journal from its own position. It does not rely on seeing every
+//! notification, and nothing is queued for it. A follower that falls too far behind is told which events it missed.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -68,7 +68,7 @@ impl Follower {
         }
     }
 
-    /// The body of the answer.
+    /// The response body.
     pub(crate) fn frames(self) -> impl Stream<Item = Result<Bytes, Infallible>> {
         stream::unfold(self, |mut follower| async move {
             let bytes = follower.next().await?;
@@ -86,7 +86,7 @@ impl Follower {
         match self.stage {
             Stage::Begin => {
                 self.stage = Stage::Following;
-                // So that who is cut off before the first event goes on from here.
+                // Lets a client that is disconnected before the first event resume from here.
                 return Some(frames::begin(self.wanted.after));
             }
             Stage::Following => {}
@@ -118,7 +118,7 @@ impl Follower {
             tokio::select! {
                 biased;
                 () = self.context.draining.cancelled() => return None,
-                // Else it would hold its place until a heartbeat finds nobody.
+                // Otherwise the follower would hold its slot until a heartbeat fails.
                 () = self.client_left.cancelled() => return None,
                 problem = self.standing.lost(&self.context) => return self.end(&problem),
                 _ = self.journal.changed() => {}

@@ -1,4 +1,4 @@
-//! Server-sent events (WHATWG HTML, "server-sent events"), as followers get them.
+//! The server-sent events (WHATWG HTML, "server-sent events") that followers receive.
 
 use crate::problem::write_short;
 use flotilla_model::{EventId, JournalEntry, KindName};
@@ -8,7 +8,7 @@ use serde_json::value::RawValue;
 use crate::request::time::rfc3339;
 use flotilla_partners::Problem;
 
-/// How soon a client that was cut off comes back.
+/// How long a disconnected client waits before reconnecting.
 const RECONNECT_MS: u64 = 1000;
 
 #[derive(Serialize)]
@@ -25,12 +25,12 @@ struct Lost {
     continues_from: EventId,
 }
 
-/// The first frame: sets the client's position, and shows it nothing.
+/// The first frame. Sets the client's position without delivering an event.
 pub(crate) fn begin(position: EventId) -> Vec<u8> {
     format!("retry: {RECONNECT_MS}\nid: {position}\n\n").into_bytes()
 }
 
-/// A comment keeps the connection; the position of a client for which there was nothing moves with the journal.
+/// A comment that keeps the connection alive. Also advances the position of a client that had no matching events.
 pub(crate) fn heartbeat(position: EventId) -> Vec<u8> {
     format!(": heartbeat\nid: {position}\n\n").into_bytes()
 }
@@ -41,12 +41,12 @@ pub(crate) fn event(entry: &JournalEntry, data: &[u8], out: &mut Vec<u8>) {
     frame(None, entry.id, &event, out);
 }
 
-/// The events between are not kept any more, or not all of them.
+/// Reports that some or all of the events in this range are no longer retained.
 pub(crate) fn lost(after: EventId, lost: EventId, out: &mut Vec<u8>) {
     frame(Some("lost"), lost, &Lost { after, continues_from: EventId(lost.0 + 1) }, out);
 }
 
-/// The last frame of a stream that the server ends for a reason.
+/// The last frame of a stream that the server ends with an error.
 pub(crate) fn error(problem: &Problem) -> Vec<u8> {
     let mut out = b"event: error\ndata: ".to_vec();
     write_short(problem, &mut out);
@@ -62,12 +62,12 @@ fn frame(name: Option<&str>, id: EventId, data: &impl Serialize, out: &mut Vec<u
     let start = out.len();
     // The data was parsed from JSON, so serialising it cannot fail.
     let _ = serde_json::to_writer(&mut *out, data);
-    // An end of a line can only be between the parts of JSON, where it means what a space means.
+    // In JSON a line break can only occur between tokens, where it is equivalent to a space.
     out[start..].iter_mut().filter(|byte| matches!(byte, b'\n' | b'\r')).for_each(|byte| *byte = b' ');
     out.extend_from_slice(b"\n\n");
 }
 
-/// The data of an event. What is no JSON did not come through a gateway; it is told as null.
+/// The data of an event. Data that is not JSON cannot have come through a gateway, and is sent as null.
 pub(crate) fn raw(data: &[u8]) -> &RawValue {
     serde_json::from_slice(data).unwrap_or(RawValue::NULL)
 }
@@ -100,7 +100,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_lost_is_told() {
+    fn lost_events_are_reported() {
         let mut out = Vec::new();
         lost(EventId(3), EventId(9), &mut out);
         let expected = "event: lost\nid: 9\ndata: {\"after\":3,\"continues_from\":10}\n\n";

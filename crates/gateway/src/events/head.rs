@@ -6,23 +6,23 @@ use crate::request::head::{Head, text};
 use flotilla_partners::Problem;
 use flotilla_partners::codes;
 
-/// Refuses a body that is said to be something else, or that is packed.
+/// Refuses a body that has another media type or is compressed.
 pub(crate) fn check_media_type(head: Head<'_>, expected: &str) -> Result<(), Problem> {
     let refused = |detail: String, field| Err(Problem::new(&codes::MEDIA_TYPE_UNSUPPORTED, detail).field(field));
     let found = text(head.headers, header::CONTENT_TYPE.as_str())?.unwrap_or_default();
     let essence = found.split(';').next().unwrap_or_default().trim();
     if !essence.eq_ignore_ascii_case(expected) {
-        return refused(format!("{essence:.80?} is not taken here: send {expected}"), "content-type");
+        return refused(format!("{essence:.80?} is not accepted here: send {expected}"), "content-type");
     }
     match text(head.headers, header::CONTENT_ENCODING.as_str())? {
         Some(encoding) if !encoding.eq_ignore_ascii_case("identity") => {
-            refused(format!("the encoding {encoding:.80} is not taken: send plain text"), "content-encoding")
+            refused(format!("the encoding {encoding:.80} is not supported: send plain text"), "content-encoding")
         }
         _ => Ok(()),
     }
 }
 
-/// The trace id of `traceparent` (W3C Trace Context). A malformed one is as none, as the standard says.
+/// The trace id from `traceparent` (W3C Trace Context). A malformed header is ignored, as the standard requires.
 pub(crate) fn trace_id(head: Head<'_>) -> Option<u128> {
     parse_trace_parent(head.headers.get("traceparent")?.to_str().ok()?)
 }
@@ -45,7 +45,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn trace_parents() {
+    fn traceparent_headers_are_parsed() {
         let trace = 0x4bf9_2f35_77b3_4da6_a3ce_929d_0e0e_4736;
         for (value, id) in [
             ("00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01", Some(trace)),

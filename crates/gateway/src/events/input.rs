@@ -1,4 +1,4 @@
-//! The lines of a stream, as far as they have come.
+//! Reads the lines of a stream as they arrive.
 
 use std::cell::RefCell;
 use std::future::poll_fn;
@@ -19,9 +19,8 @@ use flotilla_partners::Problem;
 use flotilla_partners::add;
 use flotilla_partners::codes;
 
-/// The body of a request, held by the answer's body until that is dropped: when a stream ends before its request does, the
-/// connection reads and forgets what is on the way, so that the client gets all answers. It does so only while the body is
-/// there.
+/// The request body, kept alive until the response body is dropped. If a stream ends before its request does, the connection reads and
+/// discards the remaining input, so that the client receives all responses. The connection only does so while the request body exists.
 pub(crate) type SharedPayload = Rc<RefCell<Payload>>;
 
 pub(crate) struct Input {
@@ -35,9 +34,9 @@ pub(crate) struct Input {
 
 /// The outcome of a call to [`Input::read`].
 pub(crate) enum Read {
-    /// Events, or as many as there may be.
+    /// Events were read, or the batch is full.
     More,
-    /// Nothing will come any more, regularly or for a reason.
+    /// The input has ended, either normally or with a problem.
     End(Option<Problem>),
 }
 
@@ -51,7 +50,7 @@ impl Input {
         Rc::clone(&self.payload)
     }
 
-    /// Waits for the next line and takes all that are there, until the batch is full. To be dropped at any time.
+    /// Waits for the next line, then reads all available lines until the batch is full. Cancel-safe.
     pub(crate) async fn read(&mut self) -> Read {
         poll_fn(|context| self.poll_read(context)).await
     }
@@ -76,7 +75,7 @@ impl Input {
                     self.lines.push(piece);
                 }
                 Poll::Ready(Some(Err(error))) => {
-                    let problem = Problem::new(&codes::BODY_CUT_OFF, format!("the stream broke off: {error}"));
+                    let problem = Problem::new(&codes::BODY_CUT_OFF, format!("the stream was interrupted: {error}"));
                     return Poll::Ready(Read::End(Some(problem)));
                 }
                 Poll::Ready(None) => {
@@ -91,7 +90,7 @@ impl Input {
         }
     }
 
-    /// Whether there was something in the line.
+    /// Returns whether the line had any content.
     fn take(&mut self, line: &Bytes) -> bool {
         if is_blank(line) {
             return false;
@@ -102,6 +101,6 @@ impl Input {
 }
 
 fn too_long() -> Problem {
-    let detail = format!("a line has more than {LINE_BYTES_MAX} bytes; it and what follows was not published");
+    let detail = format!("a line has more than {LINE_BYTES_MAX} bytes; it and all later lines were not published");
     Problem::new(&codes::LINE_TOO_LONG, detail)
 }

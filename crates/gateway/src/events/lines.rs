@@ -1,10 +1,10 @@
-//! Cuts a body that comes in pieces into lines. A line that lies within one piece is not copied.
+//! Splits a chunked body into lines. A line that lies within one chunk is not copied.
 
 use bytes::Bytes;
 use flotilla_model::Payload;
 use memchr::memchr;
 
-/// Longest line: the largest data and room for all other fields.
+/// The maximum line length: the largest data plus room for all other fields.
 pub(crate) const LINE_BYTES_MAX: usize = Payload::MAX_LENGTH + (4 << 10);
 
 /// A line does not end within [`LINE_BYTES_MAX`] bytes.
@@ -20,13 +20,13 @@ pub(crate) struct Lines {
 }
 
 impl Lines {
-    /// Takes the next piece, when [`Lines::next_line`] has given all lines of the one before.
+    /// Adds the next piece. Call it only after [`Lines::next_line`] has returned all lines of the previous piece.
     pub(crate) fn push(&mut self, piece: Bytes) {
         debug_assert!(self.rest.is_empty(), "the lines of the last piece were not taken");
         self.rest = piece;
     }
 
-    /// The next line, without its end; `None` when another piece is needed.
+    /// Returns the next line without its terminator, or `None` if another piece is needed.
     pub(crate) fn next_line(&mut self) -> Result<Option<Bytes>, TooLong> {
         let Some(end) = memchr(b'\n', &self.rest) else {
             if self.begun.len() + self.rest.len() > LINE_BYTES_MAX {
@@ -55,7 +55,7 @@ impl Lines {
     }
 }
 
-/// Nothing but spaces, which JSON leaves out of account.
+/// Whether the line contains only JSON whitespace.
 pub(crate) fn is_blank(line: &[u8]) -> bool {
     line.iter().all(|byte| matches!(byte, b' ' | b'\t' | b'\r' | b'\n'))
 }
@@ -79,7 +79,7 @@ mod tests {
     }
 
     #[test]
-    fn lines_across_pieces() {
+    fn lines_may_span_pieces() {
         assert_eq!(cut(["a\nbc", "", "d\n", "\ne"]).unwrap(), ["a", "bcd", "", "e"]);
         assert!(cut(["", ""]).unwrap().is_empty());
     }
@@ -109,7 +109,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn pieces_do_not_matter(bytes in prop::collection::vec(prop::sample::select(b"ab\n\r ".to_vec()), 0..200),
+        fn piece_boundaries_do_not_affect_the_lines(bytes in prop::collection::vec(prop::sample::select(b"ab\n\r ".to_vec()), 0..200),
                                 sizes in prop::collection::vec(1..20_usize, 1..20)) {
             let mut pieces = Vec::new();
             let (mut rest, mut sizes) = (&bytes[..], sizes.iter().cycle());

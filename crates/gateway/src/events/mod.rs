@@ -1,4 +1,4 @@
-//! Events of applications: published one by one, in arrays or on a stream, followed, looked up and cancelled.
+//! Application events: publishing (singly, in arrays or on a stream), following, lookup and cancellation.
 //!
 //! | file | subject |
 //! |---|---|
@@ -6,8 +6,8 @@
 //! | `post` | `POST /events`: one event or an array |
 //! | `one` | `GET` and `DELETE /events/ID` |
 //! | `open`, `standing` | whether a stream may begin, and whether it may continue |
-//! | `stream`, `input`, `lines` | `POST /events/stream`: a body of lines, each answered for itself |
-//! | `event`, `batch`, `publish`, `answers` | an event is parsed, joins a batch, enters the log, is answered |
+//! | `stream`, `input`, `lines` | `POST /events/stream`: a body of lines, each answered individually |
+//! | `event`, `batch`, `publish`, `answers` | parsing, batching, proposing and answering events |
 //! | `follow`, `wanted`, `frames` | `GET /events/stream`: the journal as server-sent events |
 
 mod answers;
@@ -59,7 +59,7 @@ pub(crate) async fn answer(
         (Target::One(id), "GET" | "HEAD") => one::get(context, head, id).await,
         (Target::One(id), "DELETE") => one::cancel(context, head, id).await,
         (_, other) => {
-            let problem = Problem::new(&codes::METHOD_NOT_ALLOWED, format!("{other:.20} is not a method of this path"));
+            let problem = Problem::new(&codes::METHOD_NOT_ALLOWED, format!("{other:.20} is not allowed on this path"));
             Err(problem.with(header::ALLOW, target.allow()))
         }
     }

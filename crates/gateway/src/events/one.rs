@@ -1,4 +1,4 @@
-//! One event of the account: what became of it, and the end of it.
+//! Looks up or cancels one event of the account.
 
 use actix_web::HttpResponse;
 use actix_web::http::header;
@@ -23,7 +23,7 @@ use flotilla_partners::commit::{Repeat, commit};
 struct View<'a> {
     id: EventId,
     kind: &'a str,
-    /// As in the queue, or how it ended.
+    /// The event's state in the queue, or its final outcome.
     state: &'a str,
     published_at: String,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -32,7 +32,7 @@ struct View<'a> {
     priority: Option<u8>,
     #[serde(skip_serializing_if = "Option::is_none")]
     ordering_key: Option<&'a str>,
-    /// When it is given to a worker, at the earliest.
+    /// The earliest time at which a worker may claim the event.
     #[serde(skip_serializing_if = "Option::is_none")]
     not_before: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -42,7 +42,7 @@ struct View<'a> {
 
 pub(crate) async fn get(context: &Context, head: Head<'_>, id: EventId) -> Result<HttpResponse, Problem> {
     let (account, mut state) = (authenticate(context, head).await?.account, context.state());
-    // The event may have come in through another node, a moment ago.
+    // The event may have just been published through another node.
     if !is_known(&state, &account, id) {
         state = context.latest_or_refuse().await?;
     }
@@ -70,7 +70,7 @@ fn view(state: &State, account: &AccountName, id: EventId) -> Result<Option<Vec<
     Ok(serde_json::to_vec(&view).ok())
 }
 
-/// An application's event. What is about files is told of in the transfer log.
+/// Finds an application's event. File events are reported in the transfer log instead.
 fn queued<'a>(state: &'a State, account: &AccountName, id: EventId) -> Option<&'a EventRecord> {
     let account = state.accounts.get(account)?;
     let is_own = |event: &&EventRecord| event.account == account.name && account.has_published(event.created_ms);
@@ -140,7 +140,7 @@ pub(crate) async fn cancel(context: &Context, head: Head<'_>, id: EventId) -> Re
         return has_ended(&state, &account, id);
     }
     let command = Command::ChangeEvents { events: vec![id], action: EventAction::Cancel, now_ms: now_ms() };
-    // Ids are never given twice: cancelled once more it is gone already.
+    // Safe to repeat: ids are never reused, so a second cancellation finds nothing.
     match commit(context, command, Repeat::Harmless).await? {
         Outcome::EventsChanged { refused, .. } => match refused.into_iter().next() {
             None => Ok(HttpResponse::NoContent().finish()),
@@ -148,7 +148,7 @@ pub(crate) async fn cancel(context: &Context, head: Head<'_>, id: EventId) -> Re
             Some((_, Rejection::NoSuchEvent { .. })) => has_ended(&context.state(), &account, id),
             Some((_, rejection)) => Err(Problem::new(&codes::EVENT_BUSY, rejection)),
         },
-        other => Err(Problem::new(&codes::INTERNAL, format!("an unexpected outcome: {other:.100?}"))),
+        other => Err(Problem::new(&codes::INTERNAL, format!("unexpected outcome: {other:.100?}"))),
     }
 }
 
@@ -156,6 +156,6 @@ fn has_ended(state: &State, account: &AccountName, id: EventId) -> Result<HttpRe
     let (end, _) = ended(state, account, id).and_then(|entry| entry.ended).ok_or_else(|| missing(id))?;
     match end {
         EventEnd::Cancelled => Ok(HttpResponse::NoContent().finish()),
-        _ => Err(Problem::new(&codes::EVENT_ENDED, format!("event {id} is {} already", end_name(end)))),
+        _ => Err(Problem::new(&codes::EVENT_ENDED, format!("event {id} is already {}", end_name(end)))),
     }
 }

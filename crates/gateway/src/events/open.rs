@@ -1,4 +1,4 @@
-//! From the head of a request to a stream: all that can be refused is refused here.
+//! Opens a stream from the request headers. All checks that can be made up front are made here.
 
 use std::sync::Arc;
 
@@ -28,7 +28,7 @@ use flotilla_partners::slots::{Slot, Slots};
 const LINES: &str = "application/x-ndjson";
 const LAST_EVENT_ID: &str = "last-event-id";
 
-/// Kinds that begin so are of files; they are in the transfer log and not in the journal.
+/// The prefix of file event kinds. File events are in the transfer log, not in the journal.
 const OF_FILES: &str = "file.";
 
 #[derive(Default, Deserialize)]
@@ -78,7 +78,7 @@ pub(crate) async fn follower(
 
 fn long_lived(mut response: HttpResponseBuilder) -> HttpResponseBuilder {
     response.insert_header((header::CACHE_CONTROL, "no-store"));
-    // Asks a proxy on the way to pass on each piece as it comes.
+    // Asks proxies not to buffer the response.
     response.insert_header(("x-accel-buffering", "no"));
     response.extensions_mut().insert(LongLived);
     response
@@ -87,7 +87,7 @@ fn long_lived(mut response: HttpResponseBuilder) -> HttpResponseBuilder {
 fn enter(context: &Context, state: &State, slots: &Slots, account: &AccountName) -> Result<Slot, Problem> {
     let limit = context.parameters(state).gateway_event_streams_max();
     slots.enter(account, limit).ok_or_else(|| {
-        let detail = format!("{limit} streams of this kind are open here, or half of them by this account");
+        let detail = format!("this node allows {limit} open streams of this kind, and half as many per account");
         Problem::new(&codes::STREAMS_FULL, detail).retry_after_s(RETRY_AFTER_S)
     })
 }
@@ -95,18 +95,18 @@ fn enter(context: &Context, state: &State, slots: &Slots, account: &AccountName)
 fn kind_pattern(text: &str) -> Result<KindPattern, Problem> {
     let refused = |detail: String| Problem::new(&codes::BAD_QUERY, detail).field("kind");
     if text.starts_with(OF_FILES) {
-        return Err(refused("events of files are not followed here".to_owned()));
+        return Err(refused("file events cannot be followed here".to_owned()));
     }
     KindPattern::parse(text).map_err(|error| refused(error.to_string()))
 }
 
-/// Where a follower begins: behind the event that its client saw last, behind the one it asks for, or now.
+/// The follower's starting position: after the last event the client saw, after the requested event, or at the end of the journal.
 async fn position(context: &Context, head: Head<'_>, after: Option<u64>) -> Result<EventId, Problem> {
     let known = *context.observed.journal.borrow();
     // The header that a client sends on reconnecting takes precedence over the position in its URL.
     let last = text(head.headers, LAST_EVENT_ID)?.filter(|last| !last.is_empty());
     let (position, is_header) = match (last, after) {
-        (Some(last), _) => (last.parse().map_err(|_| Problem::header(LAST_EVENT_ID, "not an event's id"))?, true),
+        (Some(last), _) => (last.parse().map_err(|_| Problem::header(LAST_EVENT_ID, "not an event id"))?, true),
         (None, Some(after)) => (after, false),
         (None, None) => return Ok(newest(&context.state())),
     };

@@ -27,11 +27,11 @@ use flotilla_partners::codes;
 use flotilla_partners::pressure::Pressure;
 use flotilla_partners::refusals::RETRY_AFTER_S;
 
-/// Events of one array. More go by the stream, on which each is answered at once.
+/// The maximum number of events in an array. Larger volumes belong on the stream, which answers each event immediately.
 const EVENTS_MAX: usize = 1000;
-/// A body is held in memory as a whole.
+/// The size limit for a body, which is buffered whole.
 const BODY_BYTES_MAX: usize = 8 << 20;
-/// All bodies together.
+/// The limit for all buffered bodies combined.
 pub(crate) const BODIES_BYTES_MAX: usize = 64 << 20;
 /// Bodies up to this size do not count, so that a few slow requests of one account cannot stop all publishing.
 const UNCOUNTED_BYTES_MAX: u64 = 32 << 10;
@@ -45,12 +45,12 @@ pub(crate) async fn post(context: &Context, head: Head<'_>, payload: Payload) ->
     let length_max = head.content_length()?.unwrap_or(BODY_BYTES_MAX as u64);
     let _room = room(context, length_max)?;
     let body = read(context, payload, length_max).await?;
-    // The body may have taken long.
+    // Reading the body may have taken a long time.
     caller.check(&context.state())?;
     let (account, reader) = (caller.account, EventReader::new(trace_id(head)));
     if body.iter().find(|byte| !byte.is_ascii_whitespace()) == Some(&b'[') {
         if key.is_some() {
-            let detail = "it is for one event; in an array each has its own field idempotency_key";
+            let detail = "only valid for a single event; in an array, set idempotency_key on each event";
             return Err(Problem::header(IDEMPOTENCY_KEY, detail));
         }
         many(context, &account, reader, &body).await
@@ -122,16 +122,16 @@ async fn send(context: &Context, account: &AccountName, batch: Batch) -> Answers
     publish(context, account.clone(), batch).await
 }
 
-/// The header (draft-ietf-httpapi-idempotency-key-header), in quotes as it says or without as most send it.
+/// Parses the header (draft-ietf-httpapi-idempotency-key-header), either quoted as the draft specifies or unquoted as most clients send it.
 fn idempotency_key(value: &str) -> Result<EventKey, Problem> {
     let quoted = value.strip_prefix('"').and_then(|rest| rest.strip_suffix('"'));
     event_key(quoted.unwrap_or(value), "idempotency-key")
 }
 
-/// Keeps memory for a body.
+/// Reserves memory for a body.
 fn room(context: &Context, length: u64) -> Result<SemaphorePermit<'_>, Problem> {
     if length > BODY_BYTES_MAX as u64 {
-        return Err(too_large(format!("{length} bytes are more than {BODY_BYTES_MAX}")));
+        return Err(too_large(format!("the body is {length} bytes long, but the limit is {BODY_BYTES_MAX}")));
     }
     let counted = if length > UNCOUNTED_BYTES_MAX { length } else { 0 };
     context.bodies.try_acquire_many(counted as u32).map_err(|_| {
@@ -140,7 +140,7 @@ fn room(context: &Context, length: u64) -> Result<SemaphorePermit<'_>, Problem> 
     })
 }
 
-/// A body may be longer than its `Content-Length`: with `Upgrade`, which nobody answers here, that does not count.
+/// A body can exceed its `Content-Length`, which is not enforced on requests with `Upgrade` (a header this server ignores).
 async fn read(context: &Context, payload: Payload, length_max: u64) -> Result<Bytes, Problem> {
     let config = &context.config;
     let mut body = Body::new(payload, context.counters.clone(), config.body_timeout, config.body_progress_bytes);
@@ -162,7 +162,7 @@ fn too_large(detail: String) -> Problem {
     Problem::new(&codes::BATCH_TOO_LARGE, detail)
 }
 
-/// The elements of an array of at most [`EVENTS_MAX`], each checked to be JSON.
+/// Splits an array into at most [`EVENTS_MAX`] elements, each validated as JSON.
 fn elements(body: &[u8]) -> Result<Vec<&RawValue>, Problem> {
     let mut are_too_many = false;
     let mut deserializer = serde_json::Deserializer::from_slice(body);
@@ -170,7 +170,7 @@ fn elements(body: &[u8]) -> Result<Vec<&RawValue>, Problem> {
         .deserialize(&mut deserializer)
         .and_then(|elements| deserializer.end().map(|()| elements));
     elements.map_err(|error| match are_too_many {
-        true => too_large(format!("an array has at most {EVENTS_MAX} events; the stream takes any number")),
+        true => too_large(format!("an array may have at most {EVENTS_MAX} events; the stream accepts any number")),
         false => Problem::new(&codes::BAD_EVENT, format!("{error:.200}; none was published")),
     })
 }
@@ -212,7 +212,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn arrays_and_what_is_none() {
+    fn arrays_are_split_and_other_bodies_are_refused() {
         assert!(elements(b" [ ] ").unwrap().is_empty());
         let found = elements(b"[{\"a\": 1}, 2,[3]]").unwrap();
         assert_eq!(found.iter().map(|element| element.get()).collect::<Vec<_>>(), ["{\"a\": 1}", "2", "[3]"]);

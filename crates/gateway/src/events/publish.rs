@@ -1,4 +1,4 @@
-//! Brings a batch into the log, whichever way it came.
+//! Proposes a batch to the log, for both single requests and streams.
 
 use std::time::Duration;
 
@@ -14,7 +14,7 @@ use flotilla_partners::codes;
 use flotilla_partners::commit::{Repeat, commit};
 use flotilla_partners::pressure::{self, Pressure};
 
-/// How hard the queue presses on these events: not at all when none of them has a route, as then none enters it.
+/// The queue's backpressure on these events. There is none if no event has a route, because then none enters the queue.
 pub(crate) fn pressure(state: &State, account: &AccountName, batch: &Batch) -> Pressure {
     let pressure = Pressure::of(state);
     if pressure == Pressure::None {
@@ -24,14 +24,14 @@ pub(crate) fn pressure(state: &State, account: &AccountName, batch: &Batch) -> P
     if batch.events().iter().any(|event| routed.is_routed(&event.kind)) { pressure } else { Pressure::None }
 }
 
-/// Lets a publisher wait, as the queue presses.
+/// Delays a publisher to apply backpressure.
 pub(crate) async fn slow_down(context: &Context, delay: Duration) {
     add(&context.metrics.shared.slowed, 1);
     sleep(delay).await;
 }
 
-/// Proposes the events of a batch until each has an answer. What the queue has no room for is refused here, so that it
-/// does not burden the log.
+/// Proposes the events of a batch until each has an answer. Events that the queue has no room for are refused here, to keep the load off
+/// the log.
 pub(crate) async fn publish(context: &Context, account: AccountName, mut batch: Batch) -> Answers {
     let state = context.state();
     if Pressure::of(&state) == Pressure::Full {
@@ -56,7 +56,7 @@ pub(crate) async fn publish(context: &Context, account: AccountName, mut batch: 
                 traces.end(context, &publications);
                 Ok(publications)
             }
-            Ok(other) => Err(Problem::new(&codes::INTERNAL, format!("an unexpected outcome: {other:.100?}"))),
+            Ok(other) => Err(Problem::new(&codes::INTERNAL, format!("unexpected outcome: {other:.100?}"))),
             Err(error) => Err(error.into()),
         }
     };
@@ -71,7 +71,7 @@ pub(crate) async fn publish(context: &Context, account: AccountName, mut batch: 
 /// The data for the first span of each event, recorded once the events have their ids. Empty unless traces are exported.
 struct Traces {
     account: AccountName,
-    /// Kind, and the trace that the publisher has named.
+    /// Each event's kind, and the trace id supplied by the publisher.
     events: Vec<(KindName, Option<u128>)>,
     started_ms: u64,
 }
@@ -85,7 +85,7 @@ impl Traces {
         Self { account: account.clone(), events, started_ms: now_ms() }
     }
 
-    /// An event that was published before has its span from then.
+    /// A repeated event gets no new span; it got one when it was first published.
     fn end(self, context: &Context, publications: &[Publication]) {
         for ((kind, given), publication) in self.events.iter().zip(publications) {
             let Publication::New(event) = *publication else { continue };
@@ -99,12 +99,12 @@ impl Traces {
     }
 }
 
-/// Whether the keys of so many events are remembered for as long as the outcome of a command is sought.
+/// Whether the keys of `count` events are retained for as long as a command with an unknown outcome is retried.
 fn remembers_keys(context: &Context, state: &State, count: usize) -> bool {
     u128::from(state.remembers_keys_for_ms(count)) > context.partners.config.commit_timeout.as_millis()
 }
 
-/// Which kinds of an account have a route.
+/// Tracks which of an account's event kinds have a route.
 struct Routed<'a> {
     state: &'a State,
     account: &'a AccountName,

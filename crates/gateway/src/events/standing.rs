@@ -1,4 +1,4 @@
-//! Whether a stream may go on: its account is as it was when its password was checked, and this node serves partners.
+//! Checks that a stream may continue: its account is unchanged since the password check, and this node still serves partners.
 
 use std::time::Duration;
 
@@ -25,7 +25,7 @@ impl Standing {
         Self { caller, version, accounts, standby }
     }
 
-    /// Waits until it may not go on.
+    /// Waits until the stream must end.
     pub(crate) async fn lost(&mut self, context: &Context) -> Problem {
         loop {
             let expires_ms = context.state().options_of(&self.caller.account).expires_ms();
@@ -35,7 +35,7 @@ impl Standing {
                 () = until(expires_ms) => Ok(()),
             };
             if changed.is_err() {
-                // The gateway stops, and tells its streams so.
+                // The gateway is stopping and notifies its streams itself.
                 return std::future::pending().await;
             }
             if let Err(problem) = context.refuse_on_standby().and_then(|()| self.check(&context.state())) {
@@ -48,7 +48,7 @@ impl Standing {
         self.caller.check(state)?;
         match state.accounts.get(&self.caller.account) {
             Some(row) if row.version == self.version => Ok(()),
-            _ => Err(Problem::new(&codes::ACCOUNT_CHANGED, "the account was changed meanwhile")),
+            _ => Err(Problem::new(&codes::ACCOUNT_CHANGED, "the account has changed in the meantime")),
         }
     }
 }

@@ -1,8 +1,9 @@
-//! `POST /events/stream`: events come up in lines, answers go down in lines, both at once, for as long as the client likes.
+//! `POST /events/stream`: a full-duplex stream with one event per request line and one answer per response line, open for as long as the
+//! client likes.
 //!
-//! The body of the answer owns that of the request. What has come by now is proposed together, at once while few proposals
-//! are under way; else it waits and grows. So a lone event is not held up, and under load a proposal carries hundreds.
-//! When the client does not read its answers nothing more is read from it, and it feels that through TCP.
+//! The response body owns the request body. Buffered events are proposed together: immediately if few proposals are in flight, otherwise
+//! the batch waits and grows. A lone event is therefore not delayed, and under load a proposal carries hundreds. If the client stops
+//! reading responses, the server stops reading events, and TCP applies backpressure.
 
 use crate::metrics::Metrics;
 use crate::problem::write_short;
@@ -31,23 +32,22 @@ use flotilla_partners::codes;
 use flotilla_partners::pressure::{DELAY_MAX, Pressure};
 use flotilla_partners::slots::Slot;
 
-/// Proposals of one stream under way: those that are read, joined, synced, on their way, applied and answered at once. More
-/// would only make each smaller.
+/// The maximum number of proposals in flight per stream, enough to keep every stage from reading to responding busy. More would only make
+/// each proposal smaller.
 const PROPOSALS_MAX: usize = 8;
-/// How long a stopping node waits for the outcome of what a stream has proposed.
+/// How long a stopping node waits for the outcome of a stream's proposals.
 const STOP_PATIENCE: Duration = Duration::from_secs(2);
 
-/// One stream, from its head to its end.
 pub(crate) struct EventStream {
     context: Arc<Context>,
     account: AccountName,
     standing: Standing,
     input: Input,
-    /// Their answers come in the order of the events.
+    /// Proposals in flight. Their answers are returned in event order.
     proposals: FuturesOrdered<LocalBoxFuture<'static, Proposed>>,
-    /// Proposals in which the order of the events matters: they go one after the other.
+    /// The number of in-flight proposals whose order matters. Such proposals run one at a time.
     ordered: usize,
-    /// Nothing is read any more.
+    /// Set once reading has stopped.
     end: Option<End>,
     _slot: Slot,
     _gauge: OwnedGauge<Metrics>,
@@ -57,7 +57,7 @@ pub(crate) struct EventStream {
 #[derive(Default)]
 struct End {
     last_words: Option<Problem>,
-    /// Then it ends without their answers.
+    /// When the stream ends even if proposals are still unanswered.
     deadline: Option<Instant>,
 }
 
@@ -89,11 +89,11 @@ impl EventStream {
         }
     }
 
-    /// The body of the answer.
+    /// The response body.
     pub(crate) fn answers(self) -> impl Stream<Item = Result<Bytes, Infallible>> {
         let payload = self.input.payload();
         stream::unfold(self, move |mut stream| {
-            // Stays with this closure when the stream has ended.
+            // Keeps the payload alive in this closure after the stream has ended.
             let _ = &payload;
             async move {
                 let bytes = stream.next().await?;
@@ -132,7 +132,7 @@ impl EventStream {
         }
     }
 
-    /// Proposes what was read, if it may go now.
+    /// Proposes the buffered events if a proposal may start now.
     fn propose(&mut self) {
         let batch = &self.input.batch;
         if batch.is_empty() || self.proposals.len() >= PROPOSALS_MAX || (batch.has_order() && self.ordered > 0) {
@@ -165,7 +165,7 @@ impl EventStream {
         lines.into()
     }
 
-    /// Reads no more and forgets what was read and not proposed.
+    /// Stops reading and discards events that were read but not proposed.
     fn stop(&mut self, problem: Problem, deadline: Option<Instant>) {
         self.input.batch = Batch::default();
         self.end = Some(End { last_words: Some(problem), deadline });
@@ -181,9 +181,9 @@ impl EventStream {
 }
 
 fn stopping() -> Problem {
-    Problem::new(&codes::STOPPING, "the node is stopping; what has no answer was not published")
+    Problem::new(&codes::STOPPING, "the node is stopping; unanswered events were not published")
 }
 
 fn given_up() -> Problem {
-    Problem::new(&codes::STOPPING, "the node is stopping; what has no answer may or may not have been published")
+    Problem::new(&codes::STOPPING, "the node is stopping; unanswered events may or may not have been published")
 }

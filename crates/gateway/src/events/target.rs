@@ -16,7 +16,7 @@ pub(crate) enum Target {
 }
 
 impl Target {
-    /// `None` for a path that is none of events.
+    /// Returns `None` for a path outside `/events`.
     pub(crate) fn parse(path: &str) -> Option<Result<Self, Problem>> {
         let rest = path.strip_prefix(ROOT)?;
         if rest.is_empty() {
@@ -26,10 +26,10 @@ impl Target {
         if name == "stream" {
             return Some(Ok(Self::Stream));
         }
-        // Only as we write it: an event has one path.
+        // Accept only the canonical form, so that each event has exactly one path.
         let id = name.parse().ok().filter(|id: &u64| id.to_string() == name);
         let missing =
-            || Problem::new(&codes::NO_SUCH_EVENT, format!("{name:.40?} is not the id of an event")).field("path");
+            || Problem::new(&codes::NO_SUCH_EVENT, format!("{name:.40?} is not an event id")).field("path");
         Some(id.map(|id| Self::One(EventId(id))).ok_or_else(missing))
     }
 
@@ -48,7 +48,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn paths_and_what_they_name() {
+    fn paths_are_parsed_into_targets() {
         let parse = |path| Target::parse(path).map(Result::ok);
         assert_eq!(parse("/events"), Some(Some(Target::All)));
         assert_eq!(parse("/events/stream"), Some(Some(Target::Stream)));

@@ -9,7 +9,7 @@ use crate::events::frames;
 
 /// The size at which a piece is handed to the connection.
 const PIECE_BYTES: usize = 64 << 10;
-/// Entries of the journal that are looked at in one go, before other connections have their turn.
+/// The number of journal entries examined before yielding to other connections.
 const ENTRIES_AT_ONCE: usize = 4096;
 
 /// A follower's subscription: its filter and its position.
@@ -17,25 +17,25 @@ const ENTRIES_AT_ONCE: usize = 4096;
 pub(crate) struct Wanted {
     pub(crate) account: AccountName,
     pub(crate) kind: Option<KindPattern>,
-    /// Events after it.
+    /// Only events after this id are sent.
     pub(crate) after: EventId,
 }
 
 /// The new events, or the first part of them.
 pub(super) struct Piece {
     pub(super) frames: Vec<u8>,
-    /// The events in it.
+    /// The number of events in the piece.
     pub(super) count: u64,
-    /// The last event that was looked at.
+    /// The last event that was examined.
     pub(super) after: EventId,
-    /// Whether that was the newest one; an error is about the data of the next one.
+    /// Whether that event was the newest, or the error from reading the next event's data.
     pub(super) is_at_end: io::Result<bool>,
 }
 
 impl Wanted {
     /// The next piece of the journal.
     pub(super) async fn next(&self, state: Arc<State>) -> Piece {
-        // Data leaves the memory in the order of the events.
+        // Data is evicted from memory in event order.
         if state.journal.after(self.after).next().is_none_or(|entry| entry.data.is_in_memory()) {
             return self.collect(&state);
         }

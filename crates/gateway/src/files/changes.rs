@@ -1,4 +1,4 @@
-//! DELETE, MKCOL, MOVE and COPY: changes of the name space. No bytes move.
+//! DELETE, MKCOL, MOVE and COPY: namespace changes that transfer no file contents.
 
 use actix_web::HttpResponse;
 use actix_web::http::header;
@@ -24,7 +24,7 @@ pub(crate) async fn delete(context: &Context, head: Head<'_>) -> Result<HttpResp
     let (path, conditions) = (subject(head)?, Conditions::parse(head.headers)?);
     let mut permit = permit_change(&caller, head, Operation::Remove(path)).await?;
     if conditions.check_change(permit.entry()?.file()).is_err() {
-        // Only the latest state refuses a change.
+        // Refuse the change only after checking against the latest state.
         permit = caller.authorise(context.latest_or_refuse().await?, permit.operation().clone())?;
     }
     match permit.entry()? {
@@ -39,7 +39,7 @@ pub(crate) async fn delete(context: &Context, head: Head<'_>) -> Result<HttpResp
 }
 
 fn unexpected() -> Problem {
-    Problem::new(&codes::PRECONDITION_FAILED, "the file is not the expected one")
+    Problem::new(&codes::PRECONDITION_FAILED, "the file does not match the precondition")
 }
 
 pub(crate) async fn make_folder(context: &Context, head: Head<'_>) -> Result<HttpResponse, Problem> {
@@ -47,11 +47,11 @@ pub(crate) async fn make_folder(context: &Context, head: Head<'_>) -> Result<Htt
     let has_body =
         head.content_length()?.is_some_and(|length| length > 0) || head.headers.contains_key(header::TRANSFER_ENCODING);
     if has_body {
-        return Err(Problem::new(&codes::ENCODING_UNSUPPORTED, "MKCOL takes no body"));
+        return Err(Problem::new(&codes::ENCODING_UNSUPPORTED, "MKCOL does not accept a body"));
     }
     let made = async {
         let permit = permit_change(&caller, head, Operation::MakeFolder(subject(head)?)).await?;
-        // Until the upgrade is finished, folders come with their first file.
+        // Until the upgrade is finished, a folder is created implicitly with its first file.
         if !permit.state().has_folders() {
             return Ok(());
         }
@@ -61,7 +61,7 @@ pub(crate) async fn make_folder(context: &Context, head: Head<'_>) -> Result<Htt
     match made.await {
         Ok(()) => Ok(HttpResponse::Created().finish()),
         Err(problem) if problem.is_of(&codes::FOLDER_EXISTS) || problem.is_of(&codes::TOP_FOLDER) => {
-            let problem = Problem::new(&codes::FOLDER_EXISTS, "a file or folder of this name exists");
+            let problem = Problem::new(&codes::FOLDER_EXISTS, "a file or folder with this name exists");
             Err(problem.with(header::ALLOW, "OPTIONS, GET, HEAD, DELETE, PROPFIND"))
         }
         Err(problem) => Err(problem),
@@ -80,7 +80,7 @@ pub(crate) async fn place(context: &Context, head: Head<'_>, placing: Placing) -
     let conditions = Conditions::parse(head.headers)?;
     let to = destination(head, &context.state())?;
     let replaces = match text(head.headers, "overwrite")?.as_deref() {
-        // A folder is replaced only for those who say so.
+        // A folder is replaced only if the client explicitly asks for it.
         None => Replaces::File,
         Some("T") => Replaces::FileOrFolder,
         Some("F") => Replaces::Nothing,
@@ -108,7 +108,7 @@ pub(crate) async fn place(context: &Context, head: Head<'_>, placing: Placing) -
     Ok(HttpResponse::Created().insert_header((header::LOCATION, format!("/files/{}", encode(to.as_str())))).finish())
 }
 
-/// The path in `Destination`, which is a whole URL of this server or only its path.
+/// The path in `Destination`, which may be a full URL on this server or just a path.
 fn destination(head: Head<'_>, state: &State) -> Result<FilePath, Problem> {
     let value =
         text(head.headers, "destination")?.ok_or_else(|| Problem::header("destination", "the header is missing"))?;
@@ -116,7 +116,7 @@ fn destination(head: Head<'_>, state: &State) -> Result<FilePath, Problem> {
         Some((scheme, rest)) => {
             let (authority, path) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
             if !is_this_server(head, state, scheme, authority)? {
-                return Err(Problem::new(&codes::OTHER_SERVER, "the host is another one").field("destination"));
+                return Err(Problem::new(&codes::OTHER_SERVER, "the destination is on a different host").field("destination"));
             }
             path.to_owned()
         }
@@ -129,7 +129,7 @@ fn destination(head: Head<'_>, state: &State) -> Result<FilePath, Problem> {
     target.and_then(|target| below_the_top(&target.into_path())).map_err(|problem| problem.field("destination"))
 }
 
-/// By the name under which the client has asked, or one by which a node is known. Proxies set a `Host` of their own.
+/// Matches the host name that the client used, or any known name of a node. Proxies may rewrite `Host`.
 fn is_this_server(head: Head<'_>, state: &State, scheme: &str, authority: &str) -> Result<bool, Problem> {
     let host = text(head.headers, header::HOST.as_str())?;
     let port = if scheme.eq_ignore_ascii_case("http") { ":80" } else { ":443" };

@@ -1,4 +1,4 @@
-//! GET and HEAD: a file or a part of it, from whichever node has it; a folder's listing.
+//! GET and HEAD: serves a file or a range from any node that holds it, or a folder listing.
 
 use actix_web::body::SizedStream;
 use actix_web::http::{Method, StatusCode, header};
@@ -21,11 +21,11 @@ use flotilla_partners::activity::Delivery;
 use flotilla_partners::codes;
 use flotilla_partners::{Caller, Direction, Operation, Problem};
 
-/// The largest piece that the connection gets. The connection copies it into its write buffer, and gives that buffer back
-/// to the allocator when it has grown beyond 128 KiB.
+/// The largest piece passed to the connection. The connection copies it into its write buffer, and frees that buffer once it has grown
+/// beyond 128 KiB.
 const PIECE_BYTES: usize = 64 << 10;
 
-/// The query of a file that a browser is to keep and not to show.
+/// The query that makes a browser save the file instead of displaying it.
 const AS_ATTACHMENT: &str = "download";
 
 pub(crate) async fn get(context: &Context, head: Head<'_>) -> Result<HttpResponse, Problem> {
@@ -49,7 +49,7 @@ async fn file(context: &Context, head: Head<'_>, caller: &Caller, path: &FilePat
         Ok(()) => {}
         Err(Unmet::NotModified) => return Ok(describe(StatusCode::NOT_MODIFIED, &record).finish()),
         Err(Unmet::Failed) => {
-            let problem = Problem::new(&codes::PRECONDITION_FAILED, "the file is not the expected one");
+            let problem = Problem::new(&codes::PRECONDITION_FAILED, "the file does not match the precondition");
             return Err(problem.with(header::ETAG, etag::of(&record.sha256)));
         }
     }
@@ -81,7 +81,7 @@ async fn file(context: &Context, head: Head<'_>, caller: &Caller, path: &FilePat
         let nothing = stream::empty::<Result<Bytes, StreamError>>();
         return Ok(response.body(SizedStream::new(range.end - range.start, nothing)));
     }
-    // A part proves nothing about the rest, and a later file may replace one that was fetched.
+    // A partial download does not prove that the rest was fetched, and the fetched file may be replaced later.
     let contents = (range == (0..record.length)).then_some(record.blob);
     let presence = context.enter(permit.state(), &caller.account)?;
     let download = permit.open(&record, range).await?;
@@ -95,7 +95,7 @@ async fn file(context: &Context, head: Head<'_>, caller: &Caller, path: &FilePat
     Ok(response.body(SizedStream::new(download.length, counted)))
 }
 
-/// Tells browsers the kind of the file, and the name under which they save it.
+/// Tells browsers the file's media type and the name to save it under.
 fn name(response: &mut HttpResponseBuilder, path: &FilePath, is_attachment: bool) {
     if is_attachment {
         let name = format!("attachment; filename*=UTF-8''{}", encode(path.file_name()));
@@ -105,9 +105,10 @@ fn name(response: &mut HttpResponseBuilder, path: &FilePath, is_attachment: bool
     response.insert_header((header::CONTENT_TYPE, mime.essence_str().to_owned()));
 }
 
-/// The headers of every answer about a file.
+/// Sets the headers common to all responses about a file.
 fn describe(status: StatusCode, record: &FileRecord) -> HttpResponseBuilder {
-    // A version that replaces one of the same second is dated a second ahead. A client that kept this date would miss the next version.
+    // A version that replaces another within the same second is dated one second ahead. A client that cached that date would miss the next
+    // version.
     let modified_ms =
         if record.client_modified_ms.is_some() { record.modified_ms() } else { record.arrived_ms.min(now_ms()) };
     let mut response = HttpResponse::build(status);
@@ -115,7 +116,7 @@ fn describe(status: StatusCode, record: &FileRecord) -> HttpResponseBuilder {
         .insert_header((header::ETAG, etag::of(&record.sha256)))
         .insert_header((header::LAST_MODIFIED, http_date(modified_ms)))
         .insert_header((digest::REPR_DIGEST, digest::format(&record.sha256)))
-        // Partners' files are nobody else's, and may change at any time.
+        // Partners' files are private and may change at any time.
         .insert_header((header::CACHE_CONTROL, "private, no-cache"));
     response
 }
@@ -128,7 +129,7 @@ fn range_of(head: Head<'_>, record: &FileRecord) -> Result<Wanted, Problem> {
     Ok(wanted(&range, record.length))
 }
 
-/// Cuts large chunks into pieces, without a copy.
+/// Splits large chunks into pieces without copying.
 fn pieces<S>(chunks: S) -> impl Stream<Item = Result<Bytes, StreamError>>
 where
     S: Stream<Item = Result<Bytes, StreamError>> + Unpin,
@@ -138,7 +139,7 @@ where
             match chunks.next().await? {
                 Ok(chunk) => rest = chunk,
                 Err(error) => {
-                    tracing::warn!(%error, "a download broke off");
+                    tracing::warn!(%error, "a download was interrupted");
                     return Some((Err(error), (chunks, Bytes::new())));
                 }
             }
@@ -148,7 +149,7 @@ where
     })
 }
 
-/// Folders have a slash at their end, so that relative links work.
+/// Folder URLs end with a slash so that relative links work.
 fn moved_to_folder(folder: &str) -> HttpResponse {
     let slash = if folder.is_empty() { "" } else { "/" };
     let location = format!("/files/{}{slash}", encode(folder));

@@ -1,4 +1,4 @@
-//! Listings of folders, as JSON in pages or as HTML with links.
+//! Folder listings, as paginated JSON or as HTML with links.
 
 use std::fmt::Write;
 
@@ -41,7 +41,7 @@ impl Folder {
         }
     }
 
-    /// The entries in the order of their names, those behind `after`.
+    /// The entries that follow `after`, sorted by name.
     pub(crate) fn entries<'a>(&'a self, after: Option<&'a str>) -> impl Iterator<Item = Entry> + 'a {
         self.permit.entries(after).map(|(name, entry)| Entry {
             name: name.to_owned(),
@@ -134,7 +134,7 @@ impl Query {
         if (1..=LIMIT_MAX).contains(&query.limit) {
             Ok(query)
         } else {
-            Err(Problem::new(&codes::BAD_QUERY, format!("limit is a number from 1 to {LIMIT_MAX}")).field("limit"))
+            Err(Problem::new(&codes::BAD_QUERY, format!("limit must be a number from 1 to {LIMIT_MAX}")).field("limit"))
         }
     }
 }
@@ -204,7 +204,7 @@ fn html_line(text: &mut String, entry: &Entry) {
         Some(file) => ("", file.length.to_string(), http_date(file.modified_ms())),
         None => ("/", String::new(), String::new()),
     };
-    // Writing to a string cannot fail. The name is encoded wholly, so the link cannot leave the folder.
+    // Writing to a string cannot fail. The name is fully encoded, so the link cannot escape the folder.
     let _ = writeln!(
         text,
         "<tr><td><a href=\"{}{slash}\">{}{slash}</a></td><td>{length}</td><td>{modified}</td></tr>",
@@ -213,7 +213,7 @@ fn html_line(text: &mut String, entry: &Entry) {
     );
 }
 
-/// For text and attributes of HTML and XML.
+/// Escapes text and attribute values for HTML and XML.
 pub(crate) fn escape(text: &str) -> String {
     let mut escaped = String::with_capacity(text.len());
     for character in text.chars() {

@@ -19,11 +19,11 @@ pub(crate) trait ListingFormat: Send + 'static {
     /// Writes every entry that [`Piece::next_entry`] returns.
     fn write_entries(&mut self, piece: &mut Piece<'_>);
 
-    /// `next` is the name of the last entry, if the folder has further ones.
+    /// `next` is the name of the last entry, if more entries follow.
     fn write_end(&self, text: &mut String, next: Option<&str>);
 }
 
-/// The entries that a client has asked for, as far as they are not yet written.
+/// The requested entries that have not been written yet.
 pub(crate) struct Remaining {
     pub(crate) after: Option<String>,
     pub(crate) count: usize,
@@ -59,7 +59,7 @@ pub(crate) struct Listing<F> {
 }
 
 impl<F: ListingFormat> Listing<F> {
-    /// The body that begins with `first`. A listing of several pieces is a large request.
+    /// Builds the body, starting with `first`. A listing with several pieces counts as a large request.
     pub(crate) async fn into_body(self, context: &Context, first: String) -> Result<BoxBody, Problem> {
         let (first, rest) = self.next_piece(first);
         let Some(listing) = rest else { return Ok(BoxBody::new(first)) };

@@ -1,4 +1,4 @@
-//! Files of partners, below `/files`: a handler for each method, and the steps that each kind of upload goes through.
+//! Partners' files, below `/files`: one handler per method, and the steps shared by all kinds of upload.
 //!
 //! | file | subject |
 //! |---|---|

@@ -1,4 +1,4 @@
-//! The file that an upload is to replace.
+//! Checks the file that an upload would replace.
 
 use flotilla_model::{FileRecord, PutCondition};
 use flotilla_partners::{Caller, Operation, Permit, Problem, codes};
@@ -7,7 +7,7 @@ use crate::request::conditions::Conditions;
 use crate::request::head::Head;
 use crate::webdav::permit_change;
 
-/// Authorises an upload. Returns the condition under which it may replace the file that has the name.
+/// Authorises an upload. Returns the condition under which it may replace an existing file.
 pub(crate) async fn permit_upload(
     caller: &Caller,
     head: Head<'_>,
@@ -21,10 +21,10 @@ pub(crate) async fn permit_upload(
         }
     })?;
     if conditions.check_change(replaced(&permit)).is_err() {
-        // Only the latest state refuses a file.
+        // Refuse the upload only after checking against the latest state.
         permit = caller.authorise(caller.partners.latest_or_refuse().await?, permit.operation().clone())?;
     }
-    let unexpected = |_| Problem::new(&codes::PRECONDITION_FAILED, "the file is not the expected one");
+    let unexpected = |_| Problem::new(&codes::PRECONDITION_FAILED, "the file does not match the precondition");
     let condition = conditions.check_change(replaced(&permit)).map_err(unexpected)?;
     Ok((permit, condition))
 }

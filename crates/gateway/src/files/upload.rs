@@ -1,5 +1,5 @@
-//! An upload by PUT. Whatever can be refused is refused before the body is read; then the body streams to the disks, and one command
-//! makes the file appear.
+//! Uploads by PUT. All possible checks run before the body is read. The body then streams to disk, and a single command makes the file
+//! visible.
 
 use actix_web::HttpResponse;
 use actix_web::error::PayloadError;
@@ -35,7 +35,7 @@ struct Plan {
     client_modified_ms: Option<u64>,
 }
 
-/// How clients of Nextcloud and many others say when a file was last changed, in seconds.
+/// The header in which Nextcloud clients and many others send a file's modification time, in seconds.
 const MODIFIED: &str = "x-oc-mtime";
 
 #[derive(Serialize)]
@@ -47,7 +47,7 @@ struct Stored<'a> {
     replicas: Vec<u64>,
 }
 
-/// Refuses what can be refused by the head alone: this is what `Expect: 100-continue` waits for.
+/// Runs the checks that need only the headers. `Expect: 100-continue` waits for these.
 pub(crate) async fn check(context: &Context, head: Head<'_>) -> Result<(), Problem> {
     let plan = plan(context, head).await?;
     check_slot(context, plan.permit.state(), plan.permit.account())
@@ -76,13 +76,13 @@ async fn plan(context: &Context, head: Head<'_>) -> Result<Plan, Problem> {
     let path = match Target::parse(head.uri.path())? {
         Target::File(path) => path,
         Target::Folder(_) => {
-            return Err(Problem::new(&codes::BAD_PATH, "a file's path does not end with '/'").field("path"));
+            return Err(Problem::new(&codes::BAD_PATH, "a file path must not end with '/'").field("path"));
         }
     };
     refuse_partial_and_encoded(head)?;
     let length = head.content_length()?;
     if length.is_none() && !head.headers.contains_key(header::TRANSFER_ENCODING) {
-        return Err(Problem::new(&codes::LENGTH_MISSING, "a file without bytes is sent with Content-Length: 0"));
+        return Err(Problem::new(&codes::LENGTH_MISSING, "send an empty file with Content-Length: 0"));
     }
     let sha256 = digest::announced(head.headers)?;
     let conditions = Conditions::parse(head.headers)?;
@@ -95,7 +95,7 @@ async fn plan(context: &Context, head: Head<'_>) -> Result<Plan, Problem> {
     Ok(Plan { permit, condition, file, client_modified_ms: client_modified_ms(head)? })
 }
 
-/// The limit and the nodes of the file that may be written.
+/// Determines the size limit and the nodes for the new file.
 pub(crate) fn new_file(permit: &Permit, length: Option<u64>) -> Result<NewFile, Problem> {
     let (partners, state, account) = (&permit.caller().partners, permit.state(), permit.account());
     pressure::check_upload(state, account)?;
@@ -109,7 +109,7 @@ fn client_modified_ms(head: Head<'_>) -> Result<Option<u64>, Problem> {
     read_seconds(&value).map(Some).map_err(|error| Problem::header(MODIFIED, error.to_string()))
 }
 
-/// Makes an empty file under a name that nobody has, as a lock does.
+/// Creates an empty file under an unused name, as LOCK requires.
 pub(crate) async fn put_empty(caller: &Caller, head: Head<'_>, path: FilePath) -> Result<(), Problem> {
     let write = Operation::Write { path, length: 0 };
     let (permit, _) = permit_upload(caller, head, write, &Conditions::default()).await?;
@@ -128,7 +128,7 @@ fn refuse_partial_and_encoded(head: Head<'_>) -> Result<(), Problem> {
     }
     match text(head.headers, header::CONTENT_ENCODING.as_str())? {
         Some(encoding) if !encoding.eq_ignore_ascii_case("identity") => {
-            let detail = format!("the encoding {encoding:.80} is not undone, and files are stored as they come");
+            let detail = format!("the encoding {encoding:.80} is not supported; files are stored as received");
             Err(Problem::new(&codes::ENCODING_UNSUPPORTED, detail).field("content-encoding"))
         }
         _ => Ok(()),
@@ -138,14 +138,14 @@ fn refuse_partial_and_encoded(head: Head<'_>) -> Result<(), Problem> {
 fn created(plan: &Plan, stored: &StoredBlob, committed: &Committed) -> HttpResponse {
     let replaces = replaced(&plan.permit).is_some();
     let (transfer, replaced) = match &committed.outcome {
-        // The log knows whether there was a file, the state of this node may be old. Only a repeated command cannot tell.
+        // The outcome reports whether a file was replaced; this node's state may be stale. Only a repeated command cannot report it.
         Outcome::FileStored { transfer, replaced, .. } => {
             (transfer.0, *replaced || (committed.after_unknown && replaces))
         }
         _ => (0, replaces),
     };
     let mut response = if replaced { HttpResponse::NoContent() } else { HttpResponse::Created() };
-    // No `Content-Digest`: it would be that of this answer.
+    // Omit `Content-Digest`, which would describe the response body.
     response
         .insert_header((header::ETAG, etag::of(&stored.sha256)))
         .insert_header((digest::REPR_DIGEST, digest::format(&stored.sha256)))

@@ -1,4 +1,4 @@
-//! Several files and folders as one ZIP archive, made while it is sent.
+//! Streams several files and folders as one ZIP archive, built on the fly.
 
 use std::io::{self, Write};
 use std::sync::Arc;
@@ -25,16 +25,16 @@ use flotilla_partners::codes;
 use flotilla_partners::refusals::RETRY_AFTER_S;
 use flotilla_partners::{Direction, Operation, Permit};
 
-/// Archives at a time on each node, half of them for one account. Each has a thread that waits for the client.
+/// Concurrent archives per node; one account may use half of them. Each has a thread that waits for the client.
 const ARCHIVES_MAX: usize = 32;
-/// The large ones among them, which need up to 70 MiB each.
+/// Concurrent large archives, which need up to 70 MiB each.
 const LARGE_ARCHIVES_MAX: usize = 4;
-/// Chunks that wait before and behind the compression.
+/// The number of chunks buffered before and after compression.
 const CHUNKS_MAX: usize = 2;
 const CHUNK_BYTES: usize = 64 << 10;
-/// Beyond it a file needs the form ZIP64, which old programs cannot read.
+/// Larger files need ZIP64, which old programs cannot read.
 const PLAIN_BYTES_MAX: u64 = 4_000_000_000;
-/// The quickest.
+/// The fastest level.
 const COMPRESSION: i64 = 1;
 
 pub(super) async fn send(
@@ -69,9 +69,9 @@ pub(super) async fn send(
             problem = archive.permit.withdrawn() => Err(io::Error::other(problem)),
         };
         if let Err(error) = read {
-            tracing::warn!(%error, "an archive broke off");
+            tracing::warn!(%error, "an archive download was interrupted");
         }
-        // A file is of no use to the client before the end of the archive has come.
+        // The client cannot use any file until it has received the end of the archive.
         if is_taken.await.is_err() {
             deliveries.into_iter().for_each(Delivery::lost);
         }
@@ -80,7 +80,7 @@ pub(super) async fn send(
         let _held = (slots, presence);
         let mut out = Out { chunk: Vec::new(), chunks: packed.0 };
         if let Err(error) = pack(pieces.1, &mut out) {
-            // An archive that breaks off must not look whole. Nobody listens when the client has left.
+            // A truncated archive must not look complete. The send fails if the client has disconnected.
             let _ = out.chunks.blocking_send(Err(error));
         }
     });
@@ -88,7 +88,7 @@ pub(super) async fn send(
         match packed.recv().await {
             Some(chunk) => Some((chunk, (packed, taken))),
             None => {
-                // Nobody hears it when the files could not all be read.
+                // The receiver is gone if some files could not be read.
                 let _ = taken.send(());
                 None
             }
@@ -101,10 +101,10 @@ pub(super) async fn send(
 }
 
 fn busy() -> Problem {
-    Problem::new(&codes::STREAMS_FULL, "too many archives are being made here").retry_after_s(RETRY_AFTER_S)
+    Problem::new(&codes::STREAMS_FULL, "this node is building too many archives").retry_after_s(RETRY_AFTER_S)
 }
 
-/// Windows would take a backslash for a further folder, or for the way out of it.
+/// Windows would treat a backslash as a path separator, which could escape the folder.
 fn harmless(name: &str) -> String {
     name.replace('\\', "_")
 }
@@ -114,7 +114,7 @@ struct Archive {
     members: Vec<Member>,
 }
 
-/// The files on their way to the packer.
+/// Input for the archive writer.
 enum Piece {
     Folder(String),
     File { name: String, length: u64, modified_ms: u64 },
@@ -173,7 +173,7 @@ fn pack(mut pieces: mpsc::Receiver<Piece>, out: &mut Out) -> io::Result<()> {
     out.flush()
 }
 
-/// The archive on its way to the connection.
+/// Passes the archive's bytes to the connection.
 struct Out {
     chunk: Vec<u8>,
     chunks: mpsc::Sender<io::Result<Bytes>>,

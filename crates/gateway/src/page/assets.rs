@@ -1,4 +1,4 @@
-//! Style sheet, script and icon. Their address has a hash of their contents, so browsers keep them for ever.
+//! Style sheet, script and icon. Their URLs contain a content hash, so browsers can cache them indefinitely.
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::LazyLock;
@@ -13,7 +13,7 @@ pub(super) struct Assets {
 }
 
 pub(crate) struct Asset {
-    /// Where it is served.
+    /// The URL path of the asset.
     pub(super) path: String,
     media_type: &'static str,
     contents: &'static str,
@@ -33,7 +33,7 @@ impl Assets {
 
 impl Asset {
     fn new(name: &str, media_type: &'static str, contents: &'static str) -> Self {
-        // The hash only tells versions apart: it protects against no attacker.
+        // The hash only distinguishes versions; it has no security role.
         let mut hasher = DefaultHasher::new();
         contents.hash(&mut hasher);
         Self { path: format!("/web/assets/{:016x}/{name}", hasher.finish()), media_type, contents }

@@ -1,4 +1,4 @@
-//! A folder: what is in it, and what can be done with that.
+//! The folder page: its entries and the actions available on them.
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
@@ -25,16 +25,16 @@ use crate::request::path::{Target, encode};
 use crate::request::time::rfc3339;
 use flotilla_partners::{Operation, Permit, Problem};
 
-/// Entries of one page.
+/// The maximum number of entries per page.
 const ENTRIES_MAX: usize = 500;
-/// The paths of one page's entries. A page shows each path several times, so a page with long paths has fewer entries.
+/// The total length of the paths on one page. Each path appears several times, so a page with long paths has fewer entries.
 const PATHS_BYTES_MAX: usize = 64 << 10;
-/// A folder with more entries or a longer path makes a large request.
+/// A folder with more entries or a longer path counts as a large request.
 const SMALL_ENTRIES_MAX: usize = 50;
 const SMALL_PATH_BYTES_MAX: usize = 256;
 /// Entries that a search reads in one turn.
 const TURN_ENTRIES: usize = 2000;
-/// The nearest folders above a page that get a link.
+/// The number of nearest ancestor folders that get their own link.
 const ABOVE_MAX: usize = 32;
 
 const HIDDEN: &str = "You cannot see the files in this folder.";
@@ -42,7 +42,7 @@ const HIDDEN: &str = "You cannot see the files in this folder.";
 #[derive(Default, Deserialize)]
 struct BrowseQuery {
     after: Option<String>,
-    /// A part of the name, in capital or small letters.
+    /// A case-insensitive substring of the name.
     #[serde(default)]
     contains: String,
 }
@@ -52,9 +52,9 @@ struct BrowseQuery {
 struct FilesPage {
     frame: Frame,
     notice: Option<&'static str>,
-    /// The folder's path, without a slash at its end; empty for the top.
+    /// The folder's path without a trailing slash; empty for the root.
     folder: String,
-    /// The folders above it and itself: names and addresses.
+    /// Names and URLs of the folder's ancestors and of the folder itself.
     above: Vec<(String, String)>,
     may: May,
     /// Text that the names must contain.
@@ -62,18 +62,18 @@ struct FilesPage {
     lines: Vec<Line>,
     /// How much of the quota is in use.
     room: Option<String>,
-    /// Where the list goes on.
+    /// The link to the next page.
     next: Option<String>,
 }
 
 impl FilesPage {
-    /// Without a search.
+    /// The page's URL without the search query.
     fn address(&self) -> String {
         folder_address(&self.folder)
     }
 }
 
-/// Actions that the partner may take with what is in the folder. The others are not offered.
+/// Actions that the partner may take on the folder's contents. Other actions are not offered.
 struct May {
     read: bool,
     write: bool,
@@ -91,7 +91,7 @@ impl May {
 
 struct Line {
     name: String,
-    /// With the folders above it.
+    /// The full path.
     path: String,
     /// The address of a folder's page, or of the file itself.
     address: String,
@@ -158,7 +158,7 @@ pub(super) async fn browse(context: &Context, head: Head<'_>, session: Session) 
     })
 }
 
-/// For a partner who may not list a folder: the folders in it that they may enter.
+/// The subfolders that a partner may enter, for a partner who may not list this folder.
 fn folders_with_rights(entered: &Permit) -> Vec<Entry> {
     let (state, path) = (entered.state(), entered.path());
     let (options, depth) = (state.options_of(entered.account()), path.split_terminator('/').count());
@@ -172,7 +172,7 @@ fn folders_with_rights(entered: &Permit) -> Vec<Entry> {
     ruled.chain(shared).filter_map(entry).collect::<BTreeMap<_, _>>().into_values().collect()
 }
 
-/// The first entries whose names contain the text. One more than a page has shows that there is a next page.
+/// Finds the first entries whose names contain the text. One extra entry signals that there is a next page.
 async fn search(
     context: &Context,
     folder: &Folder,
@@ -224,7 +224,7 @@ pub(super) fn folder_address(folder: &str) -> String {
     if folder.is_empty() { FILES.to_owned() } else { format!("{FILES}{}/", encode(folder)) }
 }
 
-/// The folder in which a file is.
+/// The folder that contains a file.
 pub(super) fn folder_of(path: &str) -> &str {
     path.rsplit_once('/').map_or("", |(folder, _)| folder)
 }
@@ -277,7 +277,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn sizes_are_shown_as_people_read_them() {
+    fn sizes_are_human_readable() {
         for (bytes, shown) in [
             (0, "0 B"),
             (999, "999 B"),
@@ -291,7 +291,7 @@ mod tests {
     }
 
     #[test]
-    fn the_way_up_is_shown() {
+    fn breadcrumbs_link_to_the_ancestor_folders() {
         let of = |folder: &str| above(folder).into_iter().map(|(name, at)| format!("{name} {at}")).collect::<Vec<_>>();
         assert_eq!(of(""), ["Files /web/files/"]);
         assert_eq!(of("a/b c"), ["Files /web/files/", "a /web/files/a/", "b c /web/files/a/b%20c/"]);

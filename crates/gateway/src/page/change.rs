@@ -1,4 +1,4 @@
-//! Files are deleted and renamed, folders are made.
+//! Deletes and renames files, and creates folders.
 
 use actix_web::HttpResponse;
 use actix_web::http::StatusCode;
@@ -16,7 +16,7 @@ use crate::request::head::Head;
 use flotilla_partners::codes::{self, Code};
 use flotilla_partners::{Operation, Problem};
 
-/// For people, who know nothing of an ETag.
+/// A variant for browser users, to whom a message about entity tags would mean nothing.
 pub(super) static NAME_TAKEN: Code = Code {
     code: "precondition-failed",
     status: StatusCode::PRECONDITION_FAILED,
@@ -36,12 +36,12 @@ pub(super) async fn delete(
     session: Session,
     payload: Payload,
 ) -> Result<HttpResponse, Problem> {
-    // One path, or several names of a folder.
+    // The form has either one path or several names within a folder.
     let fields: Vec<(String, String)> = read_signed(context, head, &session, payload).await?;
     let values = |wanted: &'static str| fields.iter().filter(move |(name, _)| name == wanted).map(|(_, value)| value);
     let folder = values("folder").next().map(String::as_str).unwrap_or_default();
     let paths = values("path").cloned().chain(values("name").map(|name| below(folder, name)));
-    // The paths are made one by one, since each repeats the folder.
+    // Build the paths one at a time, since each repeats the folder.
     let mut first: Option<(String, &str)> = None;
     for path in paths {
         let notice = remove(&session, &path).await?;
@@ -51,7 +51,7 @@ pub(super) async fn delete(
     Ok(back(context, &session, folder_of(&path), notice))
 }
 
-/// Says which notice tells it.
+/// Returns the key of the notice to show.
 async fn remove(session: &Session, path: &str) -> Result<&'static str, Problem> {
     let permit = session.caller.permit(Operation::Remove(parse(path)?)).await?;
     if permit.entry()?.folder().is_some() {
@@ -68,7 +68,7 @@ pub(super) async fn rename(
     payload: Payload,
 ) -> Result<HttpResponse, Problem> {
     let Renaming { path, to } = read_signed(context, head, &session, payload).await?;
-    // A slip must not replace a file that has the name already.
+    // A typo must not overwrite an existing file.
     let rename = Operation::Move { from: parse(&path)?, to: parse(&to)?, replaces: Replaces::Nothing };
     session.caller.permit(rename).await?.place().await.map_err(|problem| match problem {
         problem if problem.is_of(&codes::PRECONDITION_FAILED) => {
@@ -81,7 +81,7 @@ pub(super) async fn rename(
 
 #[derive(Deserialize)]
 struct NewFolder {
-    /// The folder in which it is made.
+    /// The parent folder.
     folder: String,
     name: String,
 }
@@ -103,7 +103,7 @@ pub(super) fn parse(path: &str) -> Result<FilePath, Problem> {
     FilePath::parse(path).map_err(|error| Problem::new(&codes::BAD_PATH, error).field("path"))
 }
 
-/// To the folder, or to the nearest one that is still there: a folder goes with its last file.
+/// Redirects to the folder, or to its nearest remaining ancestor, since a folder can disappear with its last file.
 pub(super) fn back(context: &Context, session: &Session, folder: &str, notice: &str) -> HttpResponse {
     let state = context.state();
     let mut folder = folder;

@@ -1,7 +1,7 @@
-//! The fields of a form with files, one after the other, each as it comes.
+//! Streams the fields of a multipart form one after the other.
 //!
-//! The reader of forms gathers what comes until it has found where a field begins, and looks through all of it again at each piece. How
-//! much that may be is bounded here; a file may be as long as ever.
+//! The multipart parser buffers input until it finds the start of a field, and rescans the whole buffer for each new piece. This module
+//! bounds that buffer. It does not limit the length of files.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -15,10 +15,10 @@ use crate::page::form::bad;
 use flotilla_partners::BodyError;
 use flotilla_partners::Problem;
 
-/// From the end of one field to the contents of the next. Its head has some hundred bytes, but the pieces that bring it may have
-/// much of a file with them.
+/// The maximum input between the end of one field and the contents of the next. A field's headers are a few hundred bytes, but the pieces
+/// that contain them may also contain a lot of file data.
 const BEGIN_BYTES_MAX: u64 = 1 << 20;
-/// Pieces of the body on their way to the reader of the form; what comes beyond waits with the client.
+/// The number of body pieces buffered for the parser. Beyond that, the client has to wait.
 const PIECES_MAX: usize = 4;
 
 #[derive(Debug, thiserror::Error)]
@@ -45,11 +45,11 @@ impl Fields {
         Self { form, left_bytes }
     }
 
-    /// The field before it must have been dropped.
+    /// The previous field must have been dropped.
     pub(super) async fn next(&mut self) -> Result<Option<Field<'static>>, Problem> {
         self.left_bytes.store(BEGIN_BYTES_MAX, Ordering::Relaxed);
         let field = self.form.next_field().await.map_err(unreadable)?;
-        // The reader of the field takes its bytes as they arrive.
+        // The field's reader consumes its bytes as they arrive.
         self.left_bytes.store(u64::MAX, Ordering::Relaxed);
         Ok(field)
     }
@@ -74,7 +74,7 @@ fn bounded(
     })
 }
 
-/// The body through a channel: the reader of forms takes only what may go from thread to thread. It ends with either end.
+/// Forwards the body through a channel, because the multipart parser requires a `Send` stream. Stops when either end closes.
 fn forwarded(
     mut body: impl Stream<Item = Result<Bytes, BodyError>> + Unpin + 'static,
 ) -> impl Stream<Item = Result<Bytes, BodyError>> + Send {

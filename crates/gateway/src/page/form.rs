@@ -1,4 +1,4 @@
-//! A form that was sent.
+//! Reads submitted forms.
 
 use actix_web::web::{Payload, Query};
 use futures::StreamExt;
@@ -14,20 +14,20 @@ use flotilla_partners::BodyError;
 use flotilla_partners::Problem;
 use flotilla_partners::codes;
 
-/// The encoded names of all files on a page.
+/// Large enough for the encoded names of all files on a page.
 const BYTES_MAX: usize = 512 << 10;
-/// A longer form needs a session, and is a large request.
+/// A longer form requires a session and counts as a large request.
 const SMALL_BYTES_MAX: usize = 32 << 10;
 /// Ten times the entries of a page.
 const FIELDS_MAX: usize = 5000;
 
-/// The fields that every form has after the login.
+/// The fields present in every form once the partner has logged in.
 #[derive(Deserialize)]
 struct Signature {
     csrf: String,
 }
 
-/// The fields of a form, whoever has sent it.
+/// Reads a form without checking its sender.
 pub(super) async fn read<T: DeserializeOwned>(
     context: &Context,
     head: Head<'_>,
@@ -36,7 +36,7 @@ pub(super) async fn read<T: DeserializeOwned>(
     parse(&text(context, head, None, payload).await?)
 }
 
-/// The fields of a form that a page of the session has sent.
+/// Reads a form and checks that it came from one of the session's pages.
 pub(super) async fn read_signed<T: DeserializeOwned>(
     context: &Context,
     head: Head<'_>,

@@ -15,7 +15,7 @@ const POLICY: &str = "default-src 'none'; style-src 'self'; script-src 'self'; i
 
 pub(super) struct Frame {
     pub(super) cluster: String,
-    /// Nobody is logged in: empty.
+    /// Empty if nobody is logged in.
     pub(super) who: String,
     pub(super) csrf: String,
 }
@@ -38,13 +38,13 @@ impl Frame {
     }
 }
 
-/// Says what was done on the page before, or what is to be done; only texts of ours.
+/// The notice about the previous action or the next step. Only fixed texts are shown, never the query itself.
 pub(super) fn notice(query: Option<&str>) -> Option<&'static str> {
     let name = query?.split('&').find_map(|pair| pair.strip_prefix("notice="))?;
     match name {
         "sent" => Some("Your files were sent."),
         "deleted" => Some("The file was deleted."),
-        "all-deleted" => Some("What you had selected was deleted."),
+        "all-deleted" => Some("The selected items were deleted."),
         "folder-deleted" => Some("The folder was deleted."),
         "renamed" => Some("The file or folder was renamed."),
         "made" => Some("The folder was created."),
@@ -66,7 +66,7 @@ struct ProblemPage<'a> {
     mend: &'a str,
 }
 
-/// A page that says what is wrong.
+/// Renders an error page.
 pub(super) fn problem(context: &Context, problem: Problem) -> HttpResponse {
     let frame = Frame::of_anybody(context);
     let code = problem.code();
@@ -76,19 +76,19 @@ pub(super) fn problem(context: &Context, problem: Problem) -> HttpResponse {
     for (name, value) in problem.headers() {
         response.headers_mut().insert(name, value);
     }
-    // No browser is to ask for a password by itself.
+    // The browser must not prompt for a password.
     response.headers_mut().remove(header::WWW_AUTHENTICATE);
     response
 }
 
-/// Texts for programs begin small and end without a full stop.
+/// Turns an API message, which is lower case and has no full stop, into a sentence.
 pub(super) fn sentence(text: &str) -> String {
     let mut letters = text.chars();
     let first = letters.next().map(|letter| letter.to_uppercase().to_string()).unwrap_or_default();
     format!("{first}{}{}", letters.as_str(), if text.ends_with(['.', '?', '!']) { "" } else { "." })
 }
 
-/// A page, or in the worst case a line of text.
+/// Renders a page, falling back to a line of text if rendering fails.
 pub(super) fn html(status: StatusCode, template: &impl Template) -> HttpResponse {
     match template.render() {
         Ok(body) => HttpResponse::build(status).content_type("text/html; charset=utf-8").body(body),
@@ -103,7 +103,7 @@ pub(super) fn see_other(location: &str) -> HttpResponse {
     HttpResponse::SeeOther().insert_header((header::LOCATION, location)).finish()
 }
 
-/// Nothing from elsewhere is part of a page, no page is part of another, and none is kept.
+/// Adds headers that forbid external content, framing and caching.
 pub(super) fn guarded(mut response: HttpResponse) -> HttpResponse {
     let headers = response.headers_mut();
     headers.insert(header::CONTENT_SECURITY_POLICY, HeaderValue::from_static(POLICY));

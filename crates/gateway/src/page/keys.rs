@@ -20,7 +20,7 @@ use crate::request::head::Head;
 use crate::request::time::date;
 
 const KEYS: &str = "/web/keys";
-/// Most different lines of one form: room for all keys that an account may have, and for comments.
+/// The maximum number of distinct lines in a form: enough for all keys that an account may have, plus comments.
 const LINES_MAX: usize = 500;
 
 #[derive(Template)]
@@ -30,7 +30,7 @@ struct KeysPage {
     notice: Option<&'static str>,
     error: Option<String>,
     keys: Vec<SshKey>,
-    /// As it was sent, if it was refused.
+    /// The submitted text, if it was refused.
     text: String,
 }
 
@@ -123,7 +123,7 @@ async fn carry_out(context: &Context, head: Head<'_>, session: &Session, fields:
     Ok(())
 }
 
-/// Repeated lines become empty, so that errors name the right line.
+/// Blanks out repeated lines instead of removing them, so that errors report the right line number.
 fn without_repeated_lines(text: &str) -> Result<String, Problem> {
     let (mut seen, mut kept) = (BTreeSet::new(), String::new());
     for line in text.lines() {
@@ -159,7 +159,7 @@ fn refusal(rejection: Rejection) -> Problem {
     match rejection {
         Rejection::TooManySshKeys { limit } => Problem::new(
             &codes::BAD_FORM,
-            format!("an account has at most {limit} keys: remove those that you do not need"),
+            format!("an account may have at most {limit} keys: remove those that you do not need"),
         ),
         Rejection::SshKeyTooLong { .. } => Problem::new(&codes::BAD_FORM, rejection),
         Rejection::NoSuchSshKey { .. } => Problem::new(&codes::NOT_FOUND, "the account has no such key"),

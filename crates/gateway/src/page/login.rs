@@ -64,7 +64,7 @@ pub(super) fn show(context: &Context, head: Head<'_>) -> HttpResponse {
     html(StatusCode::OK, &LoginPage { frame, name: "", next: &next, notice, error: None, sign_ons: offered(context) })
 }
 
-/// To the login, and afterwards back to the page that was wanted. What a form would have done has not happened.
+/// Redirects to the login page, which then returns to the requested page. A submitted form is not processed.
 pub(super) fn first(head: Head<'_>) -> HttpResponse {
     let wanted = head.uri.path();
     if head.method != "GET" {
@@ -73,14 +73,14 @@ pub(super) fn first(head: Head<'_>) -> HttpResponse {
     if wanted == FILES { see_other(LOGIN) } else { see_other(&format!("{LOGIN}?next={}", encode(wanted))) }
 }
 
-/// Only to a page of ours: `next` comes from the address.
+/// Allows only our own pages as a redirect target, since `next` comes from the URL.
 pub(super) fn local(next: &str) -> &str {
     let is_local =
         next.starts_with(ROOT) && !next.starts_with(LOGIN) && next.bytes().all(|byte| byte.is_ascii_graphic());
     if is_local { next } else { FILES }
 }
 
-/// A page of another site must not log anybody in: what they send then would be that site's.
+/// Prevents login CSRF: another site could log the user in to its own account and receive their uploads.
 pub(super) fn refuse_other_sites(head: Head<'_>) -> Result<(), Problem> {
     if is_from_other_site(head.headers.get(SITE_HEADER).map(|value| value.as_bytes())) {
         return Err(Problem::new(&codes::CROSS_SITE, "start at the login page"));
@@ -118,7 +118,7 @@ fn internal(error: impl std::fmt::Display) -> Problem {
     Problem::new(&codes::INTERNAL, error)
 }
 
-/// The page that was wanted, or the one that asks for a code.
+/// Responds with the requested page, or with the page that asks for a one-time code.
 async fn open(
     context: &Context,
     head: Head<'_>,
@@ -136,8 +136,8 @@ async fn open(
     Ok(answer)
 }
 
-/// The last step of every login on the page. Records its outcome, and returns `Set-Cookie` of the new session. `state`: the one in which
-/// the partner was let in.
+/// The last step of every web login. Records the outcome and returns `Set-Cookie` for the new session. `state` is the state against which
+/// the partner was admitted.
 pub(super) async fn open_session(
     context: &Context,
     head: Head<'_>,
@@ -175,9 +175,9 @@ async fn store_session(
     });
     match commit(context, command, Repeat::Harmless).await {
         Ok(_) => Ok(header),
-        // Between the check of the password and the log somebody changed the account.
+        // The account changed between the password check and the commit.
         Err(CommitError::Rejected { rejection: Rejection::VersionConflict { .. }, .. }) => {
-            Err(Problem::new(&codes::ACCOUNT_CHANGED, "the account was changed meanwhile: log in once more"))
+            Err(Problem::new(&codes::ACCOUNT_CHANGED, "the account has changed in the meantime: log in again"))
         }
         Err(error) => Err(error.into()),
     }
@@ -210,7 +210,7 @@ pub(super) async fn log_out(
     Ok(answer)
 }
 
-/// To the login, without the cookie.
+/// Clears the cookie and redirects to the login page.
 pub(super) fn left(notice: &str) -> HttpResponse {
     without_cookie(see_other(&format!("{LOGIN}?notice={notice}")))
 }
@@ -227,7 +227,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_log_in_leads_to_pages_of_ours_only() {
+    fn login_redirects_only_to_local_pages() {
         assert_eq!(local("/web/files/in/"), "/web/files/in/");
         for other in
             ["", "/", "//evil.example/web/", "https://evil.example/", "/web/login?next=x", "/web/\r\nx", "/files/x"]

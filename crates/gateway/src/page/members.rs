@@ -7,9 +7,9 @@ use flotilla_partners::{Permit, Problem, codes};
 
 use crate::page::form::bad;
 
-/// Each costs some 700 bytes while the archive is made.
+/// Each member uses about 700 bytes while the archive is built.
 const MEMBERS_MAX: usize = 50_000;
-/// The paths of all members together. Each path is in memory about four times.
+/// The total length of all member paths. Each path is held in memory about four times.
 const PATHS_BYTES_MAX: usize = 8 << 20;
 /// An archive is large if it exceeds this fraction of either limit.
 const LARGE_DIVISOR: usize = 32;
@@ -28,14 +28,14 @@ pub(super) struct Members {
 }
 
 impl Members {
-    /// Everything at and below the names of a folder that may be read. Held files are left out, as in listings.
+    /// Collects all readable files and folders at or below the given names. Held files are left out, as in listings.
     pub(super) fn gather(permit: &Permit, names: &[String]) -> Result<Self, Problem> {
         let (state, account, folder) = (permit.state(), permit.account(), permit.path());
         let mut members = Self { list: Vec::new(), folder_bytes: folder.len(), paths_bytes: 0 };
         let mut seen = BTreeSet::new();
         for name in names.iter().filter(|name| seen.insert(*name)) {
             let path = below(folder, name);
-            let missing = || Problem::new(&codes::NOT_FOUND, format!("{path:?} does not exist any longer"));
+            let missing = || Problem::new(&codes::NOT_FOUND, format!("{path:?} no longer exists"));
             let entry = state.entry(account, &path).ok_or_else(missing)?;
             if entry.file().is_some_and(|file| state.is_held(file.blob)) {
                 return Err(Problem::new(&codes::FILE_HELD, format!("{path:?} has not been scanned yet")).retryable());
@@ -73,12 +73,12 @@ impl Members {
 
     fn add(&mut self, name: &str, entry: &Entry) -> Result<(), Problem> {
         if self.list.len() == MEMBERS_MAX {
-            return Err(bad(format!("an archive has {MEMBERS_MAX} files at most: choose fewer folders")));
+            return Err(bad(format!("an archive may have at most {MEMBERS_MAX} files: choose fewer folders")));
         }
         self.paths_bytes += self.folder_bytes + name.len();
         if self.paths_bytes > PATHS_BYTES_MAX {
             return Err(bad(format!(
-                "the paths in an archive have {PATHS_BYTES_MAX} bytes at most: choose fewer folders"
+                "the paths in an archive may total at most {PATHS_BYTES_MAX} bytes: choose fewer folders"
             )));
         }
         self.list.push(Member { name: name.to_owned(), file: entry.file().cloned() });

@@ -1,7 +1,7 @@
-//! The partner's own page: log in, browse, fetch, send, rename, delete, change the password. All of it works without a script but
-//! sending folders, the progress of an upload, and its going on after an interruption.
+//! The partner's web page: log in, browse, download, upload, rename, delete, change the password. JavaScript is needed only for
+//! uploading folders, showing upload progress and resuming an interrupted upload.
 //!
-//! What a page shows comes from the same functions as the answers to programs. Names of files are escaped where they are shown and
+//! Pages get their data from the same functions as API responses. File names are escaped where they are shown and
 //! encoded where they are part of an address; a file itself is never served as part of a page.
 //!
 //! | file | subject |
@@ -12,7 +12,7 @@
 //! | `login`, `password`, `keys` | login and logout, change of the password and of SSH keys |
 //! | `browse` | the listing of a folder |
 //! | `send`, `fields` | upload by a form |
-//! | `change` | files are deleted and renamed, folders are made |
+//! | `change` | deleting, renaming and creating folders |
 //! | `archive`, `members` | several files as one download |
 //! | `form`, `frame`, `assets` | parts of all pages: form fields, layout, style sheet and script |
 
@@ -46,7 +46,6 @@ use flotilla_partners::codes;
 
 pub(crate) use target::Target;
 
-/// Answers a request for a page.
 pub(crate) async fn answer(context: &Arc<Context>, head: Head<'_>, target: Target, payload: Payload) -> HttpResponse {
     let answer = dispatch(context, head, target, payload).await;
     let response = answer.unwrap_or_else(|problem| {
@@ -88,7 +87,7 @@ async fn dispatch(
         (Target::MakeFolder, "POST") => change::make_folder(context, head, session, payload).await,
         (Target::Archive, "POST") => archive::send(context, head, session, payload).await,
         (_, other) => {
-            let problem = Problem::new(&codes::METHOD_NOT_ALLOWED, format!("{other:.20} is not a method of this page"));
+            let problem = Problem::new(&codes::METHOD_NOT_ALLOWED, format!("{other:.20} is not allowed on this page"));
             Err(problem.with(header::ALLOW, "GET, HEAD, POST"))
         }
     }

@@ -1,4 +1,4 @@
-//! The partner changes the password of the account.
+//! Lets partners change their password.
 
 use actix_web::HttpResponse;
 use actix_web::http::StatusCode;
@@ -47,7 +47,7 @@ pub(super) fn show(context: &Context, session: &Session) -> HttpResponse {
     html(StatusCode::OK, &PasswordPage::new(context, session, None))
 }
 
-/// A change of the password ends all sessions of the account, this one too: the login follows.
+/// Changing the password ends all of the account's sessions, including this one, so the login page follows.
 pub(super) async fn change(
     context: &Context,
     head: Head<'_>,
@@ -76,7 +76,7 @@ async fn set(context: &Context, head: Head<'_>, session: &Session, fields: Passw
     let (name, state) = check_password(context, &credentials, head.client()).await?;
     let hash = state.accounts.get(&name).map(|row| row.password_hash.as_str()).unwrap_or_default();
     if DirectoryPerson::read(hash).is_some() {
-        let reason = "your company's directory has your password: change it there";
+        let reason = "your password is managed by your company's directory: change it there";
         return Err(Problem::new(&codes::PASSWORD_UNFIT, reason));
     }
     let parameters = context.parameters(&state);
@@ -99,7 +99,7 @@ async fn set(context: &Context, head: Head<'_>, session: &Session, fields: Passw
     });
     let remote = head.peer.map(|peer| peer.to_string()).unwrap_or_default();
     let command = Command::Attributed {
-        // Administrators have names of their own: this is none of theirs.
+        // The prefix keeps this name distinct from any administrator's.
         origin: Origin { who: format!("partner {name}"), remote },
         credential: "password".to_owned(),
         command: EncodedCommand::new(&change),
@@ -108,7 +108,7 @@ async fn set(context: &Context, head: Head<'_>, session: &Session, fields: Passw
     match commit(context, command, Repeat::Never).await {
         Ok(_) => Ok(()),
         Err(CommitError::Rejected { rejection: Rejection::VersionConflict { .. }, .. }) => {
-            Err(Problem::new(&codes::ACCOUNT_CHANGED, "the account was changed meanwhile: try once more"))
+            Err(Problem::new(&codes::ACCOUNT_CHANGED, "the account has changed in the meantime: try again"))
         }
         Err(error) => Err(error.into()),
     }

@@ -1,4 +1,4 @@
-//! The second half of a login: a one-time code, after the password was right. Partners without an authenticator set it up here.
+//! The second step of a login: the one-time code that follows a correct password. Partners without an authenticator set one up here.
 
 use actix_web::HttpResponse;
 use actix_web::http::{StatusCode, header};
@@ -21,14 +21,14 @@ use crate::page::target::LOGIN;
 use crate::request::head::Head;
 
 const CONTEXT: &[u8] = b"flotilla v1 partner's half log-in";
-/// Time to install an authenticator.
+/// Long enough to install an authenticator app.
 const LIFETIME_MS: u64 = 15 * 60_000;
 
-/// Stands in the form, sealed: any node can go on with it.
+/// A half-completed login. The form carries it sealed, so any node can complete it.
 #[derive(Serialize, Deserialize)]
 struct Half {
     account: AccountName,
-    /// The account at the time of the password.
+    /// The account's version when the password was checked.
     version: u64,
     next: String,
     begun_ms: u64,
@@ -39,7 +39,7 @@ struct Half {
 struct CodePage {
     frame: Frame,
     half: String,
-    /// For an account that has none yet, with the picture for its camera.
+    /// A new authenticator and its QR code, for an account that has none yet.
     authenticator: Option<(Authenticator, String)>,
     error: Option<String>,
 }
@@ -60,7 +60,7 @@ impl Half {
     }
 }
 
-/// After the right password.
+/// Asks for the code after a correct password.
 pub(super) async fn ask(
     context: &Context,
     head: Head<'_>,
@@ -107,7 +107,7 @@ pub(super) async fn check(context: &Context, head: Head<'_>, payload: Payload) -
     let Some(half) = Half::open(context, &fields.half) else { return Ok(again()) };
     let state = context.latest_or_refuse().await?;
     let row = state.accounts.get(&half.account).filter(|row| row.version == half.version);
-    let changed = "the account was changed before the one-time code came";
+    let changed = "the account changed before the one-time code was entered";
     if let Some(reason) = row.map_or(Some(changed), |row| shut_out(&state, row, head.client())) {
         context.activity.refused(&half.account, head.client(), reason);
         return Ok(again());

@@ -1,4 +1,4 @@
-//! Files from a form, for browsers without our script: each is stored as by a PUT.
+//! Form uploads, for browsers that do not run our script. Each file is stored as if by PUT.
 
 use actix_web::HttpResponse;
 use actix_web::http::header;
@@ -22,7 +22,7 @@ use flotilla_partners::pressure;
 use flotilla_partners::storage::{IncomingFile, store};
 use flotilla_partners::{Direction, Operation};
 
-/// Fields before the first file. A folder's path is the longest.
+/// The size limit for fields before the first file. The folder path is the longest of them.
 const FIELD_BYTES_MAX: usize = 8 << 10;
 
 pub(super) async fn send(
@@ -47,7 +47,7 @@ pub(super) async fn send(
             "folder" => folder = short(field).await?,
             "into" => into = short(field).await?,
             "replace" => condition = PutCondition::Any,
-            // The token stands before the first file: nobody else's bytes are read.
+            // The token must precede the first file, so that no file from a forged request is read.
             "file" if is_signed => {
                 let name = field.file_name().unwrap_or_default().to_owned();
                 if name.is_empty() {
@@ -61,14 +61,14 @@ pub(super) async fn send(
                 }
                 count += 1;
             }
-            _ => return Err(bad("a field is unknown, or stands in the wrong place")),
+            _ => return Err(bad("a field is unknown or out of order")),
         }
     }
     if count == 0 {
         return Err(bad("no file is selected"));
     }
     if !taken.is_empty() {
-        let detail = format!("files with these names are there already and were not replaced: {}", taken.join(", "));
+        let detail = format!("files with these names already exist and were not replaced: {}", taken.join(", "));
         return Err(Problem::new(&NAME_TAKEN, detail));
     }
     let shown = if into.trim().is_empty() { folder } else { format!("{folder}/{}", into.trim()) };

@@ -18,8 +18,8 @@ use crate::page::target::SIGN_ON;
 use crate::request::head::{Head, text};
 use flotilla_partners::{Problem, codes, shut_out};
 
-/// Page that opens another one. Browsers send the cookie of a new session only with requests from our own pages, and do not follow a form's
-/// redirect to another site.
+/// A page that forwards to another page. Browsers send a new session's cookie only with requests from our own pages, and do not follow a
+/// form's redirect to another site.
 #[derive(Template)]
 #[template(path = "forward.html")]
 struct ForwardPage<'a> {
@@ -84,7 +84,7 @@ async fn finish(context: &Context, head: Head<'_>, sign_ons: &SignOns) -> Result
     Ok(answer)
 }
 
-/// The state in which the account may log in.
+/// Checks that the account may log in, and returns the state used for the check.
 async fn admit(context: &Context, head: Head<'_>, account: &AccountName) -> Result<Arc<State>, Problem> {
     let state = context.latest_or_refuse().await?;
     let row = state.accounts.get(account).ok_or_else(flotilla_partners::refused)?;
@@ -103,7 +103,7 @@ pub(super) fn set(answer: &mut HttpResponse, cookies: &[String]) -> Result<(), P
 }
 
 fn told(error: SignOnError) -> Problem {
-    tracing::info!(%error, "a login by a provider has failed");
+    tracing::info!(%error, "a login through a provider failed");
     let code = match &error {
         SignOnError::Unknown => &codes::NOT_FOUND,
         SignOnError::NotAdmitted { .. } | SignOnError::NoJourney => &codes::SIGN_ON_REFUSED,

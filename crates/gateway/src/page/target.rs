@@ -1,4 +1,4 @@
-//! Addresses of pages: all below `/web/`, where no partner's file can be.
+//! Page URLs. All are below `/web/`, so they cannot collide with a partner's files.
 
 use actix_web::http::{Method, header};
 
@@ -13,7 +13,7 @@ pub(super) const SIGN_ON: &str = "/web/sso/";
 /// The page that a path names.
 #[derive(Clone, Copy)]
 pub(crate) enum Target {
-    /// The bare address of the server, in a browser.
+    /// The server's root URL, opened in a browser.
     Start,
     Asset(&'static Asset),
     Login,
@@ -29,14 +29,14 @@ pub(crate) enum Target {
     Delete,
     Rename,
     MakeFolder,
-    /// Several files as one.
+    /// Several files as one archive.
     Archive,
-    /// Asked now and then while an upload goes on, so that the session does not lie idle.
+    /// Polled during an upload so that the session does not time out.
     Alive,
 }
 
 impl Target {
-    /// `None` for what is no page.
+    /// Returns `None` if the request is not for a page.
     pub(crate) fn parse(head: Head<'_>) -> Option<Self> {
         let path = head.uri.path();
         if path == "/" {
@@ -63,7 +63,7 @@ impl Target {
     }
 }
 
-/// Somebody who wants a page and has not said who they are; programs go on hearing that they must.
+/// Whether this is a request for HTML without credentials. Other clients still get the authentication challenge.
 fn is_browser(head: Head<'_>) -> bool {
     let accept = head.headers.get(header::ACCEPT).and_then(|value| value.to_str().ok()).unwrap_or_default();
     *head.method == Method::GET && accept.contains("text/html") && !head.headers.contains_key(header::AUTHORIZATION)
@@ -92,7 +92,7 @@ mod tests {
     }
 
     #[test]
-    fn programs_are_not_led_to_a_page() {
+    fn api_clients_are_not_redirected_to_a_page() {
         assert!(matches!(parse("/", "text/html,*/*", false), Some(Target::Start)));
         assert!(parse("/", "*/*", false).is_none() && parse("/", "text/html", true).is_none());
         for path in ["/files/", "/web", "/web/x", "/Web/login", "/events", "/uploads"] {

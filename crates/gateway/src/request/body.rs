@@ -1,6 +1,6 @@
-//! The body of an upload: counts it and cuts off a client that sends nothing, or a byte now and then.
+//! The body of an upload. Counts its bytes and disconnects a client that stalls or only trickles data.
 //!
-//! Only time in which the client is waited for counts: when the disk or a replica is slow, the client is not to blame.
+//! Only time spent waiting for the client counts, so a slow disk or replica does not cause a timeout.
 
 use std::future::Future;
 use std::pin::Pin;
@@ -25,7 +25,7 @@ pub(crate) struct Body<S> {
     waited: Duration,
     fresh_bytes: u64,
     waiting_since: Option<Instant>,
-    /// Made when the client is first waited for.
+    /// Created on the first wait for the client.
     timer: Option<Pin<Box<Sleep>>>,
 }
 
@@ -84,7 +84,7 @@ impl<S: Stream<Item = Result<Bytes, PayloadError>> + Unpin> Stream for Body<S> {
                 Poll::Ready(Some(Ok(piece)))
             }
             Poll::Ready(Some(Err(error))) => {
-                tracing::debug!(%error, received = this.received, "the body of an upload broke off");
+                tracing::debug!(%error, received = this.received, "the body of an upload was interrupted");
                 Poll::Ready(Some(Err(BodyError::CutOff { received: this.received })))
             }
             Poll::Ready(None) => Poll::Ready(None),
@@ -122,13 +122,13 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn silence_is_cut_off() {
+    async fn a_silent_client_times_out() {
         let error = drain(slowly(Duration::from_secs(31), 100, 1)).await.unwrap_err();
         assert!(matches!(error, BodyError::Stalled { .. }), "{error}");
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_byte_now_and_then_is_no_progress() {
+    async fn a_trickle_of_bytes_does_not_count_as_progress() {
         let begin = Instant::now();
         let error = drain(slowly(Duration::from_secs(4), 1, 99)).await.unwrap_err();
         assert!(matches!(error, BodyError::Stalled { .. }), "{error}");
@@ -136,7 +136,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn time_in_which_nobody_waits_does_not_count() {
+    async fn only_time_spent_waiting_for_the_client_counts() {
         let mut body = Body::new(slowly(Duration::from_secs(1), 1, 5), Arc::default(), Duration::from_secs(30), 100);
         let mut length = 0;
         while let Some(piece) = body.next().await {

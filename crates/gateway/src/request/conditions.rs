@@ -1,4 +1,4 @@
-//! Conditional requests (RFC 9110, 13): what must hold of the file for a request to be carried out.
+//! Conditional requests (RFC 9110, 13): preconditions that the file must meet.
 
 use std::time::SystemTime;
 
@@ -35,7 +35,7 @@ impl Conditions {
             }
             None => Ok(None),
         };
-        // A date that cannot be read is to be ignored.
+        // An unparsable date must be ignored.
         let date_s = |name| Ok::<_, Problem>(text(headers, name)?.and_then(|value| parse_date_s(&value)));
         Ok(Self {
             if_match: tags("if-match")?,
@@ -60,7 +60,8 @@ impl Conditions {
         }
     }
 
-    /// For a change of `file`: fails now if the conditions do not hold, else says what must hold when the log applies it.
+    /// Checks a change to `file`. Fails if the conditions do not hold now; otherwise returns the condition that the log must check when it
+    /// applies the change.
     pub(crate) fn check_change(&self, file: Option<&FileRecord>) -> Result<PutCondition, Unmet> {
         let current = file.map(|file| &file.sha256);
         let unchanged = || current.map_or(PutCondition::MustNotExist, |sha256| PutCondition::MustMatch(*sha256));
@@ -89,7 +90,7 @@ impl Conditions {
     }
 }
 
-/// `If-Range`: whether the range may be given, as the file is still the one that the client knows.
+/// Evaluates `If-Range`: the range is served only if the file is still the version that the client has.
 pub(crate) fn if_range_holds(headers: &HeaderMap, modified_ms: u64, sha256: &Sha256) -> Result<bool, Problem> {
     let Some(value) = text(headers, "if-range")? else { return Ok(true) };
     match Tag::parse(&value) {
@@ -142,7 +143,7 @@ mod tests {
     }
 
     #[test]
-    fn reads() {
+    fn conditions_are_evaluated_for_reads() {
         let (same, later, earlier) = (http_date(NOW_MS), http_date(NOW_MS + 9000), http_date(NOW_MS - 9000));
         let other = "\"x\"".to_owned();
         for (lines, expected) in [
@@ -168,7 +169,7 @@ mod tests {
     }
 
     #[test]
-    fn changes() {
+    fn conditions_are_evaluated_for_changes() {
         use PutCondition as C;
         let (later, earlier) = (http_date(NOW_MS + 9000), http_date(NOW_MS - 9000));
         let other = "\"x\"".to_owned();
@@ -201,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn if_range() {
+    fn if_range_holds_only_for_the_same_version() {
         let holds = |value: &str| {
             let headers = headers(&[("if-range", value.to_owned())]);
             if_range_holds(&headers, NOW_MS, &file().sha256).unwrap()

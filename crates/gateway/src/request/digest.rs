@@ -1,4 +1,4 @@
-//! `Content-Digest` and `Repr-Digest` (RFC 9530). Without content encodings both say the same: the SHA-256 of the file.
+//! `Content-Digest` and `Repr-Digest` (RFC 9530). Without content encodings, both carry the file's SHA-256.
 
 use actix_web::http::header::HeaderMap;
 use base64::Engine;
@@ -11,12 +11,12 @@ use flotilla_partners::Problem;
 pub(crate) const CONTENT_DIGEST: &str = "content-digest";
 pub(crate) const REPR_DIGEST: &str = "repr-digest";
 
-/// As a header's value.
+/// Formats a checksum as a header value.
 pub(crate) fn format(sha256: &Sha256) -> String {
     format!("sha-256=:{}:", STANDARD.encode(sha256.0))
 }
 
-/// The checksum that the client announces. Other algorithms are ignored, as the RFC wants.
+/// The checksum that the client announces. Other algorithms are ignored, as the RFC specifies.
 pub(crate) fn announced(headers: &HeaderMap) -> Result<Option<Sha256>, Problem> {
     let content = of_header(headers, CONTENT_DIGEST)?;
     let representation = of_header(headers, REPR_DIGEST)?;
@@ -26,7 +26,7 @@ pub(crate) fn announced(headers: &HeaderMap) -> Result<Option<Sha256>, Problem> 
     Ok(content.or(representation))
 }
 
-/// The checksum that the whole file is to have, whatever the body is.
+/// The expected checksum of the whole file, regardless of which part the body carries.
 pub(crate) fn of_representation(headers: &HeaderMap) -> Result<Option<Sha256>, Problem> {
     of_header(headers, REPR_DIGEST)
 }
@@ -64,7 +64,7 @@ mod tests {
     }
 
     #[test]
-    fn announced_checksums() {
+    fn announced_checksums_are_parsed() {
         let sha256 = Sha256([7; 32]);
         let ours = format(&sha256);
         assert_eq!(announce(&[]).unwrap(), None);

@@ -2,7 +2,7 @@
 
 use flotilla_model::Sha256;
 
-/// The tag of contents, with its quotes.
+/// The quoted entity tag for the given contents.
 pub(crate) fn of(sha256: &Sha256) -> String {
     format!("\"{sha256}\"")
 }
@@ -21,7 +21,7 @@ pub(crate) struct Tag {
 }
 
 impl Tag {
-    /// Reads one tag off the front; gives what follows.
+    /// Parses the first tag and returns it with the remaining text.
     fn take(text: &str) -> Option<(Self, &str)> {
         let (is_weak, text) = match text.strip_prefix("W/") {
             Some(text) => (true, text),
@@ -35,7 +35,7 @@ impl Tag {
         Self::take(text.trim()).filter(|(_, rest)| rest.is_empty()).map(|(tag, _)| tag)
     }
 
-    /// Both strong and equal.
+    /// Whether the tag is strong and matches.
     pub(crate) fn matches_strongly(&self, sha256: &Sha256) -> bool {
         !self.is_weak && self.opaque == sha256.to_string()
     }
@@ -61,7 +61,7 @@ impl Tags {
         (!list.is_empty()).then_some(Self::List(list))
     }
 
-    /// As `If-Match` compares.
+    /// The comparison used by `If-Match`.
     pub(crate) fn match_strongly(&self, current: Option<&Sha256>) -> bool {
         match (self, current) {
             (_, None) => false,
@@ -70,7 +70,7 @@ impl Tags {
         }
     }
 
-    /// As `If-None-Match` compares.
+    /// The comparison used by `If-None-Match`.
     pub(crate) fn match_weakly(&self, current: Option<&Sha256>) -> bool {
         match (self, current) {
             (_, None) => false,
@@ -85,7 +85,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn lists_of_tags() {
+    fn tag_lists_are_parsed() {
         let sha256 = Sha256([0xab; 32]);
         let ours = of(&sha256);
         for (text, strongly, weakly) in [

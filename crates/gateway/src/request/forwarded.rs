@@ -1,12 +1,12 @@
-//! The client behind proxies that end its TLS.
+//! Determines the client's address behind TLS-terminating proxies.
 
 use std::net::{IpAddr, SocketAddr};
 
 use actix_web::http::header::{self, HeaderMap};
 use ipnet::IpNet;
 
-/// The address of the connection, or the client's in `X-Forwarded-For` if the connection comes from one of the `proxies`. Each of them adds an address at the
-/// end; what a client has written itself stands before those, and does not count.
+/// The peer address, or the client's address from `X-Forwarded-For` if the peer is one of `proxies`. Each proxy appends an address; any
+/// earlier entries were written by the client and are ignored.
 pub(crate) fn client(proxies: &[IpNet], peer: Option<SocketAddr>, headers: &HeaderMap) -> Option<SocketAddr> {
     let is_proxy = |address: IpAddr| proxies.iter().any(|network| network.contains(&address));
     let mut client = peer?;
@@ -34,7 +34,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_proxies_are_believed() {
+    fn only_configured_proxies_are_trusted() {
         let proxies = ["10.0.0.0/8".parse().unwrap(), "::1/128".parse().unwrap()];
         for (peer, forwarded, expected) in [
             ("10.0.0.1:5", "192.0.2.7", "192.0.2.7:0"),

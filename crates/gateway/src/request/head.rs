@@ -1,4 +1,4 @@
-//! The head of a request as the handlers use it, whether it comes through the service or through `Expect`.
+//! The request head as the handlers see it, both for normal requests and for the `Expect` check.
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
@@ -16,12 +16,12 @@ pub(crate) struct Head<'a> {
     pub(crate) uri: &'a Uri,
     pub(crate) headers: &'a HeaderMap,
     pub(crate) peer: Option<SocketAddr>,
-    /// The connection's place among those before their login.
+    /// The connection's slot among the unauthenticated connections.
     pub(crate) place: Option<&'a Place>,
 }
 
 impl Head<'_> {
-    /// Stops counting the connection among those before their login.
+    /// Stops counting the connection as unauthenticated.
     pub(crate) fn note_login(&self) {
         if let Some(place) = self.place {
             place.leave();
@@ -38,7 +38,7 @@ impl Head<'_> {
 
     /// The client as the sender of a file.
     pub(crate) fn sender(&self) -> Sender {
-        // The standard asks to ignore a malformed header.
+        // The standard requires a malformed header to be ignored.
         let traceparent = self.headers.get("traceparent").and_then(|value| value.to_str().ok()).map(str::to_owned);
         Sender { peer: self.peer, traceparent }
     }
@@ -50,7 +50,7 @@ impl Head<'_> {
     }
 }
 
-/// A header's value; several lines of it are joined as a list.
+/// A header's value. Repeated header lines are joined into a list.
 pub(crate) fn text(headers: &HeaderMap, name: &'static str) -> Result<Option<String>, Problem> {
     let mut joined: Option<String> = None;
     for value in headers.get_all(name) {

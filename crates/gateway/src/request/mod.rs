@@ -8,8 +8,8 @@
 //! | `conditions`, `etag` | `If-Match` and the like |
 //! | `range` | `Range` |
 //! | `digest` | `Content-Digest` and `Repr-Digest` |
-//! | `body` | the body of an upload, with a limit for silence |
-//! | `time` | formats of times |
+//! | `body` | the body of an upload, with an inactivity timeout |
+//! | `time` | date and time formats |
 
 pub(crate) mod body;
 pub(crate) mod conditions;

@@ -1,5 +1,5 @@
-//! From the raw path of a request to a file or folder of an account. The rules of paths are the model's; here the bytes
-//! of the URL become text, once, so that what is checked is what is used.
+//! Maps a raw request path to a file or folder of an account. The model defines the path rules. This module decodes the URL exactly once,
+//! so that the path that is checked is the path that is used.
 
 use flotilla_model::{FilePath, PathError};
 use percent_encoding::{AsciiSet, CONTROLS, percent_decode_str, utf8_percent_encode};
@@ -7,10 +7,10 @@ use percent_encoding::{AsciiSet, CONTROLS, percent_decode_str, utf8_percent_enco
 use flotilla_partners::Problem;
 use flotilla_partners::codes;
 
-/// All files lie below it.
+/// The URL prefix of all files.
 pub(crate) const ROOT: &str = "/files/";
 
-/// All but unreserved characters (RFC 3986) and the slash.
+/// Everything except unreserved characters (RFC 3986) and the slash.
 const ESCAPED: &AsciiSet = &CONTROLS
     .add(b' ')
     .add(b'!')
@@ -45,7 +45,7 @@ const ESCAPED: &AsciiSet = &CONTROLS
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Target {
     File(FilePath),
-    /// A path with a slash at its end: the folder without it, empty for the top.
+    /// A path with a trailing slash. Holds the folder's path without the slash; empty for the root.
     Folder(String),
 }
 
@@ -81,7 +81,7 @@ impl Target {
         if text.is_empty() {
             return Ok(Self::Folder(text));
         }
-        // The model forgives one leading slash; in a URL it would be a second name of the same file.
+        // The model tolerates one leading slash, but in a URL that would give the same file a second name.
         if text.starts_with('/') {
             return Err(PathError::EmptyComponent.into());
         }
@@ -93,7 +93,7 @@ impl Target {
 }
 
 impl Target {
-    /// Without a slash at its end; empty for the top folder.
+    /// The path without a trailing slash; empty for the root folder.
     pub(crate) fn into_path(self) -> String {
         match self {
             Self::File(path) => path.to_string(),
@@ -114,7 +114,7 @@ fn decode(raw: &str) -> Result<String, TargetError> {
     percent_decode_str(raw).decode_utf8().map(Into::into).map_err(|_| TargetError::Encoding)
 }
 
-/// A path or a name for a URL.
+/// Percent-encodes a path or name for a URL.
 pub(crate) fn encode(text: &str) -> impl std::fmt::Display + '_ {
     utf8_percent_encode(text, ESCAPED)
 }
@@ -130,7 +130,7 @@ mod tests {
     }
 
     #[test]
-    fn paths_and_what_they_name() {
+    fn paths_are_parsed_into_targets() {
         let long = "x".repeat(256);
         let deep = format!("{}y", "d/".repeat(2048));
         for (raw, expected) in [
@@ -191,7 +191,7 @@ mod tests {
         }
 
         #[test]
-        fn an_encoded_path_reads_back(text in "[^/\\\\\\p{Cc}]{1,20}(/[^/\\\\\\p{Cc}]{1,20}){0,3}") {
+        fn an_encoded_path_round_trips(text in "[^/\\\\\\p{Cc}]{1,20}(/[^/\\\\\\p{Cc}]{1,20}){0,3}") {
             if let Ok(path) = FilePath::parse(&text) {
                 prop_assert_eq!(Target::parse(&format!("/files/{}", encode(&text))), Ok(Target::File(path)));
             }

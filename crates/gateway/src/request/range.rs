@@ -1,4 +1,4 @@
-//! `Range` (RFC 9110, 14): one range of bytes. Several in one request are answered with the whole file, as is allowed.
+//! `Range` (RFC 9110, 14): a single byte range. A request for several ranges gets the whole file, as the RFC allows.
 
 use std::ops::Range;
 
@@ -10,7 +10,7 @@ pub(crate) enum Wanted {
     Nothing,
 }
 
-/// The part that a `Range` header asks of a file of `length` bytes. A header that cannot be parsed is ignored.
+/// The part of a file of `length` bytes that a `Range` header requests. An unparsable header is ignored.
 pub(crate) fn wanted(header: &str, length: u64) -> Wanted {
     let Some(spec) = header.trim().strip_prefix("bytes=") else { return Wanted::Whole };
     let Some((first, last)) = spec.trim().split_once('-') else { return Wanted::Whole };
@@ -28,7 +28,7 @@ fn part(start: u64, end: u64, length: u64) -> Wanted {
     if start < length { Wanted::Part(start..end.min(length)) } else { Wanted::Nothing }
 }
 
-/// A number beyond `u64` is beyond every file.
+/// A number too large for `u64` is past the end of any file.
 fn number(text: &str) -> Option<u64> {
     let is_number = !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
     is_number.then(|| text.parse().unwrap_or(u64::MAX))
@@ -39,7 +39,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ranges() {
+    fn range_headers_are_parsed() {
         for (header, length, expected) in [
             ("bytes=0-4", 10, Wanted::Part(0..5)),
             ("bytes=5-", 10, Wanted::Part(5..10)),

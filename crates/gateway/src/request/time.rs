@@ -1,4 +1,4 @@
-//! Times as partners write and read them. Earlier releases have stored times past [`TIME_MAX_MS`]; those are shown as that time.
+//! Parses and formats times for partners. Earlier releases stored times past [`TIME_MAX_MS`]; these are clamped for display.
 
 use std::time::{Duration, SystemTime};
 
@@ -6,7 +6,7 @@ use flotilla_model::TIME_MAX_MS;
 
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum TimeError {
-    #[error("seconds since 1970 are expected")]
+    #[error("expected seconds since 1970")]
     Unreadable,
     #[error("the time is after {}; a number must be in seconds since 1970, not in milliseconds", date(TIME_MAX_MS))]
     TooLate,
@@ -22,11 +22,11 @@ pub(crate) fn read_seconds(text: &str) -> Result<u64, TimeError> {
     }
 }
 
-/// Reads a date of HTTP, and returns milliseconds since 1970.
+/// Parses an HTTP date and returns milliseconds since 1970.
 pub(crate) fn read_http_date(text: &str) -> Result<u64, TimeError> {
     match httpdate::parse_http_date(text).ok().and_then(|time| time.duration_since(SystemTime::UNIX_EPOCH).ok()) {
         Some(since) => checked(since.as_secs()),
-        // The format has no year of five digits.
+        // The format does not allow five-digit years.
         None if text.split(' ').any(|word| word.len() > 4 && is_number(word)) => Err(TimeError::TooLate),
         None => Err(TimeError::Unreadable),
     }
@@ -45,7 +45,7 @@ pub(crate) fn rfc3339(time_ms: u64) -> String {
     jiff::Timestamp::from_millisecond(time_ms.min(TIME_MAX_MS) as i64).unwrap_or_default().to_string()
 }
 
-/// The day alone, UTC.
+/// The date without the time, in UTC.
 pub(crate) fn date(time_ms: u64) -> String {
     rfc3339(time_ms).chars().take(10).collect()
 }

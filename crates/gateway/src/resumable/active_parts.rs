@@ -1,7 +1,7 @@
-//! The parts that this node is receiving. The next request for an upload ends the part before it.
+//! Tracks the parts that this node is receiving. A new request for an upload ends that upload's previous part.
 //!
-//! A client whose connection broke is back long before the old connection times out. If the bytes of the old one were stored only
-//! then, the client would send them again, in a part that is refused at its end.
+//! A client whose connection broke reconnects long before the old connection times out. If the old part's bytes were stored only at the
+//! timeout, the client would resend them in a part that is then refused at its end.
 
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
@@ -16,24 +16,24 @@ use tokio_util::sync::CancellationToken;
 use flotilla_partners::Problem;
 use flotilla_partners::codes;
 
-/// How long a request waits at most until the part before it is stored.
+/// How long a request waits for the previous part to be stored.
 const STORING_TIMEOUT: Duration = Duration::from_secs(10);
 
 type Key = (AccountName, UploadId);
 
-/// At most one for each upload.
+/// The parts in progress, at most one per upload.
 #[derive(Clone, Default)]
 pub(crate) struct PartsUnderWay(Arc<Mutex<HashMap<Key, Signals>>>);
 
 #[derive(Clone, Default)]
 struct Signals {
-    /// Cancelled when no more of the part is to be read.
+    /// Cancelled to stop reading the part.
     stop: CancellationToken,
     /// Cancelled when the received bytes are stored, or will never be.
     ended: CancellationToken,
 }
 
-/// A part, from the head of its request until its bytes are stored.
+/// Represents a part from the arrival of its headers until its bytes are stored.
 pub(crate) struct PartUnderWay {
     parts: PartsUnderWay,
     key: Key,
@@ -41,15 +41,15 @@ pub(crate) struct PartUnderWay {
 }
 
 impl PartsUnderWay {
-    /// Ends the part that is under way, if there is one, and waits until its bytes are stored.
+    /// Ends the part in progress, if any, and waits until its bytes are stored.
     pub(super) async fn end(&self, account: &AccountName, id: UploadId) -> Result<(), Problem> {
         let Some(part) = self.0.lock().get(&(account.clone(), id)).cloned() else { return Ok(()) };
         part.stop.cancel();
         let ended = timeout(STORING_TIMEOUT, part.ended.cancelled()).await;
-        ended.map_err(|_| Problem::new(&codes::UPLOAD_BUSY, "the part before is being stored").retry_after_s(1))
+        ended.map_err(|_| Problem::new(&codes::UPLOAD_BUSY, "the previous part is still being stored").retry_after_s(1))
     }
 
-    /// Ends the part that is under way and registers the next one.
+    /// Ends the part in progress and registers the next one.
     pub(super) async fn begin(&self, account: &AccountName, id: UploadId) -> Result<PartUnderWay, Problem> {
         let key = (account.clone(), id);
         loop {
@@ -63,7 +63,7 @@ impl PartsUnderWay {
 }
 
 impl PartUnderWay {
-    /// Ready when the client has come back on another connection.
+    /// Completes when the client has reconnected.
     pub(super) async fn stopped(&self) {
         self.signals.stop.cancelled().await;
     }

@@ -22,7 +22,7 @@ pub(super) const ALGORITHMS: &str = "sha1,sha256";
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Checksum {
     Sha256(Sha256),
-    /// Finds damage, and proves nothing: the one that every client of tus has.
+    /// Supported by every tus client. Detects corruption but not tampering.
     Sha1([u8; 20]),
 }
 
@@ -36,7 +36,7 @@ impl Checksum {
         let checksum = match algorithm {
             "sha256" => bytes?.try_into().map(|bytes| Self::Sha256(Sha256(bytes))),
             "sha1" => bytes?.try_into().map(Self::Sha1),
-            other => return Err(Problem::header(HEADER, format!("{other:.20?} is not known here: send {ALGORITHMS}"))),
+            other => return Err(Problem::header(HEADER, format!("{other:.20?} is not supported: send {ALGORITHMS}"))),
         };
         checksum.map(Some).map_err(|_| malformed())
     }
@@ -49,7 +49,7 @@ impl Checksum {
     }
 }
 
-/// A body that ends with an error if it does not have its SHA-1. The disks check the SHA-256.
+/// A body that ends with an error if its SHA-1 does not match. SHA-256 is checked by the storage layer.
 pub(super) struct Checked<S> {
     body: S,
     sha1: Option<(digest::Context, [u8; 20])>,
@@ -111,8 +111,8 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_body_with_another_sha1_ends_with_an_error() {
-        // The checksum of "hello world", from tus' specification.
+    async fn a_body_with_the_wrong_sha1_ends_with_an_error() {
+        // The checksum of "hello world", from the tus specification.
         for (text, is_right) in [("hello world", true), ("hello_world", false)] {
             let checksum = parse("sha1 Kq5sNclPz7QV2+lfQIuc6R7oRu0=").unwrap();
             let pieces = stream::iter(text.as_bytes().chunks(4).map(|piece| Ok(Bytes::copy_from_slice(piece))));

@@ -1,7 +1,7 @@
-//! A complete upload becomes a file.
+//! Turns a complete upload into a file.
 //!
-//! A single part is the file already. Several parts are read from the nodes that hold them and stored again as one content, like any
-//! upload. If the node dies meanwhile, nothing is lost: the next request for the upload starts this step again.
+//! A single part is used as the file directly. Several parts are read from the nodes that hold them and stored again as one blob, like any
+//! upload. If the node dies in the process, nothing is lost: the next request for the upload restarts this step.
 
 use flotilla_files::StoredBlob;
 use flotilla_model::{BlobId, Command, PartialUpload, Rejection, UploadId};
@@ -16,7 +16,7 @@ use flotilla_partners::pressure;
 use flotilla_partners::storage::{IncomingFile, NewFile, Sender, store};
 use flotilla_partners::{Caller, Permit, Problem};
 
-/// Lets the file appear, if it has not yet.
+/// Creates the file unless it already exists.
 pub(super) async fn finish(context: &Context, sender: &Sender, caller: &Caller, id: UploadId) -> Result<(), Problem> {
     let (upload, permit) = find(caller, id).await?;
     if upload.transfer.is_some() {
@@ -24,7 +24,7 @@ pub(super) async fn finish(context: &Context, sender: &Sender, caller: &Caller, 
     }
     pressure::check_upload(permit.state(), &caller.account)?;
     let _finishing = Finishing::enter(context, id)
-        .ok_or_else(|| Problem::new(&codes::UPLOAD_BUSY, "this node is at it").retry_after_s(1))?;
+        .ok_or_else(|| Problem::new(&codes::UPLOAD_BUSY, "this node is already assembling the file").retry_after_s(1))?;
     let whole = Whole { context, sender, permit: &permit, id, upload: &upload };
     let result = match whole.of_one_part().await {
         Ok(true) => Ok(()),
@@ -61,7 +61,7 @@ impl Whole<'_> {
         Ok(incoming)
     }
 
-    /// `false` if there are several parts, or if too few nodes hold the single one by now.
+    /// Returns `false` if there are several parts, or if too few nodes still hold the only part.
     async fn of_one_part(&self) -> Result<bool, Problem> {
         let [part] = self.upload.parts.as_slice() else { return Ok(false) };
         let Some(row) = self.permit.state().blobs.get(&part.blob) else { return Ok(false) };
@@ -82,7 +82,7 @@ impl Whole<'_> {
         let file = NewFile {
             length: Some(self.upload.length),
             sha256: self.upload.sha256,
-            // Whether the quota has room for it is judged in the log, where its parts go at the same moment.
+            // The quota is checked when the command is applied, which also releases the parts.
             size_limit: SizeLimit { bytes: self.upload.length, is_quota: false },
             copies: Copies::plan(self.permit.state(), self.context.node)?,
         };

@@ -1,8 +1,8 @@
-//! Resumable uploads: the protocol tus 1.0.0 (<https://tus.io/protocols/resumable-upload>) with all of its extensions but
+//! Resumable uploads: the tus 1.0.0 protocol (<https://tus.io/protocols/resumable-upload>) with all extensions except
 //! checksum-trailer.
 //!
 //! Each part is stored on as many disks as a file, and a row of the state lists the parts. So any node can continue an upload that
-//! another node began. With the last byte the parts are put together and the file appears.
+//! another node began. When the last byte arrives, the parts are assembled into the file.
 //!
 //! | file | subject |
 //! |---|---|
@@ -45,7 +45,7 @@ pub(crate) async fn answer(
         Err(problem) => Err(problem),
     };
     let response = answer.unwrap_or_else(|problem| {
-        tracing::debug!(method = %head.method, path = head.uri.path(), ?problem, "refused a request for an upload");
+        tracing::debug!(method = %head.method, path = head.uri.path(), ?problem, "refused a resumable upload request");
         protocol::refusal(head, problem)
     });
     protocol::marked(response)
@@ -68,7 +68,7 @@ async fn dispatch(
         (Target::One(id), "PATCH") => requests::append(context, head, id, payload).await,
         (Target::One(id), "DELETE") => requests::cancel(context, head, id).await,
         (_, other) => {
-            let problem = Problem::new(&codes::METHOD_NOT_ALLOWED, format!("{other:.20} is not a method of this path"));
+            let problem = Problem::new(&codes::METHOD_NOT_ALLOWED, format!("{other:.20} is not allowed on this path"));
             Err(problem.with(header::ALLOW, target.allow()))
         }
     }

@@ -1,6 +1,6 @@
-//! One part of a resumable upload: its bytes go to the disks, then it gets its row. With the last part the file is made.
+//! Stores one part of a resumable upload: writes its bytes to disk, then records it in the state. The last part creates the file.
 //!
-//! Each part is stored by a task of its own: when the client disconnects, the received bytes are stored nevertheless.
+//! Each part is stored by its own task, so the received bytes are kept even if the client disconnects.
 
 use std::cell::Cell;
 use std::future::pending;
@@ -37,23 +37,22 @@ pub(super) struct Part {
     pub(super) permit: Permit,
     pub(super) id: UploadId,
     pub(super) upload: PartialUpload,
-    /// Length and checksum in the head of the request.
+    /// The length and checksum from the request headers.
     pub(super) length: Option<u64>,
     pub(super) checksum: Option<Checksum>,
 }
 
-/// How far an upload has come.
 pub(super) struct Progress {
     pub(super) offset: u64,
     pub(super) expires_ms: u64,
 }
 
 impl Part {
-    /// Refuses what can be refused before the body is read.
+    /// Runs the checks that do not need the body.
     pub(super) fn check(&self) -> Result<(), Problem> {
         let (offset, length) = (self.upload.offset(), self.upload.length);
         if self.length.is_some_and(|part| part > length - offset) {
-            let detail = format!("{} bytes are missing of the {length}", length - offset);
+            let detail = format!("only {} of the {length} bytes remain to be sent", length - offset);
             return Err(Problem::new(&codes::UPLOAD_LENGTH, detail).field("content-length"));
         }
         if offset < length {
@@ -73,7 +72,7 @@ impl Part {
         if progress.offset < self.upload.length && self.length != Some(0) {
             self.store(payload, &under_way, &mut progress).await?;
         }
-        // From now on requests for the upload are answered that the file is being put together.
+        // From now on, other requests for the upload are told that the file is being assembled.
         drop(under_way);
         if progress.offset == self.upload.length && !self.upload.is_piece() {
             finish(&self.context, &self.sender, self.permit.caller(), self.id).await?;
@@ -111,11 +110,11 @@ impl Part {
         };
         let mut stored = stored.map_err(|error| match error {
             UploadError::Source(_) if broken.is_broken() => {
-                Problem::new(&codes::UPLOAD_INTERRUPTED, "nothing of the part is kept")
+                Problem::new(&codes::UPLOAD_INTERRUPTED, "none of the part was kept")
             }
             UploadError::TooLarge { .. } if rest <= size_limit.bytes => self.too_long(rest, size_max),
             UploadError::TooLarge { limit_bytes } => {
-                Problem::new(&codes::QUOTA_EXCEEDED, format!("the account has room for {limit_bytes} bytes more"))
+                Problem::new(&codes::QUOTA_EXCEEDED, format!("the account has room for {limit_bytes} more bytes"))
             }
             error => error.into(),
         })?;
@@ -129,29 +128,29 @@ impl Part {
         if broken.is_broken() {
             add(&context.metrics.upload_parts_interrupted, 1);
             if progress.offset < self.upload.length {
-                let detail = format!("{} bytes of the part came", stored.length);
+                let detail = format!("{} bytes of the part were received", stored.length);
                 return Err(Problem::new(&codes::UPLOAD_INTERRUPTED, detail));
             }
         }
         Ok(())
     }
 
-    /// Removes the contents of a body that had no bytes and no announced length.
+    /// Removes the blob of an empty body that had no announced length.
     async fn discard_empty(&self, blob: BlobId, nodes: &[NodeId]) {
         if let Err(error) = self.context.files.remove(blob, nodes).await {
-            tracing::debug!(%blob, %error, "contents of no bytes are left to the sweep");
+            tracing::debug!(%blob, %error, "leaving an empty blob to the sweep");
         }
     }
 
     fn too_long(&self, rest: u64, size_max: u64) -> Problem {
         if self.upload.length == LENGTH_UNKNOWN {
-            return Problem::new(&codes::TOO_LARGE, format!("a file has {size_max} bytes at most"));
+            return Problem::new(&codes::TOO_LARGE, format!("a file may have at most {size_max} bytes"));
         }
-        Problem::new(&codes::UPLOAD_LENGTH, format!("{rest} bytes were missing of the {}", self.upload.length))
+        Problem::new(&codes::UPLOAD_LENGTH, format!("only {rest} of the {} bytes remained to be sent", self.upload.length))
     }
 
-    /// Ready when no more of the part is to be read: its client has come back, or the upload would expire before the end. Only what is
-    /// stored keeps it alive. A part with a checksum goes on: less than the whole of it is of no use.
+    /// Completes when reading must stop: the client has reconnected, or the upload is about to expire (only stored parts keep it alive). A
+    /// part with a checksum continues, because it is useless unless complete.
     async fn due(&self, under_way: &PartUnderWay) {
         let left_ms = self.upload.expires_ms.saturating_sub(self.permit.state().clock_ms().max(now_ms()));
         tokio::select! {
@@ -160,7 +159,7 @@ impl Part {
         }
     }
 
-    /// Waits until nothing can come of the part any more: the upload has gone on through another node, or is over.
+    /// Waits until the part is obsolete because the upload continued through another node or has ended.
     async fn overtaken(&self) -> Problem {
         let mut uploads = self.context.observed.uploads.clone();
         uploads.mark_changed();
@@ -171,22 +170,22 @@ impl Part {
                 None => return Rejection::NoSuchUpload { id: self.id }.into(),
             }
         }
-        // The gateway stops, and lets parts end.
+        // The gateway is stopping and lets parts finish.
         pending().await
     }
 }
 
-/// A body of which the received bytes are kept when it breaks off or is stopped: it ends there without an error.
+/// Wraps a body so that an interruption or a stop ends it without an error, which keeps the bytes received so far.
 struct Kept<'a, S> {
     body: S,
-    /// No more is read when it is ready.
+    /// Reading stops when this future completes.
     stop: LocalBoxFuture<'a, ()>,
     is_kept: bool,
     received: u64,
     broken: Broken,
 }
 
-/// Whether the body was stopped, or broke off and its bytes are kept. Valid once the body has ended.
+/// Whether the body was stopped, or was interrupted with its bytes kept. Valid once the body has ended.
 #[derive(Clone, Default)]
 struct Broken(Rc<Cell<bool>>);
 
@@ -197,7 +196,7 @@ impl Broken {
 }
 
 impl<'a, S> Kept<'a, S> {
-    /// Without `is_kept` the body is stored whole or not at all, as its checksum is that of the whole.
+    /// Without `is_kept`, the body is stored completely or not at all, because its checksum covers the whole body.
     fn new(body: S, is_kept: bool, stop: LocalBoxFuture<'a, ()>) -> (Self, Broken) {
         let broken = Broken::default();
         (Self { body, stop, is_kept, received: 0, broken: broken.clone() }, broken)
@@ -244,14 +243,14 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_bytes_before_a_break_are_kept() {
+    async fn bytes_received_before_an_interruption_are_kept() {
         let (kept, broken) = Kept::new(cut(2), true, future::pending().boxed_local());
         let pieces: Vec<_> = kept.collect().await;
         assert!(pieces.len() == 2 && pieces.iter().all(Result::is_ok) && broken.is_broken());
     }
 
     #[tokio::test]
-    async fn an_empty_or_checksummed_body_that_breaks_off_is_not_kept() {
+    async fn an_interrupted_body_is_discarded_if_empty_or_checksummed() {
         for (count, is_kept) in [(0, true), (2, false)] {
             let (kept, broken) = Kept::new(cut(count), is_kept, future::pending().boxed_local());
             let pieces: Vec<_> = kept.collect().await;

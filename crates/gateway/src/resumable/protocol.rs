@@ -1,4 +1,4 @@
-//! The paths and headers of tus, and the rules for each request and each answer.
+//! The paths and headers of tus, and the rules for each request and response.
 
 use crate::problem::response;
 use actix_web::http::header::{self, HeaderName, HeaderValue};
@@ -26,16 +26,16 @@ const RESUMABLE: &str = "tus-resumable";
 const EXTENSIONS: &str =
     "creation,creation-with-upload,creation-defer-length,termination,expiration,checksum,concatenation";
 
-/// "460 Checksum Mismatch", a status of tus' own.
+/// "460 Checksum Mismatch", a status defined by tus.
 const CHECKSUM_MISMATCH: u16 = 460;
 
-/// Keys of `Upload-Metadata` that name the file; the first one found counts. Clients send all but the first by themselves.
+/// Keys of `Upload-Metadata` that name the file, in order of precedence. Clients send all but the first automatically.
 const PATH_KEYS: [&str; 4] = ["path", "relativePath", "filename", "name"];
 
 /// The path under which uploads are created; each has an address below it.
 const ROOT: &str = "/uploads";
 
-/// The method that is meant: some clients can send no other than POST.
+/// The effective method, which may be overridden because some clients can only send POST.
 pub(super) fn method(head: Head<'_>) -> Result<String, Problem> {
     let named = text(head.headers, "x-http-method-override")?;
     Ok(named.unwrap_or_else(|| head.method.as_str().to_owned()))
@@ -44,13 +44,13 @@ pub(super) fn method(head: Head<'_>) -> Result<String, Problem> {
 pub(super) fn check_version(head: Head<'_>) -> Result<(), Problem> {
     match text(head.headers, RESUMABLE)?.as_deref() {
         Some(VERSION) => Ok(()),
-        Some(other) => Err(Problem::new(&codes::TUS_VERSION, format!("{other:.20} is not spoken here"))),
+        Some(other) => Err(Problem::new(&codes::TUS_VERSION, format!("{other:.20} is not supported"))),
         None => Err(Problem::new(&codes::TUS_VERSION, "the header is missing")),
     }
     .map_err(|problem| problem.field(RESUMABLE).with(HeaderName::from_static("tus-version"), VERSION))
 }
 
-/// The features of this server. Needs no password.
+/// Lists the server's features. Requires no password.
 pub(super) fn options(context: &Context) -> HttpResponse {
     let size_max = context.parameters(&context.state()).files_size_max_bytes();
     HttpResponse::NoContent()
@@ -61,7 +61,7 @@ pub(super) fn options(context: &Context) -> HttpResponse {
         .finish()
 }
 
-/// A header that is a number of bytes.
+/// Parses a header that holds a number of bytes.
 pub(super) fn bytes(head: Head<'_>, name: &'static str) -> Result<Option<u64>, Problem> {
     let Some(value) = text(head.headers, name)? else { return Ok(None) };
     let is_number = !value.is_empty() && value.bytes().all(|byte| byte.is_ascii_digit());
@@ -69,8 +69,8 @@ pub(super) fn bytes(head: Head<'_>, name: &'static str) -> Result<Option<u64>, P
     number.map(Some).ok_or_else(|| Problem::header(name, format!("{value:.40?} is not a number of bytes")))
 }
 
-/// The answer to a refused request. A temporary problem gets a status after which clients continue the upload: none of the usual clients does
-/// after 408, and after `HEAD` each status but 423 makes them send everything again.
+/// The response to a refused request. A temporary problem gets a status after which clients resume the upload: no common client resumes
+/// after 408, and any error status from `HEAD` except 423 makes them start over.
 pub(super) fn refusal(head: Head<'_>, problem: Problem) -> HttpResponse {
     let is_mismatch = problem.is_of(&codes::DIGEST_MISMATCH);
     let mut response = response(&problem);
@@ -90,7 +90,7 @@ pub(super) fn refusal(head: Head<'_>, problem: Problem) -> HttpResponse {
     response
 }
 
-/// Each answer names the version and must not be cached.
+/// Adds the protocol version and disables caching, as every response requires.
 pub(super) fn marked(mut response: HttpResponse) -> HttpResponse {
     let headers = response.headers_mut();
     headers.insert(HeaderName::from_static(RESUMABLE), HeaderValue::from_static(VERSION));
@@ -106,18 +106,18 @@ pub(crate) enum Target {
 }
 
 impl Target {
-    /// `None` for a path of another resource.
+    /// Returns `None` for a path outside `/uploads`.
     pub(crate) fn parse(path: &str) -> Option<Result<Self, Problem>> {
         let rest = path.strip_prefix(ROOT)?;
-        // Some clients are given the address with a slash at its end.
+        // Some clients are configured with a trailing slash.
         if rest.is_empty() || rest == "/" {
             return Some(Ok(Self::All));
         }
         let name = rest.strip_prefix('/')?;
-        // Only as we write it: an upload has one path.
+        // Accept only the canonical form, so that each upload has exactly one path.
         let id = UploadId::parse(name).filter(|id| id.to_string() == name);
         let missing =
-            || Problem::new(&codes::NO_SUCH_UPLOAD, format!("{name:.40?} is not the id of an upload")).field("path");
+            || Problem::new(&codes::NO_SUCH_UPLOAD, format!("{name:.40?} is not an upload id")).field("path");
         Some(id.map(Self::One).ok_or_else(missing))
     }
 
@@ -135,16 +135,16 @@ pub(crate) fn location(id: UploadId) -> String {
     format!("{ROOT}/{id}")
 }
 
-/// The file's path in `Upload-Metadata`, which has pairs of a key and a value in Base64, separated by commas. A client that names nothing
-/// gets a name by the upload's id.
+/// The file's path from `Upload-Metadata`, a comma-separated list of keys with Base64 values. If the client gives no name, one is derived
+/// from the upload id.
 pub(super) fn path_of(head: Head<'_>, id: UploadId) -> Result<FilePath, Problem> {
     let value = text(head.headers, UPLOAD_METADATA)?.unwrap_or_default();
-    let malformed = || Problem::header(UPLOAD_METADATA, "the file's name is not Base64 of UTF-8");
+    let malformed = || Problem::header(UPLOAD_METADATA, "the file name is not Base64-encoded UTF-8");
     for key in PATH_KEYS {
         let Some(encoded) = metadata_value(&value, key) else { continue };
         let bytes = STANDARD.decode(encoded).map_err(|_| malformed())?;
         let name = String::from_utf8(bytes).map_err(|_| malformed())?;
-        // Uppy begins the path of a dropped file with a slash, and writes null for that of a single one.
+        // Uppy prefixes the path of a dropped file with a slash, and sends null for a single file.
         let name = if key == "relativePath" { name.trim_start_matches('/') } else { &name };
         if key == "relativePath" && matches!(name, "" | "null") {
             continue;
@@ -158,13 +158,13 @@ pub(super) fn nameless(id: UploadId) -> Result<FilePath, Problem> {
     FilePath::parse(&format!("upload-{id}")).map_err(|error| Problem::new(&codes::INTERNAL, error))
 }
 
-/// The use of an upload.
+/// The role of an upload in concatenation.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Purpose {
     File,
-    /// A piece of a larger one.
+    /// A piece of a larger upload.
     Piece,
-    /// A file of these pieces.
+    /// A file assembled from these pieces.
     Whole(Vec<UploadId>),
 }
 
@@ -175,7 +175,7 @@ impl Purpose {
         if value.trim() == "partial" {
             return Ok(Self::Piece);
         }
-        let malformed = || Problem::header(UPLOAD_CONCAT, "write partial, or final; and the addresses of uploads");
+        let malformed = || Problem::header(UPLOAD_CONCAT, "expected 'partial', or 'final;' followed by upload URLs");
         let pieces = value.trim().strip_prefix("final;").ok_or_else(malformed)?;
         let id = |address: &str| address.trim_end_matches('/').rsplit('/').next().and_then(UploadId::parse);
         let pieces: Option<Vec<_>> = pieces.split_whitespace().map(id).collect();
@@ -183,7 +183,7 @@ impl Purpose {
     }
 }
 
-/// How long the file is to be, and whether it is a piece, as the client has said.
+/// Adds headers for the declared length and for whether the upload is a piece.
 pub(super) fn describe(upload: &PartialUpload, response: &mut HttpResponseBuilder) {
     if upload.length == LENGTH_UNKNOWN {
         response.insert_header((UPLOAD_DEFER_LENGTH, "1"));
@@ -227,7 +227,7 @@ mod tests {
     }
 
     #[test]
-    fn paths_and_what_they_name() {
+    fn paths_are_parsed_into_targets() {
         let parse = |path: &str| Target::parse(path).map(Result::ok);
         for all in ["/uploads", "/uploads/"] {
             assert_eq!(parse(all), Some(Some(Target::All)));
@@ -258,7 +258,7 @@ mod tests {
     }
 
     #[test]
-    fn the_name_is_found_among_others() {
+    fn the_name_is_found_among_other_metadata() {
         let [name, other] = ["in/ä b.csv", "x"].map(|text| FilePath::parse(text).unwrap());
         let (named, filename) = (metadata_of(&name), format!("filename {}", STANDARD.encode("x")));
         assert_eq!(read_path(&named).unwrap(), name);

@@ -1,4 +1,4 @@
-//! The requests for a resumable upload: POST begins it, PATCH brings the next part, HEAD asks how far it has come, DELETE ends it.
+//! Handlers for resumable uploads: POST creates one, PATCH appends a part, HEAD reports the offset, DELETE cancels it.
 
 use std::sync::Arc;
 
@@ -39,7 +39,7 @@ pub(super) async fn create(context: &Arc<Context>, head: Head<'_>, payload: Payl
             .insert_header((UPLOAD_OFFSET, progress.offset.to_string()))
             .insert_header((UPLOAD_EXPIRES, http_date(progress.expires_ms)))
             .finish()),
-        // The upload exists nevertheless: with its address the client can continue it.
+        // The upload exists despite the error, and the client needs its URL to resume it.
         Err(problem) => Err(problem.with(header::LOCATION, location)),
     }
 }
@@ -57,7 +57,7 @@ async fn begin(context: &Context, head: Head<'_>, caller: &Caller) -> Result<Upl
     let conditions = Conditions::parse(head.headers)?;
     let is_known = length != LENGTH_UNKNOWN;
     check_size(context, &state, is_known.then_some(length))?;
-    // The quota counts the pieces already.
+    // The pieces already count against the quota.
     let new_bytes = if is_known && !matches!(purpose, Purpose::Whole(_)) { length } else { 0 };
     let operation = match purpose {
         Purpose::Piece if state.allows(account, Right::Write, path.as_str()) => {
@@ -81,13 +81,13 @@ fn announced_length(head: Head<'_>) -> Result<u64, Problem> {
         (Some(length), None) => Ok(length),
         (None, Some("1")) => Ok(LENGTH_UNKNOWN),
         (None, None) => {
-            Err(Problem::header(UPLOAD_LENGTH, "how long the file is must be said, or that it comes later"))
+            Err(Problem::header(UPLOAD_LENGTH, "the length must be given or deferred"))
         }
-        _ => Err(Problem::header(UPLOAD_DEFER_LENGTH, "it is 1, and there is no length")),
+        _ => Err(Problem::header(UPLOAD_DEFER_LENGTH, "the value must be 1, and no length may be given")),
     }
 }
 
-/// Stores the part that the body may bring. An empty file is complete without one.
+/// Stores the first part, if the body has one. An empty file is complete without a part.
 async fn first_part(
     context: &Arc<Context>,
     head: Head<'_>,
@@ -119,7 +119,7 @@ pub(super) async fn append(
     let caller = authenticate(context, head).await?;
     check_media_type(head, MEDIA_TYPE)?;
     let offset = bytes(head, UPLOAD_OFFSET)?;
-    let offset = offset.ok_or_else(|| Problem::header(UPLOAD_OFFSET, "where the part begins must be said"))?;
+    let offset = offset.ok_or_else(|| Problem::header(UPLOAD_OFFSET, "the offset of the part is required"))?;
     let (length, checksum) = (head.content_length()?, Checksum::parse(head.headers)?);
     let under_way = context.parts.begin(&caller.account, id).await?;
     let (mut upload, permit) = find(&caller, id).await?;
@@ -141,7 +141,7 @@ pub(super) async fn append(
         .finish())
 }
 
-/// An upload whose last byte has come is finished before the answer: a client that reads that offset takes the file for complete.
+/// Finishes a fully received upload before responding, because a client that sees the final offset assumes that the file is complete.
 pub(super) async fn look(context: &Arc<Context>, head: Head<'_>, id: UploadId) -> Result<HttpResponse, Problem> {
     let caller = authenticate(context, head).await?;
     context.parts.end(&caller.account, id).await?;
@@ -172,8 +172,8 @@ pub(super) async fn cancel(context: &Context, head: Head<'_>, id: UploadId) -> R
     Ok(HttpResponse::NoContent().finish())
 }
 
-/// The upload in the latest state: an offset that another node has moved since is of no use to a client.
-/// Each request is authorised again, as the rights, the locks and the quota may have changed.
+/// Looks up the upload in the latest state, since a stale offset is useless to the client. Each request is authorised again, because
+/// rights, locks and the quota may have changed.
 pub(super) async fn find(caller: &Caller, id: UploadId) -> Result<(PartialUpload, Permit), Problem> {
     let state = caller.partners.latest_or_refuse().await?;
     let is_of_tus = |row: &&PartialUpload| !matches!(row.condition, PutCondition::Attempt(_) | PutCondition::Lapsed(_));

@@ -1,5 +1,4 @@
-//! Whether a connection has a request under way, and whether its client is still there: known to both the connection and
-//! its requests.
+//! State shared by a connection and its requests: whether a request is in progress, and whether the client is still connected.
 
 use std::cell::Cell;
 use std::rc::Rc;
@@ -18,7 +17,7 @@ struct Inner {
     idle_since: Cell<Instant>,
     /// The connection's task, which starts its idle timer when the last request ends.
     waker: Cell<Option<Waker>>,
-    /// Nothing more will come from the client.
+    /// Cancelled when the client has closed its end.
     is_left: CancellationToken,
     /// `None` for a proxy, whose connections carry the requests of many clients.
     place: Option<Place>,
@@ -30,12 +29,12 @@ impl Activity {
         Self(Rc::new(Inner { requests, idle_since, waker: Cell::new(None), is_left: CancellationToken::new(), place }))
     }
 
-    /// The connection's place among those before their login.
+    /// The connection's slot among the unauthenticated connections.
     pub(crate) fn place(&self) -> Option<&Place> {
         self.0.place.as_ref()
     }
 
-    /// Since when nothing is under way; `None` while something is, and `waker` is called at its end.
+    /// When the connection became idle. Returns `None` while a request is in progress, and wakes `waker` when it ends.
     pub(crate) fn idle_since(&self, waker: &Waker) -> Option<Instant> {
         if self.0.requests.get() == 0 {
             return Some(self.0.idle_since.get());
@@ -44,12 +43,12 @@ impl Activity {
         None
     }
 
-    /// The client has closed its end.
+    /// Records that the client has closed its end.
     pub(crate) fn leave(&self) {
         self.0.is_left.cancel();
     }
 
-    /// Cancelled when the client has closed its end. What waits for nothing but events to tell him ends with it.
+    /// Cancelled when the client has closed its end, which stops streams that are only waiting for events to send.
     pub(crate) fn left(&self) -> CancellationToken {
         self.0.is_left.clone()
     }
@@ -60,7 +59,7 @@ impl Activity {
     }
 }
 
-/// A request under way.
+/// A request in progress.
 pub(crate) struct Busy(Activity);
 
 impl Drop for Busy {

@@ -1,4 +1,4 @@
-//! The body of an answer: counts its bytes, and with its end ends the request.
+//! Wraps a response body to count its bytes and to mark the request finished when the body ends.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -13,11 +13,11 @@ use crate::metrics::Metrics;
 use crate::server::activity::Busy;
 use flotilla_partners::add;
 
-/// Marks the answer to a request as a stream without an end of its own.
+/// Marks a response as an open-ended stream.
 #[derive(Clone, Copy)]
 pub(crate) struct LongLived;
 
-/// A request from its head to the last byte of its answer.
+/// Tracks a request from its headers to the last response byte.
 pub(crate) struct Running {
     metrics: Arc<Metrics>,
     method: Method,
@@ -31,7 +31,7 @@ pub(crate) struct Running {
 impl Running {
     pub(crate) fn new(metrics: Arc<Metrics>, method: Method, busy: Option<Busy>) -> Self {
         add(&metrics.requests_in_flight, 1);
-        // Until there is an answer: a request whose client went away.
+        // The status recorded if the client disconnects before there is a response.
         let status = 499;
         Self { metrics, method, status, since: Instant::now(), is_counted: true, is_timed: true, _busy: busy }
     }
@@ -41,13 +41,13 @@ impl Running {
         self
     }
 
-    /// How long it takes is up to the client.
+    /// Excludes the request from latency metrics, since the client decides how long it lasts.
     pub(crate) fn long_lived(mut self) -> Self {
         self.is_timed = false;
         self
     }
 
-    /// The request goes on and is counted there.
+    /// Skips counting here, because the request continues and is counted by its handler.
     pub(crate) fn continued(mut self) {
         self.is_counted = false;
     }

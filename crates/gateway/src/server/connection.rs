@@ -1,5 +1,5 @@
-//! The stream under one HTTP connection. It ends connections that actix would leave open: one whose next request does not
-//! come or comes byte by byte, and one whose client does not read.
+//! The stream under an HTTP connection. Closes connections that actix would leave open: those whose next request never arrives or trickles
+//! in, and those whose client does not read.
 
 use std::future::Future;
 use std::io;
@@ -21,10 +21,10 @@ pub(crate) type Plain = BufReader<TcpStream>;
 pub(crate) struct Connection {
     stream: TlsStream<Plain>,
     activity: Activity,
-    /// Between two requests, the head of the next included.
+    /// The time limit between two requests, including reading the next request's headers.
     idle_limit: Duration,
     idle: Timer,
-    /// While the client takes nothing.
+    /// How long a write may stall because the client is not reading.
     write_limit: Duration,
     write: Timer,
     write_waits_since: Option<Instant>,
@@ -55,14 +55,14 @@ impl Connection {
         &self.activity
     }
 
-    /// Passes a result of writing on, and ends a wait for the client that has become too long.
+    /// Passes on the result of a write, and fails a write that has stalled for too long.
     fn written<T>(&mut self, context: &mut Context<'_>, result: Poll<io::Result<T>>) -> Poll<io::Result<T>> {
         if result.is_ready() {
             self.write_waits_since = None;
             return result;
         }
         let since = *self.write_waits_since.get_or_insert_with(Instant::now);
-        self.write.poll(context, since + self.write_limit).map(|()| Err(timed_out("the client takes no bytes")))
+        self.write.poll(context, since + self.write_limit).map(|()| Err(timed_out("the client is not reading")))
     }
 }
 
@@ -79,10 +79,10 @@ impl AsyncRead for Connection {
         if is_at_end {
             this.activity.leave();
         }
-        // While a request is under way its own timers hold.
+        // While a request is in progress, its own timeouts apply.
         let Some(idle_since) = this.activity.idle_since(context.waker()) else { return result };
         let is_over = this.idle.poll(context, idle_since + this.idle_limit).is_ready();
-        // The end of the stream makes actix send what is left, and close TLS properly.
+        // Signalling end of stream makes actix flush its output and close TLS cleanly.
         if is_over && result.is_pending() { Poll::Ready(Ok(())) } else { result }
     }
 }
@@ -108,7 +108,7 @@ fn timed_out(what: &'static str) -> io::Error {
     io::Error::new(io::ErrorKind::TimedOut, what)
 }
 
-/// A timer whose deadline may move; made when first needed.
+/// A timer with a movable deadline, created on first use.
 #[derive(Default)]
 struct Timer(Option<Pin<Box<Sleep>>>);
 

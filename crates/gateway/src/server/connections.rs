@@ -1,4 +1,4 @@
-//! The count of connections: its bounds, and the wait until none is left.
+//! Counts connections, enforces their limits, and waits for all of them to close.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -33,7 +33,7 @@ impl Connections {
         Self(Arc::new(Inner { metrics, limit: limit as u64, room, leaving, draining, one_ended }))
     }
 
-    /// Takes a new connection in, unless there are too many or the gateway stops.
+    /// Registers a new connection, unless there are too many or the gateway is stopping.
     pub(crate) fn open(&self) -> Option<Open> {
         let inner = &self.0;
         if inner.draining.is_cancelled() {
@@ -49,17 +49,17 @@ impl Connections {
         Some(open)
     }
 
-    /// A place among the connections that wait for their login, unless the client has too many.
+    /// Reserves a slot for an unauthenticated connection, unless the client has too many.
     pub(crate) fn admit(&self, client: IpAddr) -> Option<Place> {
         let place = self.0.room.enter_https(client, self.0.limit as usize);
         if place.is_none() {
             add(&self.0.metrics.connections_refused, 1);
-            tracing::debug!(%client, "too many connections wait for their login");
+            tracing::debug!(%client, "too many unauthenticated connections");
         }
         place
     }
 
-    /// From now on a connection ends with the answer to its next request.
+    /// From now on, each connection closes after its next response.
     pub(crate) fn leave(&self) {
         self.0.leaving.cancel();
     }
@@ -68,7 +68,7 @@ impl Connections {
         self.0.leaving.clone()
     }
 
-    /// Ends idle connections now and the others after their request.
+    /// Closes idle connections now, and the others after their current request.
     pub(crate) fn drain(&self) {
         self.0.draining.cancel();
     }

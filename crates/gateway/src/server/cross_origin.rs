@@ -1,5 +1,5 @@
-//! Other web sites whose pages may send and fetch files from a browser (CORS): those in `Gateway.allowedOrigins`. They show a password;
-//! the cookies of our own page are not sent to them.
+//! CORS for the sites in `Gateway.allowedOrigins`, whose pages may upload and download files from a browser. They authenticate with a
+//! password; our own page's cookies are not sent with their requests.
 
 use actix_web::HttpResponse;
 use actix_web::http::header::{self, HeaderMap, HeaderValue};
@@ -9,17 +9,17 @@ use crate::request::head::Head;
 
 const METHODS: &str =
     "GET, HEAD, POST, PUT, PATCH, DELETE, OPTIONS, PROPFIND, PROPPATCH, MKCOL, MOVE, COPY, LOCK, UNLOCK";
-/// Headers of answers that a page's script may read.
+/// Response headers that a page's script may read.
 const EXPOSED: &str = "Location, ETag, Content-Range, Content-Disposition, Repr-Digest, Retry-After, Flotilla-Transfer, \
     Tus-Resumable, Tus-Version, Tus-Extension, Tus-Max-Size, Tus-Checksum-Algorithm, \
     Upload-Offset, Upload-Length, Upload-Defer-Length, Upload-Metadata, Upload-Concat, Upload-Expires";
-/// How long a browser need not ask again.
+/// How long a browser may cache the preflight response.
 const MAX_AGE_S: &str = "3600";
 
 pub(super) struct Origin(HeaderValue);
 
 impl Origin {
-    /// The site from whose page the request comes, if that is allowed.
+    /// The request's origin, if it is allowed.
     pub(super) fn allowed(context: &Context, head: Head<'_>) -> Option<Self> {
         let origin = head.headers.get(header::ORIGIN)?;
         let allowed = context.parameters(&context.state()).gateway_allowed_origins();
@@ -27,7 +27,7 @@ impl Origin {
         is_allowed.then(|| Self(origin.clone()))
     }
 
-    /// The answer to a browser that asks what it may send.
+    /// The response to a preflight request.
     pub(super) fn preflight(&self, head: Head<'_>) -> Option<HttpResponse> {
         let is_preflight = head.method == "OPTIONS" && head.headers.contains_key(header::ACCESS_CONTROL_REQUEST_METHOD);
         is_preflight.then(|| {
@@ -41,7 +41,7 @@ impl Origin {
         })
     }
 
-    /// Lets the page's script read the answer.
+    /// Lets the page's script read the response.
     pub(super) fn mark(self, headers: &mut HeaderMap) {
         headers.insert(header::ACCESS_CONTROL_ALLOW_ORIGIN, self.0);
         headers.insert(header::ACCESS_CONTROL_EXPOSE_HEADERS, HeaderValue::from_static(EXPOSED));

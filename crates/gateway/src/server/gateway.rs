@@ -1,4 +1,4 @@
-//! The gateway as a whole: started once, stopped in order.
+//! Startup and graceful shutdown of the gateway.
 
 use std::io;
 use std::net::SocketAddr;
@@ -16,7 +16,7 @@ use crate::server::listener;
 use crate::{Dependencies, GatewayConfig};
 use flotilla_partners::activity::Recorder;
 
-/// After the budget is spent: how long connections that were cut may take to let go of what they hold.
+/// How long aborted connections may take to release their resources once the grace period is over.
 const CUT_TIMEOUT: Duration = Duration::from_secs(2);
 
 #[derive(Debug, thiserror::Error)]
@@ -27,18 +27,19 @@ pub enum StartError {
     Workers(#[source] io::Error),
 }
 
-/// A running gateway. Dropped without [`Gateway::stop`], it goes on until the process ends.
+/// A running gateway. If dropped without [`Gateway::stop`], it keeps running until the process exits.
 pub struct Gateway {
     local_address: SocketAddr,
     connections: Connections,
     activity: Arc<Recorder>,
     handle: ServerHandle,
-    /// Ends after the stop of the server.
+    /// Completes when the server has stopped.
     server: JoinHandle<io::Result<()>>,
 }
 
 impl Gateway {
-    /// Binds and starts to serve. `tls` brings certificate and key; HTTP is put in front of its protocols. To be called on a tokio runtime.
+    /// Binds and starts serving. `tls` supplies the certificate and key; HTTP is prepended to its ALPN protocols. Must be called on a tokio
+    /// runtime.
     pub async fn start(
         config: GatewayConfig,
         mut tls: rustls::ServerConfig,
@@ -56,28 +57,27 @@ impl Gateway {
             .map_err(StartError::Workers)?;
         let handle = server.handle();
         let server = tokio::spawn(server);
-        tracing::info!(%local_address, "the HTTPS gateway listens");
+        tracing::info!(%local_address, "the HTTPS gateway is listening");
         Ok(Self { local_address, connections, activity, handle, server })
     }
 
-    /// Where it listens; the port is the real one when 0 was asked for.
+    /// The listening address, with the actual port if port 0 was requested.
     pub fn local_addr(&self) -> SocketAddr {
         self.local_address
     }
 
-    /// Serves as before, but has clients connect anew for each request: load balancers then send them to other nodes.
+    /// Keeps serving, but makes clients reconnect for each request, so that load balancers send them to other nodes.
     pub fn announce_stop(&self) {
         self.connections.leave();
     }
 
-    /// Takes nothing new from now on, lets requests under way finish within `graceful`, cuts the rest. Says whether all
-    /// could finish.
+    /// Stops accepting work, gives running requests `graceful` to finish, and aborts the rest. Returns whether all of them finished.
     pub async fn stop(self, graceful: Duration) -> bool {
-        // This closes the listener at once: who is refused tries another address, who is accepted and cut may not.
+        // Close the listener immediately: a refused client tries another address, but one that is accepted and then dropped might not.
         drop(self.handle.stop(true));
         self.connections.drain();
         let finished = timeout(graceful, self.connections.all_ended()).await.is_ok();
-        // With the server go the workers, and what they still have.
+        // Aborting the server also stops the workers and their remaining connections.
         self.server.abort();
         if let Ok(Err(error)) = self.server.await {
             tracing::warn!(%error, "the HTTPS gateway ended with an error");

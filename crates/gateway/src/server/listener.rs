@@ -1,4 +1,4 @@
-//! The worker threads, and on each the road of a connection: accept, TLS, HTTP.
+//! The worker threads and their connection pipeline: accept, TLS, HTTP.
 
 use std::io;
 use std::net::{SocketAddr, TcpListener};
@@ -22,14 +22,14 @@ use crate::server::connections::Connections;
 use crate::server::service;
 use flotilla_partners::add;
 
-/// The connections that the kernel holds ready; what comes beyond is refused by it.
+/// The length of the kernel's accept queue. The kernel refuses connections beyond it.
 const BACKLOG: i32 = 1024;
 
-/// The most bytes that one system call reads. The TLS library asks for 4 KiB at a time, which costs a call for each few events of
-/// a stream.
+/// The read buffer size. The TLS library reads 4 KiB at a time, which without a buffer costs a system call for every few events on a
+/// stream.
 const READ_BYTES: usize = 64 << 10;
 
-/// A listening socket, bound before anything runs.
+/// Binds the listening socket before any worker starts.
 pub(crate) fn bind(address: SocketAddr) -> io::Result<TcpListener> {
     flotilla_tcp::listen(address, BACKLOG)
 }
@@ -45,9 +45,9 @@ pub(crate) fn server(
     Ok(Server::build()
         .workers(workers)
         .disable_signals()
-        // How long connections may take to end is said with the stop.
+        // The grace period is given to `stop` instead.
         .shutdown_timeout(u64::MAX)
-        // Ours is the bound, and it sheds; this one would only leave connections in the kernel's queue.
+        // Our own limit sheds excess connections. This one would only leave them in the kernel's queue.
         .max_concurrent_connections(usize::MAX >> 1)
         .listen("https", listener, move || {
             let (accepting, config) = (Accepting::new(tls.clone(), &context, connections.clone()), config.clone());
@@ -60,10 +60,10 @@ pub(crate) fn server(
                 .map_err(|error: actix_web::Error| error.as_response_error().error_response());
             let http = HttpService::build()
                 .secure()
-                // `Connection` ends idle connections: the timeout of actix cannot follow a parameter.
+                // `Connection` closes idle connections, because actix's timeout cannot be changed at run time.
                 .keep_alive(KeepAlive::Os)
                 .client_request_timeout(config.header_timeout)
-                // How long an answer to an unread body is left standing for the client to see.
+                // How long the connection lingers after a response to an unread body, so that the client can read the response.
                 .client_disconnect_timeout(config.header_timeout)
                 .graceful_shutdown_signal(move || draining.clone().cancelled_owned())
                 .on_connect_ext(|connection: &Connection, data| {
@@ -89,7 +89,7 @@ impl Accepting {
         Self { tls, context: Arc::clone(context), connections }
     }
 
-    /// `None` if the client has too many connections that wait for their login.
+    /// Returns `None` if the client has too many unauthenticated connections.
     fn admit(&self, client: Option<SocketAddr>) -> Option<Activity> {
         let proxies = &self.context.config.forwarded_for;
         match client.map(|client| client.ip()).filter(|address| !proxies.iter().any(|proxy| proxy.contains(address))) {
@@ -106,7 +106,7 @@ impl Accepting {
         let (stream, through_edge) = flotilla_tcp::take_over(stream, peer).await.map_err(drop)?;
         let peer = through_edge.or(peer);
         flotilla_tcp::prepare(&stream)
-            .unwrap_or_else(|error| tracing::debug!(?peer, %error, "a connection keeps the system's defaults"));
+            .unwrap_or_else(|error| tracing::debug!(?peer, %error, "cannot set socket options; keeping the system defaults"));
         let is_balancer = |peer: &SocketAddr| {
             through_edge.is_none() && config.proxy_protocol.iter().any(|network| network.contains(&peer.ip()))
         };
@@ -122,7 +122,7 @@ impl Accepting {
         };
         match timeout(config.handshake_timeout, handshake).await {
             Ok(Ok(None)) => Err(()),
-            // A CA that checks a name has seen what it came for (RFC 8737).
+            // An ACME validation is complete after the handshake (RFC 8737).
             Ok(Ok(Some((stream, ..)))) if stream.get_ref().1.alpn_protocol() == Some(ACME_TLS_PROTOCOL) => Err(()),
             Ok(Ok(Some((stream, client, activity)))) => {
                 let idle_limit = self.context.parameters(&self.context.state()).gateway_idle_timeout();
@@ -134,7 +134,7 @@ impl Accepting {
                 Err(())
             }
             Err(_) => {
-                tracing::debug!(?peer, "a TLS handshake took too long");
+                tracing::debug!(?peer, "a TLS handshake timed out");
                 add(&self.context.metrics.handshakes_failed, 1);
                 Err(())
             }

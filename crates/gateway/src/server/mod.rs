@@ -1,18 +1,18 @@
-//! Connections and what is done on each: TLS, bounds, timeouts, the ordered stop.
+//! Connection handling: TLS, limits, timeouts and graceful shutdown.
 //!
-//! HTTP/1.1 only: one transfer a connection, flow control by TCP alone, and no multiplexing that a client could abuse. The
-//! connections are composed of actix's parts instead of its `HttpServer`, because only so a request with `Expect` can be
-//! refused before its body, and a connection that moves no bytes be cut.
+//! HTTP/1.1 only: one transfer per connection, flow control by TCP alone, and no multiplexing that a client could abuse. The
+//! connections are composed of actix's parts instead of its `HttpServer`, because that is the only way to refuse a request with
+//! `Expect` before its body, and to close a stalled connection.
 //!
 //! | file | subject |
 //! |---|---|
 //! | `gateway` | start and stop |
 //! | `listener` | worker threads; accept, TLS and HTTP of a connection |
-//! | `connections` | the bounds of connections, also before their login |
+//! | `connections` | connection limits, including those before login |
 //! | `connection`, `activity` | timeouts of a connection, and whether it has a request |
-//! | `service` | from a request to its handler and to an answer |
-//! | `cross_origin` | pages of other web sites |
-//! | `answer_body` | the end of an answer, and its counters |
+//! | `service` | dispatch of requests to handlers |
+//! | `cross_origin` | CORS |
+//! | `answer_body` | response bodies and their metrics |
 
 mod activity;
 mod answer_body;

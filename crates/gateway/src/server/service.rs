@@ -1,4 +1,4 @@
-//! From a request to its handler and from there to an answer.
+//! Dispatches requests to their handlers and builds the responses.
 
 use crate::problem::response;
 use std::sync::Arc;
@@ -60,7 +60,7 @@ pub(crate) async fn serve(
     protected(response).map_body(|_, body| AnswerBody::new(body, running))
 }
 
-/// Before `100 Continue`: a body that would be refused need not be sent.
+/// Checks a request before `100 Continue`, so that the client does not send a body that would be refused.
 pub(crate) async fn expected(
     context: Arc<Context>,
     request: Request,
@@ -121,7 +121,7 @@ async fn dispatch(
         "LOCK" => webdav::lock(context, head, &mut payload).await,
         "UNLOCK" => webdav::unlock(context, head).await,
         other => {
-            let problem = Problem::new(&codes::METHOD_NOT_ALLOWED, format!("{other:.20} is not a method of files"));
+            let problem = Problem::new(&codes::METHOD_NOT_ALLOWED, format!("{other:.20} is not allowed on files"));
             Err(problem.with(header::ALLOW, ALLOW))
         }
     }
@@ -132,12 +132,12 @@ fn refused(head: Head<'_>, problem: Problem) -> HttpResponse {
     response(&problem)
 }
 
-/// Partners' files are served as they came: a browser must neither guess their type nor run what is in them.
+/// Partners' files are served unmodified, so browsers must neither sniff their type nor execute their contents.
 fn protected(mut response: HttpResponse) -> HttpResponse {
     let headers = response.headers_mut();
     let fixed = header::HeaderValue::from_static;
     headers.insert(header::X_CONTENT_TYPE_OPTIONS, fixed("nosniff"));
-    // Our own pages bring a policy of their own.
+    // Our own pages set their own policy.
     if !headers.contains_key(header::CONTENT_SECURITY_POLICY) {
         headers.insert(
             header::CONTENT_SECURITY_POLICY,

@@ -1,4 +1,4 @@
-//! The XML that requests bring.
+//! Parses XML request bodies.
 
 use std::fmt::Write;
 
@@ -17,13 +17,13 @@ use flotilla_partners::codes;
 /// A body that names properties is small.
 const BYTES_MAX: usize = 64 << 10;
 const NODES_MAX: u32 = 10_000;
-/// Properties that one request names. An answer repeats the names, with their namespaces, for each entry of a folder.
+/// The maximum number of properties in a request. The response repeats their names and namespaces for each entry of a folder.
 const PROPERTIES_MAX: usize = 256;
 const NAMES_BYTES_MAX: usize = 16 << 10;
 
 pub(super) const DAV: &str = "DAV:";
 
-/// A property's namespace and its name there.
+/// A property's namespace and local name.
 pub(super) type Name = (String, String);
 
 pub(super) async fn read<S>(context: &Context, payload: S) -> Result<String, Problem>
@@ -40,23 +40,23 @@ where
         })?;
         bytes.extend_from_slice(&piece);
         if bytes.len() > BYTES_MAX {
-            return Err(Problem::new(&codes::TOO_LARGE, format!("the XML of a request has at most {BYTES_MAX} bytes")));
+            return Err(Problem::new(&codes::TOO_LARGE, format!("the XML of a request may have at most {BYTES_MAX} bytes")));
         }
     }
     String::from_utf8(bytes).map_err(|_| Problem::new(&codes::BAD_XML, "it is not UTF-8"))
 }
 
-/// The document, whose root is this element of WebDAV.
+/// Parses a document whose root must be the given WebDAV element.
 pub(super) fn parse<'a>(text: &'a str, root: &str) -> Result<Document<'a>, Problem> {
     let document = flotilla_xml::parse(text, NODES_MAX).map_err(|error| Problem::new(&codes::BAD_XML, error))?;
     let declares_nothing = |node: Node<'_, '_>| {
         node.namespaces().any(|namespace| namespace.name().is_some() && namespace.uri().is_empty())
     };
     if document.descendants().any(declares_nothing) {
-        return Err(Problem::new(&codes::BAD_XML, "a prefix stands for no namespace"));
+        return Err(Problem::new(&codes::BAD_XML, "a prefix is not bound to a namespace"));
     }
     if !document.root_element().has_tag_name((DAV, root)) {
-        return Err(Problem::new(&codes::BAD_XML, format!("the element {root} of DAV: is expected")));
+        return Err(Problem::new(&codes::BAD_XML, format!("expected the element {root} in the DAV: namespace")));
     }
     Ok(document)
 }
@@ -71,7 +71,7 @@ pub(super) fn names_of<'a, 'input: 'a>(
         bytes += escape(namespace).len() + name.len();
         if names.len() == PROPERTIES_MAX || bytes > NAMES_BYTES_MAX {
             let detail = format!(
-                "a request names at most {PROPERTIES_MAX} properties, with {NAMES_BYTES_MAX} bytes of names and namespaces"
+                "a request may name at most {PROPERTIES_MAX} properties, with {NAMES_BYTES_MAX} bytes of names and namespaces"
             );
             return Err(Problem::new(&codes::BAD_XML, detail));
         }
@@ -85,8 +85,8 @@ fn name_of<'a>(node: Node<'a, '_>) -> (&'a str, &'a str) {
     (name.namespace().unwrap_or_default(), name.name())
 }
 
-/// The contents of an element, in a form that needs nothing of what was around it. That form repeats the namespace in each element, so it can be much
-/// longer than the request: `None` if it exceeds `bytes_max`.
+/// Serialises an element's contents in a self-contained form. That form repeats the namespace in each element, so it can be much longer
+/// than the request. Returns `None` if it exceeds `bytes_max`.
 pub(super) fn contents(node: Node<'_, '_>, bytes_max: usize) -> Option<String> {
     let mut text = String::new();
     write_contents(node, &mut text, bytes_max).map(|()| text)
@@ -115,7 +115,7 @@ fn write_start_tag(element: Node<'_, '_>, text: &mut String) {
         let (name, value) = (attribute.name(), escape(attribute.value()));
         let _ = match attribute.namespace() {
             None => write!(text, " {name}=\"{value}\""),
-            // No other prefix may stand for this namespace.
+            // No other prefix may be bound to this namespace.
             Some(NS_XML_URI) => write!(text, " xml:{name}=\"{value}\""),
             Some(space) => write!(text, " xmlns:n{number}=\"{}\" n{number}:{name}=\"{value}\"", escape(space)),
         };

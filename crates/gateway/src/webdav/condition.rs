@@ -1,4 +1,4 @@
-//! The `If` header (RFC 4918, 10.4): which locks the client knows, and what must hold for its request.
+//! The `If` header (RFC 4918, 10.4): the client's lock tokens and the preconditions of its request.
 
 use std::borrow::Cow;
 
@@ -13,12 +13,12 @@ use flotilla_partners::{Caller, Operation, Permit, Problem, codes, may_see_diges
 const BYTES_MAX: usize = 32 << 10;
 const CONDITIONS_MAX: usize = 256;
 
-/// The locks that the request names. [`permit_change`] refuses a header that cannot be read.
+/// The locks that the request names. [`permit_change`] refuses an unparsable header.
 pub(crate) fn named_locks(head: Head<'_>) -> Vec<LockToken> {
     IfHeader::parse(head).map(|header| header.tokens().collect()).unwrap_or_default()
 }
 
-/// Authorises a change, and refuses it if the `If` header does not hold. WebDAV reports that before a lock.
+/// Authorises a change, and refuses it if the `If` header does not hold. WebDAV reports that failure ahead of a lock conflict.
 pub(crate) async fn permit_change(caller: &Caller, head: Head<'_>, operation: Operation) -> Result<Permit, Problem> {
     let header = IfHeader::parse(head)?;
     if header.lists.is_empty() {
@@ -40,9 +40,9 @@ pub(crate) async fn permit_change(caller: &Caller, head: Head<'_>, operation: Op
     Err(Problem::new(&codes::PRECONDITION_FAILED, "the condition of the If header does not hold"))
 }
 
-/// One of the lists in brackets: true if all its conditions are.
+/// One parenthesised list, which is true if all its conditions are.
 struct List {
-    /// The path that it is about; `None`: that of the request.
+    /// The path that the list applies to; `None` for the request's path.
     path: Option<String>,
     conditions: Vec<Condition>,
 }
@@ -53,7 +53,7 @@ struct Condition {
 }
 
 enum What {
-    /// `None`: not a token of this server.
+    /// `None` if the token was not issued by this server.
     Token(Option<LockToken>),
     Tag(Tag),
 }
@@ -69,7 +69,7 @@ impl IfHeader {
         let refused = || {
             Problem::header(
                 "if",
-                format!("it cannot be read, or exceeds {BYTES_MAX} bytes or {CONDITIONS_MAX} conditions"),
+                format!("it is malformed, or exceeds {BYTES_MAX} bytes or {CONDITIONS_MAX} conditions"),
             )
         };
         read_lists(value.trim()).map(|lists| Self { lists }).ok_or_else(refused)
@@ -87,7 +87,7 @@ impl IfHeader {
         })
     }
 
-    /// Whether one of the lists is true, or there is none.
+    /// Whether any list is true, or there are no lists.
     pub(super) fn holds(&self, state: &State, account: &AccountName, path: &str) -> bool {
         if self.lists.is_empty() {
             return true;
@@ -158,7 +158,7 @@ fn read_conditions(rest: &str) -> Option<(Vec<Condition>, &str)> {
     }
 }
 
-/// The path of a file or folder in an address. That of another server is nowhere here.
+/// Extracts the path of a file or folder from a URL. A URL on another server matches nothing here.
 fn path_of(address: &str) -> String {
     let path = address.split_once("://").map_or(address, |(_, rest)| rest.find('/').map_or("", |at| &rest[at..]));
     Target::parse(path).map_or_else(|_| "\0".to_owned(), Target::into_path)

@@ -13,7 +13,7 @@ use crate::request::path::{ROOT, Target, encode};
 
 const VALUE_BYTES_MAX: usize = 64 << 10;
 
-/// Reads a body, and writes the elements below its root as an answer shows stored properties. For tests.
+/// Parses a body and serialises the root's children the way a response shows stored properties. For tests.
 pub fn repeat_elements(body: &str) -> Option<String> {
     let document = ["propfind", "propertyupdate", "lockinfo"].into_iter().find_map(|root| parse(body, root).ok())?;
     let mut answer = FIRST.to_owned();
@@ -35,7 +35,7 @@ pub fn read_if_header(lines: &[&[u8]], state: &State, account: &AccountName) -> 
     Some((header.tokens().collect(), header.holds(state, account, "")))
 }
 
-/// Returns the path that a URL names as the handlers use it, and the URL that answers give for that path. For tests.
+/// Returns the path that handlers derive from a URL, and the URL that responses use for that path. For tests.
 pub fn read_url_path(raw: &str, state: &State, account: &AccountName) -> Option<(String, String)> {
     let (path, slash) = match Target::parse(raw).ok()? {
         Target::File(path) => (path.as_str().to_owned(), ""),

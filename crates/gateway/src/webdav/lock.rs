@@ -1,6 +1,6 @@
 //! LOCK and UNLOCK.
 //!
-//! A lock holds on the other nodes as soon as they have applied it, which takes milliseconds.
+//! A lock takes effect on the other nodes as soon as they have applied it, which takes milliseconds.
 
 use std::sync::Arc;
 
@@ -23,7 +23,7 @@ use flotilla_partners::codes;
 use flotilla_partners::commit::{Repeat, commit};
 use flotilla_partners::{Operation, Problem, spelled};
 
-/// A client that is gone must not keep others out for long; one that is there renews its lock.
+/// A client that has disappeared must not block others for long. A live client renews its lock.
 const LONGEST_S: u64 = 3600;
 const USUAL_S: u64 = 600;
 
@@ -59,7 +59,7 @@ where
     if let Target::File(path) = target
         && !permit.exists()
     {
-        // A lock reserves a name by an empty file (RFC 4918, 7.3).
+        // Locking an unused name reserves it with an empty file (RFC 4918, 7.3).
         put_empty(&caller, head, path).await?;
         is_new = true;
     }
@@ -95,15 +95,15 @@ pub(crate) async fn unlock(context: &Context, head: Head<'_>) -> Result<HttpResp
 fn owner_too_long() -> Problem {
     Problem::new(
         &codes::BAD_XML,
-        format!("the owner of a lock has at most {OWNER_BYTES_MAX} bytes, with its namespaces"),
+        format!("the owner of a lock may have at most {OWNER_BYTES_MAX} bytes, including namespaces"),
     )
 }
 
 fn no_such_lock() -> Problem {
-    Problem::new(&codes::NO_SUCH_LOCK, "it does not have this lock")
+    Problem::new(&codes::NO_SUCH_LOCK, "the file or folder has no such lock")
 }
 
-/// `Infinite, Second-4100000000`: the first that is understood.
+/// Parses a list such as `Infinite, Second-4100000000` and uses the first valid entry.
 fn lifetime_s(wanted: Option<&str>) -> u64 {
     let seconds = |part: &str| match part.trim().strip_prefix("Second-") {
         Some(number) => number.parse().ok(),

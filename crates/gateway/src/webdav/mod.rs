@@ -1,11 +1,11 @@
-//! WebDAV (RFC 4918), classes 1 to 3: what goes beyond the files themselves ([`crate::files`]).
+//! WebDAV (RFC 4918), classes 1 to 3: everything beyond plain file access ([`crate::files`]).
 //!
 //! | file | subject |
 //! |---|---|
-//! | `body` | the XML that requests bring |
-//! | `property` | what is known of a file or folder, as XML |
+//! | `body` | XML request bodies |
+//! | `property` | the properties of a file or folder, as XML |
 //! | `propfind` | OPTIONS and PROPFIND |
-//! | `proppatch` | PROPPATCH: times and notes of clients |
+//! | `proppatch` | PROPPATCH: modification times and custom properties |
 //! | `condition` | the `If` header |
 //! | `lock` | LOCK and UNLOCK, and whether a change may be made |
 //! | `fuzzing` | entry points for the fuzz targets |

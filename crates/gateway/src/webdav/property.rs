@@ -1,4 +1,4 @@
-//! The facts about a file or folder, as XML: the properties of WebDAV, and what clients have noted.
+//! Writes the properties of a file or folder as XML: WebDAV's live properties and those set by clients.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -11,7 +11,7 @@ use crate::request::etag;
 use crate::request::path::encode;
 use crate::request::time::{http_date, rfc3339};
 
-/// The properties of WebDAV that are given, in the order in which they are shown.
+/// The supported live properties, in output order.
 pub(super) const LIVE: [&str; 11] = [
     "displayname",
     "resourcetype",
@@ -26,10 +26,10 @@ pub(super) const LIVE: [&str; 11] = [
     "quota-available-bytes",
 ];
 
-/// Given only to those who name them (RFC 4331, 3).
+/// Returned only when requested by name (RFC 4331, 3).
 const ASKED_FOR: [&str; 2] = ["quota-used-bytes", "quota-available-bytes"];
 
-/// The owner of a lock, in its stored form. Earlier releases have stored longer ones, which are not shown.
+/// The size limit for a lock's owner in its stored form. Earlier releases stored longer owners, which are not shown.
 pub(super) const OWNER_BYTES_MAX: usize = 4 << 10;
 /// The locks of one entry are shown until they exceed this size: a thousand shared locks can cover each entry of a folder.
 const LOCKS_BYTES_MAX: usize = 16 << 10;
@@ -48,7 +48,7 @@ pub(super) struct Quota {
     pub(super) available_bytes: u64,
 }
 
-/// A file or folder, as an answer tells of it.
+/// A file or folder as described in a response.
 pub(super) struct Resource<'a> {
     pub(super) href: String,
     pub(super) name: &'a str,
@@ -61,7 +61,7 @@ pub(super) struct Resource<'a> {
 }
 
 impl Resource<'_> {
-    /// The value of a property of WebDAV, as XML.
+    /// The value of a live property, as XML.
     fn live(&self, name: &str) -> Option<String> {
         match (name, self.file) {
             ("displayname", _) => Some(escape(self.name)),
@@ -111,7 +111,7 @@ impl Resource<'_> {
         })
     }
 
-    /// The element of an answer that tells of it.
+    /// Writes the `response` element for this resource.
     pub(super) fn write(&self, text: &mut String, wanted: &Wanted) {
         let (mut found, mut missing) = (String::new(), String::new());
         match wanted {
@@ -160,7 +160,7 @@ pub(super) fn element(text: &mut String, (namespace, name): (&str, &str), value:
     };
 }
 
-/// Properties that share a status.
+/// Writes a group of properties that share a status.
 pub(super) fn status(text: &mut String, properties: &str, status: &str) {
     let _ =
         write!(text, "<D:propstat><D:prop>{properties}</D:prop><D:status>HTTP/1.1 {status}</D:status></D:propstat>");

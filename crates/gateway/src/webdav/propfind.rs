@@ -19,14 +19,14 @@ use crate::request::head::{Head, text};
 use crate::request::path::{Target, encode};
 use flotilla_partners::{Operation, Permit, Problem, codes, may_see_digest};
 
-/// The frame of an answer about several files (RFC 4918, 14.16).
+/// The envelope of a multistatus response (RFC 4918, 14.16).
 pub(super) const FIRST: &str = "<?xml version=\"1.0\" encoding=\"utf-8\"?>\n<D:multistatus xmlns:D=\"DAV:\">\n";
 pub(super) const LAST: &str = "</D:multistatus>\n";
 
 /// Free space of an account without a quota, for clients that show it.
 const NO_QUOTA_BYTES: u64 = 1 << 50;
 
-/// The methods that files have. Needs no password, as browsers and some clients ask before they log in.
+/// Lists the allowed methods. Requires no password, because browsers and some clients ask before they log in.
 pub(crate) fn options(context: &Context) -> HttpResponse {
     HttpResponse::NoContent()
         .insert_header((header::ALLOW, ALLOW))
@@ -48,7 +48,7 @@ where
         Some("1") => true,
         None | Some("infinity") => {
             return Err(
-                Problem::new(&codes::DEPTH_INFINITE, "the whole tree in one answer has no bound").field("depth")
+                Problem::new(&codes::DEPTH_INFINITE, "a listing of the whole tree would be unbounded").field("depth")
             );
         }
         Some(other) => return Err(Problem::header("depth", format!("{other:.20} is neither 0 nor 1"))),
@@ -75,9 +75,9 @@ where
     Ok(answer().body(first))
 }
 
-/// The properties that an answer has of each file and folder.
+/// The properties that a response includes for each file and folder.
 struct Shown {
-    /// For the path of the request.
+    /// The permit for the request's path.
     permit: Permit,
     wanted: Wanted,
     quota: Quota,
@@ -124,7 +124,7 @@ fn quota(state: &State, account: &AccountName) -> Quota {
     Quota { used_bytes, available_bytes: quota.map_or(NO_QUOTA_BYTES, |quota| quota.saturating_sub(used_bytes)) }
 }
 
-/// Clients that are given only the server's name begin at `/`.
+/// Clients that are configured with only the server's name start at `/`.
 fn root(wanted: &Wanted, with_entries: bool) -> HttpResponse {
     let mut text = FIRST.to_owned();
     for (href, name) in [("/", ""), ("/files/", "files")].into_iter().take(1 + usize::from(with_entries)) {

@@ -1,4 +1,4 @@
-//! PROPPATCH: the client's time of a file, and what it notes.
+//! PROPPATCH: sets a file's modification time and custom properties.
 
 use actix_web::HttpResponse;
 use actix_web::error::PayloadError;
@@ -19,10 +19,10 @@ use flotilla_partners::Problem;
 use flotilla_partners::codes;
 
 const MICROSOFT: &str = "urn:schemas-microsoft-com:";
-/// The values of one request, in their stored form. The state has a lower limit for the values that one file keeps.
+/// The size limit for the values of one request, in their stored form. The state has a lower limit per file.
 const VALUES_BYTES_MAX: usize = 64 << 10;
 
-/// A property gets a value, or is taken away.
+/// Sets or removes a property.
 type Change = (Name, Option<String>);
 
 pub(crate) async fn proppatch<S>(context: &Context, head: Head<'_>, payload: S) -> Result<HttpResponse, Problem>
@@ -52,7 +52,7 @@ where
         permit.annotate(client_modified_ms, properties.collect()).await?;
         status(&mut text, &names(&taken), "200 OK");
     } else {
-        // All or nothing.
+        // The changes are applied either all together or not at all.
         status(&mut text, &names(&refused), "403 Forbidden");
         if !taken.is_empty() {
             status(&mut text, &names(&taken), "424 Failed Dependency");
@@ -87,15 +87,15 @@ fn changes(body: &str) -> Result<Vec<Change>, Problem> {
 }
 
 fn values_too_long() -> Problem {
-    Problem::new(&codes::BAD_XML, format!("the values have more than {VALUES_BYTES_MAX} bytes, with their namespaces"))
+    Problem::new(&codes::BAD_XML, format!("the values have more than {VALUES_BYTES_MAX} bytes, including namespaces"))
 }
 
-/// Properties that the server alone sets. The time is the client's to say, too.
+/// Whether only the server may set the property. Clients may set the modification time.
 fn is_protected((namespace, name): &Name) -> bool {
     namespace == DAV && name != "getlastmodified" && LIVE.contains(&name.as_str())
 }
 
-/// The time of the file's last change, as one of several kinds of clients sends it.
+/// The file's modification time, from any of the properties that different clients use for it.
 fn last_time(changes: &[Change]) -> Result<Option<u64>, Problem> {
     let mut last = None;
     for ((namespace, name), value) in changes {
@@ -108,7 +108,7 @@ fn last_time(changes: &[Change]) -> Result<Option<u64>, Problem> {
             .or_else(|error| if error == TimeError::TooLate { Err(error) } else { read_http_date(value) })
         {
             Ok(time_ms) => last = Some(time_ms),
-            // A date before 1970, or in a format of the client's own, must not fail the copy of a file.
+            // A date before 1970 or in a non-standard format must not make a file copy fail.
             Err(TimeError::Unreadable) => {}
             Err(error) => return Err(Problem::new(&codes::BAD_XML, format!("{name}: {error}"))),
         }

@@ -8,7 +8,7 @@ use futures::future::join_all;
 use crate::rig::{PASSWORD, header, problem, rig, rig_with};
 
 #[tokio::test(flavor = "multi_thread")]
-async fn names_and_passwords() {
+async fn requests_require_a_valid_name_and_password() {
     let rig = rig().await;
     rig.put("/files/a", "hello").await;
     let get = |name: &str, password: &str| rig.client.get(rig.url("/files/a")).basic_auth(name, Some(password)).send();
@@ -44,7 +44,7 @@ async fn accounts_see_only_their_own_files() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_account_that_this_node_does_not_know_yet() {
+async fn login_works_for_an_account_that_this_node_has_not_applied_yet() {
     let rig = rig().await;
     rig.log.lag();
     let hash = rig.passwords.hash("brand new one").await.unwrap();
@@ -79,7 +79,7 @@ async fn guesses_with_expect_are_limited_too() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn guesses_at_once_are_limited_and_right_passwords_are_not() {
+async fn concurrent_guesses_are_limited_but_correct_passwords_are_not() {
     let rig = rig_with(1, |config| {
         config.partners.attempts_max = 3;
         config.partners.attempts_recover = Duration::from_secs(600);

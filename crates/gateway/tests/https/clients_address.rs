@@ -16,7 +16,7 @@ fn activity(rig: &Rig) -> Vec<Activity> {
     rig.log.state().activity.values().cloned().collect()
 }
 
-/// Sends a request after `first`; `None`: the connection was ended before TLS.
+/// Sends `first`, then a request. Returns `None` if the connection was closed before TLS.
 async fn after(rig: &Rig, first: &[u8]) -> Option<String> {
     let mut stream = TcpStream::connect(rig.gateway.local_addr()).await.unwrap();
     stream.write_all(first).await.unwrap();
@@ -30,13 +30,13 @@ async fn after(rig: &Rig, first: &[u8]) -> Option<String> {
         format!("GET /files/ HTTP/1.1\r\nHost: x\r\nAuthorization: Basic {password}\r\nConnection: close\r\n\r\n");
     tls.write_all(head.as_bytes()).await.unwrap();
     let mut answer = String::new();
-    // The server may end without a word of TLS.
+    // The server may close without a TLS `close_notify`.
     let _ = tls.read_to_string(&mut answer).await;
     Some(answer)
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_load_balancer_names_the_client_by_the_proxy_protocol() {
+async fn a_load_balancer_passes_the_client_address_by_proxy_protocol() {
     let rig = rig_with(1, |config| config.proxy_protocol = vec!["127.0.0.0/8".parse().unwrap()]).await;
     let answer = after(&rig, b"PROXY TCP4 192.0.2.7 10.0.0.1 12345 8443\r\n").await.unwrap();
     assert!(answer.starts_with("HTTP/1.1 200"), "{answer}");
@@ -46,7 +46,7 @@ async fn a_load_balancer_names_the_client_by_the_proxy_protocol() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn nobody_else_names_another_client() {
+async fn untrusted_peers_cannot_spoof_the_client_address() {
     let rig = rig().await;
     assert!(after(&rig, b"PROXY TCP4 192.0.2.7 10.0.0.1 12345 8443\r\n").await.is_none());
     let asked = rig.ask("GET", "/files/").header("x-forwarded-for", "192.0.2.7").send().await.unwrap();
@@ -56,7 +56,7 @@ async fn nobody_else_names_another_client() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn lockouts_behind_a_proxy_are_those_of_one_client() {
+async fn lockouts_behind_a_proxy_apply_per_client() {
     let rig = rig_with(1, |config| config.forwarded_for = vec!["127.0.0.1/32".parse().unwrap()]).await;
     let ask = |client: &str, password: &str| {
         let request = rig.client.get(rig.url("/files/")).basic_auth("ann", Some(password));
@@ -75,7 +75,7 @@ async fn lockouts_behind_a_proxy_are_those_of_one_client() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn only_named_web_sites_may_send_files_from_a_browser() {
+async fn only_allowed_origins_may_upload_from_a_browser() {
     let rig = rig().await;
     let ask = |origin: &'static str| {
         let request = rig.client.request(reqwest::Method::OPTIONS, rig.url("/uploads")).header("origin", origin);

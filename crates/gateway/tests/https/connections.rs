@@ -1,4 +1,4 @@
-//! Connections: bounds, clients that stall, the ordered stop.
+//! Connections: limits, stalled clients and graceful shutdown.
 
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
@@ -14,7 +14,7 @@ fn open(rig: &Rig) -> u64 {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_slow_body_is_cut() {
+async fn a_slow_body_times_out() {
     let rig = rig_with(1, |config| config.body_timeout = Duration::from_millis(300)).await;
     let mut raw = connect(&rig).await.unwrap();
     raw.head("PUT /files/a", "Content-Length: 100000\r\n").await;
@@ -25,9 +25,9 @@ async fn a_slow_body_is_cut() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_slow_head_is_cut() {
+async fn slow_headers_time_out() {
     let rig = rig_with(1, |config| {
-        // The clock that actix takes for these may be half a second late.
+        // The clock that actix uses for this timeout may lag by half a second.
         config.header_timeout = Duration::from_secs(1);
     })
     .await;
@@ -38,7 +38,7 @@ async fn a_slow_head_is_cut() {
     silent.until_closed().await;
     slow.until_closed().await;
 
-    // The head of a second request, which actix itself would wait for without end.
+    // The headers of a second request, for which actix itself would wait forever.
     let mut second = connect(&rig).await.unwrap();
     second.head("OPTIONS /files/", "").await;
     assert_eq!(second.status().await, 204);
@@ -68,7 +68,7 @@ async fn the_idle_timeout_starts_when_a_long_request_has_ended() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_client_that_does_not_read_is_cut() {
+async fn a_client_that_does_not_read_is_disconnected() {
     let rig = rig_with(1, |config| config.body_timeout = Duration::from_millis(300)).await;
     rig.put("/files/a", bytes_of(20_000_000, 1)).await;
     let before = open(&rig);
@@ -80,7 +80,7 @@ async fn a_client_that_does_not_read_is_cut() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_client_that_reads_slowly_and_steadily_is_not_cut() {
+async fn a_slow_but_steady_reader_is_not_disconnected() {
     let rig = rig_with(1, |config| config.body_timeout = Duration::from_millis(500)).await;
     let bytes = bytes_of(20_000_000, 1);
     rig.put("/files/a", bytes.clone()).await;
@@ -90,7 +90,7 @@ async fn a_client_that_reads_slowly_and_steadily_is_not_cut() {
     let mut received = vec![0; bytes.len()];
     let (slowly, rest) = received.split_at_mut(3_000_000);
     for piece in slowly.chunks_mut(30_000) {
-        // Not in place of a condition: this is what the client is like.
+        // This sleep simulates a slow client; it does not wait for a condition.
         tokio::time::sleep(Duration::from_millis(20)).await;
         raw.0.read_exact(piece).await.unwrap();
     }
@@ -99,7 +99,7 @@ async fn a_client_that_reads_slowly_and_steadily_is_not_cut() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_tls_handshake_that_does_not_come_is_cut() {
+async fn a_stalled_tls_handshake_times_out() {
     let rig = rig_with(1, |config| config.handshake_timeout = Duration::from_millis(200)).await;
     let mut stream = TcpStream::connect(rig.gateway.local_addr()).await.unwrap();
     let mut byte = [0; 1];
@@ -136,10 +136,10 @@ async fn silent(rig: &Rig, source: &str, first: &str, count: u64, kept: u64) -> 
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn one_address_cannot_take_all_connections_before_its_login() {
+async fn one_address_cannot_use_up_all_unauthenticated_connections() {
     let rig = rig_with(1, |config| config.connections_max = 40).await;
     let _silent = silent(&rig, "127.0.0.2", "", 40, 20).await;
-    // Another address has 10 places, and each login frees one.
+    // Another address has 10 slots, and each login frees one.
     let mut logged_in = Vec::new();
     for _ in 0..15 {
         let mut raw = connect(&rig).await.unwrap();
@@ -166,7 +166,7 @@ async fn clients_of_load_balancers_and_proxies_do_not_share_a_limit() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_stop_lets_bodies_under_way_finish() {
+async fn shutdown_lets_bodies_in_progress_finish() {
     let rig = rig().await;
     let bytes = bytes_of(30_000_000, 1);
     rig.put("/files/down", bytes.clone()).await;
@@ -198,7 +198,7 @@ async fn a_stop_lets_bodies_under_way_finish() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_stop_cuts_what_takes_too_long() {
+async fn shutdown_aborts_requests_that_take_too_long() {
     let rig = rig().await;
     let mut up = connect(&rig).await.unwrap();
     up.head("PUT /files/up", "Content-Length: 1000000\r\n").await;
@@ -213,7 +213,7 @@ async fn a_stop_cuts_what_takes_too_long() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn figures_are_counted() {
+async fn metrics_are_counted() {
     let rig = rig().await;
     rig.put("/files/a", "hello").await;
     rig.get("/files/a").await;

@@ -20,7 +20,7 @@ fn command(rig: &Rig, folder: &std::path::Path, arguments: &[&str]) -> Command {
     command
 }
 
-/// Runs curl in a folder; gives its exit code and what it printed.
+/// Runs curl in a folder and returns its exit code and output.
 async fn curl(rig: &Rig, folder: &std::path::Path, arguments: &[&str]) -> (i32, String) {
     let output =
         command(rig, folder, arguments).args(["--max-time", "30"]).stdin(Stdio::null()).output().await.unwrap();
@@ -29,7 +29,7 @@ async fn curl(rig: &Rig, folder: &std::path::Path, arguments: &[&str]) -> (i32, 
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn curl_up_down_range_and_expect() {
+async fn curl_uploads_and_downloads_with_ranges_and_expect() {
     let rig = rig().await;
     let folder = tempfile::tempdir().unwrap();
     let path = |name: &str| folder.path().join(name);
@@ -53,7 +53,7 @@ async fn curl_up_down_range_and_expect() {
     assert_eq!((code, printed.as_str()), (0, "206"));
     assert!(std::fs::read(path("part")).unwrap() == bytes[1000..2000]);
 
-    // Resuming a download that broke off.
+    // Resume an interrupted download.
     std::fs::write(path("resumed"), &bytes[..3_000_000]).unwrap();
     let (code, printed) = run(&["-C", "-", "-o", "resumed", &url]).await;
     assert_eq!(code, 0, "{printed}");
@@ -109,7 +109,7 @@ async fn curl_publishes_and_follows_on_streams() {
     assert!(publishing.wait().await.unwrap().success());
     following.kill().await.unwrap();
 
-    // A dash reads standard input to its end, so the answers come at the latest then.
+    // With a dash, curl reads standard input to the end, so the responses may not arrive until then.
     std::fs::write(folder.path().join("events"), "{\"kind\":\"a\",\"data\":1}\nnonsense\n".repeat(500)).unwrap();
     let from = std::fs::File::open(folder.path().join("events")).unwrap();
     let arguments = ["-N", "-T", "-", "-X", "POST", "-H", "Content-Type: application/x-ndjson", &url];

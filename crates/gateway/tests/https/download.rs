@@ -4,7 +4,7 @@ use crate::raw::connect;
 use crate::rig::{bytes_of, digest_header, etag, header, problem, rig, second};
 
 #[tokio::test(flavor = "multi_thread")]
-async fn headers_of_a_whole_file() {
+async fn a_full_download_has_the_expected_headers() {
     let rig = rig().await;
     let bytes = bytes_of(1000, 1);
     rig.put("/files/a.csv", bytes.clone()).await;
@@ -27,7 +27,7 @@ async fn headers_of_a_whole_file() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn ranges() {
+async fn range_requests_are_served() {
     let rig = rig().await;
     let bytes = bytes_of(3_000_000, 1);
     rig.put("/files/a", bytes.clone()).await;
@@ -60,7 +60,7 @@ async fn ranges() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn conditions() {
+async fn conditional_downloads_are_honoured() {
     let rig = rig().await;
     rig.put("/files/a", "hello").await;
     let modified = header(&rig.ask("HEAD", "/files/a").send().await.unwrap(), "last-modified").to_owned();
@@ -90,7 +90,7 @@ async fn any_node_serves_any_file() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_file_that_this_node_does_not_know_yet_is_found() {
+async fn a_lagging_node_finds_a_new_file() {
     let rig = rig().await;
     let third = second(3, rig.log.clone(), rig.nodes.clone(), rig.passwords.clone(), |_| {}).await;
     rig.log.lag();

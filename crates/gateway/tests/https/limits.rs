@@ -1,4 +1,4 @@
-//! XML, times and answers at and past their limits.
+//! XML, times and responses at and past their limits.
 
 use flotilla_model::{ChangeProperties, Command, Lock, LockToken};
 use reqwest::Response;
@@ -50,7 +50,7 @@ async fn xml_past_a_limit_is_refused_and_changes_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn repeated_names_and_many_locks_do_not_multiply_an_answer() {
+async fn repeated_names_and_many_locks_do_not_inflate_a_response() {
     let rig = rig().await;
     rig.put("/files/a", "hello").await;
     let property = format!("<n:a><n:b xml:lang='en'>{}</n:b></n:a>", "v".repeat(10_000));
@@ -98,7 +98,7 @@ async fn times_past_the_limit_are_refused_and_stored_ones_are_clamped() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn json_pages_of_several_pieces_are_whole() {
+async fn json_pages_that_span_several_pieces_are_complete() {
     let rig = rig().await;
     rig.log.put_files((0..1000).map(|number| format!("{number:04}")));
     for (query, count, next) in
@@ -113,7 +113,7 @@ async fn json_pages_of_several_pieces_are_whole() {
 async fn unread_listings_are_limited_and_short_ones_are_still_served() {
     let rig = rig().await;
     rig.log.put_files((0..1000).map(|number| format!("many/{number:04}")));
-    // The answer has 16 MB, more than the buffers of a connection.
+    // The response is 16 MB, more than a connection's buffers hold.
     let names: String = (0..16).map(|number| format!("<n:a{number}/>")).collect();
     let request = body("PROPFIND", &"u".repeat(1000), &names);
     let mut unread = Vec::new();

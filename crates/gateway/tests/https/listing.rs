@@ -15,7 +15,7 @@ fn names(listing: &Value) -> Vec<&str> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn json_in_pages() {
+async fn json_listings_are_paginated() {
     let rig = rig().await;
     let empty = json(&rig, "/files/").await;
     assert!(names(&empty).is_empty() && empty["next"].is_null());
@@ -46,7 +46,7 @@ async fn json_in_pages() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn html_that_can_be_walked() {
+async fn html_listings_can_be_crawled() {
     let rig = rig().await;
     let hostile = "%3Cscript%3Ealert%281%29%3C%2Fscript%3E".replace("%2F", "");
     for path in ["in/a%20b.csv", &format!("in/{hostile}"), "in/%22%26'", "in/sub/x", "in/javascript%3Ax"] {

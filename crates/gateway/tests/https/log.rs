@@ -1,4 +1,4 @@
-//! A log in memory, with the changes that these tests need.
+//! An in-memory log, with the helpers that these tests need.
 
 use std::ops::Deref;
 use std::sync::Arc;
@@ -23,7 +23,7 @@ impl Deref for TestLog {
 }
 
 impl TestLog {
-    /// How many events each proposal has brought so far, whether it has an answer or not.
+    /// The number of events in each proposal so far, whether answered or not.
     pub(crate) fn published(&self) -> Vec<usize> {
         let events = |command: &Command| match command {
             Command::PublishEvents { events, .. } => Some(events.len()),
@@ -87,7 +87,7 @@ impl TestLog {
 }
 
 impl TestLog {
-    /// Gives the events of an account and kind something to do.
+    /// Adds a route for an account's events of one kind.
     pub(crate) fn route(&self, account: &str, kind: &str) {
         self.apply(&Command::PutKindRoute {
             account: name(account),
@@ -99,7 +99,7 @@ impl TestLog {
         });
     }
 
-    /// Events of an account, past the gateway; gives the id of the last.
+    /// Publishes events for an account, bypassing the gateway. Returns the last id.
     pub(crate) fn publish(&self, account: &str, kind: &str, count: usize) -> u64 {
         let event = NewEvent::new(KindName::parse(kind).unwrap(), Payload::new(b"{\"by\":\"test\"}"));
         let events = vec![event; count];
@@ -114,7 +114,7 @@ impl TestLog {
         }
     }
 
-    /// Takes and ends an event, as a worker does.
+    /// Claims and completes an event, as a worker does.
     pub(crate) fn work_off(&self) -> EventId {
         let (node, session) = (NodeId(1), SessionId(1));
         let claim = Command::Claim { node, session, count: 1, steal_after_ms: 0, now_ms: 2 };
@@ -130,7 +130,7 @@ pub(crate) fn name(text: &str) -> AccountName {
     AccountName::parse(text).unwrap()
 }
 
-/// Three members that run.
+/// A cluster with three running members.
 pub(crate) fn three_nodes() -> TestLog {
     let log = TestLog::default();
     log.apply(&Command::CreateCluster { id: 7, name: "test".to_owned(), parameters: vec![], now_ms: 1 });
@@ -168,7 +168,7 @@ pub(crate) fn three_nodes() -> TestLog {
         }));
     }
     log.set("Cluster.formats", &Release::newest().to_string());
-    // Times of the gateway are compared with the log's time, which follows a primary's ticks.
+    // The gateway's times are compared with the log's time, which follows the primary's ticks.
     log.apply(&Command::Tick { now_ms: flotilla_clock::now_ms() });
     log
 }

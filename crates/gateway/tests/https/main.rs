@@ -5,14 +5,14 @@
 //! |---|---|
 //! | `upload`, `download`, `listing`, `webdav`, `paths` | files by each method, and paths that must be refused |
 //! | `resumable`, `tus_extensions` | resumable uploads |
-//! | `events` | events of applications |
+//! | `events` | application events |
 //! | `page` | the page for browsers |
-//! | `access`, `refused_logins`, `connections` | login and its record, limits of connections, the ordered stop |
+//! | `access`, `refused_logins`, `connections` | logins and their records, connection limits, graceful shutdown |
 //! | `limits` | XML, times and answers at and past their limits |
 //! | `clients_address` | load balancers, and pages of other web sites |
 //! | `outcome` | changes while the log fails |
 //! | `curl`, `rclone` | the real clients |
-//! | `rig`, `nodes`, `log`, `raw` | what the tests are built of: a gateway, blob stores, a log in memory, a raw connection |
+//! | `rig`, `nodes`, `log`, `raw` | test fixtures: a gateway, blob stores, a log in memory, a raw connection |
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 

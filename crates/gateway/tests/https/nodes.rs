@@ -50,7 +50,7 @@ impl Nodes {
         self.counts().iter().sum()
     }
 
-    /// Waits until the nodes hold so many blobs together. What a node stored while it was told to forget it, its sweep takes.
+    /// Waits until the nodes hold `total` blobs between them. The sweep removes any blob that a node stored while being told to drop it.
     pub(crate) async fn settle(self: &Arc<Self>, log: &TestLog, total: usize) {
         let deadline = tokio::time::Instant::now() + std::time::Duration::from_secs(10);
         while self.total() != total {
@@ -61,7 +61,7 @@ impl Nodes {
         }
     }
 
-    /// Removes what the state does not name.
+    /// Removes blobs that the state does not reference.
     pub(crate) async fn sweep(self: &Arc<Self>, log: &TestLog, node: u64) {
         let state = log.state();
         self.files(node).sweep(|blob| state.blobs.contains(&blob), 0, u64::MAX).await.unwrap();

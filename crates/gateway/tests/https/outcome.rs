@@ -1,4 +1,4 @@
-//! The outcome of a change is sought through trouble of the log, and told honestly.
+//! When the log fails, the gateway tries to determine the outcome of a change and reports it accurately.
 
 use std::sync::atomic::Ordering;
 
@@ -9,7 +9,7 @@ use crate::log::name;
 use crate::rig::{PASSWORD, header, problem, rig};
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_lost_answer_is_sought_again_and_recorded_once() {
+async fn a_lost_response_is_retried_and_the_upload_recorded_once() {
     let rig = rig().await;
     rig.log.trouble_next(&[Trouble::Refused, Trouble::Lost, Trouble::AnswerLost, Trouble::Refused]);
     assert_eq!(rig.put("/files/a", "hello").await.status(), 201);
@@ -24,7 +24,7 @@ async fn the_log_decides_whether_a_file_is_new() {
     for path in ["/files/a", "/files/b"] {
         assert_eq!(rig.put(path, "old").await.status(), 201);
     }
-    // This node does not hear that they are gone.
+    // This node does not see that the files were deleted.
     rig.log.lag();
     for path in ["a", "b"] {
         let path = FilePath::parse(path).unwrap();
@@ -38,14 +38,14 @@ async fn the_log_decides_whether_a_file_is_new() {
     };
     let renamed = rename().await;
     assert_eq!((renamed.status().as_u16(), header(&renamed, "location")), (201, "/files/b"));
-    // Nor that there is one again.
+    // Nor does it see that the file exists again.
     assert_eq!(rig.put("/files/a", "newer").await.status(), 201);
     assert_eq!(rig.put("/files/a", "newest").await.status(), 204);
     assert_eq!(rename().await.status(), 204);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_repeated_upload_that_replaced_a_file_says_so() {
+async fn a_repeated_upload_reports_that_it_replaced_a_file() {
     let rig = rig().await;
     assert_eq!(rig.put("/files/a", "old").await.status(), 201);
     rig.log.trouble_next(&[Trouble::AnswerLost]);
@@ -61,7 +61,7 @@ async fn without_a_quorum_nothing_is_stored() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn bytes_of_an_unknown_outcome_are_kept() {
+async fn bytes_are_kept_when_the_outcome_is_unknown() {
     let rig = rig().await;
     rig.log.trouble_always(Some(Trouble::Lost));
     problem(rig.put("/files/a", "hello").await, 504, "outcome-unknown").await;
@@ -81,7 +81,7 @@ async fn a_removal_is_not_repeated_blindly() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_node_that_is_cut_off_does_not_say_that_something_is_not_there() {
+async fn a_partitioned_node_does_not_report_not_found() {
     let rig = rig().await;
     assert_eq!(rig.put("/files/old", "hello").await.status(), 201);
     rig.log.lag();

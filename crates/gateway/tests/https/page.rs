@@ -1,4 +1,4 @@
-//! The partner's page, as a browser without a script uses it, and as somebody does who means no good.
+//! The partner's page, as used by a browser without JavaScript and by an attacker.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -70,7 +70,7 @@ impl Visit {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn browsers_are_led_to_the_log_in_and_programs_are_not() {
+async fn browsers_are_redirected_to_the_login_but_api_clients_are_not() {
     let rig = rig().await;
     let ask = |path: &str, accept: &str| rig.client.get(rig.url(path)).header("accept", accept).send();
     let start = ask("/", "text/html,*/*").await.unwrap();
@@ -86,7 +86,7 @@ async fn browsers_are_led_to_the_log_in_and_programs_are_not() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_session_holds_on_every_node_until_it_is_ended() {
+async fn a_session_is_valid_on_every_node_until_it_ends() {
     let rig = rig().await;
     let other = second(2, rig.log.clone(), Arc::clone(&rig.nodes), rig.passwords.clone(), |_| {}).await;
     let visit = visit(&rig).await;
@@ -101,7 +101,7 @@ async fn a_session_holds_on_every_node_until_it_is_ended() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn wrong_passwords_are_limited_here_as_elsewhere() {
+async fn wrong_passwords_are_limited_on_the_page_too() {
     let rig = rig().await;
     for _ in 0..10 {
         let refused = log_in(&rig, "ann", "wrong").await;
@@ -115,7 +115,7 @@ async fn wrong_passwords_are_limited_here_as_elsewhere() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn other_sites_log_nobody_in_and_change_nothing() {
+async fn other_sites_can_neither_log_in_nor_make_changes() {
     let rig = rig().await;
     let form = [("name", "ann"), ("password", PASSWORD)];
     let elsewhere = rig.client.post(rig.url("/web/login")).header("sec-fetch-site", "cross-site");
@@ -138,7 +138,7 @@ async fn other_sites_log_nobody_in_and_change_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn files_are_sent_by_a_form_fetched_renamed_and_deleted() {
+async fn files_can_be_uploaded_by_form_downloaded_renamed_and_deleted() {
     let rig = rig().await;
     let visit = visit(&rig).await;
     let body = format!(
@@ -195,7 +195,7 @@ async fn files_are_sent_by_a_form_fetched_renamed_and_deleted() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_form_in_which_no_field_begins_is_not_gathered() {
+async fn a_form_without_a_field_boundary_is_not_buffered_indefinitely() {
     let rig = rig().await;
     let visit = visit(&rig).await;
     let post = |body: reqwest::Body| {
@@ -203,7 +203,7 @@ async fn a_form_in_which_no_field_begins_is_not_gathered() {
         request.header("content-type", "multipart/form-data; boundary=b").body(body).send()
     };
     for begin in ["", "--b\r\nX-Endless: ", "--b"] {
-        // So much comes, and then the sender is silent without an end.
+        // The sender sends this much and then stalls forever.
         let pieces = std::iter::once(Bytes::from_static(begin.as_bytes()))
             .chain(std::iter::repeat_n(Bytes::from_static(&[b' '; 16 << 10]), 128));
         let body = stream::iter(pieces.map(Ok::<_, std::io::Error>)).chain(stream::pending());
@@ -225,7 +225,7 @@ async fn a_form_in_which_no_field_begins_is_not_gathered() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_hostile_name_is_shown_and_does_nothing() {
+async fn a_hostile_name_is_displayed_harmlessly() {
     let rig = rig().await;
     let hostile = "<img src=x onerror=alert(1)>\" onmouseover=\"alert(2)&'.html";
     let path = FilePath::parse(hostile).unwrap();
@@ -247,7 +247,7 @@ async fn a_hostile_name_is_shown_and_does_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_new_password_ends_every_session_and_stands_in_the_audit_log() {
+async fn a_password_change_ends_every_session_and_is_audited() {
     let rig = rig().await;
     let [visit, other] = [visit(&rig).await, visit(&rig).await];
     let new = "a new long password";
@@ -278,7 +278,7 @@ async fn a_new_password_ends_every_session_and_stands_in_the_audit_log() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn folders_are_made_renamed_and_deleted() {
+async fn folders_are_created_renamed_and_deleted() {
     let rig = rig().await;
     let visit = visit(&rig).await;
     let made = visit.form(&rig, "/web/make-folder", &[("folder", ""), ("name", " new ")]).await;
@@ -293,11 +293,11 @@ async fn folders_are_made_renamed_and_deleted() {
     assert!(rig.log.state().files.is_empty());
 }
 
-/// Python's reader of archives is another one than ours.
+/// Python's ZIP reader is independent of our implementation.
 const LIST: &str = "import sys, zipfile\nwith zipfile.ZipFile(sys.argv[1]) as z:\n    assert z.testzip() is None\n    for i in z.infolist(): print(i.filename, i.file_size, i.CRC)";
 
 #[tokio::test(flavor = "multi_thread")]
-async fn chosen_files_come_as_one_archive_and_are_recorded_as_fetched() {
+async fn selected_files_download_as_one_archive_and_are_recorded_as_fetched() {
     let rig = rig().await;
     let visit = visit(&rig).await;
     rig.put("/files/in/ä b.csv", "hello").await;
@@ -327,7 +327,7 @@ async fn chosen_files_come_as_one_archive_and_are_recorded_as_fetched() {
 
 /// Files that count as fetched may be replaced by later ones.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_file_counts_as_fetched_only_when_all_of_it_has_gone() {
+async fn a_file_counts_as_fetched_only_when_fully_sent() {
     let rig = rig().await;
     let visit = visit(&rig).await;
     rig.put("/files/a", "hello").await;
@@ -351,7 +351,7 @@ async fn a_file_counts_as_fetched_only_when_all_of_it_has_gone() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn long_paths_make_neither_huge_pages_nor_huge_archives() {
+async fn long_paths_do_not_produce_huge_pages_or_archives() {
     let rig = rig().await;
     let visit = visit(&rig).await;
     let folder = vec!["f".repeat(250); 16].join("/");
@@ -376,7 +376,7 @@ async fn forms_are_limited() {
     assert!(answer.text().await.unwrap().contains("more than 5000 fields"));
 }
 
-/// Different Ed25519 keys, a line each.
+/// Distinct Ed25519 keys, one per line.
 fn public_keys(count: usize) -> String {
     let line =
         |number| format!("ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAILM+{number:03}+ot98qgEN796jTiQfZfG1KaT0PtFDJ/XFSqti\n");
@@ -385,7 +385,7 @@ fn public_keys(count: usize) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_form_with_keys_changes_each_key_once_or_none() {
+async fn a_key_form_changes_each_key_once_or_changes_nothing() {
     let rig = rig().await;
     let visit = visit(&rig).await;
     let comments: String = (0..501).map(|number| format!("# {number}\n")).collect();
@@ -408,7 +408,7 @@ async fn a_form_with_keys_changes_each_key_once_or_none() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_key_that_is_pasted_again_keeps_the_limits_of_the_administrator() {
+async fn pasting_a_key_again_keeps_the_administrators_limits() {
     let rig = rig().await;
     let (visit, text, networks) = (visit(&rig).await, public_keys(1), ["192.0.2.0/24".to_owned()]);
     let limited = flotilla_ssh_keys::NewKeys {

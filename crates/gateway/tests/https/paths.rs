@@ -1,4 +1,4 @@
-//! Paths that must not pass, as bytes on the wire.
+//! Paths that must be refused, sent as raw bytes.
 
 use crate::raw::connect;
 use crate::rig::rig;

@@ -33,13 +33,13 @@ impl Raw {
         self.0.flush().await.unwrap();
     }
 
-    /// A request of `ann`, up to the end of its head.
+    /// Sends the request line and headers as `ann`.
     pub(crate) async fn head(&mut self, line: &str, headers: &str) {
         let head = format!("{line} HTTP/1.1\r\nHost: localhost\r\n{}{headers}\r\n", authorization());
         self.write(head).await;
     }
 
-    /// Reads until the head of an answer has come; gives its status.
+    /// Reads the response headers and returns the status.
     pub(crate) async fn status(&mut self) -> u16 {
         let mut text = Vec::new();
         while !text.ends_with(b"\r\n\r\n") {
@@ -48,7 +48,7 @@ impl Raw {
         String::from_utf8(text).unwrap().split(' ').nth(1).unwrap().parse().unwrap()
     }
 
-    /// Reads until the server closes; fails when it does not.
+    /// Reads until the server closes the connection, and fails if it never does.
     pub(crate) async fn until_closed(&mut self) -> Vec<u8> {
         let mut all = Vec::new();
         let reading = async {

@@ -1,4 +1,4 @@
-//! The real rclone, over WebDAV and over the listing in HTML. Needs `rclone` in the path.
+//! The real rclone, over WebDAV and over the HTML listing. Requires `rclone` on the `PATH`.
 
 use std::path::Path;
 use std::process::Stdio;
@@ -32,7 +32,7 @@ async fn rclone(rig: &Rig, folder: &Path, arguments: &[&str]) -> String {
     printed
 }
 
-/// The password in the form in which rclone wants it.
+/// The password in rclone's obscured form.
 async fn obscured(folder: &Path) -> String {
     let output = Command::new("rclone").current_dir(folder).args(["obscure", PASSWORD]).output().await.unwrap();
     String::from_utf8(output.stdout).unwrap().trim().to_owned()
@@ -77,7 +77,7 @@ async fn rclone_copies_lists_moves_and_removes() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn rclone_sends_what_has_changed_and_keeps_times() {
+async fn rclone_uploads_only_changed_files_and_preserves_times() {
     let rig = rig().await;
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("ca.pem"), &rig.certificate_pem).unwrap();

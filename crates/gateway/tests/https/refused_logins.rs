@@ -1,4 +1,4 @@
-//! The record of logins: every refusal has a row, and a success needs the last factor.
+//! Login records: every refusal gets a row, and a login counts as successful only after its last factor.
 
 use std::time::Duration;
 
@@ -49,7 +49,7 @@ async fn each_refusal_has_one_row_with_its_reason() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_password_without_its_code_is_no_login() {
+async fn a_password_without_its_code_does_not_count_as_a_login() {
     let rig = rig().await;
     let account = PutAccount {
         name: name("ann"),

@@ -1,4 +1,4 @@
-//! Resumable uploads: tus as a client speaks it, through one node or several.
+//! Resumable uploads with tus, through one node or several.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -49,7 +49,7 @@ pub(crate) async fn append(rig: &Rig, at: &str, offset: usize, bytes: Bytes) -> 
     part(rig, at, offset).body(bytes).send().await.unwrap()
 }
 
-/// A part that says it has 200,000 bytes; these come, and then nothing.
+/// Starts a part that announces 200,000 bytes, sends only `bytes`, and stalls.
 async fn unfinished(rig: &Rig, at: &str, offset: usize, bytes: Bytes, headers: &str) -> Raw {
     let came = rig.metrics.shared.bytes_in.load(Ordering::Relaxed);
     let mut raw = connect(rig).await.unwrap();
@@ -73,7 +73,7 @@ pub(crate) fn refused(response: &Response, status: u16) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_file_in_parts_appears_with_its_last_byte() {
+async fn a_file_sent_in_parts_appears_after_its_last_byte() {
     let rig = rig().await;
     let bytes = bytes_of(700_000, 1);
     let at = create(&rig, "in/ä b.bin", bytes.len()).await;
@@ -87,7 +87,7 @@ async fn a_file_in_parts_appears_with_its_last_byte() {
     assert_eq!(file.sha256.0, sha256(&bytes));
     let looked = tus(rig.ask("HEAD", &at)).send().await.unwrap();
     assert_eq!((header(&looked, "upload-offset"), header(&looked, "flotilla-transfer")), ("700000", "1"));
-    // The parts are of no more use: the sweep takes them from all nodes.
+    // The parts are no longer needed, so the sweep removes them from all nodes.
     rig.nodes.sweep(&rig.log, 1).await;
     rig.nodes.settle(&rig.log, 2).await;
     assert_eq!(append(&rig, &at, 700_000, Bytes::new()).await.status(), StatusCode::NO_CONTENT, "finished once more");
@@ -95,7 +95,7 @@ async fn a_file_in_parts_appears_with_its_last_byte() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_upload_of_one_part_moves_no_bytes_twice() {
+async fn a_single_part_upload_is_not_copied() {
     let rig = rig().await;
     let bytes = bytes_of(300_000, 2);
     let request = creation(&rig, "x", bytes.len()).header("content-type", PART).body(bytes.clone());
@@ -109,7 +109,7 @@ async fn an_upload_of_one_part_moves_no_bytes_twice() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn any_node_goes_on_with_what_another_began() {
+async fn any_node_can_resume_an_upload_begun_on_another() {
     let first = rig().await;
     let other = second(2, first.log.clone(), Arc::clone(&first.nodes), first.passwords.clone(), |_| {}).await;
     let bytes = bytes_of(200_000, 3);
@@ -121,7 +121,7 @@ async fn any_node_goes_on_with_what_another_began() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn of_a_part_that_breaks_off_is_kept_what_came() {
+async fn an_interrupted_part_keeps_the_bytes_received() {
     let rig = rig().await;
     let bytes = bytes_of(200_000, 4);
     let at = create(&rig, "x", bytes.len()).await;
@@ -148,7 +148,7 @@ async fn of_a_part_that_breaks_off_is_kept_what_came() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn parts_with_a_checksum_come_whole_or_not_at_all() {
+async fn a_part_with_a_checksum_is_stored_completely_or_not_at_all() {
     let rig = rig().await;
     let bytes = bytes_of(1000, 5);
     let at = create(&rig, "x", bytes.len()).await;
@@ -169,7 +169,7 @@ async fn parts_with_a_checksum_come_whole_or_not_at_all() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_whole_file_is_the_announced_one_or_none() {
+async fn the_assembled_file_must_match_the_announced_checksum() {
     let rig = rig().await;
     let bytes = bytes_of(1000, 6);
     for (digest, status) in [(digest_header(b"other"), 460), (digest_header(&bytes), 204)] {
@@ -184,7 +184,7 @@ async fn the_whole_file_is_the_announced_one_or_none() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_does_not_fit_is_refused_and_changes_nothing() {
+async fn an_invalid_part_is_refused_and_changes_nothing() {
     let rig = rig().await;
     let bytes = bytes_of(1000, 7);
     let at = create(&rig, "x", bytes.len()).await;
@@ -212,7 +212,7 @@ async fn what_does_not_fit_is_refused_and_changes_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_cannot_be_begun_is_refused() {
+async fn invalid_creation_requests_are_refused() {
     let rig = rig().await;
     rig.put("/files/folder/file", "x").await;
     for (path, status, code) in
@@ -235,7 +235,7 @@ async fn what_cannot_be_begun_is_refused() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn parts_fill_the_quota_and_an_upload_given_up_frees_it() {
+async fn parts_count_against_the_quota_until_the_upload_is_cancelled() {
     let rig = rig().await;
     rig.log.put_account("ann", None, true, (Some(1000), None));
     let at = create(&rig, "x", 900).await;
@@ -250,7 +250,7 @@ async fn parts_fill_the_quota_and_an_upload_given_up_frees_it() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_condition_of_the_beginning_holds_at_the_end() {
+async fn the_initial_precondition_is_enforced_on_completion() {
     let rig = rig().await;
     let created = creation(&rig, "x", 10).header("if-none-match", "*").send().await.unwrap();
     let at = header(&created, "location").to_owned();
@@ -263,12 +263,12 @@ async fn the_condition_of_the_beginning_holds_at_the_end() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_node_that_died_over_the_last_byte_leaves_the_end_to_whoever_is_asked() {
+async fn any_node_finishes_an_upload_whose_node_died_after_the_last_byte() {
     let rig = rig().await;
     let bytes = bytes_of(1000, 8);
     let at = create(&rig, "x", bytes.len()).await;
     assert_eq!(append(&rig, &at, 0, bytes.slice(..500)).await.status(), StatusCode::NO_CONTENT);
-    // All has come and nobody has made a file of it.
+    // All bytes have arrived, but no node has created the file.
     let id = UploadId::parse(at.rsplit('/').next().unwrap()).unwrap();
     let elsewhere = rig.nodes.files(2);
     let blob = flotilla_model::BlobId(77);
@@ -299,7 +299,7 @@ async fn a_node_that_died_over_the_last_byte_leaves_the_end_to_whoever_is_asked(
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn who_asks_a_node_that_stands_by_is_told_to_ask_again() {
+async fn a_standby_node_tells_the_client_to_retry() {
     let rig = rig().await;
     let at = create(&rig, "x", 1000).await;
     *rig.log.standby.lock() = Some(String::new());
@@ -310,7 +310,7 @@ async fn who_asks_a_node_that_stands_by_is_told_to_ask_again() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_answer_that_is_lost_does_no_harm() {
+async fn a_lost_response_does_no_harm() {
     let rig = rig().await;
     let bytes = bytes_of(1000, 9);
     rig.log.trouble_next(&[Trouble::AnswerLost, Trouble::AnswerLost, Trouble::Refused]);
@@ -323,12 +323,12 @@ async fn an_answer_that_is_lost_does_no_harm() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_part_whose_answer_came_late_stays_the_file_that_others_made_of_it() {
+async fn a_late_response_to_a_part_keeps_the_file_that_another_node_made_from_it() {
     let rig = rig_with(1, |config| config.partners.commit_timeout = Duration::from_secs(20)).await;
     let bytes = bytes_of(1000, 10);
     let at = create(&rig, "x", bytes.len()).await;
     let id = UploadId::parse(at.rsplit('/').next().unwrap()).unwrap();
-    // The part is in the log and this node does not hear of it.
+    // The part is in the log, but this node does not get the response.
     rig.log.trouble_next(&[Trouble::AnswerLost]);
     rig.log.trouble_always(Some(Trouble::Refused));
     let appended = tokio::spawn(part(&rig, &at, 0).body(bytes.clone()).send());
@@ -359,7 +359,7 @@ async fn a_part_whose_answer_came_late_stays_the_file_that_others_made_of_it() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_server_says_what_it_speaks() {
+async fn the_server_advertises_its_version_and_extensions() {
     let rig = rig().await;
     let response = rig.client.request(reqwest::Method::OPTIONS, rig.url("/uploads")).send().await.unwrap();
     refused(&response, 204);
@@ -378,7 +378,7 @@ async fn the_server_says_what_it_speaks() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_file_that_is_replaced_makes_room_for_its_successor() {
+async fn a_replaced_file_frees_quota_for_its_replacement() {
     let rig = rig().await;
     rig.log.put_account("ann", None, true, (Some(1000), None));
     rig.put("/files/x", bytes_of(700, 1)).await;
@@ -391,7 +391,7 @@ async fn a_file_that_is_replaced_makes_room_for_its_successor() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_client_that_comes_back_goes_on_behind_what_came_before_its_line_went_silent() {
+async fn a_reconnecting_client_resumes_after_the_bytes_of_its_stalled_connection() {
     let rig = rig().await;
     let bytes = bytes_of(400_000, 11);
     let at = create(&rig, "x", bytes.len()).await;
@@ -412,7 +412,7 @@ async fn a_client_that_comes_back_goes_on_behind_what_came_before_its_line_went_
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_part_ends_when_the_upload_goes_on_elsewhere_or_is_given_up() {
+async fn a_part_ends_when_the_upload_continues_elsewhere_or_is_cancelled() {
     let first = rig().await;
     let other = second(2, first.log.clone(), Arc::clone(&first.nodes), first.passwords.clone(), |_| {}).await;
     let bytes = bytes_of(400_000, 12);
@@ -426,9 +426,9 @@ async fn a_part_ends_when_the_upload_goes_on_elsewhere_or_is_given_up() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_upload_does_not_expire_while_its_client_sends() {
+async fn an_upload_does_not_expire_while_its_client_is_sending() {
     let rig = rig().await;
-    // The password is known from here on: its first check takes long on a busy machine.
+    // Caches the password, since the first check is slow on a busy machine.
     create(&rig, "other", 1).await;
     let (id, now_ms) = (UploadId(7), rig.log.state().clock_ms());
     rig.log.apply(Command::OpenUpload(OpenUpload {

@@ -35,7 +35,7 @@ pub(crate) struct Rig {
     pub(crate) certificate_pem: String,
 }
 
-/// Read as the gateway's own settings.
+/// Dereferences to the gateway's own settings.
 pub(crate) struct Settings {
     pub(crate) gateway: GatewayConfig,
     pub(crate) partners: PartnersConfig,
@@ -74,7 +74,7 @@ fn standby(log: &TestLog) -> Standby {
     Arc::new(move || standby.lock().clone())
 }
 
-/// A further gateway on the same cluster.
+/// Another gateway on the same cluster.
 pub(crate) async fn second(
     node: u64,
     log: Arc<TestLog>,
@@ -82,7 +82,7 @@ pub(crate) async fn second(
     passwords: Passwords,
     change: impl FnOnce(&mut Settings),
 ) -> Rig {
-    // Set by an earlier rig of the same process already, perhaps.
+    // An earlier rig in this process may already have installed it.
     let _ = rustls::crypto::ring::default_provider().install_default();
     let gateway = GatewayConfig::new("127.0.0.1:0".parse().unwrap());
     // These tests look at what is on the nodes' disks.
@@ -126,7 +126,7 @@ impl Rig {
         format!("https://localhost:{}{path}", self.gateway.local_addr().port())
     }
 
-    /// A request of `ann`.
+    /// Builds a request as `ann`.
     pub(crate) fn ask(&self, method: &str, path: &str) -> RequestBuilder {
         let method = Method::from_bytes(method.as_bytes()).unwrap();
         self.client.request(method, self.url(path)).basic_auth("ann", Some(PASSWORD))
@@ -134,7 +134,7 @@ impl Rig {
 
     pub(crate) async fn put(&self, path: &str, body: impl Into<Bytes>) -> Response {
         let body = body.into();
-        // The client leaves it out for an empty body.
+        // The client omits the header for an empty body.
         self.ask("PUT", path).header("content-length", body.len()).body(body).send().await.unwrap()
     }
 
@@ -149,7 +149,7 @@ pub(crate) fn header<'a>(response: &'a Response, name: &str) -> &'a str {
     response.headers().get(name).map_or("", |value| value.to_str().unwrap())
 }
 
-/// The answer is this problem; gives its document.
+/// Asserts that the response is the given problem, and returns its document.
 pub(crate) async fn problem(response: Response, status: u16, code: &str) -> Value {
     assert_eq!(header(&response, "content-type"), "application/problem+json");
     let retry_after = header(&response, "retry-after").to_owned();

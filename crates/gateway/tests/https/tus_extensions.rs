@@ -1,4 +1,4 @@
-//! Extensions of tus: concatenation, a length that comes later, and checksums by SHA-1.
+//! Extensions of tus: concatenation, deferred length and SHA-1 checksums.
 
 use reqwest::StatusCode;
 
@@ -6,7 +6,7 @@ use crate::resumable::{PART, append, create, metadata, offset, part, refused, tu
 use crate::rig::{bytes_of, header, problem, rig};
 
 #[tokio::test(flavor = "multi_thread")]
-async fn pieces_sent_side_by_side_become_one_file() {
+async fn pieces_sent_in_parallel_become_one_file() {
     let rig = rig().await;
     let bytes = bytes_of(100_000, 1);
     let mut pieces = Vec::new();
@@ -34,7 +34,7 @@ async fn pieces_sent_side_by_side_become_one_file() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_length_may_come_with_a_later_part() {
+async fn the_length_may_be_deferred_to_a_later_part() {
     let rig = rig().await;
     let bytes = bytes_of(30_000, 1);
     let request = tus(rig.ask("POST", "/uploads")).header("upload-defer-length", "1");
@@ -50,7 +50,7 @@ async fn a_length_may_come_with_a_later_part() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_damaged_part_is_found_by_its_sha1() {
+async fn a_damaged_part_is_detected_by_its_sha1() {
     let rig = rig().await;
     let at = create(&rig, "x", 11).await;
     let send = |body: &'static str| {

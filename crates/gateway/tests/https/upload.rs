@@ -40,7 +40,7 @@ async fn a_file_is_stored_and_replaced() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn bodies_of_all_sizes_come_back() {
+async fn bodies_of_all_sizes_round_trip() {
     let rig = rig().await;
     for (number, length) in [0, 1, 4096, 65_536, 300_000, 20_000_001].into_iter().enumerate() {
         let bytes = bytes_of(length, number as u64);
@@ -68,7 +68,7 @@ async fn announced_checksums_are_checked() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn conditions_protect_what_is_there() {
+async fn preconditions_protect_existing_files() {
     let rig = rig().await;
     let put = |name: &'static str, value: String, body: &'static str| {
         rig.ask("PUT", "/files/a").header(name, value).body(body).send()
@@ -100,7 +100,7 @@ async fn the_log_decides_when_this_node_lags() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn five_writers_of_one_name() {
+async fn five_concurrent_writers_to_one_name_leave_a_consistent_file() {
     let rig = rig().await;
     let bodies: Vec<Bytes> = (0..5).map(|seed| bytes_of(100_000, seed)).collect();
     let create = |body: &Bytes| rig.ask("PUT", "/files/new").header("if-none-match", "*").body(body.clone()).send();
@@ -121,7 +121,7 @@ async fn five_writers_of_one_name() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn quotas_and_sizes() {
+async fn quotas_and_size_limits_are_enforced() {
     let rig = rig().await;
     rig.log.put_account("ann", None, true, (Some(1000), Some(2)));
     assert_eq!(rig.put("/files/a", bytes_of(600, 1)).await.status(), 201);
@@ -143,7 +143,7 @@ async fn quotas_and_sizes() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn refusals_come_before_the_body() {
+async fn refusals_are_sent_before_the_body_is_read() {
     let rig = rig().await;
     let quota = (Some(10), None);
     rig.log.put_account("ann", None, true, quota);
@@ -169,7 +169,7 @@ async fn refusals_come_before_the_body() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_body_that_breaks_off_leaves_nothing() {
+async fn an_interrupted_body_leaves_nothing_behind() {
     let rig = rig().await;
     let metrics = &rig.metrics;
     let ended = || metrics.requests[2].iter().map(|count| count.load(Ordering::Relaxed)).sum::<u64>();
@@ -198,7 +198,7 @@ async fn a_body_that_breaks_off_leaves_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn names_of_files_and_folders_do_not_mix() {
+async fn a_file_and_a_folder_cannot_share_a_name() {
     let rig = rig().await;
     assert_eq!(rig.put("/files/a/b", "hello").await.status(), 201);
     problem(rig.put("/files/a", "hello").await, 409, "path-is-folder").await;
@@ -206,7 +206,7 @@ async fn names_of_files_and_folders_do_not_mix() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn too_few_nodes() {
+async fn an_upload_is_refused_when_too_few_nodes_are_available() {
     let rig = rig().await;
     rig.nodes.cut(2);
     assert_eq!(rig.put("/files/a", "hello").await.status(), 201, "node 3 stands in");
@@ -219,7 +219,7 @@ async fn too_few_nodes() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn as_many_uploads_as_may_and_half_of_them_for_one_account() {
+async fn concurrent_uploads_are_limited_and_one_account_gets_half() {
     let rig = rig().await;
     let hash = rig.passwords.hash("another one").await.unwrap();
     rig.log.put_account("bob", Some(&hash), true, (None, None));
@@ -240,7 +240,7 @@ async fn as_many_uploads_as_may_and_half_of_them_for_one_account() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_account_that_is_disabled_during_the_upload() {
+async fn an_upload_fails_if_its_account_is_disabled_midway() {
     let rig = rig().await;
     let mut raw = connect(&rig).await.unwrap();
     raw.head("PUT /files/a", "Content-Length: 5\r\n").await;
@@ -254,7 +254,7 @@ async fn an_account_that_is_disabled_during_the_upload() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_upload_of_a_removed_account_is_not_of_the_next_one_of_its_name() {
+async fn an_upload_of_a_removed_account_does_not_reach_a_recreated_account() {
     let rig = rig().await;
     let mut raw = connect(&rig).await.unwrap();
     raw.head("PUT /files/a", "Content-Length: 5\r\n").await;

@@ -1,4 +1,4 @@
-//! WebDAV, by hand and by the public suite `litmus`, which has to be in the path.
+//! WebDAV, with direct requests and with the public `litmus` suite, which must be on the `PATH`.
 
 use flotilla_model::{BlobId, Command, FilePath, FileStored, NodeId, Protocol, PutCondition, Sha256};
 use reqwest::Response;
@@ -43,7 +43,7 @@ async fn entries(response: Response) -> Vec<(String, bool, Option<u64>)> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn propfind_lists() {
+async fn propfind_lists_a_folder() {
     let rig = rig().await;
     rig.put("/files/in/a%26b", "hello").await;
     rig.put("/files/in/sub/x", "hello").await;
@@ -64,7 +64,7 @@ async fn propfind_lists() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_large_folder_is_streamed_whole() {
+async fn a_large_folder_is_streamed_completely() {
     let rig = rig().await;
     for number in 0..1501_u32 {
         rig.log.apply(Command::FileStored(FileStored {
@@ -91,7 +91,7 @@ async fn a_large_folder_is_streamed_whole() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn options_and_unknown_methods() {
+async fn options_lists_the_methods_and_unknown_methods_are_refused() {
     let rig = rig().await;
     let response = rig.client.request(reqwest::Method::OPTIONS, rig.url("/files/")).send().await.unwrap();
     assert_eq!((response.status().as_u16(), header(&response, "dav")), (204, "1, 2, 3"));
@@ -104,7 +104,7 @@ async fn options_and_unknown_methods() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn folders_are_made_and_removed() {
+async fn folders_are_created_and_removed() {
     let rig = rig().await;
     rig.put("/files/in/a", "hello").await;
     for path in ["/files/new", "/files/x/y/z/"] {
@@ -127,7 +127,7 @@ async fn folders_are_made_and_removed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn until_the_upgrade_is_finished_folders_come_and_go_with_their_files() {
+async fn folders_are_implicit_until_the_upgrade_is_finished() {
     let rig = rig().await;
     rig.log.set("Cluster.formats", "0.2");
     rig.put("/files/in/a", "hello").await;
@@ -157,7 +157,7 @@ async fn folders_are_copied_and_moved() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn one_name_has_several_spellings() {
+async fn different_spellings_of_a_name_address_the_same_file() {
     let rig = rig().await;
     let (short, long) = ("/files/%C3%BC/%C3%A4.txt", "/files/u%CC%88/a%CC%88.txt");
     rig.put(long, "mac").await;
@@ -165,7 +165,7 @@ async fn one_name_has_several_spellings() {
     assert_eq!(rig.put(short, "linux").await.status(), 204);
     assert_eq!(rig.get(long).await, "linux");
     assert_eq!(entries(find(&rig, "/files/", "1").await).await[1].0, "/files/%C3%BC/");
-    // As an earlier release has stored it.
+    // The form in which an earlier release stored the name.
     rig.log.apply(&Command::MakeFolder { account: name("ann"), path: FilePath::parse("o\u{308}").unwrap(), now_ms: 1 });
     rig.put("/files/%C3%B6/x", "old").await;
     assert_eq!(rig.get("/files/o%CC%88/x").await, "old");
@@ -182,7 +182,7 @@ async fn send(rig: &Rig, method: &str, path: &str, headers: &[(&str, &str)], bod
 const LOCK: &str = "<?xml version=\"1.0\"?><D:lockinfo xmlns:D=\"DAV:\"><D:lockscope><D:exclusive/></D:lockscope>\
      <D:locktype><D:write/></D:locktype><D:owner><D:href>me</D:href></D:owner></D:lockinfo>";
 
-/// As Windows' redirector writes a new file, by what others have recorded of it.
+/// Mimics how the Windows redirector writes a new file, based on third-party traces.
 #[tokio::test(flavor = "multi_thread")]
 async fn windows_explorer_stores_a_file() {
     let rig = rig().await;
@@ -211,7 +211,7 @@ async fn windows_explorer_stores_a_file() {
     assert_eq!(header(&modified, "last-modified"), "Sun, 13 Sep 2020 12:26:40 GMT");
 }
 
-/// As webdavfs of macOS does: a lock makes the file.
+/// Mimics webdavfs on macOS, where a lock creates the file.
 #[tokio::test(flavor = "multi_thread")]
 async fn finder_stores_a_file() {
     let rig = rig().await;
@@ -231,7 +231,7 @@ async fn finder_stores_a_file() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn properties_that_are_asked_for_are_given_or_said_to_be_missing() {
+async fn requested_properties_are_returned_or_reported_missing() {
     let rig = rig().await;
     rig.put("/files/a", "hello").await;
     let change = "<propertyupdate xmlns='DAV:'><set><prop><c xmlns='urn:x'>r&amp;d</c></prop></set></propertyupdate>";
@@ -254,7 +254,7 @@ async fn properties_that_are_asked_for_are_given_or_said_to_be_missing() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_put_that_says_nothing_of_a_body_changes_nothing() {
+async fn a_put_without_length_or_chunking_changes_nothing() {
     let rig = rig().await;
     rig.put("/files/a", "precious").await;
     let mut raw = crate::raw::connect(&rig).await.unwrap();
@@ -264,7 +264,7 @@ async fn a_put_that_says_nothing_of_a_body_changes_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_public_suite_passes() {
+async fn the_litmus_suite_passes() {
     let rig = rig().await;
     rig.log.set("Files.makeFolders", "false");
     let folder = tempfile::tempdir().unwrap();
@@ -305,7 +305,7 @@ async fn files_are_renamed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_file_is_removed_if_it_is_the_expected_one() {
+async fn a_file_is_removed_only_if_the_precondition_holds() {
     let rig = rig().await;
     rig.put("/files/a", "hello").await;
     let remove = |tag: String| rig.ask("DELETE", "/files/a").header("if-match", tag).send();
@@ -315,10 +315,10 @@ async fn a_file_is_removed_if_it_is_the_expected_one() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_file_is_renamed_if_it_is_the_expected_one() {
+async fn a_file_is_renamed_only_if_the_precondition_holds() {
     let rig = rig().await;
     rig.put("/files/a", "hello").await;
-    // The state of this node is old.
+    // This node's state is stale.
     rig.log.lag();
     rig.put("/files/a", "other").await;
     let (old, new) = (etag(b"hello"), etag(b"other"));

@@ -38,7 +38,7 @@ async fn each_event_has_its_own_answer() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_large_batch_goes_in_several_proposals() {
+async fn a_large_batch_is_split_into_several_proposals() {
     let rig = rig().await;
     let events: Vec<Value> = (0..1000).map(|number| json!({"kind": "a", "data": number})).collect();
     let results = post(&rig, &json!(events)).await;
@@ -53,7 +53,7 @@ async fn a_large_batch_goes_in_several_proposals() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_batch_that_is_no_array_of_at_most_a_thousand_is_refused_as_a_whole() {
+async fn a_malformed_or_oversized_batch_is_refused_entirely() {
     let rig = rig().await;
     let events = vec![json!({"kind": "a", "data": 1}); 1001];
     let response = rig.ask("POST", "/events").json(&events).send().await.unwrap();
@@ -64,7 +64,7 @@ async fn a_batch_that_is_no_array_of_at_most_a_thousand_is_refused_as_a_whole() 
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_has_no_outcome_is_said_of_each_event() {
+async fn a_missing_outcome_is_reported_for_each_event() {
     let rig = rig().await;
     rig.log.trouble_next(&[Trouble::AnswerLost]);
     let two = json!([{"kind": "a", "data": 1}, {"kind": "a", "data": 2}]);

@@ -1,4 +1,4 @@
-//! A publisher on a raw connection: lines up, answers down, with full control of when what is written.
+//! A publisher on a raw connection, with full control over what is written and when.
 
 use serde_json::Value;
 use tokio::io::AsyncReadExt;
@@ -13,7 +13,7 @@ pub(crate) struct Publisher {
 }
 
 impl Publisher {
-    /// An open stream of `ann`.
+    /// Opens a stream as `ann`.
     pub(crate) async fn open(rig: &Rig) -> Self {
         let mut raw = connect(rig).await.unwrap();
         let headers = "Content-Type: application/x-ndjson\r\nTransfer-Encoding: chunked\r\n";
@@ -34,7 +34,7 @@ impl Publisher {
         self.raw.write(bytes).await;
     }
 
-    /// The body of the request ends.
+    /// Ends the request body.
     pub(crate) async fn finish(&mut self) {
         self.raw.write("0\r\n\r\n").await;
     }
@@ -89,7 +89,7 @@ pub(crate) struct Follower {
 }
 
 impl Follower {
-    /// Follows what `ann` asks for; its first frame has come.
+    /// Starts following as `ann` and waits for the first frame.
     pub(crate) async fn open(rig: &Rig, query: &str, last_event_id: Option<u64>) -> Self {
         let mut request = rig.ask("GET", &format!("/events/stream{query}"));
         if let Some(id) = last_event_id {
@@ -128,7 +128,7 @@ impl Follower {
         }
     }
 
-    /// The id of the next event, which is no message of another sort.
+    /// The id of the next frame, which must be an event.
     pub(crate) async fn id(&mut self) -> u64 {
         let frame = self.next().await.unwrap();
         assert_eq!(frame.event, "", "{frame:?}");

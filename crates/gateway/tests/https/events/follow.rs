@@ -13,7 +13,7 @@ use crate::log::name;
 use crate::rig::{problem, rig, rig_with, wait_until};
 
 #[tokio::test(flavor = "multi_thread")]
-async fn events_are_followed_from_a_position_and_as_they_come() {
+async fn a_follower_receives_past_events_and_then_live_ones() {
     let rig = rig().await;
     rig.log.publish("ann", "order.created", 3);
     let mut all = Follower::open(&rig, "?after=0", None).await;
@@ -39,7 +39,7 @@ async fn events_are_followed_from_a_position_and_as_they_come() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn only_the_own_events_of_the_kinds_asked_for() {
+async fn a_follower_receives_only_its_own_events_of_the_requested_kinds() {
     let rig = rig().await;
     rig.log.put_account("bob", Some("x"), true, (None, None));
     let mut one = Follower::open(&rig, "?after=0&kind=order.created", None).await;
@@ -61,7 +61,7 @@ async fn only_the_own_events_of_the_kinds_asked_for() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_former_account_of_the_same_name_is_somebody_else() {
+async fn a_recreated_account_does_not_see_its_predecessors_events() {
     let rig = rig().await;
     rig.log.publish("ann", "order.created", 2);
     rig.log.route("ann", "queued");
@@ -79,7 +79,7 @@ async fn a_former_account_of_the_same_name_is_somebody_else() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn across_reconnects_each_event_comes_once() {
+async fn each_event_arrives_once_across_reconnects() {
     let rig = rig().await;
     let total = 5000;
     let publishing = {
@@ -92,7 +92,7 @@ async fn across_reconnects_each_event_comes_once() {
     };
     let mut last = 0;
     for taken in [1, 7, 500, 1, 3000].into_iter().cycle() {
-        // The position in the URL does not count for a client that comes back.
+        // The position in the URL is ignored when a client reconnects.
         let mut follower = Follower::open(&rig, "?after=0", (last > 0).then_some(last)).await;
         for _ in 0..taken.min(total as u64 - last) {
             assert_eq!(follower.id().await, last + 1);
@@ -106,7 +106,7 @@ async fn across_reconnects_each_event_comes_once() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_has_left_the_journal_is_told_of() {
+async fn events_dropped_from_the_journal_are_reported() {
     let rig = rig().await;
     rig.log.set("EventQueue.maxHistory", "3");
     rig.log.publish("ann", "a", 5);
@@ -119,7 +119,7 @@ async fn what_has_left_the_journal_is_told_of() {
     // A follower that has seen all removed entries gets no notice.
     let mut follower = Follower::open(&rig, "", Some(7)).await;
     assert_eq!(follower.id().await, 8);
-    // Nor does one who follows miss anything: what is lost comes to him before it is lost.
+    // Nor does a connected follower miss anything: it receives the events before they are dropped.
     rig.log.publish("ann", "a", 1);
     assert_eq!([follower.id().await, follower.id().await, follower.id().await], [9, 10, 11]);
 }
@@ -130,7 +130,7 @@ async fn a_follower_that_falls_behind_is_told_what_it_missed() {
     rig.log.set("EventQueue.maxHistory", "100");
     let mut follower = Follower::open(&rig, "?after=0", None).await;
     follower.frame().await.unwrap();
-    // The client reads nothing meanwhile, and the system's buffers are smaller than this.
+    // The client reads nothing in the meantime, and this is more than the socket buffers hold.
     let total = 400_000;
     for _ in 0..total / 1000 {
         rig.log.publish("ann", "a", 1000);
@@ -153,7 +153,7 @@ async fn a_follower_that_falls_behind_is_told_what_it_missed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn heartbeats_move_the_position_of_one_for_whom_there_is_nothing() {
+async fn heartbeats_advance_a_follower_without_matching_events() {
     let rig = rig_with(1, |config| config.heartbeat = Duration::from_millis(20)).await;
     rig.log.put_account("bob", Some("x"), true, (None, None));
     let mut follower = Follower::open(&rig, "?after=0", None).await;
@@ -169,7 +169,7 @@ async fn heartbeats_move_the_position_of_one_for_whom_there_is_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_cannot_be_followed_is_refused() {
+async fn invalid_follow_requests_are_refused() {
     let rig = rig().await;
     rig.log.publish("ann", "a", 3);
     let ask = |query: &str| rig.ask("GET", &format!("/events/stream{query}")).send();
@@ -209,9 +209,9 @@ impl PayloadFile for Shelf {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn data_is_read_from_files_and_one_that_is_lost_ends_the_stream() {
+async fn data_is_read_from_files_and_a_lost_file_ends_the_stream() {
     let rig = rig().await;
-    // Clones lie in one place, so that they come one by one.
+    // The clones share one location, so they arrive one at a time.
     for _ in 0..3 {
         rig.log.publish("ann", "order.created", 1);
     }

@@ -1,10 +1,10 @@
-//! Events of applications.
+//! Application events.
 //!
 //! | file | subject |
 //! |---|---|
-//! | `publish`, `batch`, `one` | one event, an array of them, the look at an event and its end |
+//! | `publish`, `batch`, `one` | one event, an array of them, lookup and cancellation |
 //! | `stream`, `follow` | streams for publishing and for following |
-//! | `pressure`, `unsettled`, `stop` | a full queue, fail-overs and changed accounts, the stop of the gateway |
+//! | `pressure`, `unsettled`, `stop` | a full queue, fail-overs and changed accounts, gateway shutdown |
 //! | `client` | a publisher on a raw connection |
 
 mod batch;

@@ -19,7 +19,7 @@ async fn delete(rig: &Rig, id: u64) -> Response {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_event_is_seen_until_after_its_end() {
+async fn an_event_stays_visible_after_it_ends() {
     let rig = rig().await;
     rig.log.route("ann", "a");
     let event =
@@ -50,7 +50,7 @@ async fn an_event_is_seen_until_after_its_end() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_event_without_a_route_has_ended_at_once() {
+async fn an_event_without_a_route_ends_immediately() {
     let rig = rig().await;
     let id = rig.log.publish("ann", "a", 1);
     assert_eq!(get(&rig, id).await["state"], "completed");
@@ -72,7 +72,7 @@ async fn an_event_is_cancelled_once() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_event_in_a_step_that_may_have_had_an_effect_is_not_cancelled() {
+async fn an_event_whose_step_may_have_had_an_effect_cannot_be_cancelled() {
     let rig = rig().await;
     let (url, timeout_ms) = ("https://example.org".to_owned(), 1000);
     rig.log.apply(&Command::PutKindRoute {
@@ -92,7 +92,7 @@ async fn an_event_in_a_step_that_may_have_had_an_effect_is_not_cancelled() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn others_events_are_as_none_and_so_are_events_of_files() {
+async fn file_events_and_events_of_other_accounts_are_not_found() {
     let rig = rig().await;
     let hash = rig.passwords.hash(PASSWORD).await.unwrap();
     rig.log.put_account("bob", Some(&hash), true, (None, None));
@@ -110,7 +110,7 @@ async fn others_events_are_as_none_and_so_are_events_of_files() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_node_that_lags_behind_asks_for_the_latest() {
+async fn a_lagging_node_fetches_the_latest_state() {
     let rig = rig().await;
     rig.log.route("ann", "a");
     rig.log.lag();

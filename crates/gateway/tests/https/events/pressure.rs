@@ -11,7 +11,7 @@ use crate::log::name;
 use crate::raw::connect;
 use crate::rig::{Rig, problem, rig};
 
-/// A queue of 100 events with `count` in it; `ann`'s files and events of kind `a` have a route.
+/// A queue with room for 100 events that holds `count`. `ann`'s files and events of kind `a` have a route.
 async fn filled(count: usize) -> Rig {
     let rig = rig().await;
     rig.log.set("EventQueue.maxEvents", "100");
@@ -28,7 +28,7 @@ fn event(kind: &str) -> Value {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_full_queue_refuses_what_would_enter_it() {
+async fn a_full_queue_refuses_routed_events() {
     let rig = filled(100).await;
     let post = async |body: Value| rig.ask("POST", "/events").json(&body).send().await.unwrap();
     let refused = problem(post(event("a")).await, 503, "queue-full").await;
@@ -55,7 +55,7 @@ async fn a_full_queue_refuses_what_would_enter_it() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_upload_that_starts_no_event_does_not_mind() {
+async fn a_full_queue_does_not_affect_uploads_without_a_route() {
     let rig = filled(100).await;
     rig.log.apply(&Command::PutRoute { account: name("ann"), steps: vec![], expected_version: None });
     assert_eq!(rig.put("/files/a", "hello").await.status(), 201);
@@ -63,7 +63,7 @@ async fn an_upload_that_starts_no_event_does_not_mind() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_full_queue_is_told_on_a_stream_and_the_stream_goes_on() {
+async fn a_stream_reports_a_full_queue_and_stays_open() {
     let rig = filled(99).await;
     let mut publisher = Publisher::open(&rig).await;
     publisher.send([line(&event("a")), line(&event("b")), line(&event("a"))].concat()).await;
@@ -86,12 +86,12 @@ async fn a_full_queue_is_told_on_a_stream_and_the_stream_goes_on() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn near_its_bound_the_queue_slows_those_who_fill_it() {
+async fn a_nearly_full_queue_slows_publishers() {
     let rig = filled(0).await;
     assert_eq!(rig.put("/files/a", "hello").await.status(), 201);
     assert_eq!(rig.metrics.shared.slowed.load(Ordering::Relaxed), 0);
     rig.log.publish("ann", "a", 94);
-    // At 95 of 100 the queue has half of its urgency.
+    // At 95 of 100 events, the delay is half of its maximum.
     let half = Duration::from_millis(500);
     let begin = Instant::now();
     assert_eq!(rig.put("/files/b", "hello").await.status(), 201);

@@ -20,7 +20,7 @@ async fn answer(response: Response, status: u16) -> Value {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn one_event_is_published_with_all_that_it_brings() {
+async fn an_event_is_published_with_all_its_fields() {
     let rig = rig().await;
     rig.log.route("ann", "order.*");
     let event = json!({
@@ -43,7 +43,7 @@ async fn one_event_is_published_with_all_that_it_brings() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_idempotency_key_makes_one_event_of_two() {
+async fn an_idempotency_key_deduplicates_events() {
     let rig = rig().await;
     let event = json!({"kind": "a", "data": 1, "idempotency_key": "first"});
     assert_eq!(answer(post(&rig, &event).await, 201).await, json!({"id": 1, "duplicate": false}));
@@ -66,7 +66,7 @@ async fn an_idempotency_key_makes_one_event_of_two() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_is_refused_changes_nothing() {
+async fn a_refused_event_changes_nothing() {
     let rig = rig().await;
     let raw =
         |kind: &'static str, body: String| rig.ask("POST", "/events").header("content-type", kind).body(body).send();
@@ -102,7 +102,7 @@ async fn what_is_refused_changes_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn methods_and_paths_are_told() {
+async fn wrong_methods_and_paths_are_reported() {
     let rig = rig().await;
     for (method, path, allow) in [
         ("PUT", "/events", "OPTIONS, POST"),
@@ -120,10 +120,10 @@ async fn methods_and_paths_are_told() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_body_is_no_longer_than_it_says() {
+async fn a_body_may_not_exceed_its_declared_length() {
     let rig = rig().await;
     let mut client = connect(&rig).await.unwrap();
-    // With an upgrade, the length does not say where the body ends.
+    // With an upgrade, `Content-Length` does not delimit the body.
     let headers =
         "Content-Type: application/json\r\nContent-Length: 1\r\nConnection: upgrade\r\nUpgrade: websocket\r\n";
     client.head("POST /events", headers).await;

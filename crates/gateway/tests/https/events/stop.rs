@@ -13,7 +13,7 @@ fn event() -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn streams_end_with_what_is_acknowledged() {
+async fn streams_send_their_acknowledgements_before_ending() {
     let rig = rig_with(1, |config| config.partners.commit_timeout = Duration::from_secs(60)).await;
     let mut idle = Publisher::open(&rig).await;
     let mut busy = Publisher::open(&rig).await;
@@ -34,7 +34,7 @@ async fn streams_end_with_what_is_acknowledged() {
     log.hold(false);
     assert_eq!(busy.answer().await, Some(json!({"id": 1})));
     let answer = busy.answer().await.unwrap();
-    assert!(answer["error"]["detail"].as_str().unwrap().contains("was not published"), "{answer}");
+    assert!(answer["error"]["detail"].as_str().unwrap().contains("were not published"), "{answer}");
     assert_eq!(busy.answer().await, None);
     drop(busy);
     assert!(stop.await.unwrap(), "all could finish");
@@ -43,7 +43,7 @@ async fn streams_end_with_what_is_acknowledged() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_outcome_that_does_not_come_holds_no_stop_up() {
+async fn a_missing_outcome_does_not_block_shutdown() {
     let rig = rig_with(1, |config| config.partners.commit_timeout = Duration::from_secs(60)).await;
     rig.log.hold(true);
     let mut publisher = Publisher::open(&rig).await;
@@ -61,7 +61,7 @@ async fn an_outcome_that_does_not_come_holds_no_stop_up() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_client_that_does_not_leave_is_cut() {
+async fn a_client_that_stays_connected_is_cut_off() {
     let rig = rig().await;
     let mut publisher = Publisher::open(&rig).await;
     let begin = Instant::now();

@@ -1,4 +1,4 @@
-//! `POST /events/stream`: lines up, answers down.
+//! `POST /events/stream`: one response line per request line.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -21,7 +21,7 @@ fn event(data: impl Into<Value>) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn each_event_is_answered_while_the_stream_goes_on() {
+async fn each_event_is_answered_while_the_stream_is_open() {
     let rig = rig().await;
     let mut publisher = Publisher::open(&rig).await;
     for number in 1..=3 {
@@ -48,7 +48,7 @@ async fn thousands_of_events_in_flight_are_answered_in_order() {
             _ => event(json!({"number": number, "text": "x".repeat(number as usize % 500)})),
         })
         .collect();
-    // Pieces that have nothing to do with the lines.
+    // Chunk boundaries are unrelated to line boundaries.
     let pieces: Vec<_> = body.into_bytes().chunks(7919).map(|piece| Ok::<_, std::io::Error>(piece.to_vec())).collect();
     let request = rig.ask("POST", "/events/stream").header("content-type", "application/x-ndjson");
     let response = request.body(reqwest::Body::wrap_stream(stream::iter(pieces))).send().await.unwrap();
@@ -74,7 +74,7 @@ async fn thousands_of_events_in_flight_are_answered_in_order() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_comes_while_proposals_are_under_way_goes_together() {
+async fn events_that_arrive_during_proposals_are_batched() {
     let rig = patient_rig().await;
     rig.log.hold(true);
     let mut publisher = Publisher::open(&rig).await;
@@ -86,7 +86,7 @@ async fn what_comes_while_proposals_are_under_way_goes_together() {
     for number in 4..300 {
         publisher.send(event(number)).await;
     }
-    // The stream is read in order: when this event is through, so are all before it.
+    // The stream is read in order, so once this event is processed, all earlier ones are too.
     publisher.send("{}\n").await;
     rig.log.hold(false);
     for number in 0..300 {
@@ -102,7 +102,7 @@ async fn what_comes_while_proposals_are_under_way_goes_together() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn events_with_an_order_are_under_way_one_proposal_at_a_time() {
+async fn ordered_events_have_one_proposal_in_flight_at_a_time() {
     let rig = patient_rig().await;
     rig.log.hold(true);
     let mut publisher = Publisher::open(&rig).await;
@@ -110,7 +110,7 @@ async fn events_with_an_order_are_under_way_one_proposal_at_a_time() {
     publisher.send(ordered(1)).await;
     wait_until("it is proposed", || rig.log.published() == [1]).await;
     publisher.send([ordered(2), event(3), ordered(4)].concat()).await;
-    // Another stream goes on meanwhile; this one's second proposal is not there when its is.
+    // Another stream makes progress meanwhile: its proposal arrives while this stream's second one is still held back.
     let mut other = Publisher::open(&rig).await;
     other.send(event(5)).await;
     wait_until("the other's is proposed", || rig.log.published() == [1, 1]).await;
@@ -125,7 +125,7 @@ async fn events_with_an_order_are_under_way_one_proposal_at_a_time() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn bad_lines_are_answered_and_the_stream_goes_on() {
+async fn bad_lines_are_answered_and_the_stream_continues() {
     let rig = rig().await;
     let mut publisher = Publisher::open(&rig).await;
     let large = line(&json!({"kind": "a", "data": "x".repeat(64 << 10)}));
@@ -145,10 +145,10 @@ async fn bad_lines_are_answered_and_the_stream_goes_on() {
     }
     publisher.send(b"\xff\xfe\n").await;
     assert_eq!(publisher.answer().await.unwrap()["error"]["code"], "bad-event");
-    // Blank lines have no answer; a carriage return is a space.
+    // Blank lines get no answer, and a carriage return counts as whitespace.
     publisher.send("\n  \r\n\t\n{\"kind\":\"a\",\"data\":1}\r\n").await;
     assert_eq!(publisher.answer().await, Some(json!({"id": 1})));
-    // The last line needs no end.
+    // The last line needs no terminator.
     publisher.send(event(2).trim_end()).await;
     publisher.finish().await;
     assert_eq!(publisher.answer().await, Some(json!({"id": 2})));
@@ -167,7 +167,7 @@ async fn a_line_that_is_too_long_ends_the_stream() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_stream_that_breaks_off_publishes_whole_lines_only() {
+async fn an_interrupted_stream_publishes_only_complete_lines() {
     let rig = rig().await;
     let mut publisher = Publisher::open(&rig).await;
     publisher.send([&event(1), "{\"kind\":\"a\",\"data\":2}"].concat()).await;
@@ -184,7 +184,7 @@ async fn a_stream_that_breaks_off_publishes_whole_lines_only() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_client_that_does_not_read_is_read_no_further_and_then_cut() {
+async fn a_client_that_does_not_read_is_throttled_and_then_disconnected() {
     let rig = rig_with(1, |config| config.body_timeout = Duration::from_millis(500)).await;
     let mut raw = connect(&rig).await.unwrap();
     let headers = "Content-Type: application/x-ndjson\r\nTransfer-Encoding: chunked\r\n";
@@ -192,7 +192,7 @@ async fn a_client_that_does_not_read_is_read_no_further_and_then_cut() {
     let lines = "x\n".repeat(32 << 10);
     let chunk = format!("{:x}\r\n{lines}\r\n", lines.len());
     let mut sent = 0;
-    // Each line costs a hundred bytes of answer, and nobody takes them.
+    // Each line produces a hundred bytes of response that the client never reads.
     while tokio::io::AsyncWriteExt::write_all(&mut raw.0, chunk.as_bytes()).await.is_ok() {
         sent += 1;
         assert!(sent < 10_000, "all was read");
@@ -224,7 +224,7 @@ async fn a_stream_is_refused_before_its_body() {
     let request = rig.client.post(rig.url("/events/stream")).header("content-type", "application/x-ndjson");
     problem(request.basic_auth("ann", Some("wrong")).body(event(1)).send().await.unwrap(), 401, "unauthorized").await;
 
-    // A body without an end does not hold the answer up.
+    // An unfinished body does not delay the response.
     let mut raw = connect(&rig).await.unwrap();
     raw.head("POST /events/stream", "Content-Type: text/plain\r\nTransfer-Encoding: chunked\r\n").await;
     assert_eq!(raw.status().await, 415);
@@ -232,7 +232,7 @@ async fn a_stream_is_refused_before_its_body() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_http_client_that_streams_both_ways_gets_on_with_it() {
+async fn a_full_duplex_http_client_can_use_the_stream() {
     let rig = rig().await;
     let (sender, receiver) = futures::channel::mpsc::unbounded::<Result<String, std::io::Error>>();
     let request = rig.ask("POST", "/events/stream").header("content-type", "application/x-ndjson");

@@ -1,4 +1,4 @@
-//! Streams through fail-overs, and through changes of their account.
+//! Streams during fail-overs and account changes.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -24,7 +24,7 @@ fn code(answer: &Value) -> &str {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_was_not_done_is_proposed_again() {
+async fn an_unapplied_proposal_is_retried() {
     let rig = rig().await;
     let mut publisher = Publisher::open(&rig).await;
     rig.log.trouble_next(&[Trouble::Refused, Trouble::Refused]);
@@ -39,7 +39,7 @@ async fn what_was_not_done_is_proposed_again() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_unknown_outcome_is_sought_when_every_event_has_a_key() {
+async fn an_unknown_outcome_is_retried_if_every_event_has_a_key() {
     let rig = rig().await;
     let mut publisher = Publisher::open(&rig).await;
     rig.log.trouble_next(&[Trouble::AnswerLost]);
@@ -62,7 +62,7 @@ async fn an_unknown_outcome_is_sought_when_every_event_has_a_key() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn keys_that_are_not_remembered_make_no_repeat_safe() {
+async fn a_retry_is_unsafe_if_keys_are_not_retained() {
     let rig = rig().await;
     let mut publisher = Publisher::open(&rig).await;
     rig.log.set("EventQueue.maxDeduplicationKeys", "1");
@@ -81,7 +81,7 @@ async fn keys_that_are_not_remembered_make_no_repeat_safe() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn streams_of_an_account_that_is_disabled_end() {
+async fn disabling_an_account_ends_its_streams() {
     let rig = rig_with(1, |config| config.partners.commit_timeout = Duration::from_secs(60)).await;
     let mut idle = Publisher::open(&rig).await;
     let mut follower = Follower::open(&rig, "", None).await;
@@ -105,7 +105,7 @@ async fn streams_of_an_account_that_is_disabled_end() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn streams_of_an_account_that_is_changed_end_with_what_was_acknowledged() {
+async fn changing_an_account_ends_its_streams_after_their_acknowledgements() {
     let rig = rig().await;
     let mut publisher = Publisher::open(&rig).await;
     let mut other = Publisher::open(&rig).await;
@@ -129,7 +129,7 @@ async fn a_follower_that_is_behind_is_cut_off_too() {
     for _ in 0..EVENTS {
         publisher.answer().await.unwrap();
     }
-    // More than the connection holds: it always has something to tell.
+    // More than the connection buffers, so the follower always has something to send.
     let mut follower = Follower::open(&rig, "?after=0", None).await;
     rig.log.put_account("ann", Some("another password"), true, (None, None));
     let mut told = 0;
