@@ -1,6 +1,6 @@
-//! Reaching a cluster: through a member's own folder, or over the network, as the command line or a profile says.
+//! Connects to a cluster, through a member's own folder or over the network, as given by the command line or a profile.
 //!
-//! While the node of a folder is down, the other members that it knew answer in its place, and a remark says which.
+//! If the folder's node is down, the command falls back to the other members that the node knew, and reports which one responded.
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
@@ -25,7 +25,7 @@ use crate::system_user::system_user;
 /// How the cluster is reached.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Way {
-    /// `--url` and what belongs to it.
+    /// `--url` and its related options.
     Urls,
     NodeFile(PathBuf),
     Profile {
@@ -42,21 +42,21 @@ struct Surroundings {
     system: Search,
 }
 
-/// Which nodes a command is for.
+/// Which nodes may respond to a command.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Meant {
-    /// Any of them answers for the cluster.
+    /// Any node can respond for the cluster.
     Cluster,
-    /// The answer of another would be wrong.
+    /// A response from another node would be wrong.
     ThisNode,
 }
 
-/// Everything that a client is made of.
+/// Everything needed to build a client.
 pub(crate) struct Access {
     endpoints: Endpoints,
     tls: ClientConfig,
     login: Login,
-    /// How it is called: `profile prod`.
+    /// A display name such as `profile prod`.
     pub(crate) name: Option<String>,
 }
 
@@ -65,7 +65,7 @@ pub(crate) fn connect(arguments: &ConnectionArguments) -> Result<Client> {
     access(arguments)?.client()
 }
 
-/// The same, for a command about the one node whose folder is here, also while it is down.
+/// Like [`connect`], for a command about the local node. Never falls back to another node.
 pub(crate) fn connect_to_this_node(arguments: &ConnectionArguments) -> Result<Client> {
     access_for(arguments, Meant::ThisNode)?.client()
 }
@@ -94,7 +94,7 @@ impl Access {
         Client::through(&endpoints, self.tls.clone(), self.login.clone()).map_err(|error| coded(USAGE, error))
     }
 
-    /// With this API token instead.
+    /// Uses this API token instead of the current login.
     pub(crate) fn with_token(self, token: Zeroizing<String>) -> Self {
         Self { login: Login::Token(token), ..self }
     }
@@ -105,7 +105,7 @@ impl Access {
         Ok(Client::through(&endpoints, self.tls.clone(), self.login.clone())?)
     }
 
-    /// Remembers nodes to go on with; whether one was new.
+    /// Adds fallback nodes. Returns whether any of them was new.
     pub(crate) fn also(&mut self, urls: &[&str]) -> bool {
         let mut is_new = false;
         for url in urls {
@@ -114,13 +114,13 @@ impl Access {
         is_new
     }
 
-    /// Whether other nodes than the one that is named take this login: a member's own token is good for that member only.
+    /// Whether other nodes accept this login too. A member's own token is valid only on that member.
     pub(crate) fn is_good_everywhere(&self) -> bool {
         !matches!(self.login, Login::Local(_) | Login::Folder { .. })
     }
 }
 
-/// The way that a command with these arguments goes here.
+/// Determines how a command with these arguments connects.
 pub(crate) fn way(arguments: &ConnectionArguments) -> Result<Way> {
     let default_profile = || match usual_file() {
         Some(file) => Ok(Profiles::load(&file)?.default),
@@ -135,15 +135,14 @@ pub(crate) fn way(arguments: &ConnectionArguments) -> Result<Way> {
     choose(arguments, surroundings, default_profile)?.ok_or_else(|| match closed {
         Some(file) => node_files::closed(&file),
         None => {
-            let text = "no node file here, nor in /etc/flotilla and /var/lib/flotilla: name a member's with --config, a node with --url, \
-                        --ca and --user, --token-file or --client-cert, or a profile with --profile";
+            let text = "no node file here, in /etc/flotilla or in /var/lib/flotilla: give a node file with --config, a node with --url, --ca and --user, --token-file or --client-cert, or a profile with --profile";
             coded(USAGE, text)
         }
     })
 }
 
-/// The command line before the environment, what is near before what is far. Profiles are read only when it comes to them: a file that
-/// is wrong must not hinder what does not need it.
+/// The command line takes precedence over the environment, and local files over system-wide ones. Profiles are read only when needed, so
+/// that a broken profile file does not affect commands that do not use it.
 fn choose(
     arguments: &ConnectionArguments,
     here: Surroundings,
@@ -170,7 +169,7 @@ fn by_node_file(file: &Path, meant: Meant) -> Result<Access> {
     let config = NodeConfig::load(file).map_err(|error| coded(USAGE, error))?;
     node_files::require_readable(&LocalToken::path(&config.node.data_dir))?;
     let token = LocalToken::load(&config.node.data_dir)?;
-    // The node by its key; what stands before it, by the CAs that the node trusts.
+    // Trust the node by its key, and any proxy in front of it by the CAs that the node trusts.
     let store = Store::open(config.node.data_dir.join("pki"))?;
     let tls = own_node_client_config(&store, &store.load_trust()?)?;
     let mut endpoints = Endpoints::new([&config.admin.url]).for_user(Some(system_user()));
@@ -195,13 +194,13 @@ fn by_node_file(file: &Path, meant: Meant) -> Result<Access> {
 }
 
 fn say_who_answers(meant: &str, other: &str) {
-    remark(&format!("{meant} does not answer; this is the answer of {other}"));
+    remark(&format!("{meant} is not responding; this response is from {other}"));
 }
 
-/// Where the node of this host listens: it answers also when no name server does.
+/// The address on which the local node listens, so that it can be reached without DNS.
 fn own_address(url: &str, listen: SocketAddr) -> Option<(String, IpAddr)> {
     let url = reqwest::Url::parse(url).ok()?;
-    // Another port is that of a proxy before the node.
+    // A different port belongs to a proxy in front of the node.
     let host = url.domain().filter(|_| url.port_or_known_default() == Some(listen.port()))?;
     let address = if listen.ip().is_unspecified() { Ipv4Addr::LOCALHOST.into() } else { listen.ip() };
     Some((host.to_owned(), address))
@@ -253,7 +252,7 @@ pub(crate) fn access_of(name: &str, profile: &Profile) -> Result<Access> {
     Ok(Access { endpoints: Endpoints::new(&profile.urls).named(&name), tls, login, name: Some(name) })
 }
 
-/// That the URLs are some, and the file has CAs; nobody is asked.
+/// Checks offline that the URLs are valid and that the file contains CAs.
 pub(crate) fn check_nodes(urls: &[String], ca_file: &Path) -> Result<()> {
     let made = Client::through(&Endpoints::new(urls), trusting(ca_file)?, Login::None);
     made.map(drop).map_err(|error| coded(USAGE, error))
@@ -263,12 +262,12 @@ fn asked_password() -> Result<Zeroizing<String>> {
     Ok(read_line("the administrator's password")?.into())
 }
 
-/// Trusts the CAs of this file and nobody else.
+/// Trusts only the CAs in this file.
 fn trusting(file: &Path) -> Result<ClientConfig> {
     Ok(trusting_client_config(&trust_of(file)?)?)
 }
 
-/// The same, and shows a certificate.
+/// Like [`trusting`], and presents a client certificate.
 fn showing(authority: &Path, certificate: &Path, key: &Path) -> Result<ClientConfig> {
     let chain = std::fs::read(certificate).with_context(|| format!("cannot read {}", certificate.display()))?;
     let made = shown_client_config(&trust_of(authority)?, &chain, &read_secret(key)?);
@@ -286,7 +285,7 @@ fn trust_of(file: &Path) -> Result<TrustStore> {
 mod tests {
     use super::*;
 
-    /// Everything at once; each case takes away what would come before it.
+    /// Sets every source; each test case removes those with higher precedence.
     fn everything() -> (ConnectionArguments, Surroundings) {
         let arguments = ConnectionArguments {
             config: Some("given.toml".into()),
@@ -303,7 +302,7 @@ mod tests {
     }
 
     #[test]
-    fn the_own_node_is_known_without_a_name_server() {
+    fn the_local_node_is_reached_without_dns() {
         let own = |url, listen: &str| own_address(url, listen.parse().unwrap()).map(|(_, address)| address.to_string());
         for (url, listen, expected) in [
             ("https://ft1.example.org:8444", "0.0.0.0:8444", Some("127.0.0.1")),
@@ -317,7 +316,7 @@ mod tests {
     }
 
     #[test]
-    fn the_command_line_goes_before_the_environment_and_near_before_far() {
+    fn the_command_line_overrides_the_environment_and_local_overrides_system() {
         type Change = fn(&mut ConnectionArguments, &mut Surroundings);
         type Default = fn() -> Result<Option<String>>;
         let profile = |name: &str, by| Some(Way::Profile { name: name.to_owned(), by });

@@ -1,11 +1,12 @@
-//! Room for open files.
+//! Raises the limit on open files.
 
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
-/// As in the unit file for systemd. Not more, since the programs that routes run inherit it, and some close all that there may be.
+/// Matches the systemd unit file. It is no higher because programs run by routes inherit it, and some of them close every possible
+/// descriptor.
 const WANTED: u64 = 65_536;
 
-/// Takes as many descriptors as are wanted and allowed: a shell begins with 1024, which many connections and a long log use up.
+/// Raises the limit as far as wanted and allowed. A shell starts with 1024, which many connections and a long log exhaust.
 pub(crate) fn raise_limit() {
     let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
     let wanted = maximum.map_or(WANTED, |maximum| maximum.min(WANTED));
@@ -13,7 +14,7 @@ pub(crate) fn raise_limit() {
         return;
     }
     if let Err(error) = setrlimit(Resource::Nofile, Rlimit { current: Some(wanted), maximum }) {
-        tracing::warn!(%error, ?current, "the limit of open files stays as it is");
+        tracing::warn!(%error, ?current, "cannot raise the limit on open files");
     }
 }
 
@@ -22,7 +23,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_low_limit_is_raised_and_a_high_one_stays() {
+    fn a_low_limit_is_raised_and_a_high_one_is_kept() {
         let allowed = getrlimit(Resource::Nofile).maximum;
         let wanted = allowed.map_or(WANTED, |allowed| allowed.min(WANTED));
         for (before, after) in [(wanted / 2, wanted), (wanted, wanted)] {

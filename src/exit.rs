@@ -16,11 +16,11 @@ pub(crate) const REMOVED: u8 = 71;
 /// The meaning of each exit code. If a command uses a code more specifically, its own help explains that.
 pub(crate) const CODES: [(u8, &str); 6] = [
     (0, "Done"),
-    (CHECK_FAILED, "The command failed or was refused, or a check says no"),
-    (USAGE, "The configuration, the command line or the data of the node are wrong: starting again does not help"),
+    (CHECK_FAILED, "The command failed or was refused, or a check did not pass"),
+    (USAGE, "The configuration, the command line or the node's data is invalid: restarting does not help"),
     (UNAVAILABLE, "The cluster could not be reached or has no quorum; nothing was changed"),
-    (FATAL, "A part of the node that it cannot do without has failed; the cluster takes over"),
-    (REMOVED, "The node was removed from the cluster: to start it again is of no use"),
+    (FATAL, "An essential component of the node has failed; the cluster takes over"),
+    (REMOVED, "The node was removed from the cluster: restarting does not help"),
 ];
 
 /// An error with an exit code of its own.
@@ -48,7 +48,7 @@ pub(crate) fn code_of(error: &anyhow::Error) -> u8 {
     error.downcast_ref::<Coded>().map_or(CHECK_FAILED, |coded| coded.code)
 }
 
-/// The table of them, for help.
+/// The table of exit codes for the help text.
 pub(crate) fn listed() -> String {
     let lines = CODES.iter().map(|(code, meaning)| format!("\n  {code:<4}{meaning}"));
     format!("Exit codes:{}", lines.collect::<String>())
@@ -63,10 +63,10 @@ pub(crate) fn in_full(error: &anyhow::Error) -> String {
     })
 }
 
-/// Says what went wrong, on standard error.
+/// Prints the error, if any, to standard error and returns the exit code.
 pub(crate) fn report(result: Result<()>) -> ExitCode {
     let Err(error) = result else { return ExitCode::SUCCESS };
-    // The code says it, too, where nobody reads.
+    // If nobody reads the message, the exit code still reports the failure.
     let text = format!("flotilla: {}\n", in_full(&error));
     let text = if journal::reads_standard_error() { journal::with_priority(&text, journal::ERROR) } else { text };
     let _ = std::io::stderr().write_all(text.as_bytes());
@@ -80,7 +80,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_part_is_said_once() {
+    fn each_cause_is_printed_once() {
         let read = DataDirError::Read { path: "identity.json".into(), source: std::io::Error::other("no such file") };
         let error = anyhow::Error::from(read).context("the node does not start");
         assert_eq!(in_full(&error), "the node does not start: \"identity.json\" cannot be read: no such file");

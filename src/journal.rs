@@ -1,4 +1,5 @@
-//! Lines for systemd's journal begin with their priority, `<4>`, as `sd-daemon(3)` has it. Anywhere else that would be noise.
+//! Prefixes lines for systemd's journal with their priority, such as `<4>`, as `sd-daemon(3)` specifies. Elsewhere the prefix would be
+//! noise.
 
 use std::env;
 use std::fmt;
@@ -12,18 +13,18 @@ use tracing_subscriber::registry::LookupSpan;
 
 pub(crate) const ERROR: u8 = 3;
 
-/// Whether the journal reads standard error: `JOURNAL_STREAM` names the device and inode of what systemd has connected.
+/// Whether standard error goes to the journal. `JOURNAL_STREAM` holds the device and inode of the stream that systemd connected.
 pub(crate) fn reads_standard_error() -> bool {
     let Ok(named) = env::var("JOURNAL_STREAM") else { return false };
     fstat(stderr()).is_ok_and(|file| named == format!("{}:{}", file.st_dev, file.st_ino))
 }
 
-/// Each line with its priority: the journal takes them one by one.
+/// Prefixes every line, because the journal reads lines individually.
 pub(crate) fn with_priority(text: &str, priority: u8) -> String {
     text.lines().map(|line| format!("<{priority}>{line}\n")).collect()
 }
 
-/// Writes events as `format` does, and their priority if the journal reads them.
+/// Writes events as `format` does, adding their priority if they go to the journal.
 pub(crate) struct Prioritised<F> {
     pub(crate) format: F,
     pub(crate) is_for_journal: bool,
@@ -45,7 +46,7 @@ where
     }
 }
 
-/// As syslog(3) numbers them.
+/// The priority number defined by syslog(3).
 fn priority(level: Level) -> u8 {
     match level {
         Level::ERROR => ERROR,

@@ -1,4 +1,4 @@
-//! Logs: structured, to standard error; the last lines are kept in memory, for who asks any node for them.
+//! Structured logging to standard error. The most recent lines are also kept in memory, so they can be fetched through any node.
 
 use std::io::IsTerminal;
 
@@ -11,11 +11,11 @@ use tracing_subscriber::{EnvFilter, Layer, fmt};
 
 use crate::journal::{self, Prioritised};
 
-/// Libraries that log every step; our own parts log what matters of it. openraft's interface takes each call during an ordered stop for an
-/// error. A filter that names these libraries wins.
+/// Silences libraries that log every step; our own code logs what matters. openraft's API logs each call during a clean shutdown as an
+/// error. A user's filter that names these libraries takes precedence.
 const QUIET: &str = "openraft=error,openraft::raft::raft_inner=off,actix_server=warn,russh=error";
 
-/// Sends logs of `level` (a level, or a filter such as `info,flotilla_mesh=debug`) to standard error, and gives the log of the process.
+/// Sends logs of `level` (a level, or a filter such as `info,flotilla_mesh=debug`) to standard error, and returns the in-memory log.
 pub(crate) fn start(format: LogFormat, level: &str) -> Result<ProcessLog> {
     let filter = format!("{QUIET},{level}");
     let filter = EnvFilter::try_new(filter).with_context(|| format!("log.level {level:?} is not a log filter"))?;

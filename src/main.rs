@@ -1,4 +1,4 @@
-//! The process: command line, logging, signals. How anything works inside is in the crates below.
+//! The process: command line, logging, signals. Everything else is implemented in the library crates.
 //!
 //! | file | subject |
 //! |---|---|

@@ -1,9 +1,8 @@
-//! Copies of memory at the processor's speed.
+//! Works around slow memory copies on AMD processors.
 //!
-//! AMD's processors since Zen 3 say that `rep movsb` copies fast, and the C library copies what is larger than some kilobytes
-//! with it. Where source and destination lie a few bytes apart in their pages, as a record of TLS and its plain text do, it is
-//! twenty times slower than a loop (glibc's bug 30994, mended in later releases). From which size on the library uses it is
-//! read from the environment when a process starts, and at no other time.
+//! AMD processors since Zen 3 advertise a fast `rep movsb`, so the C library uses it for copies larger than a few kilobytes. When the page
+//! offsets of source and destination differ by a few bytes, as they do for a TLS record and its plain text, it is twenty times slower than
+//! a loop (glibc bug 30994, fixed in later releases). The library reads the size threshold from the environment only at process start.
 
 use std::env;
 use std::ffi::{OsStr, OsString};
@@ -13,20 +12,20 @@ use std::time::{Duration, Instant};
 use crate::restart;
 
 const TUNABLES: &str = "GLIBC_TUNABLES";
-/// Set for the second start. A program with capabilities of its own gets no tunables: it would start again for ever.
+/// Set for the re-executed process. A program with file capabilities gets no tunables, and would otherwise restart forever.
 const STARTED_AGAIN: &str = "FLOTILLA_STARTED_AGAIN";
 const THRESHOLD: &str = "glibc.cpu.x86_rep_movsb_threshold";
-/// Larger than anything that is copied at once.
+/// Larger than any single copy.
 const NEVER_BYTES: u64 = 1 << 30;
 
 const PAGE_BYTES: usize = 4096;
 const COPIED_BYTES: usize = 4 * PAGE_BYTES;
-/// The fastest of them counts: others may have been interrupted.
+/// The fastest try counts, since the others may have been interrupted.
 const TRIES: usize = 8;
 const TIMES_SLOWER: u32 = 4;
 
-/// Starts this program again in this process, with another setting of the C library, if copies of memory are slow. Returns if
-/// they are not, if the setting is made already, and if that cannot be.
+/// Re-executes this program with a different C library tunable if memory copies are slow. Returns if they are fast, if the tunable is
+/// already set, or if the restart fails.
 pub(crate) fn speed_up() {
     if env::var_os(STARTED_AGAIN).is_some() {
         return;
@@ -42,7 +41,7 @@ pub(crate) fn speed_up() {
     });
 }
 
-/// The tunables with the threshold; nothing if they name it already.
+/// The tunables with the threshold added, or `None` if they already set it.
 fn with_threshold(present: Option<&OsStr>) -> Option<OsString> {
     let mut tunables = present.filter(|text| !text.is_empty()).map(OsStr::to_owned).unwrap_or_default();
     if tunables.to_string_lossy().contains(THRESHOLD) {
@@ -75,7 +74,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn other_tunables_stay_and_an_own_threshold_is_respected() {
+    fn other_tunables_are_kept_and_an_explicit_threshold_is_respected() {
         let ours = format!("{THRESHOLD}={NEVER_BYTES}");
         for (present, expected) in [
             (None, Some(ours.clone())),

@@ -1,4 +1,4 @@
-//! The node file of this host: where commands look for it, and what they say to a user who may not read it.
+//! Locates this host's node file, and explains what to do if the user may not read it.
 
 use std::fs::File;
 use std::io::ErrorKind;
@@ -8,16 +8,16 @@ use std::path::{Path, PathBuf};
 use crate::exit::{USAGE, coded};
 use crate::system_user::name_of;
 
-/// In the current folder, or in the one that `init` makes there.
+/// In the current folder, or in the one that `init` creates there.
 const NEAR: [&str; 2] = ["flotilla.toml", "flotilla/flotilla.toml"];
-/// Where packages and the manual put it.
+/// The locations used by packages and the manual.
 const OF_SYSTEM: [&str; 2] = ["/etc/flotilla/flotilla.toml", "/var/lib/flotilla/flotilla.toml"];
 
 /// The result of searching a list of paths for the node file.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct Search {
     pub(crate) file: Option<PathBuf>,
-    /// The first place into which this user may not look.
+    /// The first location that this user may not access.
     pub(crate) closed: Option<PathBuf>,
 }
 
@@ -54,12 +54,11 @@ pub(crate) fn node_file() -> anyhow::Result<PathBuf> {
 }
 
 fn missing() -> anyhow::Error {
-    let text = "no node file here, nor in /etc/flotilla and /var/lib/flotilla: name it with --config, or make one with 'flotilla init' or \
-                'flotilla join'";
+    let text = "no node file here, in /etc/flotilla or in /var/lib/flotilla: give one with --config, or create one with 'flotilla init' or 'flotilla join'";
     coded(USAGE, text)
 }
 
-/// Refuses a file that is there and that this user may not read, with a command that works.
+/// Fails if the file exists but this user may not read it. The error suggests a command that works.
 pub(crate) fn require_readable(file: &Path) -> anyhow::Result<()> {
     match File::open(file) {
         Err(error) if error.kind() == ErrorKind::PermissionDenied => Err(closed(file)),
@@ -68,7 +67,7 @@ pub(crate) fn require_readable(file: &Path) -> anyhow::Result<()> {
     }
 }
 
-/// For a file of another user.
+/// The error for a file that belongs to another user.
 pub(crate) fn closed(file: &Path) -> anyhow::Error {
     let owner = file.ancestors().find_map(|path| path.metadata().ok()).map_or(0, |found| found.uid());
     let owner = name_of(owner);
@@ -102,7 +101,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_nearest_file_is_taken() {
+    fn the_nearest_file_is_used() {
         let dir = tempfile::tempdir().unwrap();
         let places = ["a", "b/c", "d"].map(|name| dir.path().join(name));
         assert_eq!(look(&places), Search::default());

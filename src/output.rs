@@ -7,7 +7,7 @@ use serde::Serialize;
 
 pub(crate) use crate::table::table;
 
-/// How the answer is wanted.
+/// The output format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Format {
     Text,
@@ -20,12 +20,12 @@ impl Format {
     }
 }
 
-/// Prints text; a reader that has gone away is no error.
+/// Prints text. A closed pipe is not an error.
 pub(crate) fn print(text: &str) -> Result<()> {
     print_while_read(text).map(drop)
 }
 
-/// The same for one who goes on printing: whether the reader is still there.
+/// Like [`print`], for callers that keep printing. Returns whether the reader is still there.
 pub(crate) fn print_while_read(text: &str) -> Result<bool> {
     let mut out = io::stdout().lock();
     match out.write_all(text.as_bytes()).and_then(|()| out.flush()) {
@@ -34,12 +34,12 @@ pub(crate) fn print_while_read(text: &str) -> Result<bool> {
     }
 }
 
-/// Says something beside the answer, on standard error. Nobody may be there to hear it: then it is not said.
+/// Prints a side note to standard error, ignoring write errors.
 pub(crate) fn remark(text: &str) {
     let _ = writeln!(io::stderr(), "flotilla: {}", printable(text));
 }
 
-/// Prints the JSON of `value`, or the text that `text` makes of it.
+/// Prints `value` as JSON, or as formatted by `text`.
 pub(crate) fn answer<T: Serialize>(format: Format, value: &T, text: impl FnOnce(&T) -> String) -> Result<()> {
     match format {
         Format::Json => print(&format!("{}\n", serde_json::to_string_pretty(value)?)),
@@ -63,7 +63,7 @@ pub(crate) fn printable(text: &str) -> String {
     shown
 }
 
-/// `-` for nothing.
+/// Formats `None` as `-`.
 pub(crate) fn or_dash(value: Option<impl ToString>) -> String {
     value.map_or_else(|| "-".to_owned(), |value| value.to_string())
 }
@@ -73,7 +73,7 @@ pub(crate) fn list(values: &[impl ToString]) -> String {
     values.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ")
 }
 
-/// `12.3 MB`, in powers of 1000 as transfer rates are given.
+/// `12.3 MB`, in powers of 1000 as is usual for transfer rates.
 pub(crate) fn bytes(count: u64) -> String {
     const UNITS: [&str; 5] = ["kB", "MB", "GB", "TB", "PB"];
     if count < 1000 {
@@ -93,12 +93,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn terminals_are_not_steered() {
+    fn control_characters_are_escaped() {
         assert_eq!(printable("a\u{1b}[31m\u{9b}2J\tb\nä ─"), "a\\u{1b}[31m\\u{9b}2J\\tb\nä ─");
     }
 
     #[test]
-    fn byte_counts() {
+    fn byte_counts_are_human_readable() {
         for (count, text) in [(0, "0 B"), (999, "999 B"), (1000, "1.0 kB"), (5_368_709_120, "5.4 GB")] {
             assert_eq!(bytes(count), text);
         }

@@ -11,22 +11,22 @@ use tokio::task::{JoinError, JoinHandle};
 use crate::output::bytes;
 
 const LOOK_EVERY: Duration = Duration::from_millis(200);
-/// Where there is no terminal: a night's log stays short.
+/// The reporting interval without a terminal, long enough to keep an overnight log short.
 const TELL_EVERY: Duration = Duration::from_secs(30);
 
-/// A line that says what is being done now, and how long all of it has taken.
+/// A line that shows the current activity and the total elapsed time.
 pub(crate) struct Progress {
     bar: ProgressBar,
     has_lines: bool,
 }
 
 impl Progress {
-    /// Lines where there is no terminal: each new one tells something.
+    /// Without a terminal, prints each message as a line. Use this when every message is informative.
     pub(crate) fn new() -> Self {
         Self::made(!std::io::stderr().is_terminal())
     }
 
-    /// Nothing where there is no terminal: what is said is a number that rises.
+    /// Prints nothing without a terminal. Use this when the messages are just a rising count.
     pub(crate) fn on_terminal() -> Self {
         Self::made(false)
     }
@@ -55,13 +55,13 @@ impl Progress {
 }
 
 impl Drop for Progress {
-    /// Also when the work failed: what comes next begins in an empty line.
+    /// Clears the line even if the work failed, so that the next output starts on an empty line.
     fn drop(&mut self) {
         self.finish();
     }
 }
 
-/// Waits for `work` and tells how far it is; `total_bytes` is 0 while that is not known. What has `verb` of it.
+/// Waits for `work` and reports its progress, using `verb` for the bytes done. `total_bytes` is 0 while the total is unknown.
 pub(crate) async fn metered<T>(
     verb: &str,
     meter: &Meter,
@@ -70,7 +70,7 @@ pub(crate) async fn metered<T>(
 ) -> Result<T, JoinError> {
     let progress = Progress::new();
     let mut looks = tokio::time::interval(if progress.has_lines { TELL_EVERY } else { LOOK_EVERY });
-    // The first one comes at once.
+    // The first tick completes immediately.
     looks.tick().await;
     loop {
         tokio::select! {

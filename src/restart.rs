@@ -1,11 +1,11 @@
-//! Starts this program again, in this process and with the same arguments.
+//! Re-executes this program in the same process, with the same arguments.
 
 use std::env;
 use std::io;
 use std::os::unix::process::CommandExt;
 use std::process::Command;
 
-/// Returns only if it has failed. Files and locks of this process are let go of.
+/// Returns only on failure. On success, this process's files and locks are released.
 pub(crate) fn again(change: impl FnOnce(&mut Command)) -> io::Error {
     let program = match env::current_exe() {
         Ok(program) => program,

@@ -1,4 +1,4 @@
-//! Files and standard input that people have written: read within a bound, whatever editor saved them.
+//! Reads user-written text from files or standard input, with a size limit and in any encoding that editors commonly save.
 
 use std::fs::File;
 use std::io::Read;
@@ -10,7 +10,8 @@ use zeroize::Zeroizing;
 
 use crate::exit::{USAGE, coded};
 
-/// The text of a file; `-` is standard input. A longer one is refused: its beginning could well be read as if it were all.
+/// Reads a text file; `-` is standard input. An oversized file is refused rather than truncated, since its beginning might parse as a
+/// complete file.
 pub(crate) fn read_text(file: &Path, length_max_bytes: u64) -> Result<Zeroizing<String>> {
     let name = file.display();
     let bytes = if file == Path::new("-") {

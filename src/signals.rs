@@ -7,12 +7,12 @@ use tokio::signal::unix::{Signal, SignalKind, signal};
 pub(crate) struct Signals {
     interrupted: Signal,
     terminated: Signal,
-    /// None: whoever started the command wants it to outlive the terminal, as `nohup` does.
+    /// `None` if the command is meant to outlive its terminal, as under `nohup`.
     hung_up: Option<Signal>,
 }
 
 impl Signals {
-    /// From here on the signals no longer end the process by themselves.
+    /// Installs the handlers. From then on, the signals no longer terminate the process.
     pub(crate) fn new() -> Result<Self> {
         let hung_up = if is_hang_up_ignored() { None } else { Some(signal(SignalKind::hangup())) };
         Ok(Self {
@@ -22,7 +22,7 @@ impl Signals {
         })
     }
 
-    /// Returns at the next one.
+    /// Waits for the next signal.
     pub(crate) async fn any(&mut self) {
         let hung_up = async {
             match &mut self.hung_up {

@@ -1,4 +1,4 @@
-//! Lines on standard input: passwords, tokens, keys, a yes. On a terminal they are asked for; what is secret is not shown.
+//! Reads passwords, tokens, keys and confirmations from standard input. On a terminal it prompts for them and hides secrets.
 
 use std::io::{self, BufRead, IsTerminal, Read, Write};
 
@@ -27,16 +27,16 @@ pub(crate) fn read_line(what: &str) -> Result<String> {
         let text = Zeroizing::new(text::decode(&line).map_err(|error| coded(USAGE, format!("{}: {error}", cannot())))?);
         text.lines().next().unwrap_or_default().to_owned()
     };
-    ensure!(!text.is_empty(), "{what} is expected on standard input");
+    ensure!(!text.is_empty(), "expected {what} on standard input");
     Ok(text)
 }
 
-/// A password that somebody chooses for an account or administrator. On a terminal they type it twice, as they cannot see it.
+/// Reads a new password for an account or administrator. On a terminal it must be typed twice, since it is hidden.
 pub(crate) fn read_new_password(name: &str) -> Result<String> {
     let password = read_line("the password")?;
     text::new_secret(password.as_bytes()).map_err(|error| coded(USAGE, format!("the password: {error}")))?;
     if io::stdin().is_terminal() {
-        ensure!(read_line("the password again")? == password, "these are two passwords: nothing was changed");
+        ensure!(read_line("the password again")? == password, "the passwords do not match: nothing was changed");
     }
     if let Some(why) = weakness(&password, name) {
         remark(&format!("the password is easy to guess: {why}"));
@@ -47,16 +47,16 @@ pub(crate) fn read_new_password(name: &str) -> Result<String> {
 fn weakness(password: &str, name: &str) -> Option<&'static str> {
     const LENGTH_GOOD: usize = 10;
     if password.eq_ignore_ascii_case(name) {
-        return Some("it is the name that it belongs to");
+        return Some("it is the same as the name");
     }
     (password.chars().count() < LENGTH_GOOD).then_some("it has fewer than 10 characters")
 }
 
-/// Up to the end of a line and no further: another secret may follow.
+/// Reads exactly one line, because another secret may follow.
 fn next_line(input: &mut impl BufRead) -> io::Result<Vec<u8>> {
     let mut line = Vec::new();
     input.read_until(b'\n', &mut line)?;
-    // In UTF-16 of Windows a line end has a second byte.
+    // In Windows' UTF-16, a line break has a second byte.
     let is_utf16 = matches!(line[..], [0xff, 0xfe, ..] | [1..=255, 0, 1..=255, 0, ..]);
     if is_utf16 && line.ends_with(b"\n") && line.len() % 2 == 1 {
         input.take(1).read_to_end(&mut line)?;
@@ -64,16 +64,16 @@ fn next_line(input: &mut impl BufRead) -> io::Result<Vec<u8>> {
     Ok(line)
 }
 
-/// Goes on only if somebody at a terminal says yes.
+/// Succeeds only if the user confirms at a terminal.
 #[expect(clippy::print_stderr, reason = "a question to a person at a terminal")]
 pub(crate) fn confirm(question: &str) -> Result<()> {
     if !io::stdin().is_terminal() {
-        return Err(coded(USAGE, format!("{question} There is no terminal to answer on: add --yes")));
+        return Err(coded(USAGE, format!("{question} There is no terminal to confirm on: add --yes")));
     }
     eprint!("{question} [y/N] ");
     let mut line = String::new();
     io::stdin().read_line(&mut line).context("cannot read the answer")?;
-    ensure!(matches!(line.trim(), "y" | "Y" | "yes"), "nothing is changed");
+    ensure!(matches!(line.trim(), "y" | "Y" | "yes"), "nothing was changed");
     Ok(())
 }
 
@@ -81,7 +81,7 @@ fn ask(what: &str) -> io::Result<String> {
     let mut input = io::stdin().lock();
     let usual = tcgetattr(&input)?;
     let mut unseen = usual.clone();
-    // Ctrl-C comes as a key, too: the signal would end the process before the terminal is as it was.
+    // Read Ctrl-C as a key, because the signal would end the process before the terminal is restored.
     unseen.local_modes.remove(LocalModes::ECHO | LocalModes::ICANON | LocalModes::ISIG);
     tcsetattr(&input, OptionalActions::Now, &unseen)?;
     // Input is read even if the prompt cannot be written.
@@ -106,7 +106,7 @@ fn line_of(keys: impl Iterator<Item = io::Result<u8>>) -> io::Result<Option<Stri
             b'\n' | b'\r' | CTRL_D => break,
             CTRL_C => return Ok(None),
             CTRL_U => line.clear(),
-            // A character has one byte that does not go on with another.
+            // Remove UTF-8 continuation bytes up to and including the character's first byte.
             BACKSPACE | DELETE => while line.pop().is_some_and(|byte| byte & 0xc0 == 0x80) {},
             byte => line.push(byte),
         }
@@ -120,7 +120,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn lines_are_taken_one_by_one_in_each_encoding() {
+    fn lines_are_read_one_at_a_time_in_each_encoding() {
         let utf16: Vec<u8> = "\u{feff}first\r\nsecond\n".encode_utf16().flat_map(u16::to_le_bytes).collect();
         for input in [b"first\r\nsecond\n".to_vec(), b"first\nsecond".to_vec(), "\u{feff}first\nsecond".into(), utf16] {
             let mut rest = &input[..];
@@ -132,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn keys_make_a_line() {
+    fn keystrokes_are_assembled_into_a_line() {
         for (keys, line) in [
             ("secret\nmore", Some("secret")),
             ("wrong\u{15}right\r", Some("right")),

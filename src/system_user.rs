@@ -1,4 +1,4 @@
-//! Users of this host's system, by name.
+//! Looks up the names of operating-system users.
 
 /// The name of the user who runs this command; with `sudo`, the user who typed it.
 pub(crate) fn system_user() -> String {
@@ -7,7 +7,7 @@ pub(crate) fn system_user() -> String {
     by_other.next().unwrap_or_else(|| name_of(rustix::process::getuid().as_raw()))
 }
 
-/// The name of a user id, or the id where the system's own list has no name for it.
+/// The name for a user id, or the id itself if the system's user list has no entry for it.
 pub(crate) fn name_of(id: u32) -> String {
     let users = std::fs::read_to_string("/etc/passwd").unwrap_or_default();
     name_in(&users, id).unwrap_or_else(|| id.to_string())

@@ -1,17 +1,17 @@
-//! Tables for people: one line a row on every terminal. What does not fit is shortened, and `--wide` shows all of it.
+//! Tables with one line per row on any terminal. Cells that do not fit are shortened, unless `--wide` is given.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use comfy_table::{ContentArrangement, Table, TableComponent, presets};
 
-/// Two blanks and a gap beside each column.
+/// The overhead per column: two spaces and a separator.
 const BESIDE_COLUMN: usize = 3;
-/// Below this a column says nothing.
+/// A narrower column would be unreadable.
 const COLUMN_MIN: usize = 8;
 
 static IS_WIDE: AtomicBool = AtomicBool::new(false);
 
-/// From now on nothing is shortened.
+/// Turns off shortening for all later tables.
 pub(crate) fn show_all() {
     IS_WIDE.store(true, Ordering::Relaxed);
 }
@@ -23,7 +23,7 @@ pub(crate) fn table<const COLUMNS: usize>(
 ) -> String {
     let mut table = Table::new();
     table.load_preset(presets::UTF8_HORIZONTAL_ONLY).set_content_arrangement(ContentArrangement::Disabled);
-    // A line between rows doubles the height and tells nothing.
+    // Lines between rows double the height and add no information.
     table.remove_style(TableComponent::HorizontalLines).remove_style(TableComponent::MiddleIntersections);
     table.set_header(header);
     let mut rows: Vec<[String; COLUMNS]> = rows.into_iter().collect();
@@ -31,10 +31,10 @@ pub(crate) fn table<const COLUMNS: usize>(
     let is_shortened = terminal.is_some_and(|width| fit(&header, &mut rows, width));
     table.add_rows(rows);
     let text = table.to_string();
-    if is_shortened { text + "\n… was shortened to fit: --wide shows all" } else { text }
+    if is_shortened { text + "\n… shortened to fit: --wide shows everything" } else { text }
 }
 
-/// Shortens cells until the table has this width; whether any was too long.
+/// Shortens cells until the table fits `width`. Returns whether any cell was shortened.
 fn fit<const COLUMNS: usize>(header: &[&str; COLUMNS], rows: &mut [[String; COLUMNS]], width: usize) -> bool {
     let length = |text: &str| text.chars().count();
     let mut widths: [usize; COLUMNS] = std::array::from_fn(|column| {
@@ -42,7 +42,7 @@ fn fit<const COLUMNS: usize>(header: &[&str; COLUMNS], rows: &mut [[String; COLU
     });
     let available = width.saturating_sub(BESIDE_COLUMN * COLUMNS + 1);
     while widths.iter().sum::<usize>() > available {
-        // The widest one has most to spare.
+        // The widest column has the most to spare.
         let Some(widest) = widths.iter_mut().max().filter(|widest| **widest > COLUMN_MIN) else { break };
         *widest -= 1;
     }

@@ -1,7 +1,7 @@
-//! `--watch`: the same answer again and again, until Ctrl-C.
+//! `--watch`: repeats a command's output until Ctrl-C.
 //!
-//! On a terminal it is drawn anew in place; elsewhere each follows the one before, with `--json` as a line each. What fails
-//! for a time, a node that died or has no quorum, is told of and asked again; a refusal ends it.
+//! On a terminal the output is redrawn in place. Elsewhere it is appended, one line per refresh with `--json`. Temporary failures, such as
+//! a dead node or a lost quorum, are reported and retried. A refusal ends the command.
 
 use std::io::IsTerminal;
 use std::time::Duration;
@@ -18,14 +18,14 @@ use crate::exit::{UNAVAILABLE, code_of};
 use crate::output::{Format, answer, print_while_read, printable, remark};
 use crate::signals::Signals;
 
-/// To the first column of the first line; lines that are too long end at the margin.
+/// Moves the cursor to the top left and turns off line wrapping.
 const BEGIN: &str = "\x1b[H\x1b[?7l";
 const END_OF_LINE: &str = "\x1b[K\r\n";
 /// Erases the rest of the previous frame and turns line wrapping back on.
 const END: &str = "\x1b[J\x1b[?7h";
 const CLEAR: &str = "\x1b[2J";
 
-/// Prints what `ask` answers: once, or again and again as `arguments` say.
+/// Prints the result of `ask`, once or repeatedly depending on `arguments`.
 pub(crate) async fn show<T: Serialize>(
     arguments: &WatchArguments,
     format: Format,
@@ -74,11 +74,11 @@ impl Picture {
         Self { format, seconds, is_drawn, text: String::new(), answered_by: None }
     }
 
-    /// Whether anybody still reads.
+    /// Returns whether the reader is still there.
     fn show<T: Serialize>(&mut self, value: &T, text: impl Fn(&T) -> String, url: &str) -> Result<bool> {
         let before = self.answered_by.replace(url.to_owned());
         if let Some(before) = before.filter(|before| before != url && !self.is_drawn) {
-            remark(&format!("{before} does not answer; {url} does"));
+            remark(&format!("{before} is not responding; using {url}"));
         }
         if self.format == Format::Json {
             return print_while_read(&format!("{}\n", serde_json::to_string(value)?));
@@ -101,22 +101,22 @@ impl Picture {
     }
 
     fn draw(&self, heading: &str, is_first: bool) -> Result<bool> {
-        // Without a size there is nothing to cut.
+        // If the size is unknown, do not truncate.
         let lines_max = terminal::size().map_or(usize::MAX, |(_, lines)| usize::from(lines));
         print_while_read(&drawn(heading, self.seconds, &self.text, lines_max, is_first))
     }
 }
 
-/// One picture: a heading, and as much of the text as there is room for.
+/// Renders one frame: a heading, and as much of the text as fits.
 fn drawn(heading: &str, seconds: u64, text: &str, lines_max: usize, is_first: bool) -> String {
     let mut picture = String::from(if is_first { CLEAR } else { "" });
     picture.push_str(BEGIN);
-    let heading = format!("every {seconds} s, Ctrl-C ends it; {heading}");
+    let heading = format!("every {seconds} s, Ctrl-C to quit; {heading}");
     let lines: Vec<&str> = [heading.as_str(), ""].into_iter().chain(text.lines()).collect();
     let shown = lines.len().min(lines_max);
     for (index, line) in lines[..shown].iter().enumerate() {
         picture.push_str(line);
-        // Behind the last line the terminal would scroll.
+        // A line break after the last line would scroll the terminal.
         picture.push_str(if index + 1 < shown { END_OF_LINE } else { "\x1b[K" });
     }
     if shown < lines_max {
@@ -135,7 +135,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_picture_fits_the_terminal_and_leaves_nothing_of_the_one_before() {
+    fn a_frame_fits_the_terminal_and_erases_the_previous_one() {
         let picture = drawn("now", 2, "a\nb\nc", 4, false);
         assert!(picture.starts_with(BEGIN) && picture.ends_with(END), "{picture:?}");
         assert_eq!(picture.matches(END_OF_LINE).count(), 3, "{picture:?}");

@@ -1,4 +1,4 @@
-//! A file that takes long to write: it has its name only when it is whole, and never takes the place of another.
+//! A file that takes a long time to write. It gets its name only when complete, and never replaces another file.
 
 use std::ffi::OsString;
 use std::io::{self, Write};
@@ -7,18 +7,18 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, ensure};
 use tempfile::{Builder, NamedTempFile};
 
-/// Dropped before [`WholeFile::finish`], nothing is left of it.
+/// Leaves nothing behind if dropped before [`WholeFile::finish`].
 pub(crate) struct WholeFile {
     name: PathBuf,
     part: NamedTempFile,
 }
 
 impl WholeFile {
-    /// Only its owner can read it.
+    /// Creates the temporary file, readable only by its owner.
     pub(crate) fn begin(name: &Path) -> Result<Self> {
-        let cannot = || format!("cannot make {}", name.display());
-        // Told before the work, not only after it.
-        ensure!(name.symlink_metadata().is_err(), "{}: it is there already", cannot());
+        let cannot = || format!("cannot create {}", name.display());
+        // Fail before the work starts, not just at the end.
+        ensure!(name.symlink_metadata().is_err(), "{}: it already exists", cannot());
         let mut prefix = OsString::from(name.file_name().with_context(cannot)?);
         prefix.push(".");
         let dir = name.parent().filter(|dir| !dir.as_os_str().is_empty()).unwrap_or(Path::new("."));
@@ -29,7 +29,7 @@ impl WholeFile {
     pub(crate) fn finish(self) -> Result<()> {
         let Self { name, part } = self;
         let finished = part.as_file().sync_all().and_then(|()| Ok(part.persist_noclobber(&name)?));
-        finished.map(drop).with_context(|| format!("cannot make {}", name.display()))
+        finished.map(drop).with_context(|| format!("cannot create {}", name.display()))
     }
 }
 
@@ -50,7 +50,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_file_has_its_name_when_it_is_whole_and_no_other_file_loses_it() {
+    fn a_file_is_named_only_when_complete_and_never_replaces_another() {
         let dir = tempfile::tempdir().unwrap();
         let name = dir.path().join("audit.jsonl");
         let count = || std::fs::read_dir(dir.path()).unwrap().count();

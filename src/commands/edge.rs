@@ -26,7 +26,7 @@ const USUAL_PORTS: [EdgePort; 2] =
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum EdgeCommand {
-    /// Prepare an Edge on this DMZ host and print the command that adds it to a cluster. Run it again to move the Edge to another cluster.
+    /// Prepare an Edge on this DMZ host and print the command that adds it to a cluster. Run it again for a new code, for example to move the Edge to another cluster.
     Init {
         /// Folder for its key and settings.
         #[arg(long, default_value = "/var/lib/flotilla-edge")]

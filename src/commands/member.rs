@@ -17,7 +17,7 @@ pub(super) async fn member(client: &Client, name: &NodeName) -> Result<NodeId> {
     }
 }
 
-/// The same, where none may be named.
+/// Like [`member`], for an optional name.
 pub(super) async fn member_if_named(client: &Client, name: Option<&NodeName>) -> Result<Option<NodeId>> {
     match name {
         Some(name) => member(client, name).await.map(Some),
@@ -34,7 +34,7 @@ fn on_host(rows: &[ServerView], host: &str) -> Result<NodeId> {
             let hosts: Vec<&str> = rows.iter().map(|row| row.host.as_str()).collect();
             Err(coded(USAGE, format!("no member is on the host {host:?}: the members are on {}", list(&hosts))))
         }
-        _ => Err(coded(USAGE, format!("nodes {} are on the host {host}: name one by its id", list(&there)))),
+        _ => Err(coded(USAGE, format!("nodes {} are on the host {host}: select one by its id", list(&there)))),
     }
 }
 
@@ -43,7 +43,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_host_names_its_node_if_it_has_one() {
+    fn a_host_identifies_its_node_only_if_it_has_exactly_one() {
         let row = |node, host: &str| ServerView {
             position: 0,
             node: NodeId(node),

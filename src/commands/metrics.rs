@@ -1,4 +1,4 @@
-//! `flotilla metrics`: OpenMetrics as it is, or each sample as JSON.
+//! `flotilla metrics`: raw OpenMetrics text, or each sample as JSON.
 
 use std::collections::BTreeMap;
 
@@ -16,11 +16,11 @@ use crate::output::{Format, answer, print};
 pub(crate) struct MetricsArguments {
     #[command(flatten)]
     pub(crate) connection: ConnectionArguments,
-    /// Only those whose name contains this text.
+    /// Only metrics whose name contains this text.
     pub(crate) search: Option<String>,
 }
 
-/// One line of the text.
+/// One sample line of the OpenMetrics text.
 #[derive(Debug, PartialEq, Serialize)]
 struct Sample {
     name: String,
@@ -35,14 +35,14 @@ pub(super) async fn run(arguments: &MetricsArguments, format: Format) -> Result<
         Format::Text => print(&selected(&text, search)),
         Format::Json => {
             let lines = text.lines().filter(|line| !line.starts_with('#') && name_of(line).contains(search));
-            let read = |line: &str| sample(line).with_context(|| format!("the node measured something else: {line}"));
+            let read = |line: &str| sample(line).with_context(|| format!("cannot parse a metric from the node: {line}"));
             let items = lines.map(read).collect::<Result<Vec<_>>>()?;
             answer(format, &Page { items, next_cursor: None }, |_| String::new())
         }
     }
 }
 
-/// The lines about metrics whose name contains the text; all of it for no text.
+/// The lines for metrics whose name contains `search`; all lines if it is empty.
 fn selected(text: &str, search: &str) -> String {
     let is_meant = |line: &&str| search.is_empty() || name_of(line).contains(search);
     text.lines().filter(is_meant).map(|line| format!("{line}\n")).collect()
@@ -57,7 +57,7 @@ fn name_of(line: &str) -> &str {
     name.split(['{', ' ']).next().unwrap_or_default()
 }
 
-/// `name{label="value"} 7`, without a time and an exemplar.
+/// Parses `name{label="value"} 7`, without timestamp or exemplar.
 fn sample(line: &str) -> Option<Sample> {
     let name = name_of(line);
     let rest = &line[name.len()..];
@@ -115,7 +115,7 @@ mod tests {
     }
 
     #[test]
-    fn a_part_of_a_name_selects_with_what_is_said_of_it() {
+    fn a_search_selects_matching_metrics_with_their_metadata() {
         let text =
             "# HELP flotilla_ready Ready.\n# TYPE flotilla_ready gauge\nflotilla_ready 1\nflotilla_term 3\n# EOF\n";
         assert_eq!(selected(text, ""), text);

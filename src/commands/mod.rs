@@ -1,17 +1,17 @@
-//! One file for each noun of the command line: its arguments, and what is done with them.
+//! One file per top-level command, with its arguments and its implementation.
 //!
 //! | file | subject |
 //! |---|---|
 //! | `node`, `token`, `servers`, `primary`, `upgrade`, `sync`, `backup`, `restore`, `recover`, `edge`, `parameter` | nodes and the cluster; `node` has `init`, `join` and `run` |
 //! | `account`, `account_import`, `account_activity`, `group`, `partner_access`, `ssh_keys`, `files`, `quarantine` | partners and their files |
-//! | `route`, `schedule`, `integration`, `service`, `pgp` | what is done with files |
+//! | `route`, `schedule`, `integration`, `service`, `pgp` | file processing |
 //! | `queue`, `manager` | events; `manager` is `tm` |
 //! | `transfers`, `activity`, `audit`, `audit_chain`, `tracking`, `log` | logs |
 //! | `administrator`, `administrator_certificate`, `second_factor`, `api_token`, `session`, `profile` | administrators |
 //! | `certificate`, `authority`, `acme`, `taeh` | certificates, `ca`, and the cluster secret |
 //! | `status`, `doctor`, `metrics`, `statistics`, `history` | monitoring |
 //! | `manual` | `completions` and `man` |
-//! | `added`, `member`, `settings`, `differences` | parts of several commands |
+//! | `added`, `member`, `settings`, `differences` | code shared by several commands |
 
 pub(crate) mod account;
 mod account_activity;
@@ -75,16 +75,15 @@ use crate::exit::{CHECK_FAILED, UNAVAILABLE, USAGE, coded};
 use crate::output::Format;
 use crate::{table, top};
 
-/// Carries a command out.
 pub(crate) fn run(cli: Cli) -> Result<()> {
-    // The one provider of cryptography; fails only when it is set already.
+    // The only crypto provider. Installing it fails only if one is already installed.
     let _ = rustls::crypto::ring::default_provider().install_default();
     let format = Format::of(cli.json);
     if cli.wide {
         table::show_all();
     }
     if cli.profile.is_some() && !cli.command.takes_profile() {
-        return Err(coded(USAGE, "this command works with no cluster that --profile could name"));
+        return Err(coded(USAGE, "--profile does not apply: this command does not connect to a cluster"));
     }
     match cli.command {
         Command::Run(arguments) => node::run(&arguments),
@@ -147,7 +146,7 @@ async fn dispatch(command: Command, format: Format) -> Result<()> {
     }
 }
 
-/// A failed call with the exit code that says whether a later try may help.
+/// Gives a failed call an exit code that indicates whether a retry may help.
 fn call<T>(answer: Result<T, ClientError>) -> Result<T> {
     answer.map_err(|error| coded(if error.is_retryable() { UNAVAILABLE } else { CHECK_FAILED }, error))
 }

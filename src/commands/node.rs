@@ -19,7 +19,7 @@ use crate::output::{Format, answer, list, print, remark};
 use crate::standard_input::read_line;
 use crate::{descriptors, logging, memory_copies, restart};
 
-/// Where a node lives.
+/// The node's folder, name and ports.
 #[derive(Debug, Args)]
 pub(crate) struct PlaceArguments {
     /// Folder of the node; created if it is missing.
@@ -28,7 +28,7 @@ pub(crate) struct PlaceArguments {
     /// Host name or address by which partners and the other nodes reach this host.
     #[arg(long)]
     pub(crate) name: String,
-    /// Address to listen on. [default: every address; IPv4 alone if the name has nothing else]
+    /// Address to listen on. [default: all addresses; IPv4 only if the name has no IPv6 address]
     #[arg(long)]
     pub(crate) bind: Option<IpAddr>,
     /// Port for traffic between the nodes.
@@ -52,7 +52,7 @@ pub(crate) struct PlaceArguments {
 pub(crate) struct InitArguments {
     #[command(flatten)]
     pub(crate) place: PlaceArguments,
-    /// Name of the cluster, for people.
+    /// Display name of the cluster.
     #[arg(long, default_value = "flotilla")]
     pub(crate) cluster_name: String,
     /// Name of the first administrator.
@@ -70,8 +70,8 @@ pub(crate) struct JoinArguments {
     /// The token that `flotilla token create` printed; `-` reads it from standard input.
     #[arg(long, required_unless_present = "by_hand", conflicts_with = "by_hand")]
     pub(crate) token: Option<String>,
-    /// Instead of a token: the folder has the cluster secret and the CAs of the others, and `flotilla servers add` has
-    /// named this host.
+    /// Join without a token. The folder must have the cluster secret and the other nodes' CAs, and this host must have been added with
+    /// `flotilla servers add`.
     #[arg(long)]
     pub(crate) by_hand: bool,
     /// `full`: serves partners, holds files, runs workers; `witness`: votes only, so that two full nodes survive the loss of one.
@@ -141,14 +141,14 @@ pub(super) async fn init(arguments: &InitArguments, format: Format) -> Result<()
     };
     answer(format, &made, |made| {
         format!(
-            "Node {} of cluster {} is made.\n\n\
+            "Node {} of cluster {} was created.\n\n\
              administrator       {}\n\
              password            {}   (shown once; change it)\n\
              cluster secret      {}   (fingerprint)\n\
              internal CA         {}   (SHA-256)\n\
              administration      {}\n\
              partners            {}\n\n\
-             Next:\n  flotilla run --config {}\n  flotilla token create --config {}   # for each further node",
+             Next:\n  flotilla run --config {}\n  flotilla token create --config {}   # for each additional node",
             made.node,
             made.cluster_id,
             made.administrator.as_deref().unwrap_or_default(),
@@ -186,7 +186,7 @@ pub(super) async fn join(arguments: &JoinArguments, format: Format) -> Result<()
     };
     answer(format, &made, |made| {
         format!(
-            "Node {} of cluster {} ({}) is made.\n\n\
+            "Node {} of cluster {} ({}) was created.\n\n\
              internal CA         {}   (SHA-256)\n\
              administration      {}\n\
              partners            {}\n\n\
@@ -214,11 +214,11 @@ pub(super) fn run(arguments: &RunArguments) -> Result<()> {
     let unknown = NodeConfig::unknown_variables();
     if !unknown.is_empty() {
         remark(&format!(
-            "these environment variables name no key of the node file and are ignored: {}",
+            "these environment variables match no key of the node file and are ignored: {}",
             list(&unknown)
         ));
     }
-    // The data of a node is made with its folder, by `init` or `join`.
+    // The data folder is created only by `init` or `join`.
     if matches!(config.node.data_dir.try_exists(), Ok(false)) {
         let dir = config.node.data_dir.display();
         return Err(coded(USAGE, format!("node.data_dir: there is no folder {dir}: correct it in {}", file.display())));
@@ -240,7 +240,7 @@ pub(super) fn run(arguments: &RunArguments) -> Result<()> {
         RunEnd::Damaged(error) => Err(coded(USAGE, in_full(&error))),
         RunEnd::Diverged(reason) => {
             let error = restart::again(|_| ());
-            Err(coded(FATAL, format!("{reason}; it cannot restart itself ({error}): start it")))
+            Err(coded(FATAL, format!("{reason}; the node cannot restart itself ({error}): start it manually")))
         }
     }
 }
@@ -255,7 +255,7 @@ fn check_name(config: &NodeConfig) -> Result<()> {
     print("the configuration is valid\n")
 }
 
-/// Memory of what is over goes back to the system while the node has nothing to do.
+/// Returns freed memory to the system while the node is idle.
 async fn breathe() {
     let mut ticks = tokio::time::interval(BREATHE_EVERY);
     loop {

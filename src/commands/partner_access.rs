@@ -21,23 +21,23 @@ pub(crate) struct AccessArguments {
     /// Address or network from which they may log in; may be repeated. `anywhere` lifts the limit.
     #[arg(long = "from", value_name = "NETWORK")]
     networks: Vec<String>,
-    /// `https`, `sftp`, `ftps`, or `ftp` without TLS; may be repeated. `all` lifts the limit, and allows no `ftp`.
+    /// `https`, `sftp`, `ftps`, or `ftp` without TLS; may be repeated. `all` lifts the limit, but does not allow `ftp`.
     #[arg(long = "protocol", value_name = "PROTOCOL")]
     protocols: Vec<String>,
-    /// Rights on a folder and all below it, such as `out=list,read`, `in=upload-only` or `/=download-only`; may be repeated, or separated by
-    /// `,` or `;`. A folder whose name has one of these goes in double quotes. `all` lifts all limits.
+    /// Rights on a folder and everything below it, such as `out=list,read`, `in=upload-only` or `/=download-only`; may be repeated, or
+    /// separated by `,` or `;`. Put a folder name that contains one of these in double quotes. `all` lifts all limits.
     #[arg(long = "rights", value_name = "FOLDER=RIGHTS")]
     rights: Vec<String>,
-    /// Most SFTP connections and HTTPS transfers together at a time, on each node; 0 lifts the limit.
+    /// Maximum number of concurrent SFTP connections and HTTPS transfers combined, per node; 0 lifts the limit.
     #[arg(long, value_name = "COUNT")]
     sessions: Option<u32>,
-    /// Most bytes per second in each direction, on each node, such as 5MB; 0 lifts the limit.
+    /// Maximum bytes per second in each direction, per node, such as 5MB; 0 lifts the limit.
     #[arg(long, value_name = "SIZE", value_parser = units::bytes)]
     bandwidth: Option<u64>,
     /// Protocol that asks for a one-time code: `https` or `sftp`; may be repeated. `default`: SFTP, if the account has a second factor.
     #[arg(long = "code-for", value_name = "PROTOCOL")]
     code_protocols: Vec<String>,
-    /// Hide each upload until this scanner has released it; `none` ends that.
+    /// Hide each upload until this scanner has released it; `none` turns this off.
     #[arg(long, value_name = "SCANNER")]
     hold_until_scanned: Option<String>,
     /// Accept only SSH keys; no protocol accepts a password.
@@ -48,7 +48,7 @@ pub(crate) struct AccessArguments {
     allow_passwords: bool,
 }
 
-/// Changes by the arguments; `None` keeps the former value.
+/// The changes that the arguments request. `None` keeps the current value.
 pub(crate) struct AccessChange {
     pub(crate) expires_at: Option<Option<Timestamp>>,
     pub(crate) networks: Option<Vec<String>>,
@@ -77,7 +77,7 @@ impl AccessArguments {
     }
 }
 
-/// The values of an option that may be repeated, each time with one or more. `without_limit`, alone, means an empty list.
+/// Collects the values of a repeatable option, where each occurrence may hold several. `without_limit` on its own means an empty list.
 pub(crate) fn list<T>(
     option: &str,
     without_limit: &str,
@@ -88,7 +88,7 @@ pub(crate) fn list<T>(
         [] => Ok(None),
         [one] if one == without_limit => Ok(Some(Vec::new())),
         several if several.iter().any(|one| one == without_limit) => {
-            bail!("{option} {without_limit} stands alone: it lifts the limit")
+            bail!("{option} {without_limit} lifts the limit and cannot be combined with other values")
         }
         several => {
             let values: Result<Vec<_>, _> = several.iter().map(|text| read(text)).collect();
@@ -97,7 +97,7 @@ pub(crate) fn list<T>(
     }
 }
 
-/// At least one: an empty list would lift the limit that the text was meant to set.
+/// Requires at least one word, since an empty list would lift the limit that the text was meant to set.
 pub(super) fn words(text: &str) -> Result<Vec<String>, String> {
     let words = text.split(|character: char| character.is_whitespace() || matches!(character, ',' | ';'));
     let words: Vec<String> = words.filter(|word| !word.is_empty()).map(str::to_owned).collect();
@@ -118,14 +118,14 @@ impl FromStr for Expiry {
         if let Ok(at) = text.parse::<Timestamp>() {
             return Ok(Self(Some(at)));
         }
-        // Spreadsheets write a day as its midnight. Any other time is meant as it is.
+        // Spreadsheets write a date as midnight of that day. Any other time is taken literally.
         let end = |at: DateTime| {
             let at = if at.time() == Time::midnight() { at.checked_add(1.day())? } else { at };
             at.to_zoned(TimeZone::system()).map(|end| end.timestamp())
         };
         let end = text.parse::<DateTime>().and_then(end);
         end.map(|end| Self(Some(end)))
-            .map_err(|_| format!("\"{text}\" is not a day: write something like 2027-12-31, or never"))
+            .map_err(|_| format!("\"{text}\" is not a date: write something like 2027-12-31, or never"))
     }
 }
 
@@ -140,7 +140,7 @@ pub(super) fn protocols(text: &str) -> Result<Vec<Protocol>, String> {
     words(text)?.iter().map(protocol).collect()
 }
 
-/// Lines that tell what holds; a limit that is not there has none.
+/// One line for each limit that is set.
 pub(crate) fn describe(access: &AccessView) -> Vec<(&'static str, String)> {
     let mut lines = Vec::new();
     let mut line = |name, text: Option<String>| lines.extend(text.map(|text| (name, text)));
@@ -172,7 +172,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_word_lifts_a_limit_and_stands_alone() {
+    fn the_keyword_that_lifts_a_limit_must_be_used_alone() {
         let given = |words: &[&str]| words.iter().map(|word| (*word).to_owned()).collect::<Vec<_>>();
         let read = |words: &[&str]| list("--rights", "all", &given(words), super::words);
         assert_eq!(read(&[]).unwrap(), None);
@@ -184,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn a_day_is_over_at_its_end() {
+    fn an_expiry_date_includes_the_whole_day() {
         let Expiry(at) = "2027-12-31".parse().unwrap();
         let end = jiff::civil::date(2028, 1, 1).to_zoned(TimeZone::system()).unwrap().timestamp();
         assert_eq!(at, Some(end));

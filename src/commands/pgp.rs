@@ -38,7 +38,7 @@ pub(crate) enum PgpCommand {
         #[command(flatten)]
         connection: ConnectionArguments,
         name: String,
-        /// As `gpg --export` or `gpg --export-secret-keys` writes it.
+        /// A key file, as written by `gpg --export` or `gpg --export-secret-keys`.
         file: PathBuf,
         /// Read the passphrase of a private key from the first line of standard input.
         #[arg(long)]

@@ -20,7 +20,8 @@ pub(crate) enum PrimaryCommand {
         #[command(flatten)]
         watch: WatchArguments,
     },
-    /// Hand the primary role over without failing a request: to a node, or to the first of the servers list that has caught up.
+    /// Hand over the primary role without failing any request. The target is the given node, or the first node in the servers list that has
+    /// caught up.
     Handover {
         #[command(flatten)]
         connection: ConnectionArguments,

@@ -20,35 +20,35 @@ use crate::standard_input::read_line;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ProfileCommand {
-    /// Remember how a cluster is reached.
+    /// Save the connection settings for a cluster.
     Add {
         /// Name of the profile.
         #[arg(value_parser = crate::profiles::parse_name)]
         name: String,
         #[command(flatten)]
         profile: ProfileArguments,
-        /// Take the place of a profile with this name.
+        /// Replace an existing profile with this name.
         #[arg(long)]
         replace: bool,
-        /// Use it from now on when nothing else is named.
+        /// Make this the default profile.
         #[arg(long = "use")]
         make_default: bool,
     },
     /// Show all profiles.
     List,
-    /// Show one profile, and whether its files are in order.
+    /// Show one profile and check its files.
     #[command(after_help = exit_codes::PROFILE_SHOW)]
     Show {
         /// Name of the profile. [default: the one that commands would use here]
         name: Option<String>,
     },
-    /// Delete a profile and the files that `add` has created for it.
+    /// Delete a profile and the files that `add` created for it.
     Remove { name: String },
-    /// Use a profile when nothing else is named.
+    /// Set the default profile.
     Use {
         #[arg(required_unless_present = "none")]
         name: Option<String>,
-        /// Use none.
+        /// Clear the default profile.
         #[arg(long, conflicts_with = "name")]
         none: bool,
     },
@@ -56,47 +56,47 @@ pub(crate) enum ProfileCommand {
 
 #[derive(Debug, Args)]
 pub(crate) struct ProfileArguments {
-    /// Admin URL of a node, such as https://ft1.example.org:8444; once for each: the next one is tried when one does not answer.
+    /// Admin URL of a node, such as https://ft1.example.org:8444; may be repeated. If one does not respond, the next is tried.
     #[arg(long = "url", required = true, value_name = "URL")]
     pub(crate) urls: Vec<String>,
-    /// PEM file of the CAs of these nodes: `flotilla ca export --all` writes it.
+    /// PEM file with the CAs of these nodes, as written by `flotilla ca export --all`.
     #[arg(long)]
     pub(crate) ca: PathBuf,
     #[command(flatten)]
     pub(crate) login: LoginArguments,
-    /// Ask the cluster for the URLs and the CAs of all its nodes, and remember these too.
+    /// Fetch the URLs and CAs of all nodes from the cluster, and save them too.
     #[arg(long)]
     pub(crate) all_nodes: bool,
 }
 
-/// The kind of people who log in. A secret stands in a file, never on the command line.
+/// How to log in. Secrets are always in files, never on the command line.
 #[derive(Debug, Args)]
 pub(crate) struct LoginArguments {
-    /// File with an API token, which only its owner may read (mode 0600).
+    /// File with an API token, readable only by its owner (mode 0600).
     #[arg(long, required_unless_present_any = ["token_stdin", "user", "client_cert"], conflicts_with_all = ["token_stdin", "user"])]
     pub(crate) token_file: Option<PathBuf>,
-    /// Read an API token from the first line of standard input, into a file beside the profiles.
+    /// Read an API token from the first line of standard input, and store it in a file next to the profiles.
     #[arg(long, conflicts_with = "user")]
     pub(crate) token_stdin: bool,
     /// PEM file with the certificate of an administrator: see `flotilla admin certificate`.
     #[arg(long, requires = "client_key", conflicts_with_all = ["token_file", "token_stdin", "user"])]
     pub(crate) client_cert: Option<PathBuf>,
-    /// PEM file with its private key, in clear, which only its owner may read (mode 0600).
+    /// PEM file with the certificate's unencrypted private key, readable only by its owner (mode 0600).
     #[arg(long, requires = "client_cert")]
     pub(crate) client_key: Option<PathBuf>,
-    /// Administrator, whose password is asked for each time, or is in --password-file.
+    /// Administrator name. The password is read from --password-file, or prompted for each time.
     #[arg(long)]
     pub(crate) user: Option<String>,
-    /// File with the administrator's password, which only its owner may read (mode 0600).
+    /// File with the administrator's password, readable only by its owner (mode 0600).
     #[arg(long, requires = "user")]
     pub(crate) password_file: Option<PathBuf>,
 }
 
-/// Endings of the files that `add` makes for a profile.
+/// Extensions of the files that `add` creates for a profile.
 const TOKEN: &str = ".token";
 const AUTHORITIES: &str = "-ca.pem";
 
-/// A profile as it is shown; its secrets stay in their files.
+/// A profile for display. Its secrets stay in their files.
 #[derive(Serialize)]
 struct View {
     name: String,
@@ -111,7 +111,7 @@ pub(super) async fn run(command: ProfileCommand, format: Format) -> Result<()> {
     match command {
         ProfileCommand::Add { name, profile, replace, make_default } => {
             let taken = all.profiles.contains_key(&name) && !replace;
-            ensure!(!taken, "there is a profile {name:?} already: --replace it, or take another name");
+            ensure!(!taken, "profile {name:?} already exists: use --replace, or choose another name");
             let made = make(&file, &name, profile).await?;
             let mut all = all;
             all.profiles.insert(name.clone(), made);
@@ -119,7 +119,7 @@ pub(super) async fn run(command: ProfileCommand, format: Format) -> Result<()> {
                 all.default = Some(name.clone());
             }
             all.save(&file)?;
-            answer(format, &view(&all, &name)?, |view| format!("profile {name} is made\n{}", one(view)))
+            answer(format, &view(&all, &name)?, |view| format!("profile {name} created\n{}", one(view)))
         }
         ProfileCommand::List => {
             let views = all.profiles.keys().map(|name| view(&all, name)).collect::<Result<Vec<_>>>()?;
@@ -148,7 +148,7 @@ pub(super) async fn run(command: ProfileCommand, format: Format) -> Result<()> {
             for own in removed {
                 std::fs::remove_file(&own).with_context(|| format!("cannot remove {}", own.display()))?;
             }
-            answer(format, &json!({ "removed": name }), |_| format!("profile {name} is forgotten"))
+            answer(format, &json!({ "removed": name }), |_| format!("profile {name} removed"))
         }
         ProfileCommand::Use { name, none: _ } => {
             if let Some(name) = &name {
@@ -158,25 +158,25 @@ pub(super) async fn run(command: ProfileCommand, format: Format) -> Result<()> {
             all.default = name;
             all.save(&file)?;
             answer(format, &json!({ "default": all.default }), |_| match &all.default {
-                Some(name) => format!("profile {name} is used when nothing else is named"),
+                Some(name) => format!("profile {name} is now the default"),
                 None => "there is no default profile".to_owned(),
             })
         }
     }
 }
 
-/// The profile that a command without options would use here, and what has chosen it.
+/// The profile that a command without options would use here, and what selected it.
 fn in_force() -> Result<(String, Option<&'static str>)> {
     match way(&ConnectionArguments::default())? {
         Way::Profile { name, by } => Ok((name, Some(by))),
         Way::NodeFile(file) => {
-            Err(coded(CHECK_FAILED, format!("commands use the node file {} here, no profile", file.display())))
+            Err(coded(CHECK_FAILED, format!("commands use the node file {} here, not a profile", file.display())))
         }
         Way::Urls => Err(coded(USAGE, "no profile is named")),
     }
 }
 
-/// Makes the profile and the files that it needs.
+/// Creates the profile and the files that it needs.
 async fn make(file: &Path, name: &str, arguments: ProfileArguments) -> Result<Profile> {
     let ProfileArguments { urls, ca, login, all_nodes } = arguments;
     let ca_file = absolute(&ca)?;
@@ -194,7 +194,7 @@ async fn make(file: &Path, name: &str, arguments: ProfileArguments) -> Result<Pr
         let access = if let Some(token) = &token { access.with_token(token.clone()) } else { access };
         ask_for_all(&access.client()?, beside(file, name, AUTHORITIES), &mut profile).await?;
     }
-    // After all checks: it may take the place of a token that is in use.
+    // Write the token only after all checks, because it may replace one that is in use.
     if let Some(token) = token {
         let kept = beside(file, name, TOKEN);
         write_private(&kept, Zeroizing::new(format!("{}\n", *token)).as_bytes())?;
@@ -203,12 +203,12 @@ async fn make(file: &Path, name: &str, arguments: ProfileArguments) -> Result<Pr
     Ok(profile)
 }
 
-/// Paths hold wherever the profile is used.
+/// Makes a path absolute, so that the profile works from any folder.
 fn absolute(path: &Path) -> Result<PathBuf> {
     std::path::absolute(path).with_context(|| format!("no path: {}", path.display()))
 }
 
-/// That its files are there, and its secrets nobody else's.
+/// Checks that the profile's files exist and that its secrets are private.
 fn check(profile: &Profile) -> Result<()> {
     check_nodes(&profile.urls, &profile.ca_file)?;
     [&profile.token_file, &profile.password_file, &profile.key_file]
@@ -217,7 +217,8 @@ fn check(profile: &Profile) -> Result<()> {
         .try_for_each(|file| check_secret_file(file))
 }
 
-/// Each node shows a certificate of its own CA: to go on with another node its CA has to be known. `bundle_file` is for all of them.
+/// Fetches the URLs and CAs of all nodes. Each node's certificate comes from its own CA, so failing over to a node requires that CA.
+/// `bundle_file` holds all of them.
 async fn ask_for_all(client: &Client, bundle_file: PathBuf, profile: &mut Profile) -> Result<()> {
     let cluster = call(client.cluster().await)?;
     for node in cluster.nodes {
@@ -239,7 +240,7 @@ async fn ask_for_all(client: &Client, bundle_file: PathBuf, profile: &mut Profil
     write_private(&profile.ca_file, bundle.as_bytes())
 }
 
-/// The files that `add` has made for it.
+/// The files that `add` created for the profile.
 fn own_files(file: &Path, name: &str, profile: &Profile) -> Vec<PathBuf> {
     let used = [Some(&profile.ca_file), profile.token_file.as_ref()];
     let own = [beside(file, name, TOKEN), beside(file, name, AUTHORITIES)];
@@ -248,7 +249,7 @@ fn own_files(file: &Path, name: &str, profile: &Profile) -> Vec<PathBuf> {
 }
 
 fn view(all: &Profiles, name: &str) -> Result<View> {
-    let profile = all.profiles.get(name).context("the profile is gone")?.clone();
+    let profile = all.profiles.get(name).context("the profile no longer exists")?.clone();
     Ok(View { name: name.to_owned(), is_default: all.default.as_deref() == Some(name), profile })
 }
 
@@ -259,13 +260,13 @@ fn login(profile: &Profile) -> String {
     match (&profile.token_file, &profile.user, &profile.password_file) {
         (Some(file), ..) => format!("API token in {}", file.display()),
         (None, user, Some(file)) => format!("{}, password in {}", or_dash(user.as_ref()), file.display()),
-        (None, user, None) => format!("{}, password asked for", or_dash(user.as_ref())),
+        (None, user, None) => format!("{}, prompts for the password", or_dash(user.as_ref())),
     }
 }
 
 fn list(views: &[View]) -> String {
     if views.is_empty() {
-        return "there is no profile: see 'flotilla profile add --help'".to_owned();
+        return "there are no profiles: see 'flotilla profile add --help'".to_owned();
     }
     let line = |view: &View| {
         let mark = if view.is_default { "in use" } else { "" }.to_owned();
@@ -276,7 +277,7 @@ fn list(views: &[View]) -> String {
 
 fn one(view: &View) -> String {
     let urls = view.profile.urls.join("\n           ");
-    let mark = if view.is_default { "   (used when nothing else is named)" } else { "" };
+    let mark = if view.is_default { "   (default)" } else { "" };
     format!(
         "profile    {}{mark}\nnodes      {urls}\nCAs        {}\nlog-in     {}",
         view.name,

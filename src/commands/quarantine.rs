@@ -16,7 +16,7 @@ pub(crate) enum QuarantineCommand {
         #[command(flatten)]
         connection: ConnectionArguments,
     },
-    /// Return a file to its folder although the scanner has refused it. Its route continues.
+    /// Return a file to its folder even though the scanner refused it. Its route continues.
     Release {
         #[command(flatten)]
         connection: ConnectionArguments,
@@ -41,12 +41,12 @@ pub(super) async fn run(command: QuarantineCommand, format: Format) -> Result<()
         }
         QuarantineCommand::Release { connection, id } => {
             answer(format, &call(connect(&connection)?.release_from_quarantine(&id).await)?, |_| {
-                "the file is released".to_owned()
+                "the file was released".to_owned()
             })
         }
         QuarantineCommand::Delete { connection, id } => {
             answer(format, &call(connect(&connection)?.delete_from_quarantine(&id).await)?, |_| {
-                "the file is deleted".to_owned()
+                "the file was deleted".to_owned()
             })
         }
     }

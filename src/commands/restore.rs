@@ -29,7 +29,7 @@ pub(super) async fn run(arguments: &RestoreArguments, format: Format) -> Result<
     answer(format, &report, |report| {
         let (node, cluster) = (report.made.node, &report.made.cluster_id);
         let (archive, next) = (told(&report.archive), next_steps(&report.made));
-        format!("Node {node} of the new cluster {cluster} is made from the backup.\n\n{archive}\n\n{next}")
+        format!("Node {node} of the new cluster {cluster} was created from the backup.\n\n{archive}\n\n{next}")
     })
 }
 
@@ -55,7 +55,7 @@ pub(super) fn next_steps(made: &FirstNode) -> String {
     let step = |command: &str, purpose: &str| format!("  flotilla {command} --config {config}   # {purpose}");
     lines.push(format!("Next:\n  flotilla run --config {config}"));
     lines.push(step("queue list --state outcome-unknown", "steps that may have been carried out since"));
-    lines.push(step("token create", "for each further node"));
+    lines.push(step("token create", "for each additional node"));
     let condition = "only if the former cluster is gone";
     if follow_up.is_isolated {
         lines.push(step("tm start --all", &format!("ends the isolation; {condition}")));
@@ -70,7 +70,7 @@ fn counters(counters: &[ContinuedCounter]) -> String {
         [row.account.clone(), row.pattern.clone(), row.last_known.to_string(), row.next.to_string(), note.to_owned()]
     };
     format!(
-        "Counters skip the numbers that the former cluster may have used. If it has got further, repeat this with --counter-gap.\n{}\n",
+        "Counters skip the numbers that the former cluster may have used. If it used more, repeat this with --counter-gap.\n{}\n",
         table(["account", "pattern", "last known", "next", "note"], counters.iter().map(line))
     )
 }

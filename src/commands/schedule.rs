@@ -25,21 +25,21 @@ pub(crate) enum ScheduleCommand {
     /// Set a schedule: its times and its steps. It can send, fetch, archive or delete files.
     #[command(mut_arg("steps", |steps| steps.required(true)))]
     Set(Box<ScheduleArguments>),
-    /// Show the files that a run would take now, and what it would do with them.
+    /// Show the files that a run would select now, and what it would do with them.
     Preview {
         #[command(flatten)]
         schedule: ScheduleName,
-        /// With --step: instead of the steps that are set.
+        /// With --step: use these steps instead of the stored ones.
         #[command(flatten)]
         steps: StepArguments,
     },
-    /// Start a further run now.
+    /// Start an extra run now.
     Run(ScheduleName),
-    /// Stop the runs at fixed times.
+    /// Suspend the scheduled runs.
     Pause(ScheduleName),
-    /// Run at fixed times again. Runs during the pause are not caught up.
+    /// Resume the scheduled runs. Runs missed during the pause are skipped.
     Resume(ScheduleName),
-    /// Remove a schedule. A run under way continues.
+    /// Remove a schedule. A run in progress continues.
     Remove(ScheduleName),
 }
 
@@ -62,7 +62,7 @@ pub(crate) struct ScheduleArguments {
     /// An interval instead, such as 5m.
     #[arg(long)]
     every: Option<String>,
-    /// Such as Europe/Berlin. [default: UTC]
+    /// Time zone, such as Europe/Berlin. [default: UTC]
     #[arg(long)]
     time_zone: Option<String>,
     /// A calendar of holidays on which the schedule does not run.
@@ -71,7 +71,7 @@ pub(crate) struct ScheduleArguments {
     /// For runs that could not start in time: catch up once, run them all, or skip them. [default: once]
     #[arg(long, value_parser = ["once", "all", "skip"])]
     missed: Option<String>,
-    /// Run only by `schedule run`, until `schedule resume`.
+    /// Start paused: run only on `schedule run`, until `schedule resume`.
     #[arg(long)]
     paused: bool,
     #[command(flatten)]
@@ -158,7 +158,7 @@ pub(super) async fn run(command: ScheduleCommand, format: Format) -> Result<()> 
         ScheduleCommand::Remove(schedule) => {
             let done =
                 call(connect(&schedule.connection)?.delete_route(&schedule.account, Some(&schedule.kind())).await)?;
-            answer(format, &done, |_| format!("the schedule {} of {} is removed", schedule.name, schedule.account))
+            answer(format, &done, |_| format!("the schedule {} of {} was removed", schedule.name, schedule.account))
         }
     }
 }
@@ -167,7 +167,7 @@ fn next_run(row: &ScheduleView) -> String {
     row.problem.clone().or(row.next_run_at.map(|at| at.to_string())).unwrap_or_else(|| "paused".to_owned())
 }
 
-/// A further line, or nothing.
+/// An extra output line, or an empty string.
 fn cron_warning(row: &ScheduleView) -> String {
     row.cron_warning
         .as_ref()
@@ -183,7 +183,7 @@ fn one(row: &ScheduleView) -> String {
     let results: String =
         row.last_run.iter().flat_map(|run| &run.results).map(|result| format!("\n  {result}")).collect();
     let warning = if row.repeats_files {
-        "\nwarning: no step moves or deletes the selected files, so each run takes them again"
+        "\nwarning: no step moves or deletes the selected files, so each run selects them again"
     } else {
         ""
     };

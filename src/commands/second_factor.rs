@@ -11,7 +11,7 @@ use crate::output::{Format, answer};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum SecondFactorCommand {
-    /// Make a second factor of one's own (--url, --user): prints what the authenticator needs, and recovery codes, this once.
+    /// Set up your own second factor (--url, --user). Prints the authenticator's secret and the recovery codes once.
     Enrol {
         #[command(flatten)]
         connection: ConnectionArguments,
@@ -25,7 +25,7 @@ pub(crate) enum SecondFactorCommand {
         /// The code that the authenticator shows.
         code: String,
     },
-    /// Take the second factor of another administrator away.
+    /// Remove another administrator's second factor.
     Reset {
         #[command(flatten)]
         connection: ConnectionArguments,
@@ -45,14 +45,14 @@ pub(super) async fn run(command: SecondFactorCommand, format: Format) -> Result<
         }
         SecondFactorCommand::Reset { connection, name } => {
             let done = call(connect(&connection)?.reset_second_factor(&name).await)?;
-            answer(format, &done, |_| format!("{name} needs no code any more"))
+            answer(format, &done, |_| format!("{name} no longer needs a code"))
         }
     }
 }
 
 fn text(made: &SecondFactorEnrolment, name: &str) -> String {
     format!(
-        "{}\n\nor, to type in: {}\n\nRecovery codes, each good once:\n  {}\n\nShown once. Then: flotilla admin second-factor confirm {name} CODE",
+        "{}\n\nor enter it manually: {}\n\nRecovery codes, each valid once:\n  {}\n\nShown once. Then: flotilla admin second-factor confirm {name} CODE",
         made.uri,
         made.secret,
         made.recovery_codes.join("\n  ")

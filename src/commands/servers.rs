@@ -28,49 +28,50 @@ pub(crate) enum ServersCommand {
         #[command(flatten)]
         watch: WatchArguments,
     },
-    /// Let a host join by hand: one that was given the cluster secret and the CAs. It then runs `join --by-hand`.
+    /// Allow a host to join without a token. The host needs the cluster secret and the CAs, and then runs `join --by-hand`.
     Add {
         #[command(flatten)]
         connection: ConnectionArguments,
-        /// Its name, as `join --name` will have it.
+        /// The host's name, as it will be given to `join --name`.
         host: String,
-        /// How long it may take until it joins, in seconds or with a unit: 12h.
+        /// How long the host has to join, in seconds or with a unit: 12h.
         #[arg(long, default_value_t = 86_400, value_parser = units::seconds::<60, 604_800>)]
         lifetime: u64,
     },
-    /// Take a member out of the cluster for good.
+    /// Remove a member from the cluster permanently.
     #[command(after_help = exit_codes::SERVERS_REMOVE)]
     Remove {
         #[command(flatten)]
         connection: ConnectionArguments,
         /// The member, named by its id or its host.
         node: NodeName,
-        /// First have others take over what it has: its contents are copied, its work ends. Without it a member that alone
-        /// holds some contents is refused, and other nodes restart its work.
+        /// First wait until the member's contents are copied and its work has finished. Without this option, other nodes restart its work,
+        /// and a member that holds the only copy of any contents is not removed.
         #[arg(long)]
         wait: bool,
-        /// How long to wait for that, in seconds or with a unit, such as 30m. Then the member keeps leaving: repeat the command, or `servers keep`.
+        /// How long to wait, in seconds or with a unit, such as 30m. After a timeout the removal continues: repeat the command, or cancel
+        /// it with `servers keep`.
         #[arg(long, default_value_t = 3_600, requires = "wait", value_parser = units::seconds::<1, 604_800>)]
         timeout: u64,
     },
-    /// Keep a node that `remove --wait` has started to remove.
+    /// Cancel a removal that `remove --wait` started.
     Keep {
         #[command(flatten)]
         connection: ConnectionArguments,
         /// The member, named by its id or its host.
         node: NodeName,
     },
-    /// Put a member at a place of the order of promotion.
+    /// Move a member to a position in the promotion order.
     Move {
         #[command(flatten)]
         connection: ConnectionArguments,
         /// The member, named by its id or its host.
         node: NodeName,
-        /// 1: first to be promoted.
+        /// The new position; 1 is promoted first.
         #[arg(value_parser = clap::value_parser!(u32).range(1..=1000))]
         place: u32,
     },
-    /// Write the list in the form of the `servers` file: host TAB admin URL, the primary by preference first.
+    /// Write the list in `servers` file format: host TAB admin URL, with the preferred primary first.
     Export {
         #[command(flatten)]
         connection: ConnectionArguments,
@@ -78,14 +79,14 @@ pub(crate) enum ServersCommand {
         #[arg(long)]
         out: Option<PathBuf>,
     },
-    /// Bring the members into the order of a `servers` file.
+    /// Reorder the members to match a `servers` file.
     #[command(after_help = exit_codes::IMPORT)]
     Import {
         #[command(flatten)]
         connection: ConnectionArguments,
         /// The file; `-` reads standard input.
         file: PathBuf,
-        /// Remove members that the file leaves out; without it such a file is refused.
+        /// Remove members that are not in the file. Without this option, such a file is refused.
         #[arg(long)]
         remove_missing: bool,
         /// Show what would be done.
@@ -95,7 +96,7 @@ pub(crate) enum ServersCommand {
 }
 
 const LOOK_EVERY: Duration = Duration::from_millis(500);
-/// Far more than a `servers` file has.
+/// Far larger than any `servers` file.
 const FILE_MAX_BYTES: u64 = 1 << 20;
 
 pub(super) async fn run(command: ServersCommand, format: Format) -> Result<()> {
@@ -121,7 +122,7 @@ pub(super) async fn run(command: ServersCommand, format: Format) -> Result<()> {
                 taken_over(&client, node, Duration::from_secs(timeout)).await?;
             }
             let done = call(client.remove_server(node).await)?;
-            answer(format, &done, |_| format!("node {node} was removed; its process ends by itself"))
+            answer(format, &done, |_| format!("node {node} was removed; its process will exit by itself"))
         }
         ServersCommand::Keep { connection, node } => {
             let client = connect(&connection)?;
@@ -143,24 +144,24 @@ pub(super) async fn run(command: ServersCommand, format: Format) -> Result<()> {
     }
 }
 
-/// Waits until others have all that the member has.
+/// Waits until other nodes have taken over the member's contents and work.
 async fn taken_over(client: &Client, node: NodeId, patience: Duration) -> Result<()> {
     call(client.set_server_leaving(node, true).await)?;
     let until = Instant::now() + patience;
     let mut told = None;
     let progress = Progress::new();
     loop {
-        // Somebody else has removed it: what follows says so.
+        // Someone else has removed the member; the next request reports that.
         let Some(left) = left_on(&call(client.servers().await)?, node)? else { return Ok(()) };
         let count = (left.contents, left.events);
         if count == (0, 0) {
             return Ok(());
         }
-        let text = format!("node {node}: {} contents to be copied, {} events in work", left.contents, left.events);
+        let text = format!("node {node}: {} contents to be copied, {} events in progress", left.contents, left.events);
         if Instant::now() >= until {
             return Err(coded(
                 UNAVAILABLE,
-                format!("after {patience:?}, {text}; the node keeps leaving; to stop that: 'servers keep {node}'"),
+                format!("after {patience:?}, {text}; the removal continues; to cancel it, run 'servers keep {node}'"),
             ));
         }
         if told != Some(count) {
@@ -174,9 +175,9 @@ async fn taken_over(client: &Client, node: NodeId, patience: Duration) -> Result
 /// The contents and events that other nodes must still take over from a member; `None` once it is no longer a member.
 fn left_on(rows: &[ServerView], node: NodeId) -> Result<Option<LeavingView>> {
     let Some(row) = rows.iter().find(|row| row.node == node) else { return Ok(None) };
-    // To remove it all the same would go against whoever keeps it.
+    // Removing the member anyway would override the person who cancelled the removal.
     let left = row.leaving.with_context(|| {
-        format!("node {node} is kept and was not removed: somebody has said 'servers keep {node}' meanwhile")
+        format!("node {node} was not removed: someone ran 'servers keep {node}' in the meantime")
     })?;
     Ok(Some(left))
 }
@@ -188,7 +189,7 @@ async fn show(client: &Client, format: Format) -> Result<()> {
 fn rows_text(rows: &[ServerView]) -> String {
     let line = |row: &ServerView| {
         let leaving = |left: LeavingView| {
-            format!("leaving: {} contents to be copied, {} events in work", left.contents, left.events)
+            format!("leaving: {} contents to be copied, {} events in progress", left.contents, left.events)
         };
         let state = row.leaving.map(leaving).unwrap_or_default();
         [(row.position + 1).to_string(), row.node.to_string(), row.host.clone(), row.admin_url.clone(), state]
@@ -218,7 +219,7 @@ fn planned(plan: &ServersPlan, dry_run: bool) -> String {
     if dry_run {
         text += "\nNothing was changed (--dry-run).";
     } else if plan.moved.is_empty() && plan.removed.is_empty() {
-        text += "\nIt was so already.";
+        text += "\nThe order was already correct.";
     }
     text
 }
@@ -230,7 +231,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_member_that_somebody_keeps_is_not_waited_for() {
+    fn waiting_stops_when_the_removal_is_cancelled() {
         let left = LeavingView { since: from_ms(1), contents: 2, events: 0 };
         let row = |node, leaving| ServerView {
             position: 0,

@@ -34,7 +34,7 @@ pub(crate) struct ServiceArguments {
     /// All settings, such as `user=acme`: see `flotilla integration settings KIND`.
     #[arg(value_name = "KEY=VALUE")]
     settings: Vec<String>,
-    /// Address, such as `sftp://host/folder`; may be repeated. The next one is tried when one does not answer.
+    /// Address, such as `sftp://host/folder`; may be repeated. If one does not respond, the next is tried.
     #[arg(long = "server", value_name = "URL")]
     servers: Vec<String>,
     /// PEM file with the CA of the servers' certificates, if the system does not trust it.
@@ -49,13 +49,13 @@ pub(crate) struct ChangeArguments {
     /// The settings to change, such as `skip_checksum=true`. A list is replaced as a whole.
     #[arg(value_name = "KEY=VALUE")]
     settings: Vec<String>,
-    /// Give a setting its default again; may be repeated.
+    /// Reset a setting to its default; may be repeated.
     #[arg(long, value_name = "KEY")]
     unset: Vec<String>,
-    /// Address in place of the stored ones; may be repeated.
+    /// Address that replaces the stored ones; may be repeated.
     #[arg(long = "server", value_name = "URL")]
     servers: Vec<String>,
-    /// PEM file with the CA of the servers' certificates, in place of the stored one.
+    /// PEM file with the CA of the servers' certificates, replacing the stored one.
     #[arg(long)]
     server_ca: Option<PathBuf>,
     /// Remove the stored CA.
@@ -106,7 +106,7 @@ fn read_part(part: SecretPart, file: &Path) -> Result<Password> {
     if file == Path::new("-") && !part.is_file() {
         return Ok(Password::new(read_line(&format!("the part {part}"))?));
     }
-    // The name of a missing file may be a password that was typed in its place.
+    // Do not print the name of a missing file: it may be a password typed by mistake.
     ensure!(
         file == Path::new("-") || file.exists(),
         "the file for {part} does not exist; write {part}=FILE or {part}=-"
@@ -138,11 +138,11 @@ impl ServiceSecretArguments {
 
     fn report(&self, done: &Done, format: Format) -> Result<()> {
         let name = &self.name;
-        answer(format, done, |_| format!("{name} is set; check it with 'flotilla integration test {name}'"))
+        answer(format, done, |_| format!("{name} saved; check it with 'flotilla integration test {name}'"))
     }
 }
 
-/// Replaces all settings of an integration, and reports the stored values that are gone.
+/// Replaces all settings of an integration, and reports the stored values that were dropped.
 pub(super) async fn replace(client: &Client, name: &str, request: &IntegrationRequest) -> Result<Done> {
     let former = match client.integration(name).await {
         Err(error) if error.problem().is_some_and(|problem| problem.status == 404) => None,
@@ -155,7 +155,7 @@ pub(super) async fn replace(client: &Client, name: &str, request: &IntegrationRe
                 remark(&format!("{name} was the key {old}, and is now {new}"));
             }
             (Some(old), None) if setting != "public_key" => remark(&format!(
-                "{name} no longer has {setting}={old}; 'flotilla integration change' keeps the settings that it does not name"
+                "{name} no longer has {setting}={old}; use 'flotilla integration change' to keep the settings that you do not name"
             )),
             _ => {}
         }
@@ -193,7 +193,7 @@ impl ChangeArguments {
             return Ok(patch);
         }
         let settings =
-            Settings::of_integration(&view.kind).context("'flotilla edge set' changes the settings of an Edge")?;
+            Settings::of_integration(&view.kind).context("use 'flotilla edge set' to change the settings of an Edge")?;
         let values = settings.patch(&settings.pairs(&self.settings)?, &self.unset)?;
         match (&view.directory, &view.sign_on) {
             (Some(_), _) => patch.directory = values,
@@ -215,7 +215,7 @@ pub(super) async fn change(arguments: ChangeArguments, format: Format) -> Result
         arguments.target.with_secrets(IntegrationRequest::default())?;
     let patch = IntegrationPatch { password, secrets, passphrase, ..patch };
     let done = call(client.patch_integration(name, &patch).await)?;
-    // The change is made, so a failure to read it back is no failure of the command.
+    // The change has been made, so failing to read it back must not fail the command.
     let after = client.integration(name).await.ok();
     let after =
         after.map(|view| IntegrationRequest { password: patch.password, secrets: patch.secrets, ..view.into() });

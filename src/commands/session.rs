@@ -35,7 +35,7 @@ pub(super) async fn run(command: SessionCommand, format: Format) -> Result<()> {
         }
         SessionCommand::End { connection, id } => {
             let done = call(connect(&connection)?.end_session(&id).await)?;
-            answer(format, &done, |_| format!("session {id} is ended"))
+            answer(format, &done, |_| format!("session {id} ended"))
         }
     }
 }

@@ -14,7 +14,7 @@ use crate::connection::connect;
 use crate::output::{Format, answer, or_dash, table};
 use crate::saved_text::read_text;
 
-/// A file of a hundred RSA keys.
+/// Enough for a hundred RSA keys.
 const TEXT_MAX_BYTES: u64 = 256 * 1024;
 
 #[derive(Debug, Subcommand)]
@@ -25,14 +25,14 @@ pub(crate) enum AccountKeyCommand {
         connection: ConnectionArguments,
         name: String,
     },
-    /// Add SSH keys: one, or those of an authorized_keys, with their limits.
+    /// Add one SSH key, or all keys in an authorized_keys file with their restrictions.
     Add(AccountKeyAddArguments),
-    /// Remove an SSH key. What it has opened ends.
+    /// Remove an SSH key and end the sessions that it opened.
     Remove {
         #[command(flatten)]
         connection: ConnectionArguments,
         name: String,
-        /// Its fingerprint or its label.
+        /// The key's fingerprint or label.
         key: String,
     },
 }
@@ -42,28 +42,28 @@ pub(crate) struct AccountKeyAddArguments {
     #[command(flatten)]
     pub(crate) connection: ConnectionArguments,
     pub(crate) name: String,
-    /// The file that ends with .pub, or an authorized_keys; `-` reads standard input.
+    /// A .pub file or an authorized_keys file; `-` reads standard input.
     pub(crate) file: PathBuf,
-    /// A name for people, in place of the comment behind the key.
+    /// A display name that replaces the key's comment.
     #[arg(long)]
     pub(crate) label: Option<String>,
     /// Address or network from which the key is accepted; may be repeated.
     #[arg(long = "from", value_name = "NETWORK", value_delimiter = ',')]
     pub(crate) networks: Vec<String>,
-    /// When it stops being accepted, such as 2027-12-31T00:00:00Z.
+    /// When the key expires, such as 2027-12-31T00:00:00Z.
     #[arg(long, value_name = "TIME")]
     pub(crate) expires: Option<Timestamp>,
 }
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum AccountFactorCommand {
-    /// Make the secret for a partner's one-time codes: printed this once.
+    /// Generate the secret for a partner's one-time codes. It is printed only once.
     Enrol {
         #[command(flatten)]
         connection: ConnectionArguments,
         name: String,
     },
-    /// Show a code of the partner's authenticator; from then on SFTP asks for one.
+    /// Confirm the partner's authenticator with a code. From then on, SFTP asks for one.
     Confirm {
         #[command(flatten)]
         connection: ConnectionArguments,
@@ -71,7 +71,7 @@ pub(crate) enum AccountFactorCommand {
         /// Code that the authenticator shows.
         code: String,
     },
-    /// Take the second factor away.
+    /// Remove the second factor.
     Remove {
         #[command(flatten)]
         connection: ConnectionArguments,
@@ -85,22 +85,22 @@ pub(crate) enum HostKeyCommand {
     List {
         #[command(flatten)]
         connection: ConnectionArguments,
-        /// Print lines for known_hosts, with this address in front, such as [files.example.org]:8022.
+        /// Print known_hosts lines for this address, such as [files.example.org]:8022.
         #[arg(long, value_name = "ADDRESS")]
         known_hosts: Option<String>,
     },
-    /// Take over the host key of another server, so that its partners notice no change.
+    /// Import the host key of another server, so that its partners notice no change.
     Import {
         #[command(flatten)]
         connection: ConnectionArguments,
         /// The private key, such as /etc/ssh/ssh_host_rsa_key; `-` reads standard input.
         file: PathBuf,
     },
-    /// Stop showing the host key of an algorithm.
+    /// Stop offering the host key for an algorithm.
     Remove {
         #[command(flatten)]
         connection: ConnectionArguments,
-        /// Such as ssh-rsa.
+        /// The algorithm, such as ssh-rsa.
         algorithm: String,
     },
 }
@@ -124,7 +124,7 @@ pub(super) async fn keys(command: AccountKeyCommand, format: Format) -> Result<(
             let client = connect(&connection)?;
             let id = id_of(&client, &name, &key).await?;
             let done = call(client.remove_ssh_key(&name, &id).await)?;
-            answer(format, &done, |_| format!("the key {key} of {name} is removed"))
+            answer(format, &done, |_| format!("the key {key} of {name} was removed"))
         }
     }
 }
@@ -134,7 +134,7 @@ async fn id_of(client: &Client, name: &str, key: &str) -> Result<String> {
     let is_meant = |row: &&SshKeyView| [&row.fingerprint, &row.id, &row.label].into_iter().any(|text| text == key);
     let found: Vec<_> = rows.iter().filter(is_meant).collect();
     ensure!(!found.is_empty(), "{name} has no key {key:?}: see 'flotilla account key list {name}'");
-    ensure!(found.len() == 1, "{name} has several keys {key:?}: name the fingerprint");
+    ensure!(found.len() == 1, "{name} has several keys {key:?}: give the fingerprint");
     Ok(found[0].id.clone())
 }
 
@@ -159,7 +159,7 @@ pub(super) async fn factor(command: AccountFactorCommand, format: Format) -> Res
             let made = call(connect(&connection)?.enrol_partner_factor(&name).await)?;
             answer(format, &made, |made| {
                 let next = format!("Shown once. Then: flotilla account second-factor confirm {name} CODE");
-                format!("{}\n\nor, to type in: {}\n\n{next}", made.uri, made.secret)
+                format!("{}\n\nor enter it manually: {}\n\n{next}", made.uri, made.secret)
             })
         }
         AccountFactorCommand::Confirm { connection, name, code } => {
@@ -168,7 +168,7 @@ pub(super) async fn factor(command: AccountFactorCommand, format: Format) -> Res
         }
         AccountFactorCommand::Remove { connection, name } => {
             let done = call(connect(&connection)?.remove_partner_factor(&name).await)?;
-            answer(format, &done, |_| format!("{name} needs no code any more"))
+            answer(format, &done, |_| format!("{name} no longer needs a code"))
         }
     }
 }

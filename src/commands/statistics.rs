@@ -26,7 +26,7 @@ pub(crate) struct StatisticsArguments {
     /// Before this time. [default: now]
     #[arg(long)]
     pub(crate) until: Option<Timestamp>,
-    /// How much time a row is for: hours and days are those of UTC.
+    /// The period that each row covers. Hours and days are in UTC.
     #[arg(long, default_value = "day", value_parser = ["hour", "day", "period"])]
     pub(crate) per: String,
 }
@@ -51,7 +51,7 @@ fn text(statistics: &Statistics) -> String {
         [("transfers", statistics.transfers_complete_since), ("events", statistics.events_complete_since)]
     {
         if let Some(since) = since.filter(|since| *since > statistics.since) {
-            text.push_str(&format!("\n\n{what} from before {since} are not kept any more, and not counted"));
+            text.push_str(&format!("\n\n{what} from before {since} are no longer kept, and are not counted"));
         }
     }
     text

@@ -21,7 +21,7 @@ pub(crate) struct StatusArguments {
     pub(crate) connection: ConnectionArguments,
     #[command(flatten)]
     pub(crate) watch: WatchArguments,
-    /// Show the actors of the answering node too.
+    /// Also show the actors of the responding node.
     #[arg(long)]
     pub(crate) actors: bool,
     /// Wait up to this many seconds for the node to become ready to serve partners.
@@ -53,7 +53,7 @@ pub(super) async fn run(arguments: &StatusArguments, format: Format) -> Result<(
     watch::show(&arguments.watch, format, &client, ask, |status| text(status, arguments.actors)).await
 }
 
-/// A node that has just been started answers a moment later, and serves when the cluster has taken note of it.
+/// A newly started node needs a moment to respond, and serves only once the cluster has registered it.
 async fn wait_ready(client: &Client, patience: Duration) -> Result<()> {
     let until = Instant::now() + patience;
     loop {
@@ -89,7 +89,7 @@ fn text(status: &Status, with_actors: bool) -> String {
     let restarts: u64 = node.actors.iter().map(|actor| actor.restarts).sum();
     let mut text = format!(
         "cluster {} ({}), mode {}, term {}, log {}\n{}{}{}{}{}\n\
-         events  {} ready, {} waiting, {} in work, {} dead, {} outcome unknown\n{}\
+         events  {} ready, {} waiting, {} in progress, {} dead, {} outcome unknown\n{}\
          GMP     {} of {} workers busy on node {}, {} completed, {} failed\n\
          files   {} in the cluster; {} contents ({}) on node {}, {} with too few copies\n\
          actors  {} on node {}, {} restarts{}",
@@ -149,7 +149,7 @@ fn isolation_warning(cluster: &ClusterStatus) -> &'static str {
     }
 }
 
-/// Nothing while all is well: what a node without a majority shows may be out of date, and it can change nothing.
+/// A warning if there is no quorum: the node's view may then be stale, and it cannot make changes.
 fn quorum_warning(node: &NodeStatus) -> String {
     if !node.consensus.is_without_quorum() {
         return String::new();
@@ -164,7 +164,7 @@ fn quorum_warning(node: &NodeStatus) -> String {
     format!("NO QUORUM: no majority has answered the primary, node {}, {since}; nothing can be changed\n", node.node)
 }
 
-/// Nothing while all nodes have the same state.
+/// A warning if the nodes' states differ.
 fn state_warning(cluster: &ClusterStatus) -> String {
     let differing: Vec<_> =
         cluster.nodes.iter().filter(|row| row.differs_at_index.is_some()).map(|row| row.node).collect();
@@ -175,7 +175,7 @@ fn state_warning(cluster: &ClusterStatus) -> String {
     format!("STATES DIFFER: node {nodes} and node {own} at the same index of the log; see 'flotilla sync verify'\n")
 }
 
-/// Nothing while the answering node makes its snapshots and has memory to spare.
+/// Warnings if the responding node fails to take snapshots or is low on memory.
 fn storage_warnings(node: &NodeStatus) -> String {
     let mut text = String::new();
     if let Some(reason) = &node.consensus.snapshot_failure {
@@ -191,17 +191,17 @@ fn storage_warnings(node: &NodeStatus) -> String {
     text
 }
 
-/// Certificates of the answering node, and of public CAs, that need a look: a line each, none on a quiet day.
+/// One warning per certificate that needs attention, for the responding node and for public CAs; normally empty.
 fn certificate_warnings(cluster: &ClusterStatus, node: &NodeStatus) -> String {
     let mut text = String::new();
     for view in &cluster.refused_certificates {
         let reason = view.failure.as_ref().map(|failure| failure.reason.as_str()).unwrap_or_default();
-        text.push_str(&format!("\ncertificate {}: the CA refuses: {reason}", view.alias));
+        text.push_str(&format!("\ncertificate {}: refused by the CA: {reason}", view.alias));
     }
     for warning in &node.certificate.warnings {
         let mend = if warning.is_renewable { "the node renews it" } else { "it is not renewed automatically" };
         text.push_str(&format!(
-            "\ncertificate {} of node {} ends at {}; {mend}",
+            "\ncertificate {} of node {} expires at {}; {mend}",
             warning.name, node.node, warning.expires_at
         ));
     }

@@ -13,7 +13,7 @@ use crate::watch;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum SyncCommand {
-    /// Show how far each node is, and when its state was last found equal.
+    /// Show each node's position in the log, and when its state was last verified.
     Status {
         #[command(flatten)]
         connection: ConnectionArguments,
@@ -26,7 +26,7 @@ pub(crate) enum SyncCommand {
         #[command(flatten)]
         connection: ConnectionArguments,
     },
-    /// Replace the state of a node with that of another node, while all nodes work.
+    /// Replace a node's state with that of another node, while all nodes keep running.
     Repair {
         #[command(flatten)]
         connection: ConnectionArguments,
@@ -58,7 +58,7 @@ pub(super) async fn run(command: SyncCommand, format: Format) -> Result<()> {
     }
 }
 
-/// Equal is what all nodes are, not what those are that could be asked.
+/// Succeeds only if all nodes are known to be equal, not just those that responded.
 fn verdict(found: &Verification) -> Result<()> {
     let which = |meant: &dyn Fn(&DigestView) -> bool| {
         list(&found.nodes.iter().filter(|node| meant(node)).map(|node| node.node).collect::<Vec<_>>())
@@ -67,11 +67,11 @@ fn verdict(found: &Verification) -> Result<()> {
     let unknown = which(&|node| node.digest.is_none());
     let mut wrong = Vec::new();
     if !differing.is_empty() {
-        wrong.push(format!("other states on nodes {differing}: repair them with 'flotilla sync repair NODE'"));
+        wrong.push(format!("the state differs on nodes {differing}: repair them with 'flotilla sync repair NODE'"));
     }
     if !unknown.is_empty() {
         let text = format!(
-            "nothing is known of the states of nodes {unknown}, which gave no digest: repeat it when they answer"
+            "the states of nodes {unknown} are unknown because they returned no digest: try again when they respond"
         );
         wrong.push(text);
     }

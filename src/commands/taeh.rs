@@ -22,27 +22,27 @@ use crate::saved_text::read_text;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum TaehCommand {
-    /// Show the fingerprint of the cluster secret, and how a change of it stands.
+    /// Show the fingerprint of the cluster secret, and the progress of any rotation.
     ShowFingerprint {
         #[command(flatten)]
         place: SecretPlace,
     },
-    /// Write the cluster secret to a file that its owner alone can read, or to standard output.
+    /// Write the cluster secret to a file that only its owner can read, or to standard output.
     Export {
         #[command(flatten)]
         place: SecretPlace,
-        /// File to write; it must not be there yet.
+        /// File to write; it must not exist yet.
         #[arg(long)]
         out: Option<PathBuf>,
     },
-    /// Take a secret in: into the folder of a node that does not run (--dir), or into a running cluster, as `rotate` does.
+    /// Import a secret into a stopped node's folder (--dir), or rotate a running cluster to it.
     #[command(after_help = exit_codes::TAEH_CHANGE)]
     Import {
         #[command(flatten)]
         place: SecretPlace,
         /// File that `export` wrote; `-` reads standard input.
         file: PathBuf,
-        /// The folder has another secret: put this one in its place.
+        /// Replace the secret if the folder already has a different one.
         #[arg(long, requires = "dir")]
         replace: bool,
         /// Return as soon as the change has begun.
@@ -58,7 +58,7 @@ pub(crate) enum TaehCommand {
         #[arg(long)]
         no_wait: bool,
     },
-    /// End a change although members do not have the new secret. They are cut off until it is imported there by hand.
+    /// Finish a rotation even if some members lack the new secret. They are cut off until you import it on them manually.
     Finish {
         #[command(flatten)]
         connection: ConnectionArguments,
@@ -68,20 +68,20 @@ pub(crate) enum TaehCommand {
     },
 }
 
-/// A cluster, or the folder of a node that does not run.
+/// Selects a cluster, or the folder of a stopped node.
 #[derive(Debug, Args)]
 pub(crate) struct SecretPlace {
     #[command(flatten)]
     pub(crate) connection: ConnectionArguments,
-    /// Folder of a node that does not run, instead of a cluster.
+    /// Use the folder of a stopped node instead of a cluster.
     #[arg(long, conflicts_with_all = ["config", "profile", "url"])]
     pub(crate) dir: Option<PathBuf>,
 }
 
-/// Far more than a secret file may have.
+/// Far larger than any valid secret file.
 const FILE_MAX_BYTES: u64 = 64 * 1024;
 const POLL: Duration = Duration::from_millis(100);
-/// Every node takes it in within a second or so; one that is away for longer is for a person to decide about.
+/// A running node adopts the secret within about a second. A node that is down for longer needs an operator's decision.
 const WAIT_MAX: Duration = Duration::from_secs(60);
 
 pub(super) async fn run(command: TaehCommand, format: Format) -> Result<()> {
@@ -132,7 +132,7 @@ async fn export(place: &SecretPlace, out: Option<&Path>, format: Format) -> Resu
         (Some(file), _) => {
             let mut options = File::options();
             let made = options.write(true).create_new(true).mode(0o600).open(file);
-            let mut written = made.with_context(|| format!("cannot make {}", file.display()))?;
+            let mut written = made.with_context(|| format!("cannot create {}", file.display()))?;
             written.write_all(export.secret.as_bytes()).and_then(|()| written.sync_all())?;
             let view = SecretView { fingerprint: export.fingerprint, previous: None, rotation: None };
             answer(format, &view, |view| {
@@ -163,7 +163,7 @@ async fn rotate(client: &Client, secret: Option<String>, no_wait: bool, format: 
             Err(coded(
                 CHECK_FAILED,
                 format!(
-                    "nodes {} do not have the new secret yet: old and new are accepted until they have; bring them back, \
+                    "nodes {} do not have the new secret yet: old and new are accepted until they do; bring them back, \
                      remove them, or cut them off with 'flotilla taeh finish --force'",
                     list(&missing)
                 ),
@@ -176,7 +176,7 @@ async fn wait_finished(client: &Client, progress: &Progress) -> Result<SecretVie
     loop {
         let view = call(client.secret().await)?;
         let Some(row) = &view.rotation else { return Ok(view) };
-        // This node's own last step follows the end by a moment.
+        // This node takes its own last step shortly after the rotation ends.
         if row.finished_at.is_some() && view.previous.is_none() {
             return Ok(view);
         }

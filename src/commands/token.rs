@@ -15,7 +15,7 @@ pub(crate) enum TokenCommand {
     Create {
         #[command(flatten)]
         connection: ConnectionArguments,
-        /// How long it is good for, in seconds or with a unit: 2h.
+        /// How long the token is valid, in seconds or with a unit: 2h.
         #[arg(long, default_value_t = 3600, value_parser = units::seconds::<60, 604_800>)]
         lifetime: u64,
     },
@@ -27,7 +27,7 @@ pub(super) async fn run(command: TokenCommand, format: Format) -> Result<()> {
     let token: JoinTokenAnswer = call(connect(&connection)?.create_join_token(&request).await)?;
     answer(format, &token, |token| {
         format!(
-            "{}\n\nGood for one node until {}. On that node:\n  flotilla join --name HOST --primary {} --token TOKEN",
+            "{}\n\nValid for one node until {}. On that node:\n  flotilla join --name HOST --primary {} --token TOKEN",
             token.token, token.expires_at, token.url
         )
     })

@@ -11,26 +11,26 @@ use crate::connection::connect;
 use crate::output::{Format, answer, bytes, list, or_dash, table};
 use crate::watch;
 
-/// Which rows of a long list.
+/// Selects a page of a long list.
 #[derive(Debug, Args)]
 pub(crate) struct PageArguments {
-    /// Only those of one account.
+    /// Only rows of this account.
     #[arg(long)]
     pub(crate) account: Option<String>,
-    /// Only those in one state.
+    /// Only rows in this state.
     #[arg(long)]
     pub(crate) state: Option<String>,
     /// Number of rows.
     #[arg(long, default_value_t = 20, value_parser = clap::value_parser!(u64).range(1..=1000))]
     pub(crate) limit: u64,
-    /// Go on after a page: the cursor that it printed.
+    /// Continue from the cursor that the previous page printed.
     #[arg(long)]
     pub(crate) cursor: Option<u64>,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct SearchArguments {
-    /// Only files with this text in their path, or in a name that they have had or were delivered under.
+    /// Only files whose path, former name or delivered name contains this text.
     #[arg(long)]
     contains: Option<String>,
     /// Only from addresses that contain this text.
@@ -68,7 +68,7 @@ pub(crate) enum TransfersCommand {
         watch: WatchArguments,
         id: u64,
     },
-    /// Run the account's route again on the file of a transfer, from its beginning.
+    /// Run the account's route again on a transfer's file, from the first step.
     Resubmit {
         #[command(flatten)]
         connection: ConnectionArguments,
@@ -92,7 +92,7 @@ pub(super) async fn run(command: TransfersCommand, format: Format) -> Result<()>
         }
         TransfersCommand::Resubmit { connection, id } => {
             let done = call(connect(&connection)?.resubmit_transfer(id).await)?;
-            answer(format, &done, |done| format!("transfer {id} is worked on again, as event {}", done.event))
+            answer(format, &done, |done| format!("transfer {id} resubmitted as event {}", done.event))
         }
     }
 }

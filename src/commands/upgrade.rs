@@ -12,7 +12,7 @@ use crate::watch;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum UpgradeCommand {
-    /// Show the releases of all nodes, and the features that wait for the end of the upgrade.
+    /// Show each node's release, and the features that become available when the upgrade finishes.
     Show {
         #[command(flatten)]
         connection: ConnectionArguments,
@@ -53,7 +53,7 @@ fn shown(view: &UpgradeView) -> String {
         lines.push("all nodes are upgraded: 'flotilla upgrade finish' ends the upgrade".to_owned());
     }
     if let Some(time) = view.finishes_at {
-        lines.push(format!("it finishes by itself at {time:.0}"));
+        lines.push(format!("it will finish automatically at {time:.0}"));
     }
     lines.extend(view.waiting_features.iter().map(|feature| format!("not yet available: {feature}")));
     lines.join("\n")

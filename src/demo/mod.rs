@@ -1,4 +1,4 @@
-//! `flotilla demo`: a cluster of processes on this machine, one real file through it, and what became of it.
+//! `flotilla demo`: runs a cluster of processes on this machine, sends a real file through it, and reports the result.
 
 mod partner;
 mod report;
@@ -18,7 +18,7 @@ use report::Report;
 
 #[derive(Debug, Args)]
 pub(crate) struct DemoArguments {
-    /// Folder of the demo cluster; started again with the same folder, it keeps its data.
+    /// Folder of the demo cluster. Restarting with the same folder keeps the data.
     #[arg(long, default_value = "flotilla-demo")]
     pub(crate) dir: PathBuf,
     /// Number of nodes: 1, 3 or 5. [default: 3]
@@ -27,7 +27,7 @@ pub(crate) struct DemoArguments {
     /// First port; each node takes a block of ten (x3 partners, x2 SFTP, x4 administration, x1 cluster). [default: 8440, or the next free block]
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..=65_000))]
     pub(crate) base_port: Option<u16>,
-    /// End after the check, with 0 if all of it went well.
+    /// Exit after the check, with code 0 if it succeeded.
     #[arg(long)]
     pub(crate) once: bool,
 }
@@ -35,7 +35,7 @@ pub(crate) struct DemoArguments {
 fn parse_demo_nodes(text: &str) -> Result<u16, String> {
     match text {
         "1" | "3" | "5" => text.parse().map_err(|error| format!("{error}")),
-        _ => Err("1, 3 or 5 (a majority of an even number stands no more losses)".to_owned()),
+        _ => Err("expected 1, 3 or 5 (an even number of nodes tolerates no additional failure)".to_owned()),
     }
 }
 
@@ -43,17 +43,17 @@ fn parse_demo_nodes(text: &str) -> Result<u16, String> {
 const DEFAULT_BASE_PORT: u16 = 8440;
 const DEFAULT_NODES: u16 = 3;
 
-/// Builds or resumes the cluster, sends a file through it, says what happened, and stays until Ctrl-C.
+/// Builds or resumes the cluster, sends a file through it, prints a report, and runs until Ctrl-C.
 pub(crate) async fn run(arguments: &DemoArguments, format: Format) -> Result<()> {
-    let binary = std::env::current_exe().context("the program cannot find itself")?;
+    let binary = std::env::current_exe().context("cannot find this program's executable")?;
     let known = if arguments.dir.exists() { Layout::load(&arguments.dir)? } else { None };
     let (nodes, base_port) = choose(arguments, known.as_ref())?;
     let mut signals = Signals::new()?;
     let progress = Progress::new();
-    // The nodes are in groups of their own, which no Ctrl-C reaches: one that comes now must end them, too.
+    // The nodes run in their own process groups, which Ctrl-C does not reach, so a signal at this point must stop them explicitly.
     let (mut cluster, report) = tokio::select! {
         built = build(&binary, arguments, nodes, base_port, &progress) => built?,
-        () = signals.any() => bail!("interrupted before the cluster was ready; its nodes were ended"),
+        () = signals.any() => bail!("interrupted before the cluster was ready; its nodes were stopped"),
     };
     progress.finish();
     answer(format, &report, |report| report::text(report, !arguments.once))?;
@@ -64,13 +64,13 @@ pub(crate) async fn run(arguments: &DemoArguments, format: Format) -> Result<()>
         watch::until_interrupted(&mut cluster, &mut signals, format).await?;
     }
     let progress = Progress::new();
-    progress.say("stopping the nodes in order");
+    progress.say("shutting down the nodes");
     cluster.stop().await?;
     progress.finish();
     Ok(())
 }
 
-/// A cluster that a file has gone through, and what there is to tell of it. When it fails, no node runs.
+/// Builds the cluster, sends a file through it and returns the report. On failure, no node is left running.
 async fn build(
     binary: &Path,
     arguments: &DemoArguments,
@@ -95,7 +95,7 @@ async fn build(
     })
 }
 
-/// A folder that has a cluster keeps its size and ports; a new one takes what was asked for, or free ports.
+/// An existing cluster keeps its size and ports. A new one uses the requested values, or free ports.
 fn choose(arguments: &DemoArguments, known: Option<&Layout>) -> Result<(u16, u16)> {
     if let Some(known) = known {
         let wanted = arguments.nodes.unwrap_or(known.nodes);
@@ -136,6 +136,6 @@ fn step_text(step: &Step) -> String {
             format!("node {node}: joins with a one-time token; CAs are exchanged, the servers list grows")
         }
         Step::Start { node } => format!("node {node}: starts"),
-        Step::Ready { node } => format!("node {node}: waits until it is a member and serves"),
+        Step::Ready { node } => format!("node {node}: waiting until it is a member and serving"),
     }
 }

@@ -18,13 +18,13 @@ use crate::progress::Progress;
 pub(super) const ACCOUNT: &str = "demo";
 const ARCHIVE: &str = "archive";
 const DEADLINE: Duration = Duration::from_secs(60);
-/// Rows of the file that is sent: about a megabyte.
+/// The number of rows in the sample file, about a megabyte in total.
 const ROWS: u32 = 20_000;
 
 #[derive(Serialize, Deserialize)]
 struct Partner {
     password: String,
-    /// How often the demo has sent its file.
+    /// How many times the demo has sent its file.
     runs: u32,
 }
 
@@ -35,7 +35,7 @@ struct Stored {
 
 /// Sends a file through a secondary, waits until it is processed, and fetches it from another node.
 pub(super) async fn send_a_file(cluster: &LocalCluster, progress: &Progress) -> Result<Report> {
-    progress.say("waits until all nodes are full members");
+    progress.say("waiting until all nodes are full members");
     let status = settled_status(cluster).await?;
     progress.say("account and route");
     let partner_file = cluster.dir.join("partner.json");
@@ -48,16 +48,16 @@ pub(super) async fn send_a_file(cluster: &LocalCluster, progress: &Progress) -> 
     let entry = entry_node(cluster, &status)?;
     let (file, bytes) = make_file(cluster, partner.runs)?;
     let name = format!("payments-{}.csv", partner.runs);
-    progress.say(&format!("sends {name} through node {}", entry.number));
+    progress.say(&format!("sending {name} through node {}", entry.number));
     let stored = upload(cluster, entry, &name, &partner.password, bytes.clone()).await?;
-    progress.say("waits until a GMP worker has processed its event");
+    progress.say("waiting until a GMP worker has processed its event");
     let transfer = wait_processed(cluster, stored.transfer).await?;
     let exit = cluster.nodes.iter().rev().find(|node| node.number != entry.number).unwrap_or(entry);
-    progress.say(&format!("fetches it from node {}", exit.number));
+    progress.say(&format!("fetching it from node {}", exit.number));
     let url = format!("{}/files/{name}", exit.transfer_url());
     let answer = cluster.client().get(&url).basic_auth(ACCOUNT, Some(&partner.password)).send().await?;
     let fetched = answer.error_for_status().context("the file cannot be fetched")?.bytes().await?;
-    ensure!(fetched == bytes, "node {} gave other bytes than were sent", exit.number);
+    ensure!(fetched == bytes, "node {} returned different bytes from those that were sent", exit.number);
 
     Ok(Report {
         nodes: rows(cluster, &status),
@@ -79,7 +79,7 @@ pub(super) async fn send_a_file(cluster: &LocalCluster, progress: &Progress) -> 
     })
 }
 
-/// The status once every node is up and has a part, which a larger cluster reaches shortly after its last node is ready.
+/// The status once every node is up and has a role. A larger cluster gets there shortly after its last node is ready.
 async fn settled_status(cluster: &LocalCluster) -> Result<ClusterStatus> {
     wait_until("all nodes are full members", DEADLINE, async || {
         let status: ClusterStatus = serde_json::from_value(cluster.command(0, &["status"]).await?)?;
@@ -90,7 +90,7 @@ async fn settled_status(cluster: &LocalCluster) -> Result<ClusterStatus> {
     .await
 }
 
-/// The partner of this folder, with its accounts and route: made the first time, and made good when that was cut off.
+/// Loads this folder's partner with its accounts and route. Creates them on the first run, and completes an interrupted setup.
 async fn load_or_create(cluster: &LocalCluster, file: &Path) -> Result<Partner> {
     let known: Option<Partner> = match std::fs::read(file) {
         Ok(bytes) => serde_json::from_slice(&bytes).with_context(|| format!("{} is damaged", file.display()))?,
@@ -133,7 +133,7 @@ fn entry_node<'a>(cluster: &'a LocalCluster, status: &ClusterStatus) -> Result<&
     let secondary = status.nodes.iter().find(|node| node.role == NodeRole::Secondary);
     let chosen = secondary.or(status.nodes.first()).context("the cluster has no nodes")?;
     let local = cluster.nodes.iter().find(|node| node.admin_url() == chosen.admin_url);
-    local.with_context(|| format!("node {} is none of this demo's", chosen.node))
+    local.with_context(|| format!("node {} is not part of this demo", chosen.node))
 }
 
 fn payments_file(cluster: &LocalCluster, run: u32) -> PathBuf {
@@ -171,7 +171,7 @@ async fn upload(
     if !status.is_success() {
         bail!("the upload was refused with {status}: {text}");
     }
-    serde_json::from_str(&text).with_context(|| format!("the upload was answered with {text:?}"))
+    serde_json::from_str(&text).with_context(|| format!("unexpected response to the upload: {text:?}"))
 }
 
 async fn wait_processed(cluster: &LocalCluster, transfer: u64) -> Result<TransferView> {
@@ -213,12 +213,12 @@ fn next_commands(
     let name = file.file_name().unwrap_or_default().display();
     let primary = status.nodes.iter().find(|node| node.role == NodeRole::Primary);
     let primary = primary.and_then(|node| cluster.nodes.iter().find(|local| local.admin_url() == node.admin_url));
-    let process_id = primary.and_then(LocalNode::process_id).context("the primary is none of this demo's")?;
+    let process_id = primary.and_then(LocalNode::process_id).context("the primary is not part of this demo")?;
     let curl = |node: &LocalNode| format!("curl --cacert {} -u {ACCOUNT}:{password}", node.authority_file().display());
     let after = if cluster.nodes.len() > 1 {
         "the primary; then send and fetch again through another node"
     } else {
-        "the only node; started again, the demo has all its files"
+        "the only node; after a restart, the demo still has all its files"
     };
     Ok(vec![
         format!("{}/console   # in a browser, as the administrator", entry.admin_url()),

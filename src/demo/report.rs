@@ -34,7 +34,7 @@ pub(crate) struct NodeRow {
     pub(crate) process_id: Option<u32>,
 }
 
-/// The credentials of a demo on the loopback interface; shown on purpose.
+/// The credentials of the demo, which listens only on loopback. They are shown on purpose.
 #[derive(Debug, Serialize)]
 pub(crate) struct Credentials {
     pub(crate) administrator: String,
@@ -43,7 +43,7 @@ pub(crate) struct Credentials {
     pub(crate) account_password: String,
 }
 
-/// The report as text; what can be tried next only for a cluster that goes on running.
+/// The report as text. Suggests next steps only if the cluster keeps running.
 pub(crate) fn text(report: &Report, goes_on: bool) -> String {
     let transfer = &report.transfer;
     let nodes = table(
@@ -78,8 +78,8 @@ pub(crate) fn text(report: &Report, goes_on: bool) -> String {
     let build = if report.is_development_build { DEVELOPMENT_BUILD } else { "" };
     format!(
         "{build}{nodes}\n\n\
-         {} ({}) was taken by node {}, is held by nodes {}, was processed by worker {} on node {},\n\
-         and fetched again from node {}, byte by byte the same.\n\n\
+         {} ({}) was received by node {}, is held by nodes {}, was processed by worker {} on node {},\n\
+         and fetched again from node {}, identical byte for byte.\n\n\
          transfer {}: {} as {}, SHA-256 {}\n{steps}\n\n\
          administrator {} with password {}\n\
          account       {} with password {}{next}",

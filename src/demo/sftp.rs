@@ -1,4 +1,4 @@
-//! Files with which an SFTP client reaches the demo without a question: a key of the account, and the keys of the hosts.
+//! Files that let an SFTP client connect to the demo without prompts: the account's key and the host keys.
 
 use std::fs::File;
 use std::io::{ErrorKind, Write};
@@ -20,7 +20,7 @@ fn known_hosts_file(cluster: &LocalCluster) -> PathBuf {
     cluster.dir.join("known_hosts")
 }
 
-/// The key and the list of hosts in the demo's folder; a demo that was cut off or is started again keeps its key.
+/// Writes the key and the known hosts into the demo's folder. An interrupted or restarted demo keeps its key.
 pub(super) async fn prepare(cluster: &LocalCluster) -> Result<()> {
     let file = key_file(cluster);
     let public_file = file.with_extension("key.pub");
@@ -30,7 +30,7 @@ pub(super) async fn prepare(cluster: &LocalCluster) -> Result<()> {
             let key = begin_client_key(ACCOUNT)?;
             let mut writer = File::options().write(true).create(true).truncate(true).mode(0o600).open(&file)?;
             writer.write_all(key.private.as_bytes())?;
-            // Last, as its presence says that the pair is complete.
+            // Written last, because its presence marks the key pair as complete.
             std::fs::write(&public_file, format!("{}\n", key.public))?;
             key.public
         }

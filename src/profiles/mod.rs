@@ -1,7 +1,7 @@
-//! Profiles: how several clusters are reached from one place, by a name each.
+//! Profiles: named connection settings for several clusters.
 //!
-//! One TOML file, and beside it what `profile add` was given on standard input or has asked the cluster for. Secrets are in
-//! files of their own.
+//! All profiles are in one TOML file. Data that `profile add` read from standard input or fetched from the cluster is stored next to it.
+//! Secrets are in separate files.
 
 mod secret_file;
 
@@ -19,55 +19,55 @@ use crate::exit::{USAGE, coded};
 
 pub(crate) use secret_file::{check_secret_file, first_line_of_secret, read_secret};
 
-/// The file, if it is not at its usual place.
+/// Overrides the location of the profiles file.
 const FILE_VARIABLE: &str = "FLOTILLA_PROFILES";
-/// The profile that commands use.
+/// Selects the profile that commands use.
 pub(crate) const NAME_VARIABLE: &str = "FLOTILLA_PROFILE";
 
-/// All of them, as the file has them.
+/// The contents of the profiles file.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Profiles {
-    /// Used when nothing else is named.
+    /// Used when no other connection is specified.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) default: Option<String>,
     #[serde(default)]
     pub(crate) profiles: BTreeMap<String, Profile>,
 }
 
-/// One cluster.
+/// The connection settings for one cluster.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Profile {
-    /// Admin URLs of nodes: the next one is tried when one does not answer.
+    /// Admin URLs of nodes. If one does not respond, the next is tried.
     pub(crate) urls: Vec<String>,
     pub(crate) ca_file: PathBuf,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) token_file: Option<PathBuf>,
-    /// Instead of a token.
+    /// An alternative to a token.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) user: Option<String>,
-    /// Without it the password is asked for.
+    /// If unset, the command prompts for the password.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) password_file: Option<PathBuf>,
-    /// A client certificate instead of both.
+    /// A client certificate, as an alternative to a token or user.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) certificate_file: Option<PathBuf>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) key_file: Option<PathBuf>,
 }
 
-/// Names are file names, too.
+/// Validates a profile name, which is also used in file names.
 pub(crate) fn parse_name(text: &str) -> Result<String, String> {
     let is_plain = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_' | '.');
     let begins = text.starts_with(|c: char| c.is_ascii_alphanumeric());
     if begins && text.len() <= 64 && text.chars().all(is_plain) {
         return Ok(text.to_owned());
     }
-    Err("a name has 1 to 64 of A-Z a-z 0-9 . _ - and begins with a letter or digit".to_owned())
+    Err("a name must have 1 to 64 characters from A-Z a-z 0-9 . _ - and begin with a letter or digit".to_owned())
 }
 
-/// Where the profiles are: none without a home.
+/// The path of the profiles file, or `None` if there is no home folder.
 pub(crate) fn usual_file() -> Option<PathBuf> {
     place(|name| std::env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from))
 }
@@ -76,20 +76,20 @@ fn place(variable: impl Fn(&str) -> Option<PathBuf>) -> Option<PathBuf> {
     if let Some(file) = variable(FILE_VARIABLE) {
         return Some(file);
     }
-    // The base-directory specification has relative paths ignored.
+    // The base directory specification requires relative paths to be ignored.
     let config = variable("XDG_CONFIG_HOME").filter(|dir| dir.is_absolute());
     let config = config.or_else(|| Some(variable("HOME")?.join(".config")))?;
     Some(config.join("flotilla/profiles.toml"))
 }
 
-/// The place, or why there is none.
+/// The path of the profiles file, or an error that explains why there is none.
 pub(crate) fn required_file() -> Result<PathBuf> {
     usual_file()
-        .ok_or_else(|| coded(USAGE, format!("HOME is not set: name the file with the profiles in {FILE_VARIABLE}")))
+        .ok_or_else(|| coded(USAGE, format!("HOME is not set: put the path of the profiles file in {FILE_VARIABLE}")))
 }
 
 impl Profiles {
-    /// None of them if there is no file.
+    /// Returns no profiles if the file does not exist.
     pub(crate) fn load(file: &Path) -> Result<Self> {
         let bytes = match std::fs::read(file) {
             Ok(bytes) => bytes,
@@ -101,7 +101,7 @@ impl Profiles {
             .map_err(|wrong| coded(USAGE, format!("{}: {wrong}", file.display())))
     }
 
-    /// `dir` is what relative paths begin at.
+    /// Relative paths are resolved against `dir`.
     fn read(text: &str, dir: &Path) -> Result<Self, String> {
         let mut all: Self = toml::from_str(text).map_err(|error| error.to_string())?;
         let mut problems = Vec::new();
@@ -125,7 +125,7 @@ impl Profiles {
         if problems.is_empty() { Ok(all) } else { Err(problems.join("; ")) }
     }
 
-    /// Written whole or not at all, for its owner alone.
+    /// Writes the file atomically, readable only by its owner.
     pub(crate) fn save(&self, file: &Path) -> Result<()> {
         let text = format!("# Written by `flotilla profile`.\n\n{}", toml::to_string(self)?);
         write_private(file, text.as_bytes())
@@ -145,14 +145,14 @@ impl Profile {
     fn problems(&self) -> Vec<String> {
         let mut problems = Vec::new();
         if self.urls.is_empty() {
-            problems.push("urls names no node".to_owned());
+            problems.push("urls is empty".to_owned());
         }
         let ways = [self.token_file.is_some(), self.user.is_some(), self.certificate_file.is_some()];
         if ways.into_iter().filter(|is_named| *is_named).count() != 1 {
             problems.push("it needs one of token_file, user and certificate_file".to_owned());
         }
         if self.certificate_file.is_some() != self.key_file.is_some() {
-            problems.push("certificate_file and key_file need each other".to_owned());
+            problems.push("certificate_file and key_file must be set together".to_owned());
         }
         if self.password_file.is_some() && self.user.is_none() {
             problems.push("password_file needs user".to_owned());
@@ -161,12 +161,12 @@ impl Profile {
     }
 }
 
-/// The file of a profile that `add` makes beside the profiles.
+/// The path of a file that `add` creates next to the profiles file.
 pub(crate) fn beside(file: &Path, name: &str, ending: &str) -> PathBuf {
     file.with_file_name(format!("{name}{ending}"))
 }
 
-/// Puts a file into place that its owner alone can read.
+/// Atomically writes a file that only its owner can read.
 pub(crate) fn write_private(file: &Path, contents: &[u8]) -> Result<()> {
     let cannot = || format!("cannot write {}", file.display());
     if let Some(dir) = file.parent().filter(|dir| !dir.as_os_str().is_empty()) {
@@ -189,7 +189,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_file_is_where_the_desktop_puts_it_unless_told_otherwise() {
+    fn the_file_is_in_the_xdg_location_unless_overridden() {
         let place_of = |pairs: &[(&str, &str)]| {
             place(|name| pairs.iter().find(|(key, _)| *key == name).map(|(_, value)| PathBuf::from(value)))
         };
@@ -203,7 +203,7 @@ mod tests {
     }
 
     #[test]
-    fn every_mistake_is_told_at_once() {
+    fn all_mistakes_are_reported_together() {
         let text = "default = 'x'\n[profiles.a]\nurls = []\nca_file = 'ca.pem'\n[profiles.-b]\nurls = ['https://b']\nca_file = 'c'\n\
                     token_file = 't'\nuser = 'u'\n";
         let wrong = Profiles::read(text, Path::new("/d")).unwrap_err();
@@ -221,7 +221,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_saved_is_read_again_and_private() {
+    fn saved_profiles_round_trip_and_are_private() {
         let dir = tempfile::tempdir().unwrap();
         let file = dir.path().join("deep/profiles.toml");
         let profile = Profile {
@@ -241,7 +241,7 @@ mod tests {
     }
 
     #[test]
-    fn paths_begin_at_the_file() {
+    fn relative_paths_are_resolved_against_the_file() {
         let text = "[profiles.a]\nurls = ['https://a']\nca_file = 'ca.pem'\nuser = 'ada'\npassword_file = '/p'\n";
         let all = Profiles::read(text, Path::new("/d")).unwrap();
         let profile = &all.profiles["a"];

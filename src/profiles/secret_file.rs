@@ -11,10 +11,10 @@ use zeroize::Zeroizing;
 
 use crate::exit::{USAGE, coded};
 
-/// Far more than a secret has.
+/// Far larger than any secret.
 const FILE_MAX_BYTES: u64 = 64 * 1024;
 
-/// All of it.
+/// Reads the whole file.
 pub(crate) fn read_secret(file: &Path) -> Result<Zeroizing<Vec<u8>>> {
     let mut bytes = Zeroizing::new(Vec::new());
     let cannot = || format!("cannot read {}", file.display());
@@ -22,29 +22,29 @@ pub(crate) fn read_secret(file: &Path) -> Result<Zeroizing<Vec<u8>>> {
     Ok(bytes)
 }
 
-/// The first line of it, without blanks at its ends.
+/// Reads the first line, trimmed.
 pub(crate) fn first_line_of_secret(file: &Path) -> Result<Zeroizing<String>> {
     saved_secret(&read_secret(file)?).map_err(|error| coded(USAGE, format!("{}: {error}", file.display())))
 }
 
-/// That it is there, and nobody else's.
+/// Checks that the file exists and is private.
 pub(crate) fn check_secret_file(file: &Path) -> Result<()> {
     open(file).map(drop)
 }
 
-/// Looks at the file that is open, so that what was looked at is what is read.
+/// Checks the opened file rather than the path, so that the file that was checked is the one that is read.
 fn open(file: &Path) -> Result<File> {
     let opened = File::open(file).with_context(|| format!("cannot read {}", file.display()))?;
-    let metadata = opened.metadata().with_context(|| format!("cannot look at {}", file.display()))?;
+    let metadata = opened.metadata().with_context(|| format!("cannot inspect {}", file.display()))?;
     if !metadata.is_file() {
-        return Err(coded(USAGE, format!("{} is no file", file.display())));
+        return Err(coded(USAGE, format!("{} is not a file", file.display())));
     }
-    let exposed = exposed_mode(file, &metadata).with_context(|| format!("cannot look at {}", file.display()))?;
+    let exposed = exposed_mode(file, &metadata).with_context(|| format!("cannot inspect {}", file.display()))?;
     if let Some(mode) = exposed {
         let name = file.display();
         return Err(coded(
             USAGE,
-            format!("{name} has a secret and can be used by others (mode {mode:04o}): chmod 600 {name}"),
+            format!("{name} contains a secret but is accessible to other users (mode {mode:04o}): chmod 600 {name}"),
         ));
     }
     Ok(opened)
@@ -58,7 +58,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_secret_is_read_only_from_a_file_of_its_owner_alone() {
+    fn a_secret_is_read_only_from_a_private_file() {
         let dir = tempfile::tempdir().unwrap();
         let file = dir.path().join("token");
         std::fs::write(&file, " flt_abc \nmore\n").unwrap();

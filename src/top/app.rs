@@ -10,7 +10,7 @@ use super::picture::{Alert, Picture, Report};
 use super::rates::{History, Rates};
 use super::sort::{LaneOrder, NodeOrder};
 
-/// A part of the screen that has the keys.
+/// A part of the screen that can have the keyboard focus.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Pane {
     Nodes,
@@ -20,7 +20,7 @@ pub(super) enum Pane {
 
 const PANES: [Pane; 3] = [Pane::Nodes, Pane::Lanes, Pane::Alerts];
 
-/// Whether it goes on.
+/// Whether `top` keeps running.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Next {
     GoOn,
@@ -28,18 +28,18 @@ pub(super) enum Next {
 }
 
 pub(super) struct App {
-    /// How the cluster is called: `profile prod`.
+    /// The cluster's display name, such as `profile prod`.
     pub(super) name: Option<String>,
     pub(super) picture: Option<Picture>,
-    /// When the picture came; before the first when it was begun.
+    /// When the latest data arrived, or the start time if none has.
     since: Instant,
-    /// Why the last round brought none.
+    /// Why the last poll failed.
     pub(super) failure: Option<String>,
     diagnosis: Option<Result<Diagnosis, String>>,
     pub(super) history: History,
     pub(super) rates: Rates,
     pub(super) pane: Pane,
-    /// The row that is marked in each pane.
+    /// The selected row in each pane.
     selected: [usize; PANES.len()],
     pub(super) node_order: NodeOrder,
     pub(super) lane_order: LaneOrder,
@@ -66,7 +66,7 @@ impl App {
         }
     }
 
-    /// Takes news in; while it is paused they pass by.
+    /// Applies a report. Reports are ignored while paused.
     pub(super) fn take(&mut self, report: Report, now: Instant) -> Next {
         if self.is_paused {
             return Next::GoOn;
@@ -116,7 +116,7 @@ impl App {
         &mut self.selected[index(self.pane)]
     }
 
-    /// The marked row, which there is also when rows have gone.
+    /// The selected row, clamped in case rows have disappeared.
     pub(super) fn selected(&self, pane: Pane) -> usize {
         self.selected[index(pane)].min(self.rows(pane).saturating_sub(1))
     }
@@ -155,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn keys_move_sort_pause_and_end() {
+    fn keys_move_sort_pause_and_quit() {
         let mut app = app();
         for _ in 0..9 {
             app.press(Key::Down);
@@ -177,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn a_pause_holds_the_picture_and_a_failure_keeps_the_last_one() {
+    fn a_pause_freezes_the_display_and_a_failure_keeps_the_last_data() {
         let mut app = app();
         app.take(Report::Failure("no answer".to_owned()), Instant::now());
         assert!(app.failure.is_some() && app.picture.is_some());
@@ -190,7 +190,7 @@ mod tests {
     }
 
     #[test]
-    fn a_marked_row_that_has_gone_is_the_last_one() {
+    fn the_selection_moves_to_the_last_row_when_its_row_disappears() {
         let mut app = app();
         app.press(Key::Down);
         app.press(Key::Down);

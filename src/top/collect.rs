@@ -1,7 +1,7 @@
-//! Asks the cluster, round after round: one node for what all of them know, each node for itself.
+//! Polls the cluster: one node for cluster-wide data, and each node for its own status.
 //!
-//! It goes on with another node when the one that it asks fails, as far as the login is good there: a member's own token is
-//! good for that member only.
+//! If the polled node fails, polling moves to another node, provided that the login is valid there. A member's own token is valid only on
+//! that member.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -15,17 +15,17 @@ use tokio::time::{Instant, MissedTickBehavior};
 use super::picture::{Picture, Report};
 use crate::connection::Access;
 
-/// A node that takes longer than this is as good as away: the next one is asked.
+/// A node that takes longer than this counts as down, and the next one is tried.
 const PATIENCE: Duration = Duration::from_secs(3);
-/// The node that answers asks all the others, of which one may hang: the rest of the picture is good without it.
+/// The responding node queries all the others, and one of them may hang. The rest of the data is useful without it.
 const MANAGERS_PATIENCE: Duration = Duration::from_secs(1);
-/// The doctor lets every node look around, which is no work to be done each second.
+/// The doctor runs checks on every node, which is too expensive to do every second.
 const EXAMINE_EVERY: Duration = Duration::from_secs(30);
 const EXAMINE_PATIENCE: Duration = Duration::from_secs(20);
-/// Lanes that are asked for; what else there is stands in their number.
+/// The number of lanes to fetch. Any others appear only in the total.
 const LANES_MAX: usize = 200;
 
-/// Until nobody listens.
+/// Polls until the receiver is dropped.
 pub(super) async fn run(access: Access, every: Duration, reporter: Sender<Report>) {
     let mut collector = Collector { access, client: None, members: BTreeMap::new() };
     let mut clock = tokio::time::interval(every);
@@ -63,7 +63,7 @@ pub(super) async fn run(access: Access, every: Duration, reporter: Sender<Report
 struct Collector {
     access: Access,
     client: Option<Client>,
-    /// A client for each node, which asks that node about itself.
+    /// One client per node, used to fetch that node's own status.
     members: BTreeMap<NodeId, (String, Client)>,
 }
 
@@ -105,14 +105,14 @@ impl Collector {
         })
     }
 
-    /// Gets to know members that came, and forgets those that went.
+    /// Adds clients for new members and drops those of removed members.
     fn meet(&mut self, nodes: &[ClusterNode]) {
         if !self.access.is_good_everywhere() {
             return;
         }
         let urls: Vec<&str> = nodes.iter().map(|node| node.admin_url.as_str()).collect();
         if self.access.also(&urls) {
-            // From the next round on it may be answered by these, too.
+            // Rebuild the client, so that these nodes can serve as fallbacks from the next round on.
             self.client = None;
         }
         self.members.retain(|id, (url, _)| nodes.iter().any(|node| node.node == *id && node.admin_url == *url));

@@ -1,11 +1,11 @@
-//! The keyboard, on a thread of its own: a terminal is read by waiting for it.
+//! Reads the keyboard on a separate thread, because terminal reads block.
 
 use std::time::Duration;
 
 use ratatui::crossterm::event::{self, Event, KeyCode, KeyEvent, KeyEventKind, KeyModifiers};
 use tokio::sync::mpsc::Sender;
 
-/// How long it may take until the thread sees that it is not wanted any more.
+/// The longest time before the thread notices that it should stop.
 const WAIT_MAX: Duration = Duration::from_millis(100);
 
 /// The action that a key triggers.
@@ -19,11 +19,11 @@ pub(super) enum Key {
     Help,
     Pause,
     Sort,
-    /// Nothing but to draw anew: another size, or a key without a meaning.
+    /// Only redraw: the terminal was resized, or the key is unbound.
     Redraw,
 }
 
-/// Until nobody listens, or the terminal is gone.
+/// Reads keys until the receiver is dropped or the terminal is closed.
 pub(super) fn read(presser: &Sender<Key>) {
     while !presser.is_closed() {
         match event::poll(WAIT_MAX) {
@@ -71,7 +71,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn control_c_quits_and_a_release_is_nothing() {
+    fn control_c_quits_and_key_releases_are_ignored() {
         let pressed = |code, modifiers| meaning(&Event::Key(KeyEvent::new(code, modifiers)));
         assert_eq!(pressed(KeyCode::Char('c'), KeyModifiers::CONTROL), Some(Key::Quit));
         assert_eq!(pressed(KeyCode::Char('c'), KeyModifiers::NONE), Some(Key::Redraw));

@@ -1,12 +1,12 @@
-//! `flotilla top`: a cluster, live, in a terminal.
+//! `flotilla top`: a live view of a cluster in the terminal.
 //!
-//! [`collect`] asks, [`app`] holds what is known and decides what a key does, [`view`] draws it. Nothing here changes anything
+//! [`collect`] polls, [`app`] holds the data and handles keys, and [`view`] draws. Nothing here changes anything
 //! in the cluster.
 //!
 //! | file | subject |
 //! |---|---|
-//! | `collect`, `picture`, `rates` | asking the cluster, and its answers |
-//! | `app`, `keys`, `sort` | what is looked at, and what keys do |
+//! | `collect`, `picture`, `rates` | polling the cluster, and the resulting data |
+//! | `app`, `keys`, `sort` | selection, key handling and sorting |
 //! | `view` | drawing |
 
 mod app;
@@ -35,24 +35,24 @@ use app::{App, Next};
 pub(crate) struct TopArguments {
     #[command(flatten)]
     pub(crate) connection: ConnectionArguments,
-    /// How often the cluster is asked, in seconds.
+    /// Polling interval, in seconds.
     #[arg(long, value_name = "SECONDS", default_value_t = 2, value_parser = units::seconds::<1, 60>)]
     pub(crate) every: u64,
 }
 
-/// How old the picture is shows in seconds.
+/// The age of the data is shown in seconds.
 const REDRAW_EVERY: Duration = Duration::from_secs(1);
-/// Rounds that may wait to be drawn; one is drawn far faster than the next is asked for.
+/// The number of reports that may be queued. Drawing is much faster than polling.
 const REPORTS_MAX: usize = 4;
-/// Keys that may wait.
+/// The number of keys that may be queued.
 const KEYS_MAX: usize = 64;
 
 pub(crate) async fn run(arguments: &TopArguments, format: Format) -> Result<()> {
     if format == Format::Json {
-        return Err(coded(USAGE, "top draws and has no JSON: use 'flotilla --json status --watch'"));
+        return Err(coded(USAGE, "top has no JSON output: use 'flotilla --json status --watch'"));
     }
     if !std::io::stdin().is_terminal() || !std::io::stdout().is_terminal() {
-        return Err(coded(USAGE, "top needs a terminal, and there is none: use 'flotilla status --watch'"));
+        return Err(coded(USAGE, "top needs a terminal: use 'flotilla status --watch'"));
     }
     let access = access(&arguments.connection)?;
     let mut signals = Signals::new()?;
@@ -60,13 +60,13 @@ pub(crate) async fn run(arguments: &TopArguments, format: Format) -> Result<()> 
     let (presser, mut keys) = mpsc::channel(KEYS_MAX);
     let mut app = App::new(access.name.clone(), Instant::now());
     let collecting = tokio::spawn(collect::run(access, Duration::from_secs(arguments.every), reporter));
-    let mut terminal = ratatui::try_init().context("the terminal cannot be drawn on")?;
-    // Ends when nobody waits for keys any more.
+    let mut terminal = ratatui::try_init().context("cannot initialise the terminal")?;
+    // The thread ends when the key receiver is dropped.
     let reading = std::thread::Builder::new().name("keys".to_owned()).spawn(move || keys::read(&presser));
     let mut clock = tokio::time::interval(REDRAW_EVERY);
     let result = loop {
         if let Err(error) = terminal.draw(|frame| view::draw(frame, &app, Instant::now())) {
-            break Err(error).context("the terminal is gone");
+            break Err(error).context("the terminal was closed");
         }
         let next = tokio::select! {
             () = signals.any() => Next::End,
@@ -74,16 +74,16 @@ pub(crate) async fn run(arguments: &TopArguments, format: Format) -> Result<()> 
             key = keys.recv() => key.map_or(Next::End, |key| app.press(key)),
             report = reports.recv() => match report {
                 Some(report) => app.take(report, Instant::now()),
-                None => break Err(anyhow::anyhow!("the cluster is no longer being asked")),
+                None => break Err(anyhow::anyhow!("polling of the cluster has stopped")),
             },
         };
         if next == Next::End {
             break Ok(());
         }
     };
-    ratatui::try_restore().context("the terminal cannot be put back")?;
+    ratatui::try_restore().context("cannot restore the terminal")?;
     collecting.abort();
     drop(keys);
-    reading.context("the keys cannot be read")?;
+    reading.context("cannot read the keyboard")?;
     result
 }

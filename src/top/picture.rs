@@ -16,13 +16,13 @@ pub(super) struct Alert {
     pub(super) text: String,
 }
 
-/// Findings that only repeat that a node is down.
+/// Whether a finding only repeats that a node is down.
 fn is_told(cluster: &ClusterStatus, finding: &Finding) -> bool {
     alerts::is_closed_port_of_dead_node(cluster, finding)
         || finding.check == "reach" && cluster.nodes.iter().any(|node| !node.is_up && node.node == finding.node)
 }
 
-/// The worst first.
+/// Returns the alerts, most severe first.
 pub(super) fn of(picture: &Picture, diagnosis: Option<&Result<Diagnosis, String>>) -> Vec<Alert> {
     let nodes: Vec<_> = picture.nodes.values().collect();
     let shared = alerts::of(&picture.cluster, &nodes, Timestamp::now()).into_iter();
@@ -31,7 +31,7 @@ pub(super) fn of(picture: &Picture, diagnosis: Option<&Result<Diagnosis, String>
     match diagnosis {
         None => {}
         Some(Err(reason)) => {
-            alerts.push(Alert { level: FindingLevel::Ok, text: format!("the doctor could not look: {reason}") });
+            alerts.push(Alert { level: FindingLevel::Ok, text: format!("the doctor could not run: {reason}") });
         }
         Some(Ok(found)) => {
             let bad = found.items.iter().filter(|finding| finding.level != FindingLevel::Ok);
@@ -56,7 +56,7 @@ pub(super) struct Picture {
     pub(super) cluster: ClusterStatus,
     pub(super) statistics: EventStatistics,
     pub(super) lanes: Vec<LaneView>,
-    /// None: nothing is known of them this time.
+    /// Empty if this round returned no data about them.
     pub(super) managers: Vec<ManagerView>,
     /// The status of each node that answered for itself.
     pub(super) nodes: BTreeMap<NodeId, NodeStatus>,
@@ -66,20 +66,20 @@ pub(super) struct Picture {
 #[derive(Debug)]
 pub(super) enum Report {
     Picture(Box<Picture>),
-    /// No node has answered, and why.
+    /// No node responded. Holds the reason.
     Failure(String),
     /// The findings of `doctor`, or the reason why it could not run.
     Diagnosis(Result<Diagnosis, String>),
 }
 
-/// How a node does, the worst first.
+/// A node's health, ordered from worst to best.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Health {
     Down,
-    /// The node that answers hears nothing of it.
+    /// The responding node has no contact with this node.
     NotHeard,
     Stopping,
-    /// Its Transaction Manager was stopped.
+    /// The node's Transaction Manager was stopped.
     NoWork,
     /// The node's Transaction Manager was stopped and is finishing the events in progress.
     Draining,
@@ -121,7 +121,7 @@ impl Picture {
         self.managers.iter().find(|row| row.node == node)
     }
 
-    /// Workers that are busy, and how many there may be.
+    /// The number of busy workers, and the maximum.
     pub(super) fn workers(&self, node: NodeId) -> Option<(u64, u64)> {
         if let Some(status) = self.nodes.get(&node) {
             return Some((status.gmp.busy, status.gmp.threads_max));
@@ -130,7 +130,7 @@ impl Picture {
         row.busy.zip(row.workers)
     }
 
-    /// Events that have not ended and are nobody's to decide about.
+    /// The number of unfinished events that do not need an operator's decision.
     pub(super) fn depth(&self) -> u64 {
         let queue = &self.cluster.queue;
         queue.ready + queue.waiting + queue.blocked + queue.leased

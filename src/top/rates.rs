@@ -1,4 +1,4 @@
-//! Rates from counters, and what they and the queue were in the last rounds.
+//! Derives rates from counters, and keeps a history of the rates and the queue.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Instant;
@@ -7,10 +7,10 @@ use flotilla_client::api::{GatewayStatus, LaneView, NodeId, NodeStatus};
 
 use super::picture::Picture;
 
-/// Rounds that are remembered; more than a terminal is wide.
+/// The number of rounds kept, which is more than a terminal is wide.
 const ROUNDS_MAX: usize = 240;
 
-/// A second.
+/// Traffic per second.
 #[derive(Debug, Clone, Copy, Default, PartialEq)]
 pub(super) struct Traffic {
     pub(super) uploads: f64,
@@ -19,7 +19,7 @@ pub(super) struct Traffic {
     pub(super) bytes_out: f64,
 }
 
-/// A second. None of a counter that was read once.
+/// Rates per second. A counter that has been read only once has no rate.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub(super) struct Rates {
     pub(super) published: Option<f64>,
@@ -27,7 +27,7 @@ pub(super) struct Rates {
     pub(super) failed: Option<f64>,
     pub(super) lanes: BTreeMap<String, f64>,
     pub(super) nodes: BTreeMap<NodeId, Traffic>,
-    /// Processors that a node's process keeps busy: 1.0 is one of them.
+    /// CPU usage of each node's process, where 1.0 is one full core.
     pub(super) processors: BTreeMap<NodeId, f64>,
 }
 
@@ -44,7 +44,7 @@ impl Rates {
     }
 }
 
-/// The last rounds, the newest last.
+/// The most recent rounds, oldest first.
 #[derive(Debug, Default)]
 pub(super) struct History {
     pub(super) depth: VecDeque<u64>,
@@ -54,13 +54,13 @@ pub(super) struct History {
 }
 
 impl History {
-    /// Takes a round in, and gives the rates since the one before.
+    /// Records a round and returns the rates since the previous one.
     pub(super) fn take(&mut self, picture: &Picture, at: Instant) -> Rates {
         let before = self.before.replace((at, Box::new(picture.clone())));
         let rates = before.map(|(then, before)| rates(&before, picture, (at - then).as_secs_f64())).unwrap_or_default();
         remember(&mut self.depth, picture.depth());
         remember(&mut self.oldest_ms, picture.cluster.queue.oldest_ready_age_ms);
-        // Whole events a second are what a bar can show.
+        // A bar can only show whole events per second.
         remember(&mut self.completed, rates.completed.unwrap_or(0.0).round() as u64);
         rates
     }
@@ -106,7 +106,7 @@ fn rates(before: &Picture, now: &Picture, elapsed_s: f64) -> Rates {
     }
 }
 
-/// A counter that is lower than before began anew, with its process.
+/// A counter that has decreased was reset by a process restart.
 fn rise(before: u64, now: u64) -> u64 {
     if now < before { now } else { now - before }
 }
@@ -119,7 +119,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn rates_are_of_the_time_between_two_rounds_and_survive_a_restart() {
+    fn rates_cover_the_time_between_rounds_and_survive_a_restart() {
         let mut history = History::default();
         let begin = Instant::now();
         let mut now = picture();
@@ -141,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn the_past_is_bounded() {
+    fn the_history_is_bounded() {
         let mut values = VecDeque::new();
         (0..1000).for_each(|value| remember(&mut values, value));
         assert_eq!((values.len(), values.back()), (ROUNDS_MAX, Some(&999)));

@@ -10,7 +10,7 @@ use super::rates::Rates;
 /// The sort order of the nodes.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) enum NodeOrder {
-    /// As the `servers` list has them.
+    /// The order of the `servers` list.
     #[default]
     Promotion,
     Health,
@@ -103,7 +103,7 @@ impl LaneOrder {
     }
 }
 
-/// Events of a lane that have not ended.
+/// The number of unfinished events in a lane.
 pub(super) fn depth(lane: &LaneView) -> u64 {
     lane.ready + lane.waiting + lane.blocked + lane.leased
 }

@@ -8,13 +8,13 @@ use crate::cli::{ConnectionArguments, WatchArguments, exit_codes};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ParameterCommand {
-    /// Show all parameters, or those whose name contains a text.
+    /// Show all parameters, or those whose name contains the given text.
     List {
         #[command(flatten)]
         connection: ConnectionArguments,
         #[command(flatten)]
         watch: WatchArguments,
-        /// Part of a name, in any case.
+        /// Part of a name, ignoring case.
         search: Option<String>,
     },
     /// Show one parameter.
@@ -22,7 +22,7 @@ pub(crate) enum ParameterCommand {
         #[command(flatten)]
         connection: ConnectionArguments,
         name: String,
-        /// The value on one node, by its id.
+        /// Show the value on the node with this id.
         #[arg(long)]
         node: Option<u64>,
     },
@@ -32,14 +32,14 @@ pub(crate) enum ParameterCommand {
         connection: ConnectionArguments,
         name: String,
         value: String,
-        /// Only on one node, named by its id, instead of the cluster's value. Some parameters can be set so.
+        /// Override the cluster's value on the node with this id. Only some parameters allow this.
         #[arg(long)]
         node: Option<u64>,
-        /// Only if its version is this one.
+        /// Only if the parameter's current version is this one.
         #[arg(long)]
         expected_version: Option<u64>,
     },
-    /// Go back to the default, or on one node to the cluster's value.
+    /// Reset a parameter to its default, or remove a node's override.
     #[command(alias = "reset")]
     Unset {
         #[command(flatten)]
@@ -48,7 +48,7 @@ pub(crate) enum ParameterCommand {
         /// The node, named by its id.
         #[arg(long)]
         node: Option<u64>,
-        /// Only if its version is this one.
+        /// Only if the parameter's current version is this one.
         #[arg(long)]
         expected_version: Option<u64>,
     },
@@ -57,19 +57,19 @@ pub(crate) enum ParameterCommand {
         #[command(flatten)]
         connection: ConnectionArguments,
         name: String,
-        /// The values that one node, named by its id, had for itself.
+        /// Show the overrides of the node with this id.
         #[arg(long)]
         node: Option<u64>,
     },
-    /// Restore the value of a parameter before its last change, or of a version of its history.
+    /// Restore a parameter's previous value, or a given version from its history.
     Revert {
         #[command(flatten)]
         connection: ConnectionArguments,
         name: String,
-        /// The value of one node, named by its id.
+        /// Revert the override of the node with this id.
         #[arg(long)]
         node: Option<u64>,
-        /// A version that `history` shows.
+        /// A version, as shown by `history`.
         #[arg(long)]
         to: Option<u64>,
     },
@@ -77,14 +77,14 @@ pub(crate) enum ParameterCommand {
     Export {
         #[command(flatten)]
         connection: ConnectionArguments,
-        /// Those at their defaults too.
+        /// Include parameters that have their default value.
         #[arg(long)]
         all: bool,
         /// File to write instead of standard output.
         #[arg(long)]
         out: Option<PathBuf>,
     },
-    /// Set the parameters of a file that `export` wrote: all of them, or none if one is refused.
+    /// Set the parameters from a file written by `export`. If one is refused, none is set.
     #[command(after_help = exit_codes::IMPORT)]
     Import {
         #[command(flatten)]

@@ -20,7 +20,7 @@ pub(super) async fn show(client: &Client, name: &str, node: Option<NodeId>, form
     })
 }
 
-/// With nothing older in the history it goes back to the default.
+/// Reverts to the default if the history has no older value.
 pub(super) async fn revert(
     client: &Client,
     name: &str,
@@ -38,13 +38,13 @@ pub(super) async fn revert(
 #[derive(Debug, PartialEq, Eq)]
 struct WayBack {
     value: Option<String>,
-    /// Only from what the history showed: somebody's change meanwhile is not thrown away.
+    /// The version seen in the history, so that a concurrent change is not overwritten.
     expected_version: u64,
 }
 
 /// `rows` are the history, newest first.
 fn way_back(rows: &[ParameterVersionView], to: Option<u64>) -> Result<WayBack, String> {
-    let newest = rows.first().ok_or("has no history: nothing is known of it to go back to")?;
+    let newest = rows.first().ok_or("has no history to revert to")?;
     let value = match to {
         Some(version) => match rows.iter().find(|row| row.version == version) {
             Some(row) => row.value.clone(),
@@ -52,10 +52,10 @@ fn way_back(rows: &[ParameterVersionView], to: Option<u64>) -> Result<WayBack, S
         },
         None => rows.get(1).and_then(|row| row.value.clone()),
     };
-    // A value that was taken back has no row any more, and so no version.
+    // An unset value has no row, and therefore no version.
     let expected_version = if newest.value.is_some() { newest.version } else { 0 };
     if value == newest.value {
-        return Err("has that value already".to_owned());
+        return Err("already has that value".to_owned());
     }
     Ok(WayBack { value, expected_version })
 }
@@ -70,7 +70,7 @@ mod tests {
     }
 
     #[test]
-    fn the_way_back_starts_from_what_was_seen() {
+    fn a_revert_expects_the_version_seen_in_the_history() {
         let rows = [row(9, Some("c")), row(7, Some("b")), row(5, None), row(3, Some("a"))];
         let back =
             |value: Option<&str>, expected_version| Ok(WayBack { value: value.map(str::to_owned), expected_version });

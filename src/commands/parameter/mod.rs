@@ -68,7 +68,7 @@ async fn set(client: &Client, change: Change<'_>, format: Format) -> Result<()> 
         match (value, node) {
             (Some(value), None) => format!("{name} = {value} (version {version})"),
             (Some(value), Some(node)) => format!("{name} = {value} on node {node} (version {version})"),
-            (None, None) => format!("{name} is at its default again"),
+            (None, None) => format!("{name} was reset to its default"),
             (None, Some(node)) => format!("{name} has the cluster's value on node {node} again"),
         }
     })

@@ -1,4 +1,4 @@
-//! Parameters as a file: written, compared, set together. Its form is told in `flotilla_client::parameter_file`.
+//! Exports, compares and imports parameter files. The format is described in `flotilla_client::parameter_file`.
 
 use std::path::Path;
 
@@ -11,7 +11,7 @@ use crate::exit::{CHECK_FAILED, USAGE, coded};
 use crate::output::{Format, answer, print, table};
 use crate::saved_text::read_text;
 
-/// A file with every parameter for a hundred nodes has less.
+/// Larger than a file with every parameter for a hundred nodes.
 const FILE_MAX_BYTES: u64 = 1 << 20;
 
 pub(super) async fn export(client: &Client, all: bool, out: Option<&Path>, format: Format) -> Result<()> {
@@ -38,12 +38,12 @@ pub(super) async fn import(client: &Client, file: &Path, dry_run: bool, format: 
     }
     if !plan.is_empty() {
         let changes = plan.iter().map(PlannedParameter::change).collect();
-        // The cluster has the last word in both cases: it knows its members and their certificates.
+        // The cluster makes the final check in both cases, since only it knows its members and their certificates.
         call(if dry_run { client.try_parameters(changes).await } else { client.set_parameters(changes).await })?;
     }
     answer(format, &plan, |plan| {
         if plan.is_empty() {
-            return "nothing changes: all values are current already".to_owned();
+            return "nothing changes: all values are already current".to_owned();
         }
         let node = |row: &PlannedParameter| row.node.map_or_else(|| "all".to_owned(), |node| node.to_string());
         let lines = plan.iter().map(|row| [row.name.clone(), node(row), row.before.clone(), row.after.clone()]);

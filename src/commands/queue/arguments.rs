@@ -1,4 +1,4 @@
-//! `flotilla queue`: what can be asked of the event queue and done with it.
+//! Arguments of `flotilla queue`.
 
 use std::time::Duration;
 
@@ -9,14 +9,14 @@ use crate::commands::route::arguments::StepArguments;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum QueueCommand {
-    /// Show the queue in numbers.
+    /// Show queue statistics.
     Stats {
         #[command(flatten)]
         connection: ConnectionArguments,
         #[command(flatten)]
         watch: WatchArguments,
     },
-    /// Show events that have not ended, oldest first.
+    /// Show unfinished events, oldest first.
     List {
         #[command(flatten)]
         connection: ConnectionArguments,
@@ -27,7 +27,7 @@ pub(crate) enum QueueCommand {
         /// Number of rows.
         #[arg(long, default_value_t = 20, value_parser = clap::value_parser!(u64).range(1..=100_000))]
         limit: u64,
-        /// Go on after a page: the cursor that it printed.
+        /// Continue from the cursor that the previous page printed.
         #[arg(long)]
         cursor: Option<u64>,
     },
@@ -46,10 +46,10 @@ pub(crate) enum QueueCommand {
         watch: WatchArguments,
         id: u64,
     },
-    /// Try dead or waiting events now, from their failed step or with another route.
+    /// Retry dead or waiting events now, from their failed step or with another route.
     ///
-    /// With --all: those of --state dead, unless it says otherwise.
-    // Events are of many routes: there is none whose keys could be kept.
+    /// With --all: dead events, unless --state is given.
+    // The events belong to many routes, so there is no single route whose keys could be kept.
     #[command(after_help = exit_codes::CHANGES, mut_arg("webhook_keep_key", |keep| keep.hide(true)))]
     Retry {
         #[command(flatten)]
@@ -63,7 +63,7 @@ pub(crate) enum QueueCommand {
         #[command(flatten)]
         steps: StepArguments,
     },
-    /// End events that are not wanted any more: all but those whose step may have had an effect.
+    /// Cancel events that are no longer wanted, except those whose step may have had an effect.
     #[command(after_help = exit_codes::CHANGES)]
     Cancel {
         #[command(flatten)]
@@ -71,9 +71,9 @@ pub(crate) enum QueueCommand {
         #[command(flatten)]
         selection: SelectionArguments,
     },
-    /// Discard failed, unclear or waiting events.
+    /// Discard events that have failed, have an unknown outcome, or are waiting.
     ///
-    /// With --all: those of --state dead, unless it says otherwise.
+    /// With --all: dead events, unless --state is given.
     #[command(after_help = exit_codes::CHANGES)]
     Discard {
         #[command(flatten)]
@@ -81,7 +81,7 @@ pub(crate) enum QueueCommand {
         #[command(flatten)]
         selection: SelectionArguments,
     },
-    /// Answer for events that have a step whose outcome is unknown.
+    /// Resolve events that have a step with an unknown outcome.
     ///
     /// With --all: every such event that matches the filters.
     #[command(after_help = exit_codes::CHANGES)]
@@ -99,7 +99,7 @@ pub(crate) enum QueueCommand {
         connection: ConnectionArguments,
         #[command(flatten)]
         watch: WatchArguments,
-        /// All lanes, the empty ones too.
+        /// Include empty lanes.
         #[arg(long)]
         all: bool,
         /// Number of rows. [default: 50; with --json all]
@@ -126,7 +126,7 @@ pub(crate) enum QueueCommand {
         connection: ConnectionArguments,
         lane: String,
     },
-    /// Set the share of a lane against the others that have something to do.
+    /// Set a lane's share of the workers, relative to other busy lanes.
     Weight {
         #[command(flatten)]
         connection: ConnectionArguments,
@@ -137,22 +137,22 @@ pub(crate) enum QueueCommand {
     },
 }
 
-/// Which events; all that is given must hold.
+/// Filters that select events. An event must match all of them.
 #[derive(Debug, Args)]
 pub(crate) struct FilterArguments {
-    /// In one state: ready, waiting, blocked, leased, dead or outcome-unknown.
+    /// Only events in this state: ready, waiting, blocked, leased, dead or outcome-unknown.
     #[arg(long)]
     pub(crate) state: Option<String>,
     /// Only events of this account.
     #[arg(long)]
     pub(crate) account: Option<String>,
-    /// In one lane.
+    /// Only events in this lane.
     #[arg(long)]
     pub(crate) lane: Option<String>,
     /// Only events of this kind, or of all kinds with a prefix: 'order.*'.
     #[arg(long)]
     pub(crate) kind: Option<String>,
-    /// Published longer ago than this: 90s, 15m, 2h, 7d, '3 months'.
+    /// Only events older than this: 90s, 15m, 2h, 7d, '3 months'.
     #[arg(long, value_name = "AGE", value_parser = parse_age)]
     pub(crate) older_than: Option<Duration>,
     /// Only events whose reason contains this text, ignoring case.
@@ -160,28 +160,28 @@ pub(crate) struct FilterArguments {
     pub(crate) reason: Option<String>,
 }
 
-/// Events by their ids, or all that match.
+/// Selects events by id or by filter.
 #[derive(Debug, Args)]
 pub(crate) struct SelectionArguments {
     #[arg(required_unless_present = "all", conflicts_with_all = ["all", "FilterArguments"])]
     pub(crate) ids: Vec<u64>,
-    /// All events that match: see the filters.
+    /// All events that match the filters.
     #[arg(long)]
     pub(crate) all: bool,
     #[command(flatten)]
     pub(crate) filter: FilterArguments,
-    /// At most so many of them, the oldest.
+    /// At most this many events, oldest first.
     #[arg(long, requires = "all", conflicts_with = "ids")]
     pub(crate) limit: Option<usize>,
-    /// Only say how many there are.
+    /// Only print how many events match.
     #[arg(long, requires = "all", conflicts_with = "ids")]
     pub(crate) dry_run: bool,
-    /// Do not ask before; ids are never asked about.
+    /// Do not ask for confirmation. Events given by id never need it.
     #[arg(long, short)]
     pub(crate) yes: bool,
 }
 
-/// A person's word on a step.
+/// The operator's verdict on a step.
 #[derive(Debug, Args)]
 #[group(required = true, multiple = false)]
 pub(crate) struct AnswerArguments {
@@ -213,7 +213,7 @@ mod tests {
     }
 
     #[test]
-    fn ages() {
+    fn ages_are_parsed() {
         for (text, seconds) in [("90s", 90), ("15m", 900), ("2h", 7200), ("7d", 604_800), ("1h 30m", 5400), ("0s", 0)] {
             assert_eq!(parse_age(text), Ok(Duration::from_secs(seconds)));
         }

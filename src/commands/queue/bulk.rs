@@ -1,6 +1,6 @@
-//! `flotilla queue retry`, `cancel`, `discard`, `resolve`: events by their ids, or all that match.
+//! `flotilla queue retry`, `cancel`, `discard` and `resolve`, for events selected by id or by filter.
 //!
-//! What was counted and agreed to is what changes: the ids are gathered first, an event that comes to match later is left.
+//! Only the events that were counted and confirmed are changed: the ids are collected first, so an event that matches later is left alone.
 
 use std::time::Duration;
 
@@ -16,7 +16,7 @@ use crate::exit::{CHECK_FAILED, coded, in_full};
 use crate::output::{Format, answer};
 use crate::standard_input::confirm;
 
-/// Refusals that are shown in text; `--json` gives all.
+/// The number of refusals shown as text; `--json` prints all of them.
 const REFUSED_SHOWN: usize = 20;
 
 pub(super) enum Operation {
@@ -30,7 +30,7 @@ pub(super) enum Operation {
 /// The combined outcome for all selected events.
 #[derive(Debug, Default, Serialize)]
 struct Changes {
-    /// Events that were meant.
+    /// The number of selected events.
     selected: u64,
     changed: u64,
     refused: Vec<RefusedEvent>,
@@ -64,7 +64,7 @@ impl Operation {
             Self::Retry { .. } => "tried again",
             Self::Cancel => "cancelled",
             Self::Discard => "given up",
-            Self::RetryWithCurrentRoute => "tried again with the current route",
+            Self::RetryWithCurrentRoute => "retried with the current route",
             Self::Resolve(Resolution::Happened) => "confirmed as arrived",
             Self::Resolve(Resolution::DoItAgain) => "sent again",
         }
@@ -93,19 +93,19 @@ pub(super) async fn run(
         return answer(format, &changes, text);
     }
     if !ids.is_empty() && !selection.yes {
-        confirm(&format!("{} events would be {}. Go on?", ids.len(), operation.in_words()))?;
+        confirm(&format!("{} events would be {}. Continue?", ids.len(), operation.in_words()))?;
     }
     change(client, &operation, &ids, format).await
 }
 
-/// Changes events in as many requests as it takes, prints what became of them, and fails if one was refused or not reached.
+/// Changes events in as many requests as needed and prints the results. Fails if any event was refused or not reached.
 async fn change(client: &Client, operation: &Operation, ids: &[u64], format: Format) -> Result<()> {
     let mut changes = Changes { selected: ids.len() as u64, ..Changes::default() };
     let progress = bar(ids.len());
     let done = in_parts(client, operation, ids, &mut changes, &progress).await;
     progress.finish_and_clear();
     let done = match changes.log_index {
-        None => Ok(done.context("nothing is known to be changed")?),
+        None => Ok(done.context("no change was confirmed")?),
         Some(_) => done,
     };
     answer(format, &changes, |changes| text(changes, operation))?;
@@ -129,11 +129,11 @@ async fn in_parts(
     Ok(())
 }
 
-/// Once something was changed, no exit code may say that nothing was.
+/// Once anything has changed, the exit code must not suggest that nothing did.
 fn ended(changes: &Changes, done: Result<()>) -> Result<()> {
     let Changes { selected, changed, refused, .. } = changes;
     if let Err(error) = done {
-        return Err(coded(CHECK_FAILED, format!("it ended after {changed} of {selected} events: {}", in_full(&error))));
+        return Err(coded(CHECK_FAILED, format!("stopped after {changed} of {selected} events: {}", in_full(&error))));
     }
     ensure!(refused.is_empty(), "{} of {selected} were refused", refused.len());
     Ok(())
@@ -143,8 +143,8 @@ fn text(changes: &Changes, operation: &Operation) -> String {
     let mut lines = Vec::new();
     match changes.changed {
         0 if !changes.refused.is_empty() => {}
-        1 => lines.push(format!("1 event is {}", operation.in_words())),
-        count => lines.push(format!("{count} events are {}", operation.in_words())),
+        1 => lines.push(format!("1 event {}", operation.in_words())),
+        count => lines.push(format!("{count} events {}", operation.in_words())),
     }
     lines.extend(changes.refused.iter().take(REFUSED_SHOWN).map(|one| format!("refused: {}", one.detail)));
     let more = changes.refused.len().saturating_sub(REFUSED_SHOWN);
@@ -154,7 +154,7 @@ fn text(changes: &Changes, operation: &Operation) -> String {
     lines.join("\n")
 }
 
-/// On a terminal only: `indicatif` draws nothing elsewhere.
+/// Visible only on a terminal; `indicatif` draws nothing elsewhere.
 fn spinner() -> ProgressBar {
     let bar = ProgressBar::new_spinner();
     bar.enable_steady_tick(Duration::from_millis(100));
@@ -162,7 +162,7 @@ fn spinner() -> ProgressBar {
 }
 
 fn bar(count: usize) -> ProgressBar {
-    // One request needs none.
+    // A single request needs no progress bar.
     if count <= CHANGED_EVENTS_MAX {
         return ProgressBar::hidden();
     }
@@ -179,7 +179,7 @@ mod tests {
     use crate::exit::{UNAVAILABLE, code_of};
 
     #[test]
-    fn what_ended_halfway_does_not_say_that_nothing_was_changed() {
+    fn a_partial_run_does_not_report_that_nothing_changed() {
         let changes = Changes { selected: 3000, changed: 2048, ..Changes::default() };
         assert!(ended(&changes, Ok(())).is_ok());
         let error = ended(&changes, Err(coded(UNAVAILABLE, "no quorum"))).unwrap_err();

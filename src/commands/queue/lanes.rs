@@ -17,12 +17,12 @@ const ROWS_SHOWN: usize = 50;
 #[derive(Serialize)]
 pub(super) struct Shown {
     items: Vec<LaneView>,
-    /// How many there are, shown or not.
+    /// The total number of lanes, including those not shown.
     #[serde(skip)]
     all: usize,
 }
 
-/// Lanes with events and paused ones, or all; the deepest first.
+/// Collects the lanes that have events or are paused, or all lanes. The deepest come first.
 pub(super) async fn collect(client: &Client, all: bool, limit: Option<usize>, format: Format) -> Result<Shown> {
     let mut lanes = if all {
         pages(client, LaneQuery::default()).await?

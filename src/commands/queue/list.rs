@@ -7,10 +7,11 @@ use flotilla_client::api::{EventQuery, EventView, Page};
 use super::call;
 use crate::output::{or_dash, table};
 
-/// Rows of one request, at most.
+/// The maximum number of rows per request.
 const PAGE_ROWS: usize = 1000;
 
-/// Up to `limit` events behind `cursor`. One request looks at a bounded number, so a rare filter takes several.
+/// Collects up to `limit` events after `cursor`. Each request scans a bounded number of events, so a selective filter needs several
+/// requests.
 pub(super) async fn collect(
     client: &Client,
     query: EventQuery,

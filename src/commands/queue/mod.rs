@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `arguments` | the command line |
 //! | `list`, `show`, `stats`, `lanes`, `causes` | the command of that name |
-//! | `select` | which events a command is about |
+//! | `select` | selection of events |
 //! | `bulk` | `retry`, `cancel`, `discard`, `resolve` |
 
 pub(crate) mod arguments;

@@ -1,4 +1,4 @@
-//! Which events a command is about.
+//! Selects the events that a command applies to.
 
 use anyhow::Result;
 use flotilla_client::Client;
@@ -7,7 +7,7 @@ use flotilla_client::api::{EventQuery, from_ms};
 use super::call;
 use crate::commands::queue::arguments::FilterArguments;
 
-/// The filters as the server knows them; an age is counted from now.
+/// Converts the filters to a server query. Ages are relative to now.
 pub(super) fn query(filter: &FilterArguments) -> EventQuery {
     let created_before = filter.older_than.map(|age| {
         from_ms(flotilla_clock::now_ms().saturating_sub(u64::try_from(age.as_millis()).unwrap_or(u64::MAX)))
@@ -24,7 +24,7 @@ pub(super) fn query(filter: &FilterArguments) -> EventQuery {
     }
 }
 
-/// The ids of up to `limit` events. `found` hears now and then how many there are so far.
+/// The ids of up to `limit` events. `found` is called periodically with the count so far.
 pub(super) async fn ids(
     client: &Client,
     mut query: EventQuery,

@@ -6,7 +6,7 @@ use flotilla_client::json_text::lay_out;
 use super::route::steps_table;
 use crate::output::{bytes, or_dash, table};
 
-/// The most lines of event data to print; `--json` prints all of the data.
+/// The maximum number of lines of event data to print; `--json` prints all of the data.
 const DATA_LINES_MAX: usize = 100;
 const DATA_BYTES_MAX: usize = 16 << 10;
 
@@ -58,7 +58,7 @@ fn attempts(event: &EventView) -> String {
 
 fn next_step(event: &EventView) -> String {
     match event.doubtful_step {
-        Some(step) => format!("{}: whether it has happened is not known", step + 1),
+        Some(step) => format!("{}: outcome unknown", step + 1),
         None => format!("{} of {}", event.next_step + 1, event.steps.len()),
     }
 }
@@ -81,11 +81,11 @@ fn runs_table(runs: &[StepRunView]) -> String {
 fn data(event: &EventView) -> String {
     if let Some(json) = &event.data {
         let (text, is_whole) = lay_out(json.get(), DATA_LINES_MAX, DATA_BYTES_MAX);
-        let rest = if is_whole { "" } else { "\n… (all of it: --json)" };
+        let rest = if is_whole { "" } else { "\n… (use --json for the rest)" };
         return format!("\n{text}{rest}\n");
     }
     match &event.data_base64 {
-        Some(data) => format!("\nno JSON: {} bytes (as base64: --json)\n", or_dash(Some(data.len() / 4 * 3))),
+        Some(data) => format!("\nnot JSON: {} bytes (use --json for base64)\n", or_dash(Some(data.len() / 4 * 3))),
         None => String::new(),
     }
 }

@@ -37,19 +37,20 @@ pub(crate) struct RecoverArguments {
     /// Do not download contents that only an object store has; their files are listed as missing.
     #[arg(long)]
     pub(crate) without_object_store: bool,
-    /// Run pending steps that are not safe to repeat, without asking. Only if the former cluster did nothing after the last recovered entry.
+    /// Run pending steps that are not safe to repeat, without asking. Use only if the former cluster did nothing after the last recovered
+    /// entry.
     #[arg(long)]
     pub(crate) run_pending_steps: bool,
-    /// Work on no events and contact no other system until `flotilla tm start`.
+    /// Process no events and contact no other system until `flotilla tm start`.
     #[arg(long)]
     pub(crate) stopped: bool,
-    /// Let each counter in the names of files skip this many numbers, instead of an estimate of those that the former cluster has used.
+    /// Advance each counter used in file names by this amount, instead of by an estimate of how many numbers the former cluster has used.
     #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u64).range(..=1_000_000_000_000))]
     pub(crate) counter_gap: Option<u64>,
     /// Only report what would be missing. With --json the lists are complete.
     #[arg(long)]
     pub(crate) dry_run: bool,
-    /// Do not ask.
+    /// Do not ask for confirmation.
     #[arg(long)]
     pub(crate) yes: bool,
     /// Only `recover` uses this option, to start its rehearsal.
@@ -86,12 +87,12 @@ pub(super) async fn run(arguments: &RecoverArguments, format: Format) -> Result<
     }
     match format {
         Format::Text => print(&printable(&format!("{text}\n")))?,
-        // Standard output is reserved for the one document.
+        // Standard output is reserved for the JSON document.
         Format::Json => drop(writeln!(io::stderr(), "{}", printable(&text))),
     }
     plan.check_room().map_err(refused)?;
     if !arguments.yes {
-        confirm("The nodes of the former cluster must never run again. Make a new cluster from this state?")?;
+        confirm("The nodes of the former cluster must never run again. Create a new cluster from this state?")?;
     }
     let (meter, total_bytes) = (Arc::new(Meter::default()), AtomicU64::new(plan.findings.contents.bytes));
     let announced = plan.findings.missing.len();
@@ -100,7 +101,7 @@ pub(super) async fn run(arguments: &RecoverArguments, format: Format) -> Result<
     answer(format, &Recovered { made: Some(&made), findings: &findings }, |_| {
         let outcome = report::outcome(&findings, announced, &arguments.place.dir);
         format!(
-            "Node {} of the new cluster {} is made.\n{outcome}\n\n{}",
+            "Node {} of the new cluster {} was created.\n{outcome}\n\n{}",
             made.node,
             made.cluster_id,
             next_steps(&made)

@@ -1,7 +1,7 @@
 //! Applies the survivor's log in a second process first.
 //!
-//! An entry that overflows the stack or exhausts the memory ends its process without an error. The second process prints the index of each
-//! entry before it applies it, so this one can name the entry.
+//! An entry that overflows the stack or exhausts the memory kills its process without an error. The second process prints the index of each
+//! entry before it applies it, so the parent can name the entry.
 
 use std::io::{self, Write};
 use std::process::Stdio;
@@ -16,7 +16,7 @@ use tokio::time::{Instant, interval_at};
 use super::RecoverArguments;
 use crate::progress::Progress;
 
-/// An entry that never ends shows as an index that stays the same.
+/// An entry that hangs shows up as an index that does not change.
 const REPORT_EVERY: Duration = Duration::from_secs(10);
 
 /// The work of the second process.
@@ -24,12 +24,12 @@ pub(super) async fn perform(arguments: &RecoverArguments) -> Result<()> {
     // The first process reports a panic when it applies the same entry.
     std::panic::set_hook(Box::new(|_| {}));
     let (survivor, stop_before) = (arguments.survivor.clone(), arguments.stop_before);
-    // A thread of the runtime has the same stack as the one on which a node applies entries.
+    // A runtime thread has the same stack size as the thread on which a node applies entries.
     let work = move || rehearse_replay(&survivor, stop_before, &mut |index| drop(writeln!(io::stdout(), "{index}")));
     Ok(tokio::task::spawn_blocking(work).await?)
 }
 
-/// Starts the second process and waits for its end.
+/// Starts the second process and waits for it to exit.
 pub(super) async fn watch(arguments: &RecoverArguments) -> Result<()> {
     let mut command = Command::new(std::env::current_exe().context("cannot find this program")?);
     command.args(["recover", "--rehearse", "--name", &arguments.place.name]);
@@ -60,11 +60,10 @@ async fn follow(mut command: Command) -> Result<()> {
     match entry {
         _ if status.success() => Ok(()),
         Some(index) => bail!(
-            "log entry {index} ends the process that applies it ({status}); unless this host has less memory than the nodes had, leave out \
-             this entry and all later ones with --stop-before {index}"
+            "log entry {index} crashes the process that applies it ({status}); unless this host has less memory than the nodes had, leave out this entry and all later ones with --stop-before {index}"
         ),
         None => bail!(
-            "reading the snapshot ends the process ({status}); use a host with more memory, the folder of another node, or a backup"
+            "reading the snapshot crashes the process ({status}); use a host with more memory, the folder of another node, or a backup"
         ),
     }
 }

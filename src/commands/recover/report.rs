@@ -1,4 +1,4 @@
-//! The findings of a recovery, for people.
+//! Human-readable output for the findings of a recovery.
 
 use std::path::Path;
 
@@ -6,9 +6,9 @@ use flotilla_node::setup::{Findings, ListedEntry, Loss, MissingFile};
 
 use crate::output::{bytes, or_dash};
 
-/// Rows of each list; the JSON document has all.
+/// The number of rows shown per list. The JSON document has all of them.
 const ROWS_MAX: usize = 20;
-/// Commands shown of one entry.
+/// The number of commands shown per entry.
 const COMMANDS_MAX: usize = 5;
 
 pub(super) fn of(findings: &Findings) -> String {
@@ -18,7 +18,7 @@ pub(super) fn of(findings: &Findings) -> String {
         format!("state          of {}, at log index {}; later changes are lost", findings.log_time, findings.log_index),
         format!("accounts       {}", findings.accounts),
         format!("files          {}", findings.files),
-        format!("events         {} not ended, with their data", findings.events),
+        format!("events         {} unfinished, with their data", findings.events),
         format!("uploads        {} unfinished", findings.unfinished_uploads),
         format!(
             "contents       {}: {} from folders, {} from the log, {} from object stores",
@@ -31,7 +31,7 @@ pub(super) fn of(findings: &Findings) -> String {
         format!("missing        {}", findings.missing.len()),
     ];
     lines.extend(findings.warnings.iter().map(|warning| format!("warning        {warning}")));
-    let unconfirmed = "Applied, although possibly not committed, because clients may have had an acknowledgement";
+    let unconfirmed = "Applied, although possibly not committed, because clients may have received an acknowledgement";
     lines.extend(entries(&findings.unconfirmed_entries, unconfirmed));
     lines.extend(entries(&findings.left_out_entries, "Left out"));
     if !findings.missing.is_empty() {
@@ -41,7 +41,7 @@ pub(super) fn of(findings: &Findings) -> String {
     lines.join("\n") + "\n"
 }
 
-/// The lines after a recovery. `announced` files were listed as missing before it.
+/// The summary after a recovery. `announced` is the number of files that were listed as missing beforehand.
 pub(super) fn outcome(findings: &Findings, announced: usize, dir: &Path) -> String {
     let (missing, file) = (findings.missing.len(), dir.join("recovery.json"));
     let mut text = format!("Files without contents: {missing}. The complete report is in {}.", file.display());

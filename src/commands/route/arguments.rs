@@ -1,4 +1,4 @@
-//! `flotilla route`, and the steps that other commands take, too
+//! Arguments of `flotilla route`, and the step arguments that other commands share.
 
 use std::path::PathBuf;
 
@@ -13,7 +13,7 @@ pub(crate) enum RouteCommand {
         #[command(flatten)]
         connection: ConnectionArguments,
     },
-    /// Show the routes of an account, or the one of a kind.
+    /// Show an account's routes, or its route for one kind.
     Show {
         #[command(flatten)]
         connection: ConnectionArguments,
@@ -31,19 +31,19 @@ pub(crate) enum RouteCommand {
         /// The kind of events to route: `file.received`, an application's own kind, or all kinds with a prefix: 'order.*'.
         #[arg(long, default_value = "file.received")]
         kind: String,
-        /// A further route for files. Named routes are tried in the order of their names, before the one without a name.
+        /// Name of an additional route for files. Named routes are tried in name order, before the unnamed route.
         #[arg(long, conflicts_with = "kind")]
         name: Option<String>,
         /// Lane in which its events queue. [default: the account's]
         #[arg(long)]
         lane: Option<String>,
-        /// Priority of events that have none of their own: 0 to 9, 9 goes first. [default: 4]
+        /// Priority of events that have none of their own: 0 to 9, where 9 is highest. [default: 4]
         #[arg(long, value_parser = clap::value_parser!(u8).range(0..=9))]
         priority: Option<u8>,
         #[command(flatten)]
         steps: StepArguments,
     },
-    /// Show what a route would do with a transfer, an event or a made-up file. Nothing is run, and nobody is called.
+    /// Show what a route would do with a transfer, an event or a hypothetical file. Nothing is run, and no other system is contacted.
     #[command(group(clap::ArgGroup::new("subject").required(true).args(["transfer", "event", "file"])))]
     DryRun {
         #[command(flatten)]
@@ -52,28 +52,28 @@ pub(crate) enum RouteCommand {
         /// A transfer of the account.
         #[arg(long)]
         transfer: Option<u64>,
-        /// An event of the account that has not ended.
+        /// An unfinished event of the account.
         #[arg(long)]
         event: Option<u64>,
-        /// The name of a made-up file, with its folder.
+        /// The path of a hypothetical file.
         #[arg(long)]
         file: Option<String>,
-        /// The size of the made-up file. [default: 1kB]
+        /// The size of the hypothetical file. [default: 1kB]
         #[arg(long, requires = "file", value_parser = units::bytes)]
         size: Option<u64>,
-        /// With --step: instead of the steps that are set.
+        /// With --step: use these steps instead of the stored ones.
         #[command(flatten)]
         steps: StepArguments,
     },
-    /// Take a route of an account away.
+    /// Remove a route from an account.
     Remove {
         #[command(flatten)]
         connection: ConnectionArguments,
         account: String,
-        /// The kind for which it was set.
+        /// The kind of events that the route handles.
         #[arg(long, default_value = "file.received")]
         kind: String,
-        /// A further route for files. Named routes are tried in the order of their names, before the one without a name.
+        /// Name of an additional route for files. Named routes are tried in name order, before the unnamed route.
         #[arg(long, conflicts_with = "kind")]
         name: Option<String>,
     },
@@ -84,7 +84,7 @@ pub(crate) enum RouteCommand {
         #[command(flatten)]
         connection: ConnectionArguments,
     },
-    /// Set everything that an exported file contains. Stored secrets are kept.
+    /// Import everything in an exported file. Stored secrets are kept.
     Import(super::exchange::ImportArguments),
 }
 
@@ -95,26 +95,26 @@ pub(crate) struct StepArguments {
     /// `'send site=bank folder=in'`: see `flotilla route steps`.
     #[arg(long = "step")]
     pub(crate) steps: Vec<String>,
-    /// `checksum` reads the stored file again and compares. Otherwise it reports the SHA-256 of the upload.
+    /// Make `checksum` re-read the stored file and compare. By default it reports the SHA-256 of the upload.
     #[arg(long, requires = "steps")]
     pub(crate) checksum_reads_file: bool,
-    /// Published files replace files of the same name that their receiver has not fetched. Otherwise they get a number.
+    /// Let published files replace files of the same name that the recipient has not fetched. By default they get a numbered name.
     #[arg(long, requires = "steps")]
     pub(crate) publish_replaces: bool,
     /// Read the key that signs the webhooks from the first line of standard input.
     #[arg(long, requires = "steps")]
     pub(crate) webhook_key_stdin: bool,
-    /// Keep the keys that the route's webhooks have now, each for its URL.
+    /// Keep the current signing key of each webhook URL.
     #[arg(long, requires = "steps", conflicts_with = "webhook_key_stdin")]
     pub(crate) webhook_keep_key: bool,
     /// Timeout of the webhooks, in milliseconds or with a unit: 10s.
     #[arg(long, default_value_t = 10_000, value_parser = units::milliseconds::<1, 300_000>)]
     pub(crate) webhook_timeout: u64,
-    /// The receiver ignores duplicates by their idempotency key, so unclear deliveries are repeated.
+    /// The receiver ignores duplicates by their idempotency key, so deliveries with an unknown outcome are repeated.
     #[arg(long, requires = "steps")]
     pub(crate) webhook_idempotent: bool,
-    /// Trust the receivers of the webhooks by the CA certificates in this file (PEM or DER), besides the CAs of the cluster and of the
-    /// nodes' systems.
+    /// File with CA certificates (PEM or DER) to trust for webhook receivers, in addition to the CAs of the cluster and of the nodes'
+    /// operating systems.
     #[arg(long, value_name = "FILE", requires = "steps")]
     pub(crate) webhook_ca: Option<PathBuf>,
     #[command(flatten)]
@@ -123,10 +123,10 @@ pub(crate) struct StepArguments {
 
 #[derive(Debug, Args)]
 pub(crate) struct CommandArguments {
-    /// An argument of the commands; once for each. No shell reads it.
+    /// An argument for the commands; may be repeated. It is not interpreted by a shell.
     #[arg(long = "command-argument", requires = "steps", allow_hyphen_values = true)]
     pub(crate) command_arguments: Vec<String>,
-    /// Timeout of the commands, in milliseconds or with a unit, such as 5m: then they are killed.
+    /// Time after which the commands are killed, in milliseconds or with a unit, such as 5m.
     #[arg(long, default_value_t = 60_000, value_parser = units::milliseconds::<1, 86_400_000>)]
     pub(crate) command_timeout: u64,
     /// Running the commands twice does no harm, so they are repeated if the outcome is unknown.

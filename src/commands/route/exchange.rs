@@ -1,4 +1,4 @@
-//! `flotilla route export` and `import`: routes, schedules and what they name as one file, so that two clusters stay equal.
+//! `flotilla route export` and `import`: routes, schedules and the integrations they use, as one file that keeps two clusters in sync.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -31,14 +31,14 @@ pub(crate) struct ImportArguments {
     /// Only show the differences, with old and new values.
     #[arg(long)]
     dry_run: bool,
-    /// Remove the routes, schedules, sites, calendars and public keys that the file does not have.
+    /// Remove the routes, schedules, sites, calendars and public keys that are not in the file.
     #[arg(long)]
     prune: bool,
     /// Let the file change the addresses, user, host keys, certificates and proxy of this existing site, or replace this OpenPGP key;
     /// may be repeated. Otherwise the cluster keeps its own.
     #[arg(long, value_name = "NAME")]
     overwrite: Vec<String>,
-    /// The same for all sites and keys.
+    /// Like --overwrite, for all sites and keys.
     #[arg(long, conflicts_with = "overwrite")]
     overwrite_all: bool,
 }
@@ -57,7 +57,7 @@ struct RoutesFile {
     versions: BTreeMap<String, u64>,
 }
 
-/// The cluster would refuse a new ambiguous line only in the middle of the import.
+/// Check up front, because the cluster would only refuse a new ambiguous line midway through the import.
 fn check_cron_line(route: &RouteChange, former: Option<&RouteChange>) -> Result<()> {
     let first_step = |route: &RouteChange| match route.steps.first() {
         Some(StepChange::Action(action)) => flotilla_routes::step_of(action).ok(),
@@ -80,7 +80,7 @@ impl RoutesFile {
     async fn of(client: &Client) -> Result<Self> {
         let mut file = Self { version: VERSION, ..Self::default() };
         let all = call(client.integrations().await)?;
-        // The bucket of a store has this cluster's files: an import must never point it elsewhere.
+        // A store's bucket holds this cluster's files, so an import must never redirect it.
         let is_bucket = |name: &str| {
             all.iter().any(|view| matches!(&view.service, Some(Service::Store(store)) if store.site == name))
         };
@@ -104,7 +104,7 @@ impl RoutesFile {
         } else {
             flotilla_config::parse_toml(text).map_err(|problem| anyhow!("{problem}"))?.try_into()?
         };
-        ensure!(file.version == VERSION, "the file has version {}, and this program reads {VERSION}", file.version);
+        ensure!(file.version == VERSION, "the file has version {}, but this program reads version {VERSION}", file.version);
         Ok(file)
     }
 
@@ -116,7 +116,7 @@ impl RoutesFile {
         self.routes.get(account)?.get(kind)
     }
 
-    /// Takes over the protected values of the cluster, and returns a text for each integration whose values differ.
+    /// Keeps the cluster's protected values, and returns a note for each integration whose values differ.
     fn keep_protected(&mut self, present: &Self, arguments: &ImportArguments) -> Result<Vec<String>> {
         for name in &arguments.overwrite {
             ensure!(self.integrations.contains_key(name), "--overwrite: the file has no integration {name}");
@@ -135,7 +135,7 @@ impl RoutesFile {
         Ok(notes)
     }
 
-    /// Finds the usual mistakes before anything is changed.
+    /// Finds common mistakes before anything is changed.
     async fn check(&self, client: &Client, present: &Self) -> Result<()> {
         let (accounts, integrations) = (call(client.accounts().await)?, call(client.integrations().await)?);
         let has_account = |name: &str| accounts.iter().any(|row| row.name == name);
@@ -225,7 +225,7 @@ impl Difference<'_> {
     }
 }
 
-/// In an order in which no route names a missing integration.
+/// Returns the differences, ordered so that no route ever refers to a missing integration.
 fn differences<'a>(present: &'a RoutesFile, wanted: &'a RoutesFile, prunes: bool) -> Vec<Difference<'a>> {
     let integrations =
         wanted.integrations.iter().filter(|(name, request)| present.integrations.get(*name) != Some(request));
@@ -273,7 +273,7 @@ pub(super) async fn import(arguments: &ImportArguments, format: Format) -> Resul
         left_out.iter().for_each(|note| remark(note));
     }
     let end = match (changes.is_empty(), left_out.is_empty()) {
-        (true, true) => "the cluster has everything that the file has",
+        (true, true) => "the cluster already has everything in the file",
         (false, true) if !arguments.dry_run => "Done.",
         (false, false) if !arguments.dry_run => "Done, except for the values that were left out.",
         _ => "Nothing was changed.",
@@ -286,7 +286,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn version_1_is_read_and_survives_both_forms() {
+    fn version_1_is_read_and_round_trips_in_both_formats() {
         let file = RoutesFile::parse(include_str!("../../../docs/examples/routes.toml")).unwrap();
         assert_eq!((file.integrations.len(), file.all_routes().count()), (2, 2));
         let value = without_defaults(&file);

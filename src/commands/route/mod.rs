@@ -60,7 +60,7 @@ pub(super) async fn run(command: RouteCommand, format: Format) -> Result<()> {
         RouteCommand::Remove { connection, account, kind, name } => {
             let kind = named(kind, name);
             let done = call(connect(&connection)?.delete_route(&account, Some(&kind)).await)?;
-            answer(format, &done, |_| format!("{account} has no route for {kind} now"))
+            answer(format, &done, |_| format!("{account} no longer has a route for {kind}"))
         }
     }
 }
@@ -81,7 +81,7 @@ pub(super) async fn deletions(
     Ok(call(client.dry_run_route(account, &request).await)?.deletes)
 }
 
-/// A further line, or nothing.
+/// An extra output line, or an empty string.
 pub(super) fn deletions_line(deletes: Option<Deletions>) -> String {
     deletes.map(|deletes| format!("\n{deletes}")).unwrap_or_default()
 }
@@ -103,17 +103,16 @@ pub(super) async fn set(
     let done = call(client.put_route(account, Some(kind), &change, None).await)?;
     for url in forgotten {
         remark(&format!(
-            "the key that signed webhooks to {url} is gone: it was neither given again (--webhook-key-stdin) nor \
-                     kept (--webhook-keep-key)"
+            "the key that signed webhooks to {url} was removed: it was neither given again (--webhook-key-stdin) nor kept (--webhook-keep-key)"
         ));
     }
     for url in distrusted {
-        remark(&format!("the CA that {url} was trusted by is gone from the route: give it again with --webhook-ca"));
+        remark(&format!("the CA for {url} was removed from the route: give it again with --webhook-ca"));
     }
     Ok((done, deletes))
 }
 
-/// The steps that the route has now, if webhooks among the new ones could lack what those have.
+/// Fetches the route's current steps if the new webhooks could lose a key or CA that the current ones have.
 async fn former_steps(client: &Client, account: &str, kind: &str, steps: &[StepChange]) -> Result<Vec<StepView>> {
     let lacks = |step: &StepChange| matches!(step, StepChange::Webhook { key, ca_pem, .. } if key.is_none() || ca_pem.is_none());
     if !steps.iter().any(lacks) {
@@ -125,7 +124,7 @@ async fn former_steps(client: &Client, account: &str, kind: &str, steps: &[StepC
     }
 }
 
-/// A webhook that is new beside signed ones has no key to keep. Where a key would be lost all stays as it is, and the server refuses.
+/// A new webhook next to signed ones has no key to keep. If a key would be lost, the steps are left unchanged and the server refuses them.
 fn keep_known_keys(former: &[StepView], steps: &mut [StepChange]) {
     let had_key = |wanted: &str| {
         former.iter().any(|step| matches!(step, StepView::Webhook { url, has_key: true, .. } if url == wanted))
@@ -169,7 +168,7 @@ fn no_longer_trusted(former: &[StepView], steps: &[StepChange]) -> Vec<String> {
     former.iter().filter_map(had_authorities).collect()
 }
 
-/// Steps as they stand on the command line; the key of webhooks is read from standard input.
+/// Parses the steps from the command line, and reads the webhook key from standard input.
 pub(super) fn read_steps(arguments: &StepArguments) -> Result<Vec<StepChange>> {
     let webhook_key = if arguments.webhook_key_stdin { Some(read_line("the webhook key")?) } else { None };
     let webhook_ca = arguments.webhook_ca.as_deref().map(read_authorities).transpose()?;
@@ -178,12 +177,12 @@ pub(super) fn read_steps(arguments: &StepArguments) -> Result<Vec<StepChange>> {
     let is_used = steps.iter().any(|step| matches!(step, StepChange::Webhook { ca_pem: Some(_), .. }));
     ensure!(
         is_used || options.webhook_ca.is_none(),
-        "--webhook-ca is for webhooks with an https URL, and there is none"
+        "--webhook-ca requires a webhook with an https URL"
     );
     Ok(steps)
 }
 
-/// The certificates of a file, in PEM; nothing else of it leaves this host.
+/// Reads the certificates in a file as PEM. Nothing else in the file leaves this host.
 fn read_authorities(file: &Path) -> Result<String> {
     let bytes = read_file(file)?;
     let authorities = ReceiverAuthorities::parse(bytes.bytes());
@@ -232,8 +231,7 @@ fn parse(step: &str, options: &Options<'_>) -> Result<StepChange> {
         }),
         ("log", message) if !message.is_empty() => Ok(StepChange::Log { message: message.to_owned() }),
         _ => bail!(
-            "--step {step:?} is not understood: write checksum, publish=ACCOUNT:FOLDER, webhook=URL, command=PROGRAM or \
-             log=TEXT, or a kind with settings such as 'send site=bank' (see 'flotilla route steps')"
+            "cannot parse --step {step:?}: write checksum, publish=ACCOUNT:FOLDER, webhook=URL, command=PROGRAM or log=TEXT, or a kind with settings such as 'send site=bank' (see 'flotilla route steps')"
         ),
     }
 }
@@ -293,7 +291,7 @@ pub(super) fn steps_table(steps: &[StepView]) -> String {
             }
             StepView::Webhook { url, has_key, timeout_ms, idempotent, ca_pem } => {
                 let signed = if *has_key { "signed" } else { "not signed" };
-                let trust = if ca_pem.is_some() { ", with a CA of its own" } else { "" };
+                let trust = if ca_pem.is_some() { ", with its own CA" } else { "" };
                 ("webhook", format!("{url}, {signed}, {timeout_ms} ms, {}{trust}", repeat(*idempotent)))
             }
             StepView::Command { program, arguments, timeout_ms, idempotent, returns_files } => {
@@ -357,7 +355,7 @@ mod tests {
     }
 
     #[test]
-    fn a_key_that_is_neither_given_nor_kept_is_missed() {
+    fn a_key_that_is_neither_given_nor_kept_is_reported() {
         let former = |url: &str, has_key| StepView::Webhook {
             url: url.to_owned(),
             has_key,

@@ -9,7 +9,7 @@ use serde_json::json;
 
 use crate::commands::differences::{ChangedValue, changed_values, settings_of};
 
-/// Beside the addresses and the CAs.
+/// Protected site settings, in addition to the addresses and CAs.
 const OF_SITES: &[&str] = &[
     "user",
     "host_keys",
@@ -23,7 +23,7 @@ const OF_SITES: &[&str] = &[
     "proxy_user",
 ];
 
-/// Tells whether the new text is the same key, and undoes neither a revocation nor an extension.
+/// Whether the new text is the same key, and undoes neither a revocation nor an extension.
 fn is_renewal(old: &str, new: &str) -> bool {
     let [Ok(old), Ok(new)] = [old, new].map(|text| PublicKey::parse(text.as_bytes())) else { return false };
     let end_ms = |key: &PublicKey| key.expires_ms().unwrap_or(u64::MAX);

@@ -14,7 +14,7 @@ pub(super) fn draw(frame: &mut Frame<'_>, area: Rect, app: &App) {
     let alerts = app.alerts();
     let count = alerts.iter().filter(|alert| alert.level != FindingLevel::Ok).count();
     let block = framed(format!("alerts: {count}"), app, Some(Pane::Alerts));
-    // The marked one is the first that is shown.
+    // Scroll so that the selected alert is at the top.
     let first = if app.pane == Pane::Alerts { app.selected(Pane::Alerts) } else { 0 };
     let mut lines: Vec<Line<'static>> = alerts
         .into_iter()

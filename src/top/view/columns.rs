@@ -1,4 +1,4 @@
-//! Columns that fit: on a narrow terminal those at the right are left out.
+//! Fits columns to the terminal by dropping those on the right.
 
 use ratatui::layout::Constraint;
 use ratatui::widgets::{Cell, Row};
@@ -7,7 +7,7 @@ use super::column_names;
 
 pub(super) struct Column {
     pub(super) name: &'static str,
-    /// Columns of the terminal.
+    /// The width in terminal cells.
     pub(super) width: u16,
     /// The column expands into the width that the other columns leave.
     pub(super) is_filled: bool,
@@ -21,7 +21,7 @@ pub(super) const fn filled(name: &'static str, least: u16) -> Column {
     Column { name, width: least, is_filled: true }
 }
 
-/// Those of the columns, from the left, that there is room for inside a frame.
+/// The leading columns that fit inside a frame.
 pub(super) fn fitting(columns: &'static [Column], frame_width: u16) -> &'static [Column] {
     let mut room = frame_width.saturating_sub(2);
     let fits = |column: &&Column| {
@@ -41,7 +41,7 @@ pub(super) fn header(columns: &[Column]) -> Row<'static> {
     Row::new(columns.iter().map(|column| column.name).collect::<Vec<_>>()).style(column_names())
 }
 
-/// The cells of all columns, as many as there are columns for.
+/// Builds a row from the cells of the visible columns.
 pub(super) fn row(cells: Vec<Cell<'static>>, columns: &[Column]) -> Row<'static> {
     Row::new(cells.into_iter().take(columns.len()))
 }
@@ -51,7 +51,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_has_no_room_is_left_out_from_the_right() {
+    fn columns_that_do_not_fit_are_dropped_from_the_right() {
         const COLUMNS: &[Column] = &[fixed("node", 4), filled("name", 8), fixed("lag", 6)];
         for (width, count) in [(1, 0), (6, 1), (14, 1), (15, 2), (21, 2), (22, 3), (200, 3)] {
             assert_eq!(fitting(COLUMNS, width).len(), count, "{width}");

@@ -1,26 +1,26 @@
-//! The keys and the marks, over everything else.
+//! The help overlay, which explains keys and symbols.
 
 use ratatui::Frame;
 use ratatui::layout::{Constraint, Flex, Layout, Rect};
 use ratatui::widgets::{Block, Clear, Paragraph};
 
 const TEXT: &str = "\
-q, Esc, Ctrl-C   end
-tab, right       the next pane; shift-tab, left: the one before
-up, down, k, j   another row; in alerts they scroll
+q, Esc, Ctrl-C   quit
+tab, right       next pane; shift-tab, left: previous pane
+up, down, k, j   select a row, or scroll the alerts
 s                nodes: by promotion, health, lag, busy workers, traffic
                  lanes: by depth, age, rate, name
-p                hold the picture, and go on
+p                pause or resume
 h, ?             this help
 
 lag         entries that a node is behind the committed log
-round trip  from the node that answers
+round trip  from the responding node
 CPU         of its process; 100 % is one processor
-transfers   uploads and downloads that run now
-depth       events that are ready, wait, are blocked or in work
-alerts      ! does not work   ~ may not for long
+transfers   uploads and downloads in progress
+depth       events that are ready, waiting, blocked or in progress
+alerts      ! failing   ~ may fail soon
 -           not known: a node's own numbers need a login that is
-            good on every node, and its CA";
+            valid on every node, and its CA";
 
 pub(super) fn draw(frame: &mut Frame<'_>, area: Rect) {
     let lines = TEXT.lines().count() + 2;

@@ -27,7 +27,7 @@ use super::app::{App, Pane};
 /// The smallest terminal size that can show anything useful.
 const COLUMNS_MIN: u16 = 60;
 const LINES_MIN: u16 = 18;
-/// Borders, the names of the columns, and a row.
+/// Borders, the column headings and one row.
 const PANE_LINES_MIN: u16 = 4;
 const QUEUE_LINES: u16 = 7;
 const HEADING_LINES: u16 = 2;
@@ -38,7 +38,7 @@ pub(super) fn draw(frame: &mut Frame<'_>, app: &App, now: Instant) {
     if area.width < COLUMNS_MIN || area.height < LINES_MIN {
         let (width, height) = (area.width, area.height);
         let text =
-            format!("{width} columns and {height} lines are too few: {COLUMNS_MIN} and {LINES_MIN} are needed. q ends");
+            format!("the terminal is too small at {width} columns and {height} lines: {COLUMNS_MIN} and {LINES_MIN} are needed. q quits");
         frame.render_widget(Paragraph::new(text).wrap(ratatui::widgets::Wrap { trim: true }), area);
         return;
     }
@@ -61,7 +61,7 @@ pub(super) fn draw(frame: &mut Frame<'_>, app: &App, now: Instant) {
         lanes::draw(frame, left, app, picture);
         alerts::draw(frame, right, app);
     }
-    let text = "q end  tab ←→ pane  ↑↓ row  s sort  p pause  h help";
+    let text = "q quit  tab ←→ pane  ↑↓ row  s sort  p pause  h help";
     frame.render_widget(Paragraph::new(text).style(Style::new().add_modifier(Modifier::DIM)), keys);
     if app.shows_help {
         help::draw(frame, area);
@@ -98,7 +98,7 @@ fn freshness(app: &App, now: Instant) -> Line<'static> {
     }
 }
 
-/// The frame of a pane; the one that has the keys is marked.
+/// The frame of a pane. The pane with the keyboard focus is highlighted.
 fn framed(title: String, app: &App, pane: Option<Pane>) -> Block<'static> {
     let has_keys = pane == Some(app.pane);
     let style = if has_keys { Style::new().fg(Color::Cyan).add_modifier(Modifier::BOLD) } else { Style::new() };

@@ -1,4 +1,4 @@
-//! The queue: its events and rates in numbers, and how deep and how old it was in the last rounds.
+//! The queue pane: event counts and rates, and graphs of the recent rounds.
 
 use std::collections::VecDeque;
 
@@ -13,9 +13,9 @@ use crate::output::bytes;
 use crate::top::app::App;
 use crate::top::picture::Picture;
 
-/// Its title, and a minute.
+/// Wide enough for the title and a minute of data.
 const CURVE_COLUMNS_MIN: u16 = 17;
-/// As many rounds as are remembered, between borders.
+/// Wide enough for the whole history plus the borders.
 const CURVE_COLUMNS_MAX: u16 = 242;
 
 pub(super) fn draw(frame: &mut Frame<'_>, area: Rect, app: &App, picture: &Picture) {
@@ -48,7 +48,7 @@ fn lines(app: &App, picture: &Picture) -> Vec<Line<'static>> {
     let (published, completed, failed) = (rate(rates.published), rate(rates.completed), rate(rates.failed));
     vec![
         Line::raw(format!(
-            "{} ready  {} waiting  {} blocked  {} in work",
+            "{} ready  {} waiting  {} blocked  {} in progress",
             queue.ready, queue.waiting, queue.blocked, queue.leased
         )),
         Line::styled(decided, style),
@@ -58,7 +58,7 @@ fn lines(app: &App, picture: &Picture) -> Vec<Line<'static>> {
     ]
 }
 
-/// The newest rounds that there is room for, the last one at the right.
+/// Draws as many recent rounds as fit, with the newest on the right.
 fn curve(frame: &mut Frame<'_>, area: Rect, app: &App, title: String, values: &VecDeque<u64>) {
     let room = usize::from(area.width.saturating_sub(2));
     let newest: Vec<u64> = values.iter().skip(values.len().saturating_sub(room)).copied().collect();

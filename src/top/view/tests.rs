@@ -1,4 +1,4 @@
-//! The screen on a terminal of memory.
+//! Renders the screen on an in-memory terminal.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -16,7 +16,7 @@ use super::super::keys::Key;
 use super::super::picture::{Picture, Report};
 use super::draw;
 
-/// Three nodes, of which the first answers, leads, and tells of itself; a lane with events.
+/// Three nodes and a lane with events. The first node is the primary, responds, and reports its own status.
 pub(in crate::top) fn picture() -> Picture {
     let queue = QueueStatus { ready: 7, waiting: 2, leased: 3, oldest_ready_age_ms: 1500, ..QueueStatus::default() };
     let cluster = ClusterStatus {
@@ -151,7 +151,7 @@ fn app(picture: Picture) -> App {
     app
 }
 
-/// The lines of the screen, as they would be read.
+/// The screen as plain text.
 fn screen(app: &App, width: u16, height: u16) -> String {
     let mut terminal = Terminal::new(TestBackend::new(width, height)).unwrap();
     terminal.draw(|frame| draw(frame, app, Instant::now() + Duration::from_secs(5))).unwrap();
@@ -160,14 +160,14 @@ fn screen(app: &App, width: u16, height: u16) -> String {
     (0..height).map(|y| line(y).trim_end().to_owned() + "\n").collect()
 }
 
-/// The line with this in it.
+/// The line that contains `part`.
 #[track_caller]
 fn line(screen: &str, part: &str) -> String {
     screen.lines().find(|line| line.contains(part)).unwrap_or_else(|| panic!("no {part:?} in\n{screen}")).to_owned()
 }
 
 #[test]
-fn a_good_day() {
+fn a_healthy_cluster_is_rendered() {
     let screen = screen(&app(picture()), 120, 30);
     let head = line(&screen, "flotilla top");
     for part in ["profile prod", "cluster harbour", "primary 1", "term 4", "log 1234"] {
@@ -187,7 +187,7 @@ fn a_good_day() {
 }
 
 #[test]
-fn what_is_wrong_is_said_first() {
+fn problems_are_shown_first() {
     let mut picture = picture();
     picture.cluster.nodes[2].is_up = false;
     picture.cluster.nodes[2].role = NodeRole::Down;
@@ -218,7 +218,7 @@ fn what_is_wrong_is_said_first() {
 }
 
 #[test]
-fn no_answer_keeps_the_last_picture_and_says_how_old_it_is() {
+fn without_a_response_the_last_data_is_shown_with_its_age() {
     let mut app = app(picture());
     app.take(Report::Failure("https://ft1:8444 cannot be reached".to_owned()), Instant::now());
     let screen = screen(&app, 120, 30);
@@ -230,7 +230,7 @@ fn no_answer_keeps_the_last_picture_and_says_how_old_it_is() {
 }
 
 #[test]
-fn every_size_is_drawn_and_a_small_one_says_so() {
+fn every_size_renders_and_a_small_terminal_shows_a_notice() {
     let mut app = app(picture());
     for shows_help in [false, true] {
         for (width, height) in [(1, 1), (59, 40), (200, 17), (60, 18), (80, 24), (300, 100)] {
