@@ -17,7 +17,7 @@ pub(crate) struct Blocks<'a> {
     /// Unknown after an error.
     input_position: Option<u64>,
     pub length: u64,
-    /// The bytes that may still be read; shared, so that it can be lifted while the library owns the reader.
+    /// The number of bytes that may still be read. Shared, so that the limit can be lifted while the library owns the reader.
     pub allowance: &'a Cell<u64>,
     position: u64,
     block_start: u64,

@@ -5,7 +5,7 @@ use yore::code_pages::{CP437, CP737, CP850, CP852, CP857, CP862, CP866, CP874, C
 
 use crate::ArchiveError;
 
-/// Returns nothing for an unknown code page, and for bytes that it does not define.
+/// Returns `None` for an unknown code page, or for bytes that the code page does not define.
 fn decode(code_page: u32, bytes: &[u8]) -> Option<String> {
     let single = |page: &dyn yore::CodePage| page.decode(bytes).ok();
     let double = |encoding: &'static Encoding| encoding.decode_without_bom_handling_and_without_replacement(bytes);

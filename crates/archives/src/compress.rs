@@ -14,7 +14,7 @@ use zip::{
 
 use crate::{ArchiveError, names::Names};
 
-/// Larger files get zip64 headers. The margin to 4 GiB is for contents that grow when they are compressed.
+/// Larger files get zip64 headers. The margin below 4 GiB allows for contents that grow when compressed.
 const ZIP32_BYTES_MAX: u64 = 7 << 29;
 /// 2107-12-31 23:59:58 UTC.
 const ZIP_TIME_MAX_MS: u64 = 4_354_819_198_000;
@@ -134,7 +134,7 @@ fn write_zip(inputs: &mut dyn Iterator<Item = Input<'_>>, output: &mut dyn Write
     })
 }
 
-/// The nearest time that zip can express. Zip has no time zones, so the time is UTC, and no years outside 1980 to 2107.
+/// The nearest time that zip can represent, in UTC. Zip has no time zones and supports only the years 1980 to 2107.
 pub fn zip_time(time_ms: u64) -> DateTime {
     let time = Timestamp::from_millisecond(time_ms.min(ZIP_TIME_MAX_MS) as i64).unwrap_or_default();
     let time = Offset::UTC.to_datetime(time);

@@ -1,4 +1,4 @@
-//! Reading hostile archives. Sizes in headers can lie, so the limits apply to the bytes that really come out.
+//! Reads untrusted archives. Sizes in headers can be false, so the limits apply to the bytes actually produced.
 
 use std::{
     cell::Cell,
@@ -18,17 +18,17 @@ pub struct Limits {
     /// Also bounds the memory for the directory of a zip archive.
     pub files_max: u32,
     pub bytes_max: u64,
-    /// Bytes of output for each byte of the archive, beyond the first MiB of output.
+    /// The maximum output bytes per archive byte, beyond the first MiB of output.
     pub ratio_max: u32,
 }
 
 type Each<'a> = dyn FnMut(&str, &mut dyn Read) -> io::Result<()> + 'a;
 
-/// Calls `each` with the safe relative path and the contents of every file; contents left unread are still checked.
-/// The first bytes decide the format. The file in gzip, bzip2 or zstd is called `name` without its folder and extension.
-/// `code_page` is for names in a zip archive that are not UTF-8.
+/// Calls `each` with the safe relative path and the contents of every file; contents left unread are still checked. The first bytes
+/// determine the format. The file inside gzip, bzip2 or zstd is named after `name`, without its folder and extension. `code_page` applies
+/// to names in a zip archive that are not UTF-8.
 ///
-/// Returns a phrase for each part of the input that is in no file, such as "52 bytes of padding".
+/// Returns a description of each part of the input that belongs to no file, such as "52 bytes of padding".
 pub fn decompress(
     name: &str,
     input: &mut dyn ReadSeek,
@@ -110,7 +110,7 @@ impl Read for BudgetReader<'_> {
 fn decoding_error(error: io::Error) -> ArchiveError {
     match error.downcast::<ArchiveError>() {
         Ok(error) => error,
-        // The zstd library reports only a text.
+        // The zstd library reports this error only as text.
         Err(error) if error.to_string().contains("too much memory") => ArchiveError::WindowTooLarge,
         Err(error) => ArchiveError::damaged(error),
     }

@@ -1,4 +1,4 @@
-//! Errors of compressing and decompressing.
+//! Compression and decompression errors.
 
 use std::io;
 
@@ -16,7 +16,7 @@ pub enum ArchiveError {
         "the file has {0} bytes of other data before a zip archive, which would be lost; ask the sender for the archive alone"
     )]
     LeadingData(u64),
-    #[error("the file is one part of a split archive; ask the sender for an archive in one part")]
+    #[error("the file is one part of a split archive; ask the sender for a single-part archive")]
     Split,
     #[error("the name {0:?} is neither UTF-8 nor in code page {1}; set code_page to that of the sender")]
     WrongCodePage(String, u32),

@@ -1,4 +1,4 @@
-//! The bytes of a zip archive that belong to no listed entry. They are named, and must not hide a file.
+//! The bytes of a zip archive that belong to no listed entry. They are reported, and must not hide a file.
 //!
 //! Zip is read from its end, so a library sees only one of two joined archives, or an archive inside a truncated one.
 
@@ -8,7 +8,7 @@ use crate::{ArchiveError, blocks::Blocks};
 
 const LOCAL_HEADER_BYTES: usize = 30;
 const SCAN_BYTES: u64 = 64 << 10;
-/// An archive that was allowed to split but has one part begins with one of these (APPNOTE 8.5.3 and 8.5.4).
+/// An archive created with splitting enabled that fits in one part begins with one of these markers (APPNOTE 8.5.3 and 8.5.4).
 const SPLIT_MARKERS: [&[u8]; 2] = [b"PK\x07\x08", b"PK00"];
 /// Self-extracting archives for Windows, Linux, shells and macOS.
 const PROGRAMS: [&[u8]; 5] = [b"MZ", b"\x7fELF", b"#!", b"\xcf\xfa\xed\xfe", b"\xca\xfe\xba\xbe"];
@@ -30,7 +30,7 @@ pub(crate) struct Layout {
 }
 
 impl Layout {
-    /// Returns a phrase for each kind of bytes that is left out.
+    /// Returns a description of each kind of leftover bytes.
     pub(crate) fn check(self, input: &mut Blocks<'_>) -> Result<Vec<String>, ArchiveError> {
         let (mut left_out, mut unused_bytes) = (Vec::new(), 0);
         for gap in self.gaps {
@@ -47,7 +47,7 @@ impl Layout {
             } else if is_blank || self.counts_prefix || start == "\u{feff}".as_bytes() {
                 left_out.push(format!("{length} bytes before the archive"));
             } else {
-                // A tar file or a mail that ends with a zip archive looks like this.
+                // A tar file or an email that ends with a zip archive looks like this.
                 return Err(ArchiveError::LeadingData(length));
             }
         }
@@ -56,7 +56,7 @@ impl Layout {
         left_out.extend((!comment.is_empty()).then(|| "the comment of the archive".to_owned()));
         let tail = comment.end..input.length;
         if !tail.is_empty() {
-            let kind = if scan(input, &tail)? { "of padding" } else { "behind the archive" };
+            let kind = if scan(input, &tail)? { "of padding" } else { "after the archive" };
             left_out.push(format!("{} bytes {kind}", tail.end - tail.start));
         }
         Ok(left_out)
@@ -69,7 +69,7 @@ pub(crate) fn number(bytes: &[u8], at: usize, length: usize) -> u64 {
     field.iter().rev().fold(0, |number, byte| number << 8 | u64::from(*byte))
 }
 
-/// Follows the records from the last header of the directory to the comment, with which an archive ends (APPNOTE 4.3.12 to 4.3.16).
+/// Follows the records from the last directory header to the comment at the end of the archive (APPNOTE 4.3.12 to 4.3.16).
 fn comment(input: &mut Blocks<'_>, mut position: u64) -> Result<Range<u64>, ArchiveError> {
     for magic in [b"PK\x01\x02", b"PK\x05\x05", b"PK\x06\x06", b"PK\x06\x07"] {
         let record = input.bytes_at(position, 46)?;
@@ -103,7 +103,7 @@ fn scan(input: &mut Blocks<'_>, range: &Range<u64>) -> Result<bool, ArchiveError
     Ok(is_blank)
 }
 
-/// The signature alone is not enough, because a program that unpacks contains it too.
+/// The signature alone is not enough, because a self-extractor's code contains it too.
 fn is_local_header(bytes: &[u8]) -> bool {
     bytes.starts_with(b"PK\x03\x04")
         && bytes[4] <= 63

@@ -1,4 +1,4 @@
-//! Zip, gzip and Zstandard for the steps of routes: streams of any size in constant memory. All functions block.
+//! Zip, gzip and Zstandard for route steps: streams of any size in constant memory. All functions block.
 //!
 //! **Output is unchecked until the function returns `Ok`**, because checksums follow the contents. The caller holds
 //! the output back, and discards it after an error.

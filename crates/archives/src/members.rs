@@ -16,7 +16,7 @@ enum Member<'a> {
 
 /// The contents of all members, one after the other.
 pub(crate) struct Members<'a> {
-    /// Absent at the end.
+    /// `None` after the last member.
     current: Option<Member<'a>>,
     pub padding_bytes: u64,
 }

@@ -16,9 +16,9 @@ use crate::{
     names::Names,
 };
 
-/// Each zip64 locator costs a read. An archive has one, and so has each zip64 archive that is stored near its end.
+/// Each zip64 locator costs a read. An archive has one, plus one for each nested zip64 archive stored near its end.
 const LOCATORS_MAX: usize = 1000;
-/// The library keeps the directory in memory. Its limit is a base and an average for each permitted file.
+/// The library keeps the directory in memory. Its size limit is a fixed base plus an allowance per permitted file.
 const DIRECTORY_BASE_BYTES: u64 = 1 << 20;
 const DIRECTORY_FILE_BYTES: u64 = 512;
 const DIRECTORY_ENTRY_BYTES_MIN: u64 = 46;
@@ -30,7 +30,7 @@ const UNIX_FOLDER: u32 = 0o040_000;
 const UNIX_FILE_TYPES: [u32; 3] = [0, 0o100_000, 0o010_000];
 /// The first bytes of a file `._NAME`, in which macOS keeps the attributes of NAME.
 const APPLE_DOUBLE: &[u8] = b"\0\x05\x16\x07";
-/// Entries of one kind that the result names; it counts the others.
+/// The number of entries of each kind that the result lists by name. The rest are only counted.
 const NAMED_MAX: usize = 3;
 
 type Deliver<'a> = dyn FnMut(&str, &mut dyn Read) -> Result<(), ArchiveError> + 'a;
@@ -53,7 +53,7 @@ struct ListedEntry {
     record: u64,
 }
 
-/// Returns a phrase for each kind of thing that is left out.
+/// Returns a description of each kind of item that was left out.
 pub(crate) fn unzip(
     input: Blocks<'_>,
     files_max: u32,
@@ -101,7 +101,7 @@ fn open(mut input: Blocks<'_>, files_max: u32) -> Result<ZipArchive<Blocks<'_>>,
         return Err(ArchiveError::TooManyFiles(files_max));
     }
     archive.map_err(|error| match start[..] {
-        // The library reports only a text.
+        // The library reports this error only as text.
         _ if error.to_string().contains("ulti-disk") => ArchiveError::Split,
         [b'P', b'K', 7, 8] => ArchiveError::Split,
         [b'P', b'K', 3, 4] | [b'P', b'K', 5, 6] => ArchiveError::damaged(error),
@@ -120,7 +120,7 @@ fn announced_zip64_entries(input: &mut Blocks<'_>, tail_bytes: u64) -> Result<u6
         if count == LOCATORS_MAX {
             return Err(ArchiveError::damaged("it has too many end records"));
         }
-        // Behind a prefix, the record is not where the locator points, but directly before the locator.
+        // If the archive has a prefix, the record is directly before the locator rather than where the locator points.
         let before = announced(&tail[at.saturating_sub(56)..at]);
         entries = entries.max(before).max(announced(&input.bytes_at(number(locator, 8, 8), 40)?));
     }

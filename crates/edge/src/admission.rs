@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 pub struct EdgeCounts {
     pub open: u32,
     pub accepted: u64,
-    /// From a banned address, or from outside the allowed networks.
+    /// Connections from a banned address or from outside the allowed networks.
     pub forbidden: u64,
     pub over_limit: u64,
 }
@@ -80,7 +80,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn networks_and_limits_decide() {
+    fn admission_follows_the_networks_and_limits() {
         let settings = EdgeSettings {
             allowed: vec!["192.0.2.0/24".parse().unwrap(), "2001:db8::/32".parse().unwrap()],
             banned: vec!["192.0.2.7".parse().unwrap()],

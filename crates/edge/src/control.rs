@@ -18,14 +18,14 @@ const REPORT_EVERY: Duration = Duration::from_secs(1);
 /// Keys do not expire, so a failed renewal is not urgent.
 const RENEWAL_PAUSE: Duration = Duration::from_secs(30);
 
-/// A new key, also as PEM.
+/// Generates a key and also returns it as PEM.
 fn new_identity() -> Result<(Identity, String), EdgeError> {
     let pem = Identity::generate().map_err(unusable)?;
     Ok((Identity::read(pem.as_bytes()).map_err(unusable)?, pem))
 }
 
 impl Edges {
-    /// Lets an Edge know this cluster by a new key, which is returned as PEM.
+    /// Pairs this cluster with an Edge using a new key, which is returned as PEM.
     pub async fn pair(&self, address: &HostPort, code: &Code) -> Result<String, EdgeError> {
         let (identity, pem) = new_identity()?;
         let endpoint = Endpoint::new(address.clone(), &identity, Fingerprint::from_bytes(code.fingerprint))?;
@@ -51,7 +51,7 @@ impl Edges {
         Ok(self.connect(&edge.endpoint, intent).await?.0)
     }
 
-    /// Keeps the Edge's settings in force and collects its reports. Never ends.
+    /// Keeps the Edge's settings up to date and collects its reports. Never returns.
     pub(crate) async fn control(&self, edge: &Edge) {
         loop {
             let ended = self.collect_reports(edge).await;
@@ -71,7 +71,7 @@ impl Edges {
         }
     }
 
-    /// Replaces the keys of both sides when they are due. Every node tries, and the log accepts the first. Never ends.
+    /// Renews the keys of both sides when they are due. Every node tries, and the log accepts the first. Never returns.
     pub(crate) async fn keep_keys_fresh(&self, edge: &Edge) {
         let lifetime_ms = u64::from(edge.settings.renew_every_seconds) * 1000;
         loop {
@@ -81,7 +81,7 @@ impl Edges {
                 continue;
             }
             if let Err(error) = self.renew(edge).await {
-                tracing::warn!(edge = %edge.name, %error, "the keys of an Edge cannot be renewed");
+                tracing::warn!(edge = %edge.name, %error, "cannot renew the keys of an Edge");
             }
             sleep(RENEWAL_PAUSE).await;
         }
@@ -94,14 +94,14 @@ impl Edges {
             return Ok(());
         };
         match self.log.propose(self.new_keys(edge, row, false).await?).await {
-            Ok(_) => tracing::info!(edge = %edge.name, "the keys of an Edge are renewed"),
+            Ok(_) => tracing::info!(edge = %edge.name, "renewed the keys of an Edge"),
             Err(ProposalError::Rejected(reason)) => tracing::debug!(%reason, "an Edge was changed during its renewal"),
             Err(error) => return Err(unusable(error)),
         }
         Ok(())
     }
 
-    /// Asks an Edge to serve this cluster instead of the one from which it was restored. The returned command completes that.
+    /// Asks an Edge to serve this cluster instead of the one it was restored from. The returned command completes the takeover.
     pub async fn take_over(&self, name: &AccountName) -> Result<Command, EdgeError> {
         let state = self.log.latest().await.map_err(unusable)?.state;
         let row = state.integrations.get(name).filter(|row| row.kind == KIND).ok_or(EdgeError::Unknown)?;
@@ -113,8 +113,8 @@ impl Edges {
         let (identity, pem) = new_identity()?;
         let (_, welcome) =
             self.connect(&edge.endpoint, Intent::Renew { owner: identity.fingerprint(), takes_over }).await?;
-        let fingerprint = welcome.renewed.ok_or_else(|| unusable("the Edge has sent no new key"))?.to_string();
-        // Even with a clock that is behind, the new keys must not count as inherited.
+        let fingerprint = welcome.renewed.ok_or_else(|| unusable("the Edge did not send a new key"))?.to_string();
+        // The new keys must not count as inherited, even if the clock is behind.
         let renewed_at_ms = now_ms().max(self.restored_ms().map_or(0, |restored_ms| restored_ms + 1));
         let settings = EdgeSettings { fingerprint, renewed_at_ms, ..edge.settings.clone() };
         let key = self.secrets.current().current().derive(Purpose::SealedValues);

@@ -1,4 +1,4 @@
-//! Files of a relay: its own key, where it listens, and the cluster that it belongs to.
+//! The relay's files: its key, its listening address, and the cluster that it belongs to.
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -12,16 +12,16 @@ use crate::wire::NodeCluster;
 const KEY: &str = "key.pem";
 const SETTINGS: &str = "edge.json";
 const VERSION: u32 = 1;
-/// Each node may begin a renewal at the same time. Beyond this number the oldest is forgotten.
+/// All nodes may start a renewal at the same time. Beyond this many pending renewals, the oldest is dropped.
 const RENEWALS_MAX: usize = 64;
 
 #[derive(Debug, thiserror::Error)]
 pub enum FolderError {
     #[error("{path}: {error}")]
     File { path: PathBuf, error: std::io::Error },
-    #[error("{path} cannot be read: {error}; make a new one with 'flotilla edge init'")]
+    #[error("cannot read {path}: {error}; create a new one with 'flotilla edge init'")]
     Form { path: PathBuf, error: serde_json::Error },
-    #[error("{path} has version {version}, this program reads {VERSION}")]
+    #[error("{path} has version {version}, but this program reads version {VERSION}")]
     Version { path: PathBuf, version: u32 },
     #[error(transparent)]
     Identity(#[from] IdentityError),
@@ -31,18 +31,18 @@ pub enum FolderError {
 #[derive(Clone, Serialize, Deserialize)]
 struct Saved {
     version: u32,
-    /// Where nodes connect to.
+    /// The address that nodes connect to.
     listen: SocketAddr,
-    /// The secret of the code, until a cluster has used it.
+    /// The secret from the pairing code, until a cluster has used it.
     pairing: Option<String>,
-    /// Fingerprint of the certificate that the cluster's nodes show.
+    /// Fingerprint of the certificate that the cluster's nodes present.
     owner: Option<Fingerprint>,
     #[serde(default)]
     renewals: Vec<NextKeys>,
-    /// The owner's cluster, once one of its nodes has named it.
+    /// The owning cluster, once one of its nodes has identified it.
     #[serde(default)]
     cluster: Option<ServedCluster>,
-    /// Certificates of clusters from which the Edge was taken over since the last renewal. They are good only for taking it back.
+    /// Certificates of clusters that lost the Edge to a takeover since the last renewal. They are valid only for taking it back.
     #[serde(default)]
     former_owners: Vec<Fingerprint>,
 }
@@ -53,13 +53,13 @@ struct ServedCluster {
     is_always_named: bool,
 }
 
-/// Keys that replace the present ones when a node first uses them.
+/// Keys that replace the current ones when a node first uses them.
 #[derive(Clone, Serialize, Deserialize)]
 struct NextKeys {
     owner: Fingerprint,
     certificate: Fingerprint,
     key_pem: String,
-    /// The keys belong to another cluster than the present ones.
+    /// Whether these keys belong to a different cluster than the current ones.
     #[serde(default)]
     takes_over: bool,
 }
@@ -71,7 +71,7 @@ pub struct Folder {
 }
 
 impl Folder {
-    /// Makes the folder, or has it forget its cluster. The code lets one cluster in.
+    /// Creates the folder, or unpairs it from its cluster. Returns a code that admits one cluster.
     pub fn init(path: &Path, listen: SocketAddr) -> Result<Code, FolderError> {
         let at = |path: PathBuf| move |error| FolderError::File { path, error };
         std::fs::create_dir_all(path).map_err(at(path.to_owned()))?;
@@ -108,7 +108,7 @@ impl Folder {
         Ok(Self { path: path.to_owned(), saved, identity: Identity::read(&read(KEY)?)? })
     }
 
-    /// A change takes effect only if the disk has it.
+    /// A change takes effect only once it is on disk.
     fn save(&mut self, saved: Saved) -> Result<(), FolderError> {
         let path = self.path.join(SETTINGS);
         let text = serde_json::to_vec_pretty(&saved);
@@ -122,7 +122,7 @@ impl Folder {
         self.saved.listen
     }
 
-    /// The key that a node asks for by this name.
+    /// The key that a node requests under this server name.
     pub(crate) fn identity(&self, name: &str) -> Result<Identity, IdentityError> {
         let next = self.saved.renewals.iter().find(|next| server_name(next.certificate) == name);
         next.map_or_else(|| Ok(self.identity.clone()), |next| Identity::read(next.key_pem.as_bytes()))
@@ -132,7 +132,7 @@ impl Folder {
         self.saved.owner == Some(certificate)
     }
 
-    /// Makes the key that belongs to the cluster's next certificate.
+    /// Generates the key that pairs with the cluster's next certificate.
     pub(crate) fn begin_renewal(&mut self, owner: Fingerprint) -> Result<Fingerprint, FolderError> {
         self.add_next_keys(owner, Identity::generate()?, false)
     }
@@ -194,14 +194,15 @@ impl Folder {
 
     /// Remembers the cluster of an admitted node.
     pub(crate) fn note_cluster(&mut self, cluster: &NodeCluster) -> Result<(), FolderError> {
-        // A node that is behind does not know yet that the upgrade is finished.
+        // A lagging node may not know yet that the upgrade is finished.
         let was_always_named = self.saved.cluster.as_ref().is_some_and(|served| served.is_always_named);
         let is_always_named = was_always_named || cluster.is_always_named;
         let cluster = Some(ServedCluster { id: cluster.id.clone(), is_always_named });
         if cluster == self.saved.cluster { Ok(()) } else { self.save(Saved { cluster, ..self.saved.clone() }) }
     }
 
-    /// Whether a node with this certificate may serve partners here. The right secret makes its cluster the owner, once.
+    /// Checks whether a node with this certificate may serve partners here. The correct secret makes its cluster the owner, and works only
+    /// once.
     pub(crate) fn admit(&mut self, certificate: Fingerprint, pairing: Option<&str>) -> Result<(), String> {
         if self.is_owner(certificate) {
             return Ok(());
@@ -225,7 +226,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_code_lets_one_cluster_in() {
+    fn a_code_admits_only_one_cluster() {
         let folder = tempfile::tempdir().unwrap();
         let listen = "127.0.0.1:1".parse().unwrap();
         let code = Folder::init(folder.path(), listen).unwrap();
@@ -236,7 +237,7 @@ mod tests {
         let mut edge = Folder::open(folder.path()).unwrap();
         assert!(edge.admit(first, None).is_ok());
         assert!(edge.admit(second, Some(&code.secret_text())).is_err());
-        // The key stays, so that other clusters' settings for it stay right.
+        // The key is kept, so that other clusters' settings for this Edge stay valid.
         let again = Folder::init(folder.path(), listen).unwrap();
         assert_eq!((again.fingerprint, again == code), (code.fingerprint, false));
         assert!(Folder::open(folder.path()).unwrap().admit(first, None).is_err());
@@ -283,7 +284,7 @@ mod tests {
         edge().note_cluster(&second).unwrap();
         assert_eq!((refused(old), refused(new)), ([true; 4], [false, true, false, true]));
         assert!(edge().admit(old, None).is_err());
-        // Only a second cluster may take over, so a stranger must not count as one.
+        // Only a second cluster may take over, so an unknown certificate must not count as one.
         assert_eq!(refused(stranger), [false; 4]);
         Folder::init(folder.path(), "127.0.0.1:1".parse().unwrap()).unwrap();
         assert_eq!((refused(old), refused(new)), ([false; 4], [false; 4]));

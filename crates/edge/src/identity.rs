@@ -1,5 +1,5 @@
-//! Keys and certificates of both sides. Each certificate is its own CA, and is known by its fingerprint alone: nothing expires, and nobody else
-//! can issue one.
+//! Keys and certificates of both sides. Each certificate is its own CA and is identified only by its fingerprint, so nothing expires and
+//! nobody else can issue one.
 
 use std::fmt;
 use std::str::FromStr;
@@ -22,15 +22,15 @@ const SECRET_BYTES: usize = 16;
 
 #[derive(Debug, thiserror::Error)]
 pub enum IdentityError {
-    #[error("no key can be made: {0}")]
+    #[error("cannot generate a key: {0}")]
     Make(#[from] rcgen::Error),
     #[error("the key cannot be used: {0}")]
     Tls(#[from] Error),
     #[error("the file has no certificate and key")]
     Pem,
-    #[error("the system gives no random bytes")]
+    #[error("the system's random number generator failed")]
     Random,
-    #[error("this is not the code that 'flotilla edge init' has printed")]
+    #[error("this is not a code printed by 'flotilla edge init'")]
     Code,
 }
 
@@ -39,7 +39,7 @@ pub enum IdentityError {
 pub struct Identity(Arc<CertifiedKey>);
 
 impl Identity {
-    /// As PEM.
+    /// Generates a key and certificate as PEM.
     pub fn generate() -> Result<String, IdentityError> {
         let made = rcgen::generate_simple_self_signed(["flotilla-edge".to_owned()])?;
         Ok(made.cert.pem() + &made.signing_key.serialize_pem())
@@ -56,7 +56,7 @@ impl Identity {
         Fingerprint::of(self.0.cert.first().map(AsRef::as_ref).unwrap_or_default())
     }
 
-    /// For the relay: a client shows a certificate, and the relay compares it after the handshake.
+    /// The relay's TLS configuration. The client presents a certificate, which the relay checks after the handshake.
     pub(crate) fn server_config(&self) -> Result<ServerConfig, Error> {
         let builder = ServerConfig::builder_with_provider(crypto_provider());
         let builder = builder.with_protocol_versions(&[&rustls::version::TLS13])?;
@@ -67,7 +67,7 @@ impl Identity {
         Ok(config)
     }
 
-    /// For a node: trusts one relay alone.
+    /// A node's TLS configuration, which trusts only the given relay.
     pub(crate) fn client_config(&self, relay: Fingerprint) -> Result<ClientConfig, Error> {
         let mut config = pinned_client_config(relay)?;
         config.client_auth_cert_resolver = Arc::new(SingleCertAndKey::from(self.0.clone()));
@@ -80,7 +80,7 @@ pub(crate) fn server_name(certificate: Fingerprint) -> String {
     format!("{:.32}.flotilla-edge", certificate.to_string())
 }
 
-/// Code that `flotilla edge init` prints: both sides recognise each other by it the first time.
+/// The code printed by `flotilla edge init`, with which both sides authenticate each other on first contact.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub struct Code {
     pub fingerprint: [u8; FINGERPRINT_BYTES],
@@ -127,7 +127,7 @@ impl FromStr for Code {
     }
 }
 
-/// Makes sure that the client has the key of the certificate it shows.
+/// Verifies only that the client holds the key of the certificate it presents.
 #[derive(Debug)]
 struct AnyCertificate;
 
@@ -151,7 +151,7 @@ impl ClientCertVerifier for AnyCertificate {
         _: &CertificateDer<'_>,
         _: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        Err(Error::General("only TLS 1.3 is spoken here".to_owned()))
+        Err(Error::General("only TLS 1.3 is supported".to_owned()))
     }
 
     fn verify_tls13_signature(
@@ -173,7 +173,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_code_is_read_back_and_shows_nothing_in_debug() {
+    fn a_code_round_trips_and_is_hidden_in_debug_output() {
         let identity = Identity::read(Identity::generate().unwrap().as_bytes()).unwrap();
         let code = Code::draw(identity.fingerprint()).unwrap();
         assert_eq!(format!(" {code}\n").parse::<Code>().unwrap(), code);

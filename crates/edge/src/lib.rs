@@ -1,7 +1,7 @@
 //! An Edge: a relay in the DMZ that accepts partners and passes their bytes to the nodes.
 //!
-//! The nodes dial it, so that no firewall has to let connections in. Each node keeps some ready connections; a partner takes one of them, and
-//! the node makes the next. TLS and SSH end on the nodes: the Edge has no accounts, no keys of the servers, and no files.
+//! The nodes dial it, so that no firewall has to allow inbound connections. Each node keeps some ready connections; a partner takes one of them, and
+//! the node opens a replacement. TLS and SSH terminate on the nodes, so the Edge holds no accounts, server keys or files.
 //!
 //! | file | subject |
 //! |---|---|
@@ -9,13 +9,13 @@
 //! | `ports` | its ports for partners |
 //! | `admission` | bans, allowed networks and connection limits |
 //! | `ready` | the nodes' waiting connections, and how a partner gets one |
-//! | `splice` | a partner's bytes |
-//! | `folder` | what it keeps on disk: its own key, and whom it belongs to |
+//! | `splice` | forwarding of a partner's bytes |
+//! | `folder` | on-disk state: the relay's key and its owner |
 //! | `second_clusters` | other clusters that have its key and are refused |
 //! | `tunnels` | the nodes' connections to all Edges |
 //! | `control` | how a node pairs with an Edge, sends its settings and renews the keys |
-//! | `identity` | keys and certificates of both sides, which know each other by them |
-//! | `wire` | what both sides say before a partner's bytes |
+//! | `identity` | the keys and certificates with which both sides authenticate |
+//! | `wire` | the protocol that precedes a partner's bytes |
 //! | `fuzzing` | entry points for the fuzz targets |
 
 mod admission;

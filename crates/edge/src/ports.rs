@@ -1,4 +1,4 @@
-//! The ports for partners. They are open only while a node can take partners, so that load balancers notice.
+//! The ports for partners. They are open only while a node can accept partners, so that load balancers notice an outage.
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv6Addr, SocketAddr};
@@ -14,16 +14,16 @@ use crate::relay::Shared;
 use crate::wire::Assignment;
 
 const BACKLOG: i32 = 1024;
-/// A node takes so long to make its next connection, even if others have just taken all that were ready.
+/// Enough time for a node to open its next connection, even if partners have just taken all the ready ones.
 const GRACE: Duration = Duration::from_secs(2);
-/// A port that another program has may become free.
+/// A port that another program is using may become free.
 const RETRY_PAUSE: Duration = Duration::from_secs(10);
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
-/// Opens and closes the ports. Never ends.
+/// Opens and closes the ports. Never returns.
 pub(crate) async fn keep(shared: Arc<Shared>) {
     let (mut served, mut settings) = (shared.ready.is_served.subscribe(), shared.settings.subscribe());
-    // Each closes when it is dropped.
+    // Each port closes when its entry is dropped.
     let mut open: BTreeMap<EdgePort, JoinSet<()>> = BTreeMap::new();
     loop {
         let mut is_served = *served.borrow_and_update();
@@ -33,9 +33,9 @@ pub(crate) async fn keep(shared: Arc<Shared>) {
         let wanted = if is_served { settings.borrow_and_update().ports.clone() } else { Vec::new() };
         for (port, accepting) in &mut open {
             if !wanted.contains(port) {
-                // Waits until the port is free: another service may get it next.
+                // Wait until the port is free, since another service may bind it next.
                 accepting.shutdown().await;
-                tracing::info!(%port, "a port is closed");
+                tracing::info!(%port, "closed a port");
             }
         }
         open.retain(|port, _| wanted.contains(port));
@@ -48,10 +48,10 @@ pub(crate) async fn keep(shared: Arc<Shared>) {
             match flotilla_tcp::listen(address, BACKLOG).and_then(TcpListener::from_std) {
                 Ok(listener) => {
                     open.entry(port).or_default().spawn(accept(Arc::clone(&shared), listener, port));
-                    tracing::info!(%port, "a port is open");
+                    tracing::info!(%port, "opened a port");
                 }
                 Err(error) => {
-                    tracing::warn!(%port, %error, "a port cannot be opened");
+                    tracing::warn!(%port, %error, "cannot open a port");
                     problems.push(format!("port {} cannot be opened: {error}", port.port));
                 }
             }
@@ -91,15 +91,15 @@ async fn accept(shared: Arc<Shared>, listener: TcpListener, port: EdgePort) {
 /// Relays a partner's connection until it ends, or its address is no longer allowed.
 async fn serve(shared: &Shared, partner: &TcpStream, assignment: Assignment) {
     let client = assignment.client;
-    // Boxed, so that the state of TLS does not count towards every idle connection.
+    // Boxed, so that the TLS state does not add to the size of every idle connection.
     let Some(node) = Box::pin(shared.ready.assign(&assignment)).await else {
-        return tracing::info!(%client, "no node took a partner");
+        return tracing::info!(%client, "no node accepted a partner");
     };
     let mut settings = shared.settings.subscribe();
     tokio::select! {
         () = shared.pipes.join(partner, &node) => {}
         _ = settings.wait_for(|settings| !settings.allows(client.ip())) => {
-            tracing::info!(%client, "a connection is closed because its address is no longer allowed");
+            tracing::info!(%client, "closed a connection because its address is no longer allowed");
         }
     }
 }

@@ -14,9 +14,9 @@ use tokio_rustls::server::TlsStream;
 use crate::wire::{Assignment, JOINED, PARTNER, PING, TAKEN, receive_byte, send, send_byte};
 
 const PING_EVERY: Duration = Duration::from_secs(2);
-/// A node that has sent nothing for so long is gone.
+/// A node that sends nothing for this long is considered gone.
 pub(crate) const SILENCE: Duration = Duration::from_secs(6);
-/// A living node takes a partner within a round trip. After this time the partner goes to another node.
+/// A live node accepts a partner within one round trip. After this time the partner goes to another node.
 const TAKING: Duration = Duration::from_secs(2);
 /// A partner waits this long for a node.
 const WAITING: Duration = Duration::from_secs(10);
@@ -35,10 +35,10 @@ struct Offer {
 pub(crate) struct ReadyConnections {
     /// Oldest first. Each node keeps a fixed number here.
     offers: Mutex<VecDeque<Offer>>,
-    /// Where partners of HTTPS and of SFTP wait for the next offer.
+    /// Wakes the HTTPS and SFTP partners, respectively, that are waiting for an offer.
     https: Notify,
     sftp: Notify,
-    /// Whether a node can take partners.
+    /// Whether any node can accept partners.
     pub(crate) is_served: watch::Sender<bool>,
 }
 
@@ -124,8 +124,8 @@ impl ReadyConnections {
                 let node = offer.node.clone();
                 match timeout(TAKING, hand_over(offer, assignment)).await {
                     Ok(Ok(socket)) => return socket,
-                    Ok(Err(error)) => tracing::debug!(node, %error, "a node did not take a partner"),
-                    // Each further connection of a silent node would cost a partner the same time.
+                    Ok(Err(error)) => tracing::debug!(node, %error, "a node did not accept a partner"),
+                    // Drop all offers of a silent node, since each would delay a partner just as long.
                     Err(_) => self.offers.lock().retain(|offer| offer.node != node),
                 }
             }
@@ -134,7 +134,7 @@ impl ReadyConnections {
     }
 }
 
-/// Names the partner inside TLS, and then leaves TLS: the partner's bytes are encrypted already.
+/// Sends the assignment inside TLS, then drops TLS, because the partner's bytes are already encrypted.
 async fn hand_over(offer: Offer, assignment: &Assignment) -> io::Result<TcpStream> {
     let (partner, coming) = oneshot::channel();
     let _ = offer.claim.send(partner);
@@ -160,7 +160,7 @@ mod tests {
 
     use super::*;
 
-    /// One connection ends while another comes, many times.
+    /// Repeatedly ends one connection while another arrives.
     #[test]
     fn a_ready_connection_is_never_overlooked() {
         let shared = ReadyConnections::default();

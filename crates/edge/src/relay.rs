@@ -27,11 +27,11 @@ use crate::wire::{
 };
 
 const BACKLOG: i32 = 1024;
-/// Handshake and first word of a node.
+/// The time limit for a node's handshake and hello.
 const HELLO_TIMEOUT: Duration = Duration::from_secs(10);
-/// Connections that have not shown yet that they are nodes.
+/// The maximum number of connections that have not yet authenticated as nodes.
 const STRANGERS_MAX: usize = 256;
-/// Settings that no node has confirmed for so long yield to a lower version, such as that of a restored cluster.
+/// Settings that no node has confirmed for this long can be replaced by a lower version, such as that of a restored cluster.
 const SETTINGS_LIFETIME: Duration = Duration::from_secs(60);
 
 #[derive(Debug, thiserror::Error)]
@@ -53,7 +53,7 @@ pub(crate) struct Shared {
     second_clusters: SecondClusters,
 }
 
-/// The reason that a refused node is sent.
+/// The reason sent to a refused node.
 enum NodeRefusal {
     SecondCluster(String),
     Other(String),
@@ -63,7 +63,7 @@ fn other(reason: impl std::fmt::Display) -> NodeRefusal {
     NodeRefusal::Other(reason.to_string())
 }
 
-/// A connection of one of the owner's nodes.
+/// A connection from one of the owner's nodes.
 struct NodeConnection {
     stream: NodeStream,
     certificate: Fingerprint,
@@ -85,7 +85,7 @@ impl Relay {
         Ok(Self { shared: Arc::new(Shared::new(folder)), listener })
     }
 
-    /// Never ends.
+    /// Never returns.
     pub async fn run(self, loops: &Loops) {
         let shared = Arc::clone(&self.shared);
         tokio::spawn(loops.keep("ports", move || ports::keep(Arc::clone(&shared))));
@@ -109,8 +109,8 @@ impl Relay {
                 match met {
                     Ok(Ok(Some(connection))) => shared.serve(connection).await,
                     Ok(Ok(None)) => {}
-                    Ok(Err(error)) => tracing::info!(%peer, %error, "a connection is not one of a node"),
-                    Err(_) => tracing::info!(%peer, "a connection said nothing"),
+                    Ok(Err(error)) => tracing::info!(%peer, %error, "a connection did not come from a node"),
+                    Err(_) => tracing::info!(%peer, "a connection timed out before its hello"),
                 }
             });
         }
@@ -131,7 +131,7 @@ impl Shared {
         }
     }
 
-    /// `None`: the node belongs to a second cluster.
+    /// Returns `None` if the node belongs to a second cluster.
     async fn meet(&self, stream: TcpStream, peer: SocketAddr) -> io::Result<Option<NodeConnection>> {
         let handshake = LazyConfigAcceptor::new(Acceptor::default(), stream).await?;
         let identity = self.folder.lock().identity(handshake.client_hello().server_name().unwrap_or_default());
@@ -159,7 +159,7 @@ impl Shared {
         }
     }
 
-    /// Returns what the node wants, and the relay's next certificate if that is a renewal.
+    /// Returns the node's intent and, for a renewal, the relay's next certificate.
     fn admit(
         &self,
         certificate: Fingerprint,
@@ -169,7 +169,7 @@ impl Shared {
     ) -> Result<(Intent, Option<Fingerprint>), NodeRefusal> {
         if version != VERSION {
             return Err(other(format!(
-                "the node speaks version {version}, this Edge {VERSION}: upgrade the older one"
+                "the node uses protocol version {version}, but this Edge uses {VERSION}: upgrade the older one"
             )));
         }
         let intent: Intent =
@@ -207,7 +207,7 @@ impl Shared {
         let is_owner = || self.folder.lock().is_owner(certificate);
         match intent {
             Intent::Pair { .. } => tracing::info!(node, "a cluster has added this Edge"),
-            Intent::Renew { takes_over: true, .. } => tracing::warn!(node, "a cluster takes this Edge over"),
+            Intent::Renew { takes_over: true, .. } => tracing::warn!(node, "a cluster is taking over this Edge"),
             Intent::Renew { .. } => tracing::info!(node, "a node has asked for new keys"),
             Intent::Serve { services } => self.ready.keep(stream, node, services, is_owner).await,
             Intent::Control { version, settings } => {

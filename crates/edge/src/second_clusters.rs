@@ -7,11 +7,11 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-/// A refused node dials every second, so its cluster has stopped after this time.
+/// A refused node dials every second, so a cluster that is silent for this long has stopped.
 const REPORTED_FOR: Duration = Duration::from_secs(60);
 /// Further clusters are refused without a report.
 const CLUSTERS_MAX: usize = 8;
-/// The node chooses its name and the id, and the report has to fit a document.
+/// The node controls its name and id, and the report must fit in one document.
 const NAME_CHARACTERS_MAX: usize = 100;
 
 /// The description and the time of the last attempt, by the id of the cluster.
@@ -31,13 +31,13 @@ impl SecondClusters {
             *at = now;
         } else if all.len() < CLUSTERS_MAX {
             let cluster = id.as_deref().unwrap_or("of an earlier release");
-            tracing::warn!(cluster, node, %address, "a second cluster is refused");
+            tracing::warn!(cluster, node, %address, "refused a second cluster");
             let description = format!("the cluster {cluster}, whose node {node} dials from {address}");
             all.insert(id, (description, now));
         }
     }
 
-    /// `served` is left out: it was refused until it took the Edge over.
+    /// Omits `served`, which may have been refused before it took over the Edge.
     pub(crate) fn recent(&self, served: Option<&str>, now: Instant) -> Vec<String> {
         let all = self.0.lock();
         let others = all.iter().filter(|(id, _)| served.is_none() || id.as_deref() != served);

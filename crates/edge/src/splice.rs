@@ -19,11 +19,11 @@ const BUFFER_BYTES: usize = 64 << 10;
 /// Time for the last bytes of one direction after the other has ended.
 const LINGER: Duration = Duration::from_secs(10);
 
-/// The ends for reading and for writing.
+/// The read end and the write end.
 type Pipe = (OwnedFd, OwnedFd);
 
 pub(crate) struct Pipes {
-    /// Only empty pipes: bytes left in one would reach another partner.
+    /// Holds only empty pipes, since leftover bytes would reach another partner.
     empty: Mutex<Vec<Pipe>>,
     permits: Semaphore,
 }
@@ -33,7 +33,7 @@ impl Pipes {
         Self { empty: Mutex::default(), permits: Semaphore::new(pipes_max) }
     }
 
-    /// Relays both directions. The node decides when a connection is over, so a partner cannot keep half of one open.
+    /// Relays both directions. The node decides when a connection is over, so a partner cannot keep it half open.
     pub(crate) async fn join(&self, partner: &TcpStream, node: &TcpStream) {
         let (inwards, outwards) = (self.forward(partner, node), self.forward(node, partner));
         tokio::pin!(inwards, outwards);
@@ -42,7 +42,7 @@ impl Pipes {
                 if ended.is_ok() {
                     let _ = outwards.await;
                 } else {
-                    // A node that refuses an upload has sent its reason before it closed.
+                    // A node that refuses an upload sends its reason before closing.
                     let _ = timeout(LINGER, outwards).await;
                 }
             }
@@ -117,7 +117,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn an_answer_follows_the_end_of_a_request_with_and_without_pipes() {
+    async fn a_response_follows_a_half_close_with_and_without_pipes() {
         let sent: Vec<u8> = (0..5_000_000_u32).map(|at| (at % 251) as u8).collect();
         for pipes in [Pipes::new(0), Pipes::new(1)] {
             let ((mut partner, outer), (inner, mut node)) = (pair().await, pair().await);
@@ -138,7 +138,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_pipe_with_bytes_left_is_not_used_again() {
+    async fn a_pipe_with_leftover_bytes_is_not_reused() {
         let ((mut partner, outer), (mut inner, _node)) = (pair().await, pair().await);
         partner.write_all(b"private").await.unwrap();
         inner.shutdown().await.unwrap();

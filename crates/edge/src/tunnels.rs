@@ -1,4 +1,4 @@
-//! The nodes' side: each node keeps ready connections to every Edge, and takes the partners that come on them to its own ports.
+//! The node side: each node keeps ready connections to every Edge, and forwards arriving partners to its own ports.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -29,9 +29,9 @@ use crate::wire::{
     receive, receive_byte, send, send_byte,
 };
 
-/// The kind of such integrations.
+/// The integration kind of an Edge.
 pub const KIND: &str = "edge";
-/// Connections to each Edge that wait for partners. A burst of more partners waits for a round trip.
+/// The number of connections per Edge that wait for partners. A larger burst of partners waits one round trip.
 const READY: usize = 8;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// The Edge pings every two seconds.
@@ -41,7 +41,7 @@ const LOOK_EVERY: Duration = Duration::from_secs(1);
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum EdgeError {
-    #[error("there is no Edge of this name")]
+    #[error("there is no Edge with this name")]
     Unknown,
     #[error("{0}")]
     Settings(String),
@@ -53,7 +53,7 @@ pub enum EdgeError {
     Isolated(#[from] Isolated),
 }
 
-/// Where this node serves partners itself.
+/// The ports on which this node serves partners.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct OwnPorts {
     pub https: Option<SocketAddr>,
@@ -80,7 +80,7 @@ pub(crate) struct Endpoint {
     address: HostPort,
     tls: TlsConnector,
     name: ServerName<'static>,
-    /// The keys are older than the restore that made this cluster, so the former cluster has them too.
+    /// The keys predate the restore that created this cluster, so the former cluster has them too.
     is_inherited: bool,
 }
 
@@ -100,7 +100,7 @@ impl Endpoint {
     }
 }
 
-/// An Edge as this node reaches it.
+/// This node's view of an Edge.
 pub(crate) struct Edge {
     pub(crate) name: AccountName,
     pub(crate) endpoint: Endpoint,
@@ -108,14 +108,14 @@ pub(crate) struct Edge {
     pub(crate) version: u64,
 }
 
-/// Connections to an Edge that are being kept.
+/// The task that maintains the connections to an Edge.
 struct Running {
     version: u64,
     stop: CancellationToken,
     task: JoinHandle<()>,
 }
 
-/// One per process.
+/// This node's connections to all Edges. There is one instance per process.
 pub struct Edges {
     pub(crate) log: Arc<dyn ReplicatedLog>,
     pub(crate) secrets: SecretHandle,
@@ -142,7 +142,7 @@ impl Edges {
         Self { log, secrets, dialler, node, ports, is_serving, running, health, reports: Mutex::default() }
     }
 
-    /// How each Edge fares on this node.
+    /// The health of each Edge, as seen from this node.
     pub fn health(&self) -> BTreeMap<AccountName, Health> {
         self.health.all()
     }
@@ -157,7 +157,7 @@ impl Edges {
         self.reports.lock().iter().filter_map(|(name, report)| Some((name.clone(), report.warning()?))).collect()
     }
 
-    /// The time of the restore that made this cluster.
+    /// The time of the restore that created this cluster.
     pub(crate) fn restored_ms(&self) -> Option<u64> {
         self.log.view().state.restore_points().last().map(|point| point.restored_ms)
     }
@@ -169,7 +169,7 @@ impl Edges {
         let sealed = row.secret.as_ref().ok_or_else(|| unusable("it has no key"))?;
         let keys = self.secrets.current().keys(Purpose::SealedValues);
         let opened = keys.iter().find_map(|key| key.open(&secret_context(name), &sealed.0).ok());
-        let opened = opened.ok_or_else(|| unusable("its key cannot be opened: add the Edge again"))?;
+        let opened = opened.ok_or_else(|| unusable("its key cannot be decrypted: add the Edge again"))?;
         let fingerprint: Fingerprint = settings.fingerprint.parse().map_err(|_| unusable("it has no fingerprint"))?;
         let endpoint = Endpoint::new(address, &Identity::read(&opened).map_err(unusable)?, fingerprint)?;
         let is_inherited = self.restored_ms().is_some_and(|restored_ms| settings.renewed_at_ms <= restored_ms);
@@ -192,7 +192,7 @@ impl Edges {
         let (stream, welcome) = connected.map_err(|error| to.unreachable(error))?;
         match welcome.refusal {
             Some(refusal) => Err(EdgeError::Refused(refusal)),
-            // An Edge before release 0.9 welcomes every node that has the key.
+            // An Edge before release 0.9 accepts every node that has the key.
             None if to.is_inherited && !takes_over => {
                 Err(EdgeError::Refused(format!("it serves the cluster from which the backup was taken; {TAKE_OVER}")))
             }
@@ -210,7 +210,7 @@ impl Edges {
         })
     }
 
-    /// Keeps connections to all Edges that the cluster has. Never ends.
+    /// Maintains connections to all of the cluster's Edges. Never returns.
     pub async fn keep(self: Arc<Self>) {
         loop {
             self.follow();
@@ -218,7 +218,7 @@ impl Edges {
         }
     }
 
-    /// Begins and ends as the integrations in the state say.
+    /// Starts and stops tasks to match the integrations in the state.
     fn follow(self: &Arc<Self>) {
         let state = self.log.view().state;
         let is_serving = (self.is_serving)() && !state.is_isolated();
@@ -241,7 +241,7 @@ impl Edges {
             match self.edge(name, row) {
                 Ok(edge) => {
                     let stop = CancellationToken::new();
-                    // Ends when the Edge is removed or changed. After a panic the next look begins it again.
+                    // The task ends when the Edge is removed or changed. After a panic, the next check restarts it.
                     let task = tokio::spawn(Arc::clone(self).serve(Arc::new(edge), stop.clone()));
                     running.insert(name.clone(), Running { version: row.version, stop, task });
                 }
@@ -261,15 +261,15 @@ impl Edges {
         }
     }
 
-    /// Keeps some connections of one Edge ready. Never ends.
+    /// Keeps several connections to one Edge ready. Never returns.
     async fn keep_ready(self: &Arc<Self>, edge: &Arc<Edge>, stop: &CancellationToken) {
         let places = Arc::new(Semaphore::new(READY));
         while let Ok(place) = Arc::clone(&places).acquire_owned().await {
             let (edges, edge, stop) = (Arc::clone(self), Arc::clone(edge), stop.clone());
-            // Ends when one of this node's ports has the partner.
+            // The task ends once the partner has been passed to one of this node's ports.
             tokio::spawn(async move {
                 if let Err(error) = edges.take_partner(&edge, &stop).await {
-                    tracing::debug!(edge = %edge.name, %error, "a connection to an Edge has ended without a partner");
+                    tracing::debug!(edge = %edge.name, %error, "a connection to an Edge ended without a partner");
                     stop.run_until_cancelled(sleep(RETRY_PAUSE)).await;
                 }
                 drop(place);

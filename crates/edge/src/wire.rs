@@ -1,4 +1,4 @@
-//! The conversation before a partner's bytes: documents in JSON with their lengths, and single bytes.
+//! The protocol that precedes a partner's bytes: length-prefixed JSON documents and single bytes.
 
 use std::io;
 use std::net::SocketAddr;
@@ -11,16 +11,16 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
 use crate::admission::EdgeCounts;
 
-/// The form of this conversation.
+/// The protocol version.
 pub(crate) const VERSION: u32 = 1;
-/// The longest settings are shorter.
+/// Larger than the largest possible settings.
 const DOCUMENT_BYTES_MAX: u32 = 64 << 10;
 
-/// Both sides send it while a connection waits. On a control connection it asks for an [`EdgeReport`].
+/// Sent by both sides while a connection is idle. On a control connection it requests an [`EdgeReport`].
 pub(crate) const PING: u8 = 0;
-/// From the relay: a partner has come, and an [`Assignment`] follows.
+/// From the relay: a partner has connected, and an [`Assignment`] follows.
 pub(crate) const PARTNER: u8 = 1;
-/// From the node: the partner's bytes may come. The last byte inside TLS.
+/// From the node: ready for the partner's bytes. This is the last byte inside TLS.
 pub(crate) const TAKEN: u8 = 2;
 /// From the relay, the first byte outside TLS. The node sends nothing before it, so that no TLS buffer can swallow bytes for the partner.
 pub(crate) const JOINED: u8 = 3;
@@ -28,7 +28,7 @@ pub(crate) const JOINED: u8 = 3;
 /// The remedy for a cluster that is refused because the Edge serves another one.
 pub(crate) const TAKE_OVER: &str = "if that cluster is gone, run 'flotilla edge take-over' with the name of the Edge";
 
-/// The first document of a node. The relay reads the intent only after it has compared the version.
+/// The first document that a node sends. The relay reads the intent only after checking the version.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Hello<I> {
     pub(crate) version: u32,
@@ -39,13 +39,13 @@ pub(crate) struct Hello<I> {
     pub(crate) intent: I,
 }
 
-/// The cluster of a node. Its key does not identify it, because a restored copy has the same key.
+/// Identifies a node's cluster. The key is not enough, because a restored copy has the same key.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct NodeCluster {
     pub(crate) id: String,
-    /// Its key comes from a backup, and it has not taken the Edge over.
+    /// The cluster's key comes from a backup, and the cluster has not taken over the Edge.
     pub(crate) has_inherited_key: bool,
-    /// None of its nodes is too old to name it.
+    /// All of the cluster's nodes are new enough to send its id.
     pub(crate) is_always_named: bool,
 }
 
@@ -53,16 +53,17 @@ pub(crate) struct NodeCluster {
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Intent {
-    /// Makes the cluster the owner, by the secret of the code.
+    /// Makes the cluster the owner, using the secret from the pairing code.
     Pair { secret: String },
-    /// Brings the settings, whose version rises with each change, and asks for reports.
+    /// Delivers the settings, whose version increases with each change, and requests reports.
     Control { version: u64, settings: Box<EdgeSettings> },
     /// Waits for a partner of one of these services.
     Serve { services: Vec<EdgeService> },
     /// Announces the cluster's next certificate, and asks for the relay's.
     Renew {
         owner: Fingerprint,
-        /// The cluster replaces the one that is served. An Edge before release 0.9 only renews the keys, which also shuts that one out.
+        /// The cluster replaces the one being served. An Edge before release 0.9 only renews the keys, which also locks out the old
+        /// cluster.
         #[serde(default)]
         takes_over: bool,
     },
@@ -70,7 +71,7 @@ pub(crate) enum Intent {
 
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Welcome {
-    /// Why the node is not let in.
+    /// Why the node was refused.
     pub(crate) refusal: Option<String>,
     /// The relay's next certificate, in answer to [`Intent::Renew`].
     pub(crate) renewed: Option<Fingerprint>,
@@ -81,7 +82,7 @@ pub(crate) struct EdgeReport {
     /// Ports that cannot be opened, with the reason.
     pub(crate) problems: Vec<String>,
     pub(crate) counts: EdgeCounts,
-    /// Other clusters that were refused recently, in words.
+    /// Descriptions of other clusters that were refused recently.
     #[serde(default)]
     pub(crate) refused_clusters: Vec<String>,
 }
@@ -101,7 +102,7 @@ pub(crate) async fn send(stream: &mut (impl AsyncWrite + Unpin), document: &impl
 pub(crate) async fn receive<T: DeserializeOwned>(stream: &mut (impl AsyncRead + Unpin)) -> io::Result<T> {
     let length = stream.read_u32().await?;
     if length > DOCUMENT_BYTES_MAX {
-        return Err(io::Error::new(io::ErrorKind::InvalidData, "the other side does not speak as an Edge does"));
+        return Err(io::Error::new(io::ErrorKind::InvalidData, "the peer does not follow the Edge protocol"));
     }
     let mut bytes = vec![0; length as usize];
     stream.read_exact(&mut bytes).await?;
@@ -113,7 +114,7 @@ pub(crate) async fn send_byte(stream: &mut (impl AsyncWrite + Unpin), byte: u8) 
     stream.flush().await
 }
 
-/// The next byte. Can be dropped and called again.
+/// Reads the next byte. Cancel-safe.
 pub(crate) async fn receive_byte(stream: &mut (impl AsyncRead + Unpin)) -> io::Result<u8> {
     let mut byte = [0];
     match stream.read(&mut byte).await? {

@@ -1,4 +1,4 @@
-//! Commands of a partner who is logged in, and those that need no log-in.
+//! Handles the commands of a logged-in partner, and those that need no login.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -35,7 +35,7 @@ fn refused(code: u16, text: &str) -> Result<Reply, Reply> {
     Err(Reply::new(code, text))
 }
 
-/// A path in a reply: a quote in it is doubled.
+/// Quotes a path for a reply, doubling any quote in it.
 fn quoted(path: &str) -> String {
     format!("\"/{}\"", path.replace('"', "\"\""))
 }
@@ -50,7 +50,7 @@ impl Session {
             "OPTS" => Ok(options(&command.text())),
             "PBSZ" if self.is_secure => Ok(Reply::new(200, "PBSZ=0")),
             "PROT" if self.is_secure => self.protect(&command.text()),
-            "PBSZ" | "PROT" => refused(503, "begin TLS first: AUTH TLS"),
+            "PBSZ" | "PROT" => refused(503, "start TLS first: AUTH TLS"),
             _ => match self.partner() {
                 Ok(partner) => self.request(&partner, command).await,
                 Err(reply) => Err(reply),
@@ -64,7 +64,7 @@ impl Session {
             return refused(536, "data connections need TLS: send PROT P");
         }
         self.protects_data = true;
-        Ok(Reply::new(200, "data connections have TLS"))
+        Ok(Reply::new(200, "data connections use TLS"))
     }
 
     /// The full path of an argument.
@@ -92,13 +92,13 @@ impl Session {
             "CWD" | "XCWD" => self.enter_folder(partner, argument).await,
             "CDUP" | "XCUP" => self.enter_folder(partner, b"..").await,
             "TYPE" => match command.text().to_ascii_uppercase().as_str() {
-                "I" | "L 8" | "L8" => Ok(Reply::new(200, "files are sent as they are")),
-                "A" | "A N" | "L 7" | "L7" => Ok(Reply::new(200, "listings are text, and files are sent as they are")),
-                _ => refused(504, "there are TYPE I and TYPE A"),
+                "I" | "L 8" | "L8" => Ok(Reply::new(200, "files are sent unchanged")),
+                "A" | "A N" | "L 7" | "L7" => Ok(Reply::new(200, "listings are text, and files are sent unchanged")),
+                _ => refused(504, "only TYPE I and TYPE A are supported"),
             },
             "STRU" | "MODE" => {
                 let is_usual = command.text().eq_ignore_ascii_case(if command.verb == "STRU" { "F" } else { "S" });
-                if is_usual { Ok(Reply::new(200, "OK")) } else { refused(504, "there are STRU F and MODE S") }
+                if is_usual { Ok(Reply::new(200, "OK")) } else { refused(504, "only STRU F and MODE S are supported") }
             }
             "PASV" | "EPSV" => self.open_port(command).await,
             "PORT" | "EPRT" => refused(500, "set the client to passive mode"),
@@ -117,15 +117,15 @@ impl Session {
         }
     }
 
-    /// Commands about names, times and sizes.
+    /// Handles commands that concern names, times and sizes.
     async fn change(&mut self, partner: &Partner, command: &Command) -> Result<Reply, Reply> {
         let argument = command.argument.as_slice();
         match command.verb.as_str() {
-            "STAT" if argument.is_empty() => Ok(Reply::new(211, "no transfer is under way")),
+            "STAT" if argument.is_empty() => Ok(Reply::new(211, "no transfer is in progress")),
             "STAT" => self.status(partner, command).await,
             "SIZE" | "MLST" => self.describe(partner, command).await,
             "MDTM" => match self.describe(partner, command).await {
-                // Clients that know no MFMT put the new time before the path.
+                // Clients that do not support MFMT put the new time before the path.
                 Err(reply) if reply.code == 550 && time_and_path(argument).is_some() => {
                     self.date(partner, argument).await
                 }
@@ -154,14 +154,14 @@ impl Session {
             "RNTO" => {
                 let from = self.renamed.take().ok_or_else(|| Reply::new(503, "send RNFR first"))?;
                 partner.rename(&from, &self.path(argument)?, Replaces::File).await?;
-                Ok(Reply::new(250, "the new name is in place"))
+                Ok(Reply::new(250, "renamed successfully"))
             }
             "SITE" => self.site(partner, argument).await,
             "ABOR" => {
                 self.passive = None;
-                Ok(Reply::new(225, "no transfer is under way"))
+                Ok(Reply::new(225, "no transfer is in progress"))
             }
-            _ => refused(502, "this server does not have that command"),
+            _ => refused(502, "command not supported"),
         }
     }
 
@@ -173,7 +173,7 @@ impl Session {
         Ok(Reply::new(213, format!("Modify={}; /{path}", show_time(modified_ms))))
     }
 
-    /// Files have no modes here. Scripts that set them after an upload continue, as over SFTP.
+    /// Files have no modes here. The command still succeeds, as over SFTP, so that scripts that set modes after an upload continue.
     async fn site(&self, partner: &Partner, argument: &[u8]) -> Result<Reply, Reply> {
         let command = Command::parse(argument);
         let Command { verb: mode, argument: path } = Command::parse(&command.argument);
@@ -187,7 +187,7 @@ impl Session {
                 return refused(501, "write SITE CHMOD MODE PATH or SITE UMASK MODE, with an octal mode");
             }
             "HELP" => return Ok(Reply::new(214, "CHMOD UMASK HELP")),
-            _ => return refused(502, "there are SITE CHMOD, SITE UMASK and SITE HELP"),
+            _ => return refused(502, "only SITE CHMOD, SITE UMASK and SITE HELP are supported"),
         }
         Ok(Reply::new(200, "files have no modes here, so nothing was changed"))
     }
@@ -239,7 +239,7 @@ impl Session {
         }
     }
 
-    /// Fails unless the next transfer has a port. Data of a protected connection is protected, too.
+    /// Fails unless a port is open for the next transfer. A protected control connection requires protected data connections.
     pub(crate) fn check_port(&self) -> Result<(), Reply> {
         if self.is_secure && !self.protects_data {
             return Err(Reply::new(521, "data connections need TLS: send PROT P"));
@@ -252,7 +252,7 @@ impl Session {
         self.passive.take().ok_or_else(no_port)
     }
 
-    /// Begins a transfer, which gets the data connection or the reason why there is none. Its reply comes when it has ended.
+    /// Starts a transfer, passing it the data connection or the reason why there is none. The final reply is sent when the transfer ends.
     pub(crate) fn begin<F>(
         &mut self,
         passive: Passive,
@@ -269,7 +269,7 @@ impl Session {
             let missing = |error| Reply::new(425, format!("there is no data connection: {error}"));
             let data = tokio::select! {
                 data = passive.accept(&shared, client, is_secure) => data.map_err(missing),
-                () = aborted.cancelled() => Err(broken("the transfer was ended")),
+                () = aborted.cancelled() => Err(broken("the transfer was aborted")),
             };
             transfer(data, aborted).await
         });
@@ -293,7 +293,7 @@ impl Session {
             };
             tokio::select! {
                 reply = download.send(data) => reply,
-                () = abort.cancelled() => broken("the transfer was ended"),
+                () = abort.cancelled() => broken("the transfer was aborted"),
             }
         }))
     }
@@ -314,6 +314,6 @@ fn options(text: &str) -> Reply {
         "UTF8 ON" | "UTF8" => Reply::new(200, "names are in UTF-8"),
         "UTF8 OFF" => Reply::new(504, "names are always in UTF-8"),
         text if text.starts_with("MLST") => Reply::new(200, "MLST OPTS type;size;modify;perm;"),
-        _ => Reply::new(501, "there are OPTS UTF8 and OPTS MLST"),
+        _ => Reply::new(501, "only OPTS UTF8 and OPTS MLST are supported"),
     }
 }

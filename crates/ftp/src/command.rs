@@ -1,8 +1,8 @@
-//! Commands, as clients write them.
+//! Parses client commands.
 
 use flotilla_model::TIME_MAX_MS;
 
-/// A verb in capital letters, and what follows.
+/// An upper-case verb and its argument.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Command {
     pub(crate) verb: String,
@@ -13,7 +13,7 @@ impl Command {
     pub(crate) fn parse(line: &[u8]) -> Self {
         let end = line.iter().position(|byte| *byte == b' ').unwrap_or(line.len());
         let verb = String::from_utf8_lossy(&line[..end]).to_ascii_uppercase();
-        // Names may begin and end with spaces: only the one after the verb goes.
+        // Names may begin and end with spaces, so strip only the space after the verb.
         Self { verb, argument: line.get(end + 1..).unwrap_or_default().to_vec() }
     }
 
@@ -22,7 +22,7 @@ impl Command {
     }
 }
 
-/// `20260131080000`, with or without parts of a second. `None` also for a time that a file cannot have.
+/// Parses `20260131080000`, with an optional fraction of a second. Returns `None` if the time is malformed or out of range for a file.
 pub(crate) fn read_time(text: &str) -> Option<u64> {
     let digits = text.split('.').next()?;
     let time = jiff::civil::DateTime::strptime("%Y%m%d%H%M%S", digits).ok()?;
@@ -47,7 +47,7 @@ mod tests {
     }
 
     #[test]
-    fn times_are_read_as_they_are_shown() {
+    fn times_round_trip() {
         assert_eq!(read_time("20260131080000"), Some(1_769_846_400_000));
         assert_eq!(read_time("20260131080000.123"), Some(1_769_846_400_000));
         assert_eq!(show_time(1_769_846_400_000), "20260131080000");

@@ -1,4 +1,4 @@
-//! The control connection: lines of the client, and replies.
+//! The control connection: reads command lines and writes replies.
 
 use std::fmt::Display;
 use std::io;
@@ -22,7 +22,6 @@ pub(crate) struct Control {
     buffer: BytesMut,
 }
 
-/// Answer to a command.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Reply {
     pub(crate) code: u16,
@@ -41,7 +40,7 @@ impl Reply {
     }
 
     fn write(&self) -> String {
-        // A name in a text must not become a line of its own.
+        // A file name in a reply must not inject a line break.
         let clean = |text: &str| text.replace(['\r', '\n'], " ");
         let Self { code, body, text } = self;
         let mut all = String::new();
@@ -83,7 +82,7 @@ impl Control {
         Self { stream, buffer: BytesMut::new() }
     }
 
-    /// The next line; `None` at the end of the connection. Can be dropped and called again.
+    /// Reads the next line, or `None` at the end of the connection. Cancel-safe.
     pub(crate) async fn line(&mut self) -> io::Result<Option<Vec<u8>>> {
         loop {
             if let Some(end) = self.buffer.iter().position(|byte| *byte == b'\n') {
@@ -107,12 +106,12 @@ impl Control {
         self.stream.flush().await
     }
 
-    /// The bare connection, for TLS. Fails if the client has sent more: somebody between may have put it there.
+    /// Returns the raw connection for the TLS handshake. Fails if more input is buffered, since an attacker may have injected it.
     pub(crate) fn into_stream(self) -> io::Result<Box<dyn Duplex>> {
         if self.buffer.is_empty() {
             Ok(self.stream)
         } else {
-            Err(io::Error::other("there are bytes between AUTH and TLS"))
+            Err(io::Error::other("unexpected bytes between AUTH and the TLS handshake"))
         }
     }
 
@@ -138,7 +137,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn lines_are_read_with_and_without_their_marks() {
+    async fn lines_are_read_with_and_without_control_bytes() {
         assert_eq!(lines(b"USER a\r\nPASS b\n\xff\xf4\xf2ABOR\r\nrest").await, [&b"USER a"[..], b"PASS b", b"ABOR"]);
         assert!(lines(&[b'x'; 20_000]).await.is_empty());
     }
@@ -153,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn a_name_does_not_make_a_reply_of_its_own() {
+    fn a_name_cannot_inject_a_reply() {
         let reply = Reply::new(550, "no \"a\r\n226 done\"").with(vec!["x".to_owned(), "y\n".to_owned()]);
         assert_eq!(reply.write(), "550-x\r\n y \r\n550 no \"a  226 done\"\r\n");
     }

@@ -1,4 +1,4 @@
-//! Connections that carry a file or a listing. The client opens one for each, to a port that the server names.
+//! Data connections, which carry a file or a listing. The client opens one per transfer, to a port that the server announces.
 
 use std::io;
 use std::net::{IpAddr, SocketAddr};
@@ -14,11 +14,11 @@ use tokio::time::timeout;
 use crate::control::Duplex;
 use crate::server::Shared;
 
-/// Between the reply with the port and the connection. Some clients wait for an answer of their user.
+/// The time allowed between announcing the port and the connection. Some clients prompt their user in between.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(30);
-/// A client that takes nothing for so long has left.
+/// A client that reads nothing for this long is considered gone.
 const WRITE_TIMEOUT: Duration = Duration::from_secs(60);
-/// After the last byte: how long the client may take to close.
+/// How long the client may take to close after the last byte.
 const LINGER: Duration = Duration::from_secs(5);
 const READ_BYTES: usize = 256 << 10;
 
@@ -26,10 +26,10 @@ const READ_BYTES: usize = 256 << 10;
 pub(crate) struct Passive(TcpListener);
 
 impl Passive {
-    /// `address`: where the client has reached this node.
+    /// `address` is the local address at which the client reached this node.
     pub(crate) async fn open(address: IpAddr, ports: Option<&RangeInclusive<u16>>) -> io::Result<Self> {
         let Some(ports) = ports else { return TcpListener::bind((address, 0)).await.map(Self) };
-        // Each begins somewhere else, so that a client that reconnects does not meet its former port.
+        // Start each search at a different port, so that a reconnecting client does not get its previous one.
         let count = ports.clone().count().max(1);
         let first =
             std::time::SystemTime::UNIX_EPOCH.elapsed().map_or(0, |since| since.subsec_nanos() as usize) % count;
@@ -45,7 +45,7 @@ impl Passive {
         Ok(self.0.local_addr()?.port())
     }
 
-    /// The client's connection. Others than the client are turned away.
+    /// Accepts the client's connection, and refuses connections from other addresses.
     pub(crate) async fn accept(self, shared: &Shared, client: IpAddr, is_secure: bool) -> io::Result<Data> {
         let coming = async {
             loop {
@@ -53,14 +53,14 @@ impl Passive {
                 if let Some(stream) = of_client(shared, stream, peer, client).await {
                     break Ok::<_, io::Error>(stream);
                 }
-                tracing::info!(%peer, %client, "another address wanted the data connection of a client");
+                tracing::info!(%peer, %client, "refused a data connection from an address other than the client's");
             }
         };
-        let late = |_| io::Error::new(io::ErrorKind::TimedOut, "no data connection came");
+        let late = |_| io::Error::new(io::ErrorKind::TimedOut, "the client did not open the data connection");
         let stream = timeout(CONNECT_TIMEOUT, coming).await.map_err(late)??;
         let stream: Box<dyn Duplex> = if is_secure {
             let late =
-                |_| io::Error::new(io::ErrorKind::TimedOut, "the client did not begin TLS on the data connection");
+                |_| io::Error::new(io::ErrorKind::TimedOut, "the client did not start TLS on the data connection");
             Box::new(timeout(CONNECT_TIMEOUT, shared.data_tls.accept(stream)).await.map_err(late)??)
         } else {
             Box::new(stream)
@@ -89,22 +89,22 @@ pub(crate) struct Data {
 /// How the client ended an upload.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum End {
-    /// With the end of TLS, or of a plain connection.
+    /// The client shut down TLS, or closed a plain connection.
     Complete,
-    /// The connection ended, but not TLS: bytes may be missing.
+    /// The connection closed without a TLS shutdown, so bytes may be missing.
     Unclear,
-    /// Nothing came in time.
+    /// No data arrived in time.
     Silent,
     Broken,
 }
 
 impl Data {
-    /// The next bytes, or the end.
+    /// Returns the next bytes, or how the upload ended.
     pub(crate) async fn read(&mut self, patience: Duration) -> Result<Bytes, End> {
         self.buffer.reserve(READ_BYTES);
         match timeout(patience, self.stream.read_buf(&mut self.buffer)).await {
             Ok(Ok(0)) => {
-                // Some clients wait for the other end of TLS.
+                // Some clients wait for our TLS shutdown.
                 let _ = timeout(LINGER, self.stream.shutdown()).await;
                 Err(End::Complete)
             }
@@ -116,13 +116,13 @@ impl Data {
     }
 
     pub(crate) async fn write(&mut self, bytes: &[u8]) -> io::Result<()> {
-        let late = |_| io::Error::new(io::ErrorKind::TimedOut, "the client takes no more bytes");
+        let late = |_| io::Error::new(io::ErrorKind::TimedOut, "the client stopped reading");
         timeout(WRITE_TIMEOUT, self.stream.write_all(bytes)).await.map_err(late)?
     }
 
-    /// Ends a download. A connection that closes with unread bytes could take back what was sent.
+    /// Ends a download. Closing with unread input would reset the connection, which could discard data already sent.
     pub(crate) async fn finish(mut self) -> io::Result<()> {
-        let late = |_| io::Error::new(io::ErrorKind::TimedOut, "the client takes no more bytes");
+        let late = |_| io::Error::new(io::ErrorKind::TimedOut, "the client stopped reading");
         timeout(WRITE_TIMEOUT, self.stream.shutdown()).await.map_err(late)??;
         let draining = async { while self.read(LINGER).await.is_ok() {} };
         let _ = timeout(LINGER, draining).await;
@@ -130,8 +130,8 @@ impl Data {
     }
 }
 
-/// TLS of data connections. Session tickets after the handshake would be bytes that an uploading client never reads: its system answers them
-/// with a reset, and what is on its way is lost.
+/// The TLS configuration for data connections, without session tickets. An uploading client never reads them, so its system would reset the
+/// connection on close and lose the data in flight.
 pub(crate) fn data_config(control: &rustls::ServerConfig) -> Arc<rustls::ServerConfig> {
     let mut config = control.clone();
     config.send_tls13_tickets = 0;

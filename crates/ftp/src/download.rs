@@ -1,4 +1,4 @@
-//! Files that clients read.
+//! Downloads.
 
 use flotilla_model::FileRecord;
 use flotilla_partners::activity::Delivery;
@@ -8,7 +8,7 @@ use futures::StreamExt;
 use crate::control::Reply;
 use crate::data::Data;
 
-/// Reply to a transfer that broke off.
+/// The reply to an interrupted transfer.
 pub(crate) fn broken(reason: impl std::fmt::Display) -> Reply {
     Reply::new(426, reason)
 }

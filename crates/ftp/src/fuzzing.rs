@@ -7,7 +7,7 @@ use crate::control::{Control, Reply};
 use crate::list_argument::ListArgument;
 use crate::pattern::Pattern;
 
-/// One command, and the meanings that its argument can have.
+/// A command, with each possible interpretation of its argument.
 #[derive(Debug, PartialEq, Eq)]
 pub struct FuzzedCommand {
     pub verb: String,

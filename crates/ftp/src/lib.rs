@@ -1,18 +1,18 @@
-//! FTPS for partners: FTP (RFC 959, 3659) on connections that TLS protects (RFC 4217).
+//! FTPS for partners: FTP (RFC 959, 3659) over TLS (RFC 4217).
 //!
-//! [`Ftp`] accepts control connections, and opens a port for each transfer. Log-ins, the file space and uploads are those of
-//! [`flotilla_partners`], as for every protocol. Active mode is refused: it lets clients connect the server to others.
+//! [`Ftp`] accepts control connections, and opens a port for each transfer. Logins, the file space and uploads come from
+//! [`flotilla_partners`], as for every protocol. Active mode is refused: it would let clients make the server connect to other hosts.
 //!
 //! | file | subject |
 //! |---|---|
-//! | `server` | the ports: their start, and each connection up to its session |
-//! | `control` | lines of a client, and replies |
-//! | `command` | what a line asks for |
-//! | `session` | the commands of one client, in their order |
+//! | `server` | listening, and setting up a session for each connection |
+//! | `control` | the control connection |
+//! | `command` | command parsing |
+//! | `session` | the command loop of one client |
 //! | `answers` | commands about names and folders |
 //! | `listing`, `list_argument`, `pattern` | listings, and their options and wildcards |
 //! | `data` | connections that carry a file or a listing |
-//! | `download`, `upload` | files that clients read and write |
+//! | `download`, `upload` | file transfers |
 //! | `fuzzing` | entry points for the fuzz targets |
 
 mod answers;

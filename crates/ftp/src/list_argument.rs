@@ -22,7 +22,7 @@ impl<'a> ListArgument<'a> {
         found
     }
 
-    /// The path up to and with its last slash, and the name or pattern after it. Slashes at the end do not count.
+    /// Splits the path into the part up to and including the last slash, and the name or pattern after it. Trailing slashes are ignored.
     pub(crate) fn folder_and_name(&self) -> (&'a str, &'a str) {
         let path = self.path.trim_end_matches('/');
         if path.is_empty() {

@@ -11,20 +11,20 @@ use crate::list_argument::{ListArgument, prefix_of};
 use crate::pattern::Pattern;
 use crate::session::Session;
 
-/// The answer to `STAT` is held in memory as a whole.
+/// The reply to `STAT` is buffered whole.
 const STATUS_LINES_MAX: usize = 10_000;
 
-/// Form of a listing.
+/// The format of a listing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Form {
     /// As `ls -l` shows it.
     Long,
     Names,
-    /// For machines (RFC 3659, 7).
+    /// Machine-readable (RFC 3659, 7).
     Facts,
 }
 
-/// A line about one entry, without its end.
+/// Formats one entry, without the line terminator.
 pub(crate) fn line(form: Form, owner: &str, name: &str, attributes: Attributes, now_ms: u64) -> String {
     match form {
         Form::Long => attributes.line(owner, name, now_ms),
@@ -44,7 +44,7 @@ pub(crate) fn line(form: Form, owner: &str, name: &str, attributes: Attributes, 
 struct Lines {
     form: Form,
     owner: String,
-    /// Stands before each name of `NLST`.
+    /// The prefix for each name in `NLST` output.
     prefix: String,
     source: Source,
 }
@@ -98,7 +98,7 @@ impl Session {
             };
             tokio::select! {
                 reply = lines.send(data) => reply.unwrap_or_else(|reply| reply),
-                () = abort.cancelled() => broken("the listing was ended"),
+                () = abort.cancelled() => broken("the listing was aborted"),
             }
         }))
     }
@@ -109,7 +109,7 @@ impl Session {
         while let Some(page) = lines.next_page()? {
             body.extend(page);
             if body.len() > STATUS_LINES_MAX + 1 {
-                return Err(Reply::new(550, format!("STAT lists {STATUS_LINES_MAX} entries at most: use LIST")));
+                return Err(Reply::new(550, format!("STAT lists at most {STATUS_LINES_MAX} entries: use LIST")));
             }
             tokio::task::yield_now().await;
         }
@@ -118,7 +118,7 @@ impl Session {
 
     async fn lines(&self, partner: &Partner, command: &Command) -> Result<Lines, Reply> {
         let text = std::str::from_utf8(&command.argument);
-        let text = text.map_err(|_| Reply::new(553, "names are text in UTF-8: set the client to it"))?;
+        let text = text.map_err(|_| Reply::new(553, "names must be UTF-8: set the client to UTF-8"))?;
         let argument = match command.verb.as_str() {
             "MLSD" => ListArgument { is_long: false, shows_all: true, path: text },
             _ => ListArgument::parse(text),
@@ -140,7 +140,7 @@ impl Session {
                 (prefix_of(folder), Source::Folder(listing.into(), Some(pattern)))
             }
             (Ok(_), None) if form == Form::Facts => return Err(Reply::new(501, format!("/{path} is a file"))),
-            // Clients resume at the size in this line, too.
+            // Clients also use the size in this line as the offset to resume from.
             (_, None) => (prefix_of(folder), Source::File(Some((name.to_owned(), partner.stat(&path).await?.1)))),
         };
         Ok(Lines { form, owner: partner.account.to_string(), prefix, source })

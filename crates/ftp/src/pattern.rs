@@ -1,12 +1,12 @@
-//! Wildcards in the last name of a listing's path: `*`, `?` and `{one,other}`. Square brackets are ordinary characters.
+//! Wildcards in the last component of a listing's path: `*`, `?` and `{one,other}`. Square brackets are ordinary characters.
 //!
 //! A pattern is matched against all positions of a name at the same time, so the work is at most the product of both lengths.
 
-/// The limit of a name. It also bounds the work for each entry of a folder.
+/// The maximum length of a name. It also bounds the work per folder entry.
 const PATTERN_BYTES_MAX: usize = 255;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("a name or pattern has at most {PATTERN_BYTES_MAX} bytes")]
+#[error("a name or pattern may have at most {PATTERN_BYTES_MAX} bytes")]
 pub(crate) struct PatternTooLong;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -59,7 +59,7 @@ impl Pattern {
         if name.starts_with('.') && !self.matches_dot_names {
             return false;
         }
-        // The positions at which the pieces so far can end, in rising order.
+        // The positions at which the pieces so far can end, in ascending order.
         let (mut ends, mut next) = (vec![0], Vec::new());
         for piece in &self.pieces {
             let Some(&first) = ends.first() else { return false };
@@ -116,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    fn ordinary_names_are_no_patterns() {
+    fn ordinary_names_are_not_patterns() {
         for name in ["", "a.csv", "a[1]", "{a", "a}", "-x"] {
             assert!(matches!(Pattern::parse(name, false), Ok(None)), "{name}");
         }

@@ -1,4 +1,4 @@
-//! The ports: their start, and each connection up to its session.
+//! Listens on the FTPS ports and sets up a session for each connection.
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::ops::RangeInclusive;
@@ -21,25 +21,24 @@ const READ_BYTES: usize = 8 << 10;
 
 #[derive(Clone, Debug)]
 pub struct FtpConfig {
-    /// Where connections begin in the clear, and go on with TLS.
+    /// The address for explicit TLS, where connections start in plain text and then upgrade.
     pub listen: SocketAddr,
-    /// Where they begin with TLS.
+    /// The address for implicit TLS.
     pub implicit_listen: Option<SocketAddr>,
-    /// Ports of data connections; `None`: any.
+    /// The ports for data connections; `None` allows any.
     pub passive_ports: Option<RangeInclusive<u16>>,
-    /// The address that clients are told, if they reach this node by another one than its own.
+    /// The address announced to clients, if it differs from this node's own.
     pub public_address: Option<Ipv4Addr>,
     pub port: PortConfig,
 }
 
-/// The parts that the server works with.
 #[derive(Clone)]
 pub struct Dependencies {
     pub partners: Arc<Partners>,
     pub metrics: Arc<Metrics>,
 }
 
-/// Figures of FTPS alone.
+/// Metrics specific to FTPS.
 #[derive(Debug, Default)]
 pub struct Metrics {
     pub connections: Arc<ConnectionCounters>,
@@ -51,11 +50,11 @@ pub struct Metrics {
 pub enum StartError {
     #[error(transparent)]
     Listen(#[from] ListenError),
-    #[error("no key for TLS sessions can be made")]
+    #[error("cannot generate a key for TLS session tickets")]
     Tls(#[from] rustls::Error),
 }
 
-/// Parts that the connections share.
+/// State shared by all connections.
 pub(crate) struct Shared {
     pub(crate) partners: Arc<Partners>,
     pub(crate) metrics: Arc<Metrics>,
@@ -65,18 +64,18 @@ pub(crate) struct Shared {
     pub(crate) port: Port,
 }
 
-/// A running server. Dropped without [`Ftp::stop`], it goes on until the process ends.
+/// A running server. If dropped without [`Ftp::stop`], it keeps running until the process exits.
 pub struct Ftp(Arc<Shared>);
 
 impl Ftp {
-    /// Binds and starts to serve. `tls` has the certificate. To be called on a tokio runtime.
+    /// Binds and starts serving. `tls` supplies the certificate. Must be called on a tokio runtime.
     pub fn start(
         config: FtpConfig,
         mut tls: rustls::ServerConfig,
         dependencies: Dependencies,
     ) -> Result<Self, StartError> {
         let (explicit, implicit) = (listen(config.listen)?, config.implicit_listen.map(listen).transpose()?);
-        // Clients show on data connections that they are the ones of the control connection, by its session.
+        // Clients prove that a data connection is theirs by resuming the control connection's TLS session.
         tls.ticketer = rustls::crypto::ring::Ticketer::new()?;
         let Dependencies { partners, metrics } = dependencies;
         let port = Port::new(config.port.clone(), Arc::clone(&metrics.connections));
@@ -89,7 +88,7 @@ impl Ftp {
                 .port
                 .serve(name, listener, move |stream, peer| serve(Arc::clone(&of_loop), stream, peer, is_implicit));
         }
-        tracing::info!(listen = %shared.config.listen, "the FTPS server listens");
+        tracing::info!(listen = %shared.config.listen, "the FTPS server is listening");
         Ok(Self(shared))
     }
 
@@ -110,7 +109,7 @@ async fn serve(shared: Arc<Shared>, stream: TcpStream, peer: SocketAddr, is_impl
     let stream: Box<dyn Duplex> = if is_implicit {
         match timeout(LOGIN_TIMEOUT, shared.control_tls.accept(stream)).await {
             Ok(Ok(stream)) => Box::new(stream),
-            _ => return tracing::debug!(%client, "a client did not begin TLS"),
+            _ => return tracing::debug!(%client, "a client did not start TLS"),
         }
     } else {
         Box::new(stream)

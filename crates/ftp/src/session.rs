@@ -1,4 +1,4 @@
-//! The commands of one client, in their order. While a file is on its way, the client can ask how it is, and end it.
+//! Processes one client's commands in order. During a transfer, the client can query its status or abort it.
 
 use std::io;
 use std::net::SocketAddr;
@@ -21,36 +21,36 @@ use crate::control::{Control, Duplex, Reply};
 use crate::data::Passive;
 use crate::server::Shared;
 
-/// A connection without commands and transfers ends after this.
+/// A connection with no commands or transfers is closed after this time.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(900);
-/// Time for a reply that ends the connection.
+/// The time limit for sending the final reply before closing.
 const FAREWELL_TIMEOUT: Duration = Duration::from_secs(2);
 
 pub(crate) struct Session {
     pub(crate) shared: Arc<Shared>,
     control: Control,
     pub(crate) client: SocketAddr,
-    /// Where the client has reached this node.
+    /// The local address at which the client reached this node.
     pub(crate) local: SocketAddr,
     pub(crate) is_secure: bool,
-    /// Until the log-in.
+    /// The connection's slot among the unauthenticated connections, held until login.
     place: Option<Place>,
     deadline: Instant,
     user: Option<String>,
     pub(crate) partner: Option<Arc<Partner>>,
-    /// Whether data connections have TLS.
+    /// Whether data connections use TLS.
     pub(crate) protects_data: bool,
-    /// The folder in which names without a slash at their beginning are. Empty for the top.
+    /// The current folder, against which relative paths are resolved. Empty for the root.
     pub(crate) folder: String,
     pub(crate) passive: Option<Passive>,
-    /// Where the next file begins.
+    /// The offset at which the next transfer starts.
     pub(crate) offset: u64,
     pub(crate) announced: Option<u64>,
     pub(crate) renamed: Option<String>,
     pub(crate) transfer: Option<Transfer>,
 }
 
-/// A file or listing on its way.
+/// A file or listing transfer in progress.
 pub(crate) struct Transfer {
     pub(crate) task: JoinHandle<Reply>,
     pub(crate) abort: CancellationToken,
@@ -63,7 +63,7 @@ enum Next {
     End(Reply),
 }
 
-/// The end of the transfer under way; never, if there is none.
+/// Waits for the current transfer to end. Never completes if there is none.
 async fn ended(transfer: &mut Option<Transfer>) -> Reply {
     let Some(under_way) = transfer else { return std::future::pending().await };
     let reply = (&mut under_way.task).await;
@@ -100,10 +100,10 @@ impl Session {
         }
     }
 
-    /// Serves the client until it leaves, or the server stops.
+    /// Serves the client until it disconnects or the server stops.
     pub(crate) async fn run(mut self) -> io::Result<()> {
         let ended = self.converse().await;
-        // The client has gone: what it was sending is kept as far as it came.
+        // The client has disconnected. The bytes received so far are kept.
         if let Some(transfer) = self.transfer.take() {
             transfer.abort.cancel();
             let _ = transfer.task.await;
@@ -141,14 +141,14 @@ impl Session {
         Ok(())
     }
 
-    /// Whether this node serves partners, and the log has a place for what they do.
+    /// Checks that this node serves partners, and that the log's format can record FTPS activity.
     fn ready(&self) -> Result<(), Problem> {
         let partners = &self.shared.partners;
         partners.refuse_on_standby()?;
         if partners.state().formats().has(Feature::Ftps) {
             return Ok(());
         }
-        Err(Problem::new(&codes::UPGRADE_UNFINISHED, "FTPS starts when the upgrade of the cluster is finished"))
+        Err(Problem::new(&codes::UPGRADE_UNFINISHED, "FTPS is unavailable until the cluster upgrade is finished"))
     }
 
     async fn next(&mut self) -> io::Result<Next> {
@@ -158,14 +158,14 @@ impl Session {
             biased;
             reply = ended(transfer) => Next::Transferred(reply),
             line = control.line() => Next::Line(line?),
-            () = shared.port.draining.cancelled(), if is_idle => Next::End(Reply::new(421, "the server stops: connect again")),
-            () = shared.port.cut.cancelled() => Next::End(Reply::new(421, "the server stops: connect again")),
-            () = sleep_until(*deadline), if is_idle => Next::End(Reply::new(421, "no command came for a long time")),
+            () = shared.port.draining.cancelled(), if is_idle => Next::End(Reply::new(421, "the server is stopping: connect again")),
+            () = shared.port.cut.cancelled() => Next::End(Reply::new(421, "the server is stopping: connect again")),
+            () = sleep_until(*deadline), if is_idle => Next::End(Reply::new(421, "the connection was idle for too long")),
         };
         Ok(next)
     }
 
-    /// Answers a command. `true`: it was the last one.
+    /// Handles a command. Returns `true` if it ends the session.
     async fn serve(&mut self, command: &Command) -> io::Result<bool> {
         if let Some(transfer) = &self.transfer {
             match command.verb.as_str() {
@@ -173,15 +173,15 @@ impl Session {
                     transfer.abort.cancel();
                     let reply = ended(&mut self.transfer).await;
                     self.control.reply(&reply).await?;
-                    self.control.reply(&Reply::new(226, "the transfer is ended")).await?;
+                    self.control.reply(&Reply::new(226, "the transfer was aborted")).await?;
                     return Ok(false);
                 }
                 "NOOP" => {
-                    self.control.reply(&Reply::new(200, "the transfer goes on")).await?;
+                    self.control.reply(&Reply::new(200, "the transfer continues")).await?;
                     return Ok(false);
                 }
                 "STAT" if command.argument.is_empty() => {
-                    self.control.reply(&Reply::new(211, "a transfer is under way")).await?;
+                    self.control.reply(&Reply::new(211, "a transfer is in progress")).await?;
                     return Ok(false);
                 }
                 _ => {
@@ -210,14 +210,14 @@ impl Session {
     async fn begin_tls(&mut self, command: &Command) -> io::Result<bool> {
         let kind = command.text().to_ascii_uppercase();
         if self.is_secure || !["TLS", "TLS-C", "SSL", "TLS-P"].contains(&kind.as_str()) {
-            let text = if self.is_secure { "the connection has TLS already" } else { "this server has only TLS" };
+            let text = if self.is_secure { "the connection already uses TLS" } else { "only AUTH TLS is supported" };
             self.control.reply(&Reply::new(if self.is_secure { 503 } else { 504 }, text)).await?;
             return Ok(false);
         }
         self.control.reply(&Reply::new(234, "begin TLS now")).await?;
         let nothing = Control::new(Box::new(tokio::io::empty()));
         let stream = std::mem::replace(&mut self.control, nothing).into_stream()?;
-        let late = |_| io::Error::new(io::ErrorKind::TimedOut, "the client did not begin TLS");
+        let late = |_| io::Error::new(io::ErrorKind::TimedOut, "the client did not start TLS");
         let stream = timeout(LOGIN_TIMEOUT, self.shared.control_tls.accept(stream)).await;
         self.control = Control::new(Box::new(stream.map_err(late)??));
         (self.is_secure, self.user) = (true, None);
@@ -229,7 +229,7 @@ impl Session {
         Client { address: self.client.ip(), protocol }
     }
 
-    /// Without TLS, a password is only asked for where the account allows it: otherwise everybody on the way would read it.
+    /// Without TLS, ask for a password only if the account allows plain FTP, since anyone on the path could read it.
     fn take_name(&mut self, command: &Command) -> Reply {
         let name = command.text();
         if self.partner.is_some() {
@@ -250,7 +250,7 @@ impl Session {
         let Some(name) = self.user.take() else { return Reply::new(503, "send USER first") };
         let Ok(password) = String::from_utf8(command.argument.clone()) else {
             self.shared.partners.activity.refused_as(Some(&name), self.who(), "the password is not UTF-8", None);
-            return Reply::new(530, "passwords are text in UTF-8: set the client to it");
+            return Reply::new(530, "passwords must be UTF-8: set the client to UTF-8");
         };
         let credentials = BasicCredentials { name, password: Zeroizing::new(password) };
         match self.enter(&credentials).await {
@@ -275,7 +275,7 @@ impl Session {
         Ok(())
     }
 
-    /// The partner, as long as they may be logged in.
+    /// Returns the partner, provided that the login is still valid.
     pub(crate) fn partner(&self) -> Result<Arc<Partner>, Reply> {
         let Some(partner) = &self.partner else { return Err(Reply::new(530, "log in first")) };
         partner.check(&self.shared.partners.state()).map_err(|problem| Reply::new(421, problem.detail()))?;

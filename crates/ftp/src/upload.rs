@@ -1,6 +1,6 @@
-//! Files that clients write. `226` is the receipt: it comes when the file is synced on as many nodes as it needs, and committed.
+//! Uploads. The `226` reply is the receipt: it is sent once the file is synced on enough nodes and committed.
 //!
-//! An upload that breaks off keeps all its bytes but the last, so that clients that compare sizes resume it, on any node.
+//! An interrupted upload keeps all bytes except the last, so that clients that compare sizes resume it, on any node.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -22,9 +22,9 @@ use crate::session::Session;
 /// Bounds of [`leaving_time`].
 const LEAVING_MIN: Duration = Duration::from_millis(5);
 const LEAVING_MAX: Duration = Duration::from_millis(250);
-/// A client that sends nothing for so long has left. Programs pipe slow exports into uploads.
+/// A client that sends nothing for this long is considered gone. The limit is generous because programs pipe slow exports into uploads.
 const SILENCE_MAX: Duration = Duration::from_secs(900);
-/// Numbers that `STOU` tries behind a name.
+/// How many numeric suffixes `STOU` tries.
 const UNIQUE_NUMBERS_MAX: u32 = 1000;
 
 impl Session {
@@ -32,12 +32,12 @@ impl Session {
         let (offset, announced) = (std::mem::take(&mut self.offset), self.announced.take());
         let (is_append, is_exclusive) = (command.verb == "APPE", command.verb == "STOU");
         if is_exclusive && offset > 0 {
-            return Err(Reply::new(554, "STOU begins a new file, and takes no REST"));
+            return Err(Reply::new(554, "STOU creates a new file and cannot follow REST"));
         }
         let name =
             if is_exclusive { self.free_name(partner, &command.argument).await? } else { command.argument.clone() };
         let path = resolve_file(&self.in_current_folder(&name))?;
-        // An overwrite hides the old file from here on, so everything else is checked before.
+        // An overwrite hides the old file from here on, so run all other checks first.
         self.check_port()?;
         let mode = Mode { is_append, is_truncate: !is_append && offset == 0, is_exclusive, offset, ..Mode::default() };
         let mut upload = partner.begin_upload(&path, mode).await?;
@@ -49,14 +49,14 @@ impl Session {
             }
         };
         if !is_append && bytes_before != offset {
-            return Err(Reply::new(554, format!("only {bytes_before} bytes of /{path} are here")));
+            return Err(Reply::new(554, format!("only {bytes_before} bytes of /{path} are stored")));
         }
         upload.shown().length.store(bytes_before, Ordering::Relaxed);
         let partners = &partner.partners;
         let is_lenient = partners.parameters(upload.permit().state()).ftps_accepts_unclear_end();
         let (passive, counters) = (self.take_port()?, Arc::clone(&partners.counters));
         add(&self.shared.metrics.uploads, 1);
-        // The form of RFC 1123, 4.1.2.9.
+        // The format from RFC 1123, 4.1.2.9.
         let unique = is_exclusive.then(|| format!("FILE: {}", String::from_utf8_lossy(&name)));
         Ok(self.begin(
             passive,
@@ -81,7 +81,7 @@ impl Session {
         ))
     }
 
-    /// The wanted name if it is free, or else the first free one with a number behind it.
+    /// The requested name if it is free, otherwise the first free name with a numeric suffix.
     async fn free_name(&self, partner: &Partner, wanted: &[u8]) -> Result<Vec<u8>, Reply> {
         let stem: &[u8] = if wanted.is_empty() { b"STOU" } else { wanted };
         let numbered = (1..=UNIQUE_NUMBERS_MAX).map(|number| [stem, format!(".{number}").as_bytes()].concat());
@@ -92,7 +92,7 @@ impl Session {
                 Err(problem) => return Err(problem.into()),
             }
         }
-        Err(Reply::new(553, format!("this name is taken with all numbers up to {UNIQUE_NUMBERS_MAX}")))
+        Err(Reply::new(553, format!("this name and its numbered variants up to {UNIQUE_NUMBERS_MAX} are all taken")))
     }
 }
 
@@ -102,7 +102,7 @@ struct Source {
     abort: CancellationToken,
     /// Cancelled when the client resumes the upload on another connection.
     stop: CancellationToken,
-    /// Bytes that others have followed.
+    /// Bytes that can be passed on because more have arrived after them.
     ready: Option<Bytes>,
     /// The newest bytes. The last one is passed on only when the file is known to be complete.
     held: Option<Bytes>,
@@ -113,13 +113,14 @@ struct Source {
     began: Instant,
 }
 
-/// How long the control connection has to outlive the data connection. A client that gives up ends TLS on the data connection in order, as after
-/// a complete file, and closes the control connection next. Clients give up after seconds, so only long uploads pay for a safe margin.
+/// How long the control connection must outlive the data connection. A client that gives up shuts down TLS on the data connection cleanly,
+/// just as after a complete file, and then closes the control connection. Clients give up only after several seconds, so only long uploads
+/// pay for a safe margin.
 fn leaving_time(upload_took: Duration) -> Duration {
     (upload_took / 5).clamp(LEAVING_MIN, LEAVING_MAX)
 }
 
-/// Rule for an end of which TLS says nothing.
+/// Decides whether an upload that ended without a TLS shutdown is complete.
 struct Completeness {
     announced: Option<u64>,
     is_lenient: bool,
@@ -145,10 +146,10 @@ impl Source {
                 Some(End::Complete) if !self.abort.is_cancelled() => {
                     let length = received.length();
                     upload.finish(received, length, None).await?;
-                    return Ok(Reply::new(226, "the file is stored"));
+                    return Ok(Reply::new(226, "the file was stored"));
                 }
                 Some(End::Complete) => {
-                    // Kept with its last byte, the upload would look complete to the client, and never become a file.
+                    // If its last byte were kept, the upload would look complete to the client but never become a file.
                     upload.discard(received).await;
                     break None;
                 }
@@ -164,8 +165,8 @@ impl Source {
             }
         };
         Ok(match upload.break_off(received).await? {
-            Some(length) => broken(format!("the upload broke off: it can be resumed at {length}")),
-            None => broken("the upload broke off, and nothing of it was stored: send it again"),
+            Some(length) => broken(format!("the upload was interrupted: it can be resumed at {length}")),
+            None => broken("the upload was interrupted, and nothing was stored: send it again"),
         })
     }
 
@@ -212,7 +213,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_end_without_the_end_of_tls_needs_a_reason_to_count() {
+    fn an_upload_without_tls_shutdown_needs_other_evidence_of_completeness() {
         for (announced, is_lenient, end, expected) in [
             (None, false, End::Complete, End::Complete),
             (None, false, End::Unclear, End::Broken),

@@ -28,7 +28,7 @@ impl MailError {
     }
 }
 
-/// Makes a text from a server fit for one line of a log.
+/// Sanitises a server's text for a single log line.
 fn printable(text: &str) -> String {
     text.chars().take(300).collect::<String>().replace(char::is_control, " ")
 }

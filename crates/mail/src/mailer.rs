@@ -32,7 +32,7 @@ enum SmtpStage {
     Mail,
 }
 
-/// One node's client of a mail server.
+/// One node's client for a mail server.
 pub struct Mailer {
     relays: Vec<Relay>,
     settings: MailSettings,
@@ -45,7 +45,7 @@ pub struct Mailer {
 }
 
 impl Mailer {
-    /// Trusts `authorities_pem`, which may be empty, besides the CAs of the operating system. `oauth_tls` is for the provider of tokens.
+    /// Trusts `authorities_pem`, which may be empty, in addition to the operating system's CAs. `oauth_tls` is for the token provider.
     pub fn new(
         urls: &[String],
         settings: MailSettings,
@@ -59,14 +59,14 @@ impl Mailer {
             .map(|der| Certificate::from_der(der.ok()?.to_vec()).ok())
             .collect::<Option<Vec<_>>>()
             .filter(|found| !found.is_empty() || authorities_pem.trim().is_empty())
-            .ok_or_else(|| MailError::Invalid("the CAs are not certificates in PEM".to_owned()))?;
+            .ok_or_else(|| MailError::Invalid("the CAs are not PEM certificates".to_owned()))?;
         let from = mailbox(&settings.from).map_err(MailError::Invalid)?;
         let timeout = settings.timeout.as_ref().map_or(Duration::from_secs(15), |timeout| timeout.duration());
         let tokens = TokenSource::new(&settings, &password, oauth_tls, timeout).map_err(MailError::Invalid)?;
         Ok(Self { relays: relays.map_err(MailError::Invalid)?, settings, from, password, tokens, authorities, timeout })
     }
 
-    /// Sends plain text. The same `id` and recipient give the same `Message-ID`, by which receivers drop repetitions.
+    /// Sends plain text. The same `id` and recipient produce the same `Message-ID`, which lets receivers drop duplicates.
     pub async fn send(&self, to: &str, subject: &str, body: &str, id: &str) -> Result<(), MailError> {
         let message = self.compose(to, subject, body, id)?;
         let mut result = Ok(());
@@ -106,7 +106,7 @@ impl Mailer {
             .raw_header(header("Auto-Submitted", "auto-generated"))
             .raw_header(header("MIME-Version", "1.0"))
             .raw_header(header("Content-Type", "text/plain; charset=utf-8"))
-            // Some servers read a lone CR as the end of a line, and so a following dot as the end of the mail.
+            // Some servers treat a lone CR as a line break, and would read a following dot as the end of the mail.
             .body(body.replace("\r\n", "\n").replace('\r', "\n").replace('\0', "\u{fffd}"))
             .map_err(|error| MailError::Invalid(format!("cannot compose the mail: {error}")))
     }
@@ -230,7 +230,7 @@ impl Mailer {
     }
 }
 
-/// Recognises the words of Microsoft 365, and those of lettre for a server that offers neither PLAIN nor LOGIN.
+/// Recognises the error text of Microsoft 365, and that of lettre for a server that offers neither PLAIN nor LOGIN.
 fn refuses_passwords(reason: &str) -> bool {
     let reason = reason.to_ascii_lowercase();
     reason.contains("basic authentication") || reason.contains("no compatible authentication mechanism")

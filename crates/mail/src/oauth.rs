@@ -17,9 +17,9 @@ use crate::MailError;
 
 const MICROSOFT_SCOPE: &str = "https://outlook.office365.com/.default";
 const STAGE: &str = "the request for an OAuth token";
-/// Tokens have a few kilobytes.
+/// Tokens are a few kilobytes long.
 const ANSWER_BYTES_MAX: usize = 64 << 10;
-/// For a provider that does not state the life of its tokens.
+/// The lifetime assumed if the provider does not state one.
 const LIFE_DEFAULT_S: u64 = 300;
 const LIFE_MAX_S: u64 = 86_400;
 
@@ -48,7 +48,7 @@ impl OauthSecret {
     }
 }
 
-/// Checks a new secret of a mail server; an empty one stands for none.
+/// Validates a mail server's new secret. An empty string means no secret.
 pub fn check_mail_secret(settings: &MailSettings, secret: &str) -> Result<(), String> {
     if settings.oauth_token_url.is_some() { OauthSecret::parse(secret).map(drop) } else { Ok(()) }
 }
@@ -57,7 +57,7 @@ pub fn check_mail_secret(settings: &MailSettings, secret: &str) -> Result<(), St
 pub(crate) struct AccessToken {
     pub(crate) text: Zeroizing<String>,
     renew_at: Instant,
-    /// The token was kept from an earlier login, so it may have been revoked since.
+    /// The token was cached from an earlier login, so it may have been revoked since.
     pub(crate) is_reused: bool,
 }
 
@@ -68,7 +68,7 @@ pub(crate) struct TokenSource {
     scope: Option<String>,
     secret: OauthSecret,
     timeout: Duration,
-    /// Locked during a request, so that many mails share one.
+    /// Locked during a token request, so that concurrent mails share one request.
     kept: Mutex<Option<AccessToken>>,
 }
 
@@ -86,13 +86,13 @@ impl TokenSource {
         let secret = OauthSecret::parse(secret)?;
         let scope =
             settings.oauth_scope.clone().or_else(|| secret.refresh_token.is_none().then(|| MICROSOFT_SCOPE.to_owned()));
-        // A redirect would take the secret to another server.
+        // Following a redirect would send the secret to another server.
         let http = Client::builder().tls_backend_preconfigured(tls).redirect(Policy::none()).https_only(true).build();
         let http = http.map_err(|error| error.to_string())?;
         Ok(Some(Self { http, url, client_id, scope, secret, timeout, kept: Mutex::default() }))
     }
 
-    /// The kept token, or a new one after four fifths of its life. `server` is for errors.
+    /// Returns the cached token, or a new one after four fifths of its lifetime. `server` is used in errors.
     pub(crate) async fn token(&self, server: &str) -> Result<AccessToken, MailError> {
         let getting = async {
             let mut kept = self.kept.lock().await;
@@ -124,7 +124,7 @@ impl TokenSource {
         let asked_at = Instant::now();
         let (status, answer) = self.post().await.map_err(|reason| self.unavailable(server, &reason))?;
         if status.is_server_error() || [StatusCode::TOO_MANY_REQUESTS, StatusCode::REQUEST_TIMEOUT].contains(&status) {
-            return Err(self.unavailable(server, &format!("the answer is {status}")));
+            return Err(self.unavailable(server, &format!("the response status is {status}")));
         }
         let is_token = |text: &&str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_graphic());
         let Some(text) = answer["access_token"].as_str().filter(is_token).filter(|_| status.is_success()) else {
@@ -134,13 +134,13 @@ impl TokenSource {
                 reason: self.refusal(status, &answer),
             });
         };
-        // Older endpoints of Microsoft send the number as text.
+        // Older Microsoft endpoints send the number as a string.
         let life_s = answer["expires_in"].as_u64().or_else(|| answer["expires_in"].as_str()?.parse().ok());
         let life = Duration::from_secs(life_s.unwrap_or(LIFE_DEFAULT_S).min(LIFE_MAX_S));
         Ok(AccessToken { text: text.to_owned().into(), renew_at: asked_at + life * 4 / 5, is_reused: false })
     }
 
-    /// The answer is `null` if it is not JSON.
+    /// The returned body is `null` if it is not JSON.
     async fn post(&self) -> Result<(StatusCode, Value), String> {
         let request = self.http.post(&self.url).header("content-type", "application/x-www-form-urlencoded");
         let request = request.header("accept", "application/json").body(self.form());
@@ -148,14 +148,14 @@ impl TokenSource {
         while let Some(piece) = response.chunk().await.map_err(with_causes)? {
             body.extend_from_slice(&piece);
             if body.len() > ANSWER_BYTES_MAX {
-                return Err(format!("the answer has more than {ANSWER_BYTES_MAX} bytes"));
+                return Err(format!("the response has more than {ANSWER_BYTES_MAX} bytes"));
             }
         }
         Ok((response.status(), serde_json::from_slice(&body).unwrap_or_default()))
     }
 
     fn unavailable(&self, server: &str, reason: &str) -> MailError {
-        let reason = format!("{}: {reason}; check oauth_token_url, and that the nodes reach it", self.url);
+        let reason = format!("{}: {reason}; check oauth_token_url, and that the nodes can reach it", self.url);
         MailError::Unavailable { server: server.to_owned(), stage: STAGE, reason }
     }
 

@@ -1,4 +1,4 @@
-//! Checks of settings and addresses, without I/O.
+//! Validates settings and addresses, without I/O.
 
 use flotilla_config::MailSettings;
 use lettre::message::Mailbox;

@@ -1,6 +1,6 @@
-//! ASCII armour as mail programs and editors leave it: quoted, indented, wrapped again, with any line ends, or in UTF-16.
+//! ASCII armour as mail programs and editors leave it: quoted, indented, re-wrapped, with any line endings, or in UTF-16.
 //!
-//! The library's reader is strict about lines, and ignores everything behind the first block. This one reads the whole input.
+//! The library's reader is strict about lines, and ignores everything after the first block. This one reads the whole input.
 //! It ignores the checksum, as RFC 9580 (section 6.1) requires.
 
 use std::io::{self, BufRead, BufReader, Cursor, Read};
@@ -15,10 +15,10 @@ const DASHES: &[u8] = b"-----";
 const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
 /// Longer lines are read in pieces.
 const PIECE_BYTES: usize = 16 << 10;
-/// The padding and the checksum, even if quoted-printable has made `=3D` of each `=`.
+/// The padding and the checksum, even if quoted-printable has turned each `=` into `=3D`.
 const CHECKSUM_BYTES_MAX: usize = 13;
 
-/// The contents of a block, according to its first line.
+/// The type of a block, according to its first line.
 #[derive(Clone, Copy, PartialEq)]
 pub(crate) enum Block {
     /// The whole input, which has no armour.
@@ -36,7 +36,7 @@ enum Place {
     Outside,
     Headers,
     Data,
-    /// With the number of bytes since the first `=`.
+    /// Holds the number of bytes since the first `=`.
     Checksum(usize),
 }
 

@@ -61,9 +61,9 @@ impl Operation {
 
     fn in_words(&self) -> &'static str {
         match self {
-            Self::Retry { .. } => "tried again",
+            Self::Retry { .. } => "retried",
             Self::Cancel => "cancelled",
-            Self::Discard => "given up",
+            Self::Discard => "discarded",
             Self::RetryWithCurrentRoute => "retried with the current route",
             Self::Resolve(Resolution::Happened) => "confirmed as arrived",
             Self::Resolve(Resolution::DoItAgain) => "sent again",

@@ -1,8 +1,8 @@
-//! Archives as Windows, macOS, mainframes and scripts leave them, compared with what unzip, gzip and bzip2 read.
+//! Archives as produced by Windows, macOS, mainframes and scripts, compared with what unzip, gzip and bzip2 read.
 
 use crate::*;
 
-/// Makes "a.zip" with the file "data", and "b.zip" with the file "other".
+/// Creates "a.zip" with the file "data", and "b.zip" with the file "other".
 const ZIPS: &str = "zip -q a data; echo other >other; zip -q b other";
 
 fn made(script: &str) -> Vec<u8> {
@@ -20,8 +20,8 @@ fn named(name: &[u8]) -> Vec<u8> {
 }
 
 #[test]
-fn the_contents_equal_those_that_the_usual_programs_read() {
-    // With status 1, unzip warns of a prefix and has read everything.
+fn contents_match_what_the_standard_tools_read() {
+    // Status 1 means that unzip warned about a prefix but read everything.
     let (gzip, unzip) = ("gzip -d <data", "unzip -p data || [ $? = 1 ]");
     for (script, program, left_out) in [
         ("gzip -c data; gzip </dev/null; gzip -c other", gzip, ""),
@@ -50,7 +50,7 @@ fn the_contents_equal_those_that_the_usual_programs_read() {
     }
     let (files, named) = read(&made("cat $(command -v unzipsfx) b.zip"), LIMITS, 437).unwrap();
     assert_eq!((files, &named[..12]), (vec![("other".to_owned(), b"other\n".to_vec())], "a program of"));
-    // After zeros, gzip stops with a warning; tapes and record files have them between members.
+    // gzip stops at zeros with a warning, but tapes and record-oriented files have them between members.
     assert_eq!(unpacked(&made("echo a | gzip; head -c 9 /dev/zero; echo b | gzip"), LIMITS).unwrap()[0].1, b"a\nb\n");
 }
 
@@ -87,7 +87,7 @@ fn input_that_would_be_dropped_fails() {
 }
 
 #[test]
-fn metadata_of_macos_and_empty_folders_are_left_out_and_named() {
+fn macos_metadata_and_empty_folders_are_skipped_and_reported() {
     let script = r"mkdir -p __MACOSX/d d empty/inner; mv data d; printf '\0\5\26\7' | tee __MACOSX/d/._data >d/._data
         echo x | tee d/.DS_Store >d/._real; find __MACOSX d empty | LC_ALL=C sort | zip -q c -@; cat c.zip";
     let (files, left_out) = read(&made(script), LIMITS, 437).unwrap();
@@ -105,7 +105,7 @@ fn names_are_read_in_the_code_page_of_the_sender() {
         (b"K\x9bbenhavn", 850, "København"),
         (b"\x9d\xa2d\xab", 852, "Łódź"),
         (b"\xe1\xe7\xa5\xe2.csv", 866, "счет.csv"),
-        // The last byte is that of a backslash.
+        // The last byte has the same value as a backslash.
         (b"list\x95\x5c", 932, "list表"),
     ] {
         assert_eq!(read(&named(bytes), LIMITS, code_page).unwrap().0, [(name.to_owned(), b"x".to_vec())]);
@@ -113,7 +113,7 @@ fn names_are_read_in_the_code_page_of_the_sender() {
     assert_error!(read(&named(b"list\x95"), LIMITS, 932), WrongCodePage(..));
 }
 
-/// No program of Debian's base system writes Deflate64, but it differs from Deflate only in matches of 258 bytes or more.
+/// No program in Debian's base system writes Deflate64, but it differs from Deflate only in matches of 258 bytes or more.
 #[test]
 fn deflate64_is_read() {
     let mut zip = made("cat a.zip");

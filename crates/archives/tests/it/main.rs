@@ -42,7 +42,7 @@ fn packed(format: Format, names: &[&str], data: &[u8]) -> Result<Vec<u8>, Archiv
 
 type Files = Vec<(String, Vec<u8>)>;
 
-/// The files, and what is left out.
+/// Returns the files, and a description of what was left out.
 fn read(archive: &[u8], limits: Limits, code_page: u32) -> Result<(Files, String), ArchiveError> {
     let mut files = Vec::new();
     let left_out = decompress("in/data.GZ", &mut Cursor::new(archive), &limits, code_page, &mut |path, contents| {
@@ -75,7 +75,7 @@ fn real_programs_read_our_archives() {
 }
 
 #[test]
-fn archives_of_real_programs_are_read() {
+fn archives_from_real_programs_are_read() {
     let data = shell("seq 50000", b"");
     for (script, name) in [
         ("zip -q - data", "data"),
@@ -196,14 +196,14 @@ fn hundreds_of_files_need_few_seeks() {
 
 #[test]
 fn memory_does_not_grow_with_the_contents() {
-    // The measurement needs a process without other tests.
+    // The measurement needs a process in which no other tests run.
     if !std::env::args().any(|argument| argument == "--exact") {
         let alone = ["--exact", "memory_does_not_grow_with_the_contents"];
         return assert!(Command::new(std::env::current_exe().unwrap()).args(alone).status().unwrap().success());
     }
     let [small, large] = [1 << 16, 6 << 20].map(|length| {
         for format in FORMATS {
-            // The window of zstd is full after some MiB.
+            // The zstd window takes a few MiB to fill.
             let length = if format == Format::Zstd { (4 << 20) + 8 * length } else { length };
             let mut file = tempfile::tempfile().unwrap();
             compress(format, &mut [input("a", length, io::repeat(0).take(length))].into_iter(), &mut file).unwrap();
@@ -216,7 +216,7 @@ fn memory_does_not_grow_with_the_contents() {
 }
 
 #[test]
-fn times_outside_the_range_of_zip_become_the_nearest_one() {
+fn times_outside_the_zip_range_are_clamped() {
     for (time_ms, expected) in [(0, (1980, 1, 1)), (1_769_846_400_000, (2026, 1, 31)), (u64::MAX, (2107, 12, 31))] {
         let time = flotilla_archives::zip_time(time_ms);
         assert_eq!((time.year(), time.month(), time.day()), expected);
@@ -225,7 +225,7 @@ fn times_outside_the_range_of_zip_become_the_nearest_one() {
 
 #[test]
 fn a_failed_zip_archive_prints_nothing() {
-    // The library prints past the capture of tests.
+    // The library's output bypasses the test harness's capture.
     if std::env::var_os("IS_CHILD").is_none() {
         let alone = ["--exact", "a_failed_zip_archive_prints_nothing"];
         let output = Command::new(std::env::current_exe().unwrap()).args(alone).env("IS_CHILD", "1").output().unwrap();

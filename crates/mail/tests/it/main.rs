@@ -29,10 +29,10 @@ fn tls(authority_pem: &str) -> rustls::ClientConfig {
 }
 
 #[tokio::test]
-async fn mail_arrives_over_tls_and_texts_add_no_headers() {
+async fn mail_arrives_over_tls_and_text_cannot_inject_headers() {
     let server = SmtpServer::start().await.unwrap();
     for url in [server.starttls_url.clone(), server.smtps_url.clone()] {
-        // The first server offers no TLS, so the second one is asked.
+        // The first server offers no TLS, so the second one is used.
         let mailer = mailer(&[&server.plain_url, &url], PASSWORD, &server.authority_pem);
         let sending = async move {
             mailer.test(&url).await?;

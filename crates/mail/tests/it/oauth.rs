@@ -1,4 +1,4 @@
-//! Logins by XOAUTH2 at aiosmtpd, with tokens of an imitated provider.
+//! XOAUTH2 logins to aiosmtpd, with tokens from a mock provider.
 
 use flotilla_config::MailSettings;
 use flotilla_mail::{Mailer, check_mail, check_mail_secret};
@@ -20,7 +20,7 @@ fn with_refresh_token(token: &str) -> String {
 }
 
 #[tokio::test]
-async fn a_token_is_kept_until_it_ends_or_is_refused() {
+async fn a_token_is_cached_until_it_expires_or_is_refused() {
     let server = SmtpServer::start().await.unwrap();
     let send = async |mailer: &Mailer| mailer.send(TO, "a", "b", "1").await.unwrap();
     let lasting = mailer(&server, oauth(&server.token_url, "app"), CLIENT_SECRET);
@@ -38,7 +38,7 @@ async fn a_token_is_kept_until_it_ends_or_is_refused() {
 }
 
 #[tokio::test]
-async fn failed_logins_name_their_remedy_and_no_secret() {
+async fn failed_logins_give_a_remedy_and_leak_no_secret() {
     let server = SmtpServer::start().await.unwrap();
     let app = || oauth(&server.token_url, "app");
     let not_https = server.plain_url.replace("smtp:", "https:");
