@@ -48,7 +48,7 @@ pub(crate) struct Armor<'a> {
     rest: Vec<u8>,
     encoded: Vec<u8>,
     decoded: Cursor<Vec<u8>>,
-    /// The quotation marks and blanks before the first line of the current block.
+    /// The quote markers and whitespace before the first line of the current block.
     pub quote: Vec<u8>,
     /// Lines of text that belong to no block.
     pub outside_lines: u64,
@@ -58,12 +58,12 @@ pub(crate) fn position(bytes: &[u8], text: &[u8]) -> Option<usize> {
     bytes.windows(text.len()).position(|window| window == text)
 }
 
-/// Bytes that no text has. NUL and 0x1a fill records, and mail in Japanese has escapes.
+/// Whether the byte never occurs in text. NUL and 0x1a pad records, and Japanese mail contains escapes.
 fn is_binary(byte: u8) -> bool {
     matches!(byte, 1..=8 | 0x0e..=0x19 | 0x1c..=0x1f)
 }
 
-/// White space, the quotation mark of mail, and the no-break space in UTF-8 and Latin-1.
+/// Whitespace, the email quote marker, and the no-break space in UTF-8 and Latin-1.
 fn is_blank(byte: u8) -> bool {
     matches!(byte, b' ' | b'\t' | b'\r' | b'\n' | b'>' | 0xc2 | 0xa0 | 0 | 0x1a)
 }
@@ -131,7 +131,7 @@ impl<'a> Armor<'a> {
     }
 
     fn pass_over(&mut self, text: &[u8]) -> Result<(), PgpError> {
-        // Either is the remainder of a further message.
+        // Either case is the remainder of another message.
         if text.iter().any(|byte| is_binary(*byte)) {
             return Err(PgpError::DataOutsideArmor);
         }
@@ -162,7 +162,7 @@ impl<'a> Armor<'a> {
         Ok(piece)
     }
 
-    /// A line of a cleartext with its LF. It ends early when it is longer than `bytes_max`.
+    /// Reads a cleartext line including its LF. Stops early if the line is longer than `bytes_max`.
     pub(crate) fn text_line(&mut self, bytes_max: usize) -> Result<Vec<u8>, PgpError> {
         let mut line = Vec::new();
         while line.last() != Some(&b'\n') && line.len() <= bytes_max {

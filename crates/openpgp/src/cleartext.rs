@@ -2,16 +2,16 @@
 
 use crate::{PgpError, armor::Armor};
 
-/// The signature follows the text and names the hash, so the text waits in memory, twice.
+/// The signature follows the text and names the hash, so the text must be buffered, in two copies.
 const BYTES_MAX: usize = 8 << 20;
 
 #[derive(Default)]
 pub(crate) struct Cleartext {
-    /// With CRLF between the lines, and no line end behind the last.
+    /// The signed form: CRLF between lines, and no line ending after the last.
     pub signed: Vec<u8>,
-    /// With the sender's line ends.
+    /// The text with the sender's line endings.
     pub text: Vec<u8>,
-    /// Lines with blanks at their end. The signature does not cover those blanks, so the text lacks them.
+    /// The number of lines with trailing whitespace. The signature does not cover that whitespace, so it is removed from the text.
     pub trimmed_lines: u64,
 }
 

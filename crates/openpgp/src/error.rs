@@ -1,5 +1,5 @@
-//! Errors. Texts of the library about keys and received messages are dropped: they can quote secret bytes, and would
-//! tell a sender at which point decryption failed.
+//! Errors. The library's own messages about keys and received data are dropped, because they can quote secret bytes and would tell a sender
+//! where decryption failed.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
@@ -48,7 +48,7 @@ pub enum PgpError {
     NotEncrypted,
     #[error("the message is encrypted; decrypt it instead of verifying it")]
     Encrypted,
-    #[error("the message is encrypted for {0}, not for a key of ours; give the sender the current public key")]
+    #[error("the message is encrypted for {0}, not for one of our keys; give the sender the current public key")]
     OtherRecipient(String),
     #[error("the message is damaged, incomplete or altered; ask the sender to send it again")]
     Damaged,
@@ -60,7 +60,7 @@ pub enum PgpError {
     NotSigned,
     #[error("the signature file is not an OpenPGP signature")]
     NotASignature,
-    #[error("the signature is by {0}, which is not an accepted key; import the sender's current public key")]
+    #[error("the signature was made by {0}, which is not an accepted key; import the sender's current public key")]
     UnknownSigner(String),
     #[error("the signature does not match the contents; ask the sender to send the file again")]
     BadSignature,
@@ -78,7 +78,7 @@ impl PgpError {
     }
 }
 
-/// Turns a panic into an error. No state of the library outlives `work`.
+/// Turns a panic into an error. No library state outlives `work`.
 pub(crate) fn guarded<T>(work: impl FnOnce() -> Result<T, PgpError>) -> Result<T, PgpError> {
     catch_unwind(AssertUnwindSafe(work)).unwrap_or(Err(PgpError::Panicked))
 }

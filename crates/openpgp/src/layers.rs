@@ -96,7 +96,7 @@ impl Read for Metered<'_> {
         if self.ended || buffer.is_empty() {
             return Ok(0);
         }
-        // The kind of error is hidden: between packets, the library treats an unexpected end as a regular one.
+        // Hide the error kind, because between packets the library treats an unexpected end of input as a normal one.
         let length = self.source.read(buffer).map_err(io::Error::other)?;
         let left = self.allowance.load(Relaxed).checked_sub(length);
         self.allowance.store(left.ok_or_else(|| io::Error::other("too many bytes without contents"))?, Relaxed);
@@ -111,7 +111,7 @@ impl fmt::Debug for Metered<'_> {
     }
 }
 
-/// A compressed packet, read to its very end: some programs put padding behind the compressed stream.
+/// A compressed packet, read to its very end, since some programs add padding after the compressed stream.
 struct Decompressed<'a>(Message<'a>);
 
 impl Read for Decompressed<'_> {

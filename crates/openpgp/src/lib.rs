@@ -1,11 +1,11 @@
-//! OpenPGP for the steps of routes: keys, and messages of any size in constant memory. All functions block.
+//! OpenPGP for route steps: keys, and messages of any size in constant memory. All functions block.
 //!
 //! **Output is unchecked until the function returns `Ok`**: integrity and signatures come at the end of a message.
 //! The caller holds the output back, and discards it after an error.
 //!
 //! | file | subject |
 //! |---|---|
-//! | `error` | errors, and the guard against panics of the library |
+//! | `error` | errors, and the guard against library panics |
 //! | `public_key` | reading key files; partners' keys |
 //! | `private_key` | importing and generating our own keys |
 //! | `validity` | which key or subkey may do what, and when |
@@ -14,7 +14,7 @@
 //! | `read` | decrypting and verifying |
 //! | `armor`, `utf16` | ASCII armour as mail programs and editors leave it |
 //! | `cleartext` | the text of a cleartext-signed message |
-//! | `unix_lines` | LF for CRLF in contents that are text |
+//! | `unix_lines` | conversion of CRLF to LF in text contents |
 //! | `layers` | unwrapping a hostile message within limits |
 
 mod armor;

@@ -1,7 +1,7 @@
 //! The packets of a message that is being written (RFC 9580, sections 4.2 and 10.3).
 //!
 //! The library's message builder accepts a file name but writes an empty one, and some receivers name the decrypted file by it.
-//! So the packets are joined here. The library still makes the signatures and the ciphertext.
+//! So the packets are assembled here. The library still produces the signatures and the ciphertext.
 
 use std::io::{self, BufRead, Chain, Cursor, Read, Write};
 
@@ -63,9 +63,9 @@ impl<R: Read> Read for Hashed<R> {
     }
 }
 
-/// The file with its name and, if it is signed, the packets before and behind it.
+/// The file with its name and, if it is signed, the packets before and after it.
 pub(crate) struct Contents<'a, R> {
-    /// The announcement of the signature at first, and the signature at the end.
+    /// Holds the one-pass signature packet at first, and the signature at the end.
     pending: Cursor<Vec<u8>>,
     literal: Packet<Hashed<R>>,
     signer: Option<&'a dyn SigningKey>,

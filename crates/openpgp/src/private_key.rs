@@ -91,7 +91,7 @@ impl PrivateKey {
     /// The key **without a passphrase**.
     pub fn armored(&self) -> Result<Zeroizing<String>, PgpError> {
         guarded(|| {
-            // A buffer that grows would leave copies behind.
+            // Preallocate, because a growing buffer would leave copies of the key in memory.
             let mut bytes = Zeroizing::new(Vec::with_capacity(2 * self.signed.write_len() + 1024));
             self.signed.to_armored_writer(&mut *bytes, ArmorOptions::default()).map_err(|_| PgpError::NotAKey)?;
             Ok(Zeroizing::new(String::from_utf8_lossy(&bytes).into_owned()))

@@ -19,7 +19,7 @@ use crate::{
     validity::{NEVER, Purpose, Validity},
 };
 
-/// Room for a photo and some hundred certifications.
+/// Enough for a photo and a few hundred certifications.
 const KEY_BYTES_MAX: usize = 1 << 20;
 
 /// A public key with its subkeys. Clones are cheap.
@@ -59,7 +59,7 @@ impl PublicKey {
         self.validity.user.clone()
     }
 
-    /// The time at which the key loses its last means to encrypt or its last means to sign, whichever is earlier.
+    /// The time at which the key can no longer encrypt or can no longer sign, whichever is earlier.
     pub fn expires_ms(&self) -> Option<u64> {
         let ends = [Purpose::Encrypt, Purpose::Sign].into_iter().filter_map(|purpose| {
             let usable = self.validity.serving(purpose).filter(|component| component.revoked_ms == NEVER);
@@ -81,7 +81,7 @@ impl PublicKey {
         self.validity.choose(Purpose::Sign, now_ms, &|_| true).map(drop)
     }
 
-    /// A key that is made for encryption must be able to encrypt now. Any other key must be able to sign.
+    /// A key intended for encryption must be able to encrypt now. Any other key must be able to sign.
     pub fn check_usable(&self, now_ms: u64) -> Result<(), PgpError> {
         match self.check_encrypts(now_ms) {
             Err(PgpError::Unfit { .. }) => self.check_signs(now_ms),
@@ -100,7 +100,7 @@ pub(crate) fn read_key(mut bytes: &[u8]) -> Result<PublicOrSecret, PgpError> {
     if bytes.len() > KEY_BYTES_MAX {
         return Err(PgpError::NotAKey);
     }
-    // A buffer that grows would leave copies behind.
+    // Preallocate, because a growing buffer would leave copies of the key in memory.
     let mut packets = Zeroizing::new(Vec::with_capacity(bytes.len() + 32));
     let mut armor = Armor::new(&mut bytes)?;
     if !matches!(armor.next_block(), Ok(Some(Block::Binary | Block::Key))) || armor.read_to_end(&mut packets).is_err() {

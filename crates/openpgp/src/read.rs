@@ -23,23 +23,22 @@ const DETACHED_BYTES_MAX: usize = 256 << 10;
 /// Hidden recipients make every key a candidate, and each attempt costs a private-key operation.
 const ATTEMPTS_MAX: usize = 64;
 
-/// How a message is read.
 #[derive(Clone, Copy, Debug)]
 pub struct ReadOptions {
-    /// The limit for the contents.
+    /// The size limit for the contents.
     pub bytes_max: u64,
     /// Decrypt a message without integrity protection, which may have been altered.
     pub accepts_unprotected: bool,
-    /// Write LF for each CRLF of contents that the sender has marked as text.
+    /// Convert CRLF to LF in contents that the sender marked as text.
     pub unix_line_ends: bool,
 }
 
-/// The facts about a message that was read completely.
+/// Information about a fully read message.
 #[derive(Debug, Default)]
 pub struct Opened {
     /// The fingerprint of the key, if a signature was required.
     pub signer: Option<String>,
-    /// A phrase for each part of the input that is not in the output, such as "2 lines of text outside the message".
+    /// A description of each part of the input that is not in the output, such as "2 lines of text outside the message".
     pub left_out: Vec<String>,
 }
 
@@ -121,7 +120,7 @@ fn signatures(packets: &[u8]) -> Option<Vec<Signature>> {
     Some(signatures).filter(|signatures| !signatures.is_empty())
 }
 
-/// Lets `read` read the message, and accounts for the rest of the input. Like GnuPG, refuses a second message.
+/// Passes the message to `read`, and accounts for the rest of the input. Like GnuPG, refuses a second message.
 fn read_only_message(
     input: &mut (dyn Read + Send),
     read: impl FnOnce(&mut Armor<'_>, Block) -> Result<Opened, PgpError>,
@@ -190,7 +189,7 @@ fn session_key(packets: &[Esk], keys: &[PrivateKey]) -> Result<PlainSessionKey, 
         {
             return Ok(session_key);
         }
-        // The error for wrong padding equals that for altered contents, so that the text is no padding oracle.
+        // Wrong padding gives the same error as altered contents, so that the message cannot serve as a padding oracle.
         error = PgpError::Damaged;
     }
     Err(error)
@@ -221,7 +220,7 @@ fn verify_cleartext(
     }
     output.write_all(&cleartext.text).map_err(PgpError::Output)?;
     let trimmed = cleartext.trimmed_lines;
-    let left_out = (trimmed > 0).then(|| format!("unsigned blanks at the end of {}", lines(trimmed)));
+    let left_out = (trimmed > 0).then(|| format!("unsigned whitespace at the end of {}", lines(trimmed)));
     Ok(Opened { signer: Some(signer), left_out: left_out.into_iter().collect() })
 }
 
@@ -250,7 +249,7 @@ fn verify_inline(message: &Message<'_>, signed_by: &[PublicKey]) -> Result<Strin
     message.verify_nested_explicit(index, verifier).map(|_| key.fingerprint()).map_err(|_| PgpError::BadSignature)
 }
 
-/// Finds the first signature that claims to be by a valid key of `signed_by`. The caller verifies the claim.
+/// Finds the first signature that claims to come from a valid key in `signed_by`. The caller verifies the claim.
 fn accepted<'s, 'k>(
     signatures: impl Iterator<Item = &'s Signature>,
     signed_by: &'k [PublicKey],

@@ -1,4 +1,4 @@
-//! LF for each CRLF. A message in text mode has CRLF, whichever line ends the sender's file had (RFC 9580, section 5.9).
+//! Converts CRLF to LF. A text-mode message uses CRLF, whatever line endings the sender's file had (RFC 9580, section 5.9).
 
 use std::io::{self, Write};
 

@@ -20,7 +20,7 @@ pub(crate) enum Purpose {
 
 /// The primary key or a subkey.
 pub(crate) struct Component {
-    /// Absent for the primary key.
+    /// `None` for the primary key.
     pub subkey: Option<packet::PublicSubkey>,
     pub fingerprint: Fingerprint,
     pub id: KeyId,
@@ -38,7 +38,7 @@ impl Component {
     fn new(key: &dyn KeyDetails, bindings: &[&Signature], revocations: &[&Signature]) -> Self {
         let mut subpackets =
             bindings.iter().filter_map(|binding| binding.config()).flat_map(|config| config.hashed_subpackets());
-        // Old keys have no flags, and may do all that their algorithm can.
+        // Old keys have no flags, and may be used for anything that their algorithm supports.
         let flags = subpackets.find_map(|subpacket| match &subpacket.data {
             SubpacketData::KeyFlags(flags) => Some(flags),
             _ => None,

@@ -25,7 +25,7 @@ use crate::{
     validity::{Purpose, timestamp},
 };
 
-/// How ZIP, gzip and zstd files begin. Compressing them again gains nothing and takes two thirds of the time.
+/// The magic numbers of ZIP, gzip and zstd. Compressing such files again gains nothing and takes two thirds of the time.
 const COMPRESSED_BEGINNINGS: [&[u8]; 3] = [b"PK\x03\x04", b"\x1f\x8b\x08", b"\x28\xb5\x2f\xfd"];
 const PROTECTED_DATA_VERSION: u8 = 1;
 
@@ -96,7 +96,7 @@ pub fn sign(
     })
 }
 
-/// A stream in the form that the library's writer of armour takes.
+/// Adapts a stream to the interface of the library's armour writer.
 struct Streamed<R>(RefCell<R>);
 
 impl<R: Read> Serialize for Streamed<R> {

@@ -1,6 +1,6 @@
-//! Partners' activity on its way into the log: log-ins, downloads and changes of names are gathered, and proposed together once a second.
+//! Records partners' activity in the log. Logins, downloads and namespace changes are collected and proposed together once a second.
 //!
-//! A crash may cost the last second. Transfers never wait for it.
+//! A crash may lose the last second of activity. Transfers never wait for the record.
 
 use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::sync::Arc;
@@ -15,15 +15,15 @@ use crate::login::Client;
 use crate::partners::now_ms;
 
 const GATHERED_FOR: Duration = Duration::from_secs(1);
-/// Rows and bytes of one proposal. Uploads share the log's entries with it.
+/// Limits on the rows and bytes in one proposal, which shares log entries with uploads.
 const PROPOSED_MAX: usize = 500;
 const PROPOSED_BYTES_MAX: usize = Command::BYTES_MAX / 4;
-/// Rows that may wait while the cluster takes none. An account gets at most half of what the others leave free; its further rows are
-/// dropped, and counted in the server log.
+/// The buffer for rows while the cluster accepts no changes. An account gets at most half of the space that the others leave free; its
+/// excess rows are dropped and counted in the server log.
 const PENDING_BYTES_MAX: usize = 32 << 20;
-/// A row without its texts takes less than this, in memory and in the log.
+/// An upper bound on the size of a row excluding its strings, in memory and in the log.
 const ROW_BYTES: usize = 200;
-/// Each request shows a password again. A client that goes on working logs in once an hour.
+/// Every HTTP request repeats the password, so an active client is recorded as logging in once an hour.
 const LOGIN_LASTS: Duration = Duration::from_secs(3600);
 const LOGINS_MAX: usize = 20_000;
 
@@ -43,7 +43,7 @@ struct Pending {
     rows: VecDeque<Activity>,
     bytes: usize,
     bytes_of: HashMap<AccountName, usize>,
-    /// Rows that found no room since the last report.
+    /// The number of rows dropped since the last report, by account.
     dropped: BTreeMap<AccountName, u64>,
     is_reporting: bool,
 }
@@ -95,14 +95,15 @@ impl Pending {
 }
 
 impl Recorder {
-    /// To be called on a tokio runtime.
+    /// Must be called on a tokio runtime.
     pub fn new(log: Arc<dyn ReplicatedLog>) -> Arc<Self> {
         let (pending, logins) = (Mutex::default(), Mutex::default());
         let refusals = RefusalLog::new(Arc::clone(&log));
         Arc::new(Self { log, runtime: Handle::current(), pending, logins, refusals })
     }
 
-    /// To be called after the last factor, and after the limit on sessions. `key`: the fingerprint of the SSH key that was shown.
+    /// Records a login. Call this after the last factor and the session limit have been checked. `key` is the fingerprint of the SSH key
+    /// used.
     pub fn logged_in(self: &Arc<Self>, account: &AccountName, client: Client, key: Option<&str>) {
         let mut logins = self.logins.lock();
         let target = key.map(str::to_owned);
@@ -124,12 +125,12 @@ impl Recorder {
         self.refused_as(Some(account.as_str()), client, reason, None);
     }
 
-    /// A refused login under the name that the client sent. `key`: the fingerprint of the SSH key that was shown.
+    /// Records a refused login under the name that the client sent. `key` is the fingerprint of the SSH key offered.
     pub fn refused_as(&self, name: Option<&str>, client: Client, reason: &str, key: Option<&str>) {
         self.refusals.record(RefusedAttempt { detail: key, ..refusal(name, client, reason) });
     }
 
-    /// A browser was asked for a one-time code. The login is recorded as refused unless a right code follows soon.
+    /// Notes that a browser was asked for a one-time code. The login is recorded as refused unless a correct code follows soon.
     pub fn code_expected(&self, state: &State, account: &AccountName, client: Client) {
         let attempt = refusal(Some(account.as_str()), client, "no one-time code followed the password");
         let last_step = |state: &State, account: &AccountName| state.partner_factor(account).map(|row| row.last_step);
@@ -137,13 +138,13 @@ impl Recorder {
         self.refusals.record_unless_code_follows(attempt, move |state| last_step(state, &account) != before);
     }
 
-    /// An upload that broke off after so many bytes.
+    /// Records an upload that was interrupted after `bytes` bytes.
     pub fn broke_off(self: &Arc<Self>, client: Client, account: &AccountName, path: &str, bytes: u64) {
-        let failure = Some(format!("the upload broke off after {bytes} bytes"));
+        let failure = Some(format!("the upload was interrupted after {bytes} bytes"));
         self.note(Activity { failure, ..activity(ActivityKind::Upload, account, client, path) });
     }
 
-    /// An upload that was refused.
+    /// Records a refused upload.
     pub fn upload_failed(self: &Arc<Self>, client: Client, account: &AccountName, path: &str, reason: &str) {
         self.note(Activity {
             failure: Some(reason.to_owned()),
@@ -151,7 +152,7 @@ impl Recorder {
         });
     }
 
-    /// A change of names that was made.
+    /// Records a completed namespace change.
     pub fn changed(
         self: &Arc<Self>,
         client: Client,
@@ -184,12 +185,12 @@ impl Recorder {
         }
     }
 
-    /// Writes all rows now, before a stop.
+    /// Writes all pending rows, before shutdown.
     pub async fn flush(&self) {
         tokio::join!(self.refusals.flush(), self.write());
     }
 
-    /// Proposes what was gathered. While the cluster takes no changes, the rows are kept for the next time.
+    /// Proposes the collected rows. While the cluster accepts no changes, they are kept for the next attempt.
     async fn write(&self) {
         loop {
             let (rows, dropped) = {
@@ -197,19 +198,19 @@ impl Recorder {
                 (pending.take(), std::mem::take(&mut pending.dropped))
             };
             for (account, rows) in dropped {
-                tracing::warn!(%account, rows, "a partner's activity came too fast, and some of it is not recorded");
+                tracing::warn!(%account, rows, "a partner's activity came too fast, and some of it was not recorded");
             }
             if rows.is_empty() {
                 return;
             }
-            // Until the upgrade is finished there is no place for them.
+            // Until the upgrade is finished, the log cannot store these rows.
             if !self.log.view().state.has_folders() {
                 continue;
             }
             match self.log.propose(Command::RecordActivity { rows: rows.clone(), now_ms: now_ms() }).await {
                 Ok(_) => {}
                 Err(error @ ProposalError::NotDone { .. }) => {
-                    tracing::warn!(%error, "partners' activity is not recorded yet");
+                    tracing::warn!(%error, "cannot record partners' activity yet");
                     return self.pending.lock().put_back(rows);
                 }
                 Err(error) => {
@@ -241,12 +242,12 @@ fn activity(kind: ActivityKind, account: &AccountName, client: Client, path: &st
     }
 }
 
-/// A download under way. When it is dropped, it is recorded as far as it came.
+/// A download in progress. Dropping it records how far it got.
 pub struct Delivery {
     recorder: Arc<Recorder>,
     row: Activity,
     left_bytes: u64,
-    /// The contents, if the answer has all of them.
+    /// The blob, if the response covers all of it.
     contents: Option<BlobId>,
 }
 
@@ -267,7 +268,7 @@ impl Delivery {
         self.left_bytes = self.left_bytes.saturating_sub(bytes as u64);
     }
 
-    /// The client left before it had what was sent.
+    /// Records that the client disconnected before receiving what was sent.
     pub fn lost(mut self) {
         self.left_bytes = self.left_bytes.max(self.row.bytes).max(1);
     }
@@ -279,7 +280,7 @@ impl Drop for Delivery {
         if self.left_bytes == 0 {
             row.fetched = self.contents;
         } else {
-            row.failure = Some(format!("it broke off with {} bytes to go", self.left_bytes));
+            row.failure = Some(format!("interrupted with {} bytes to go", self.left_bytes));
         }
         self.recorder.note(row);
     }
@@ -297,7 +298,7 @@ mod tests {
     }
 
     #[test]
-    fn a_flood_leaves_room_for_other_accounts_and_is_proposed_in_commands_that_fit() {
+    fn a_flood_leaves_room_for_other_accounts_and_is_split_into_small_commands() {
         let (mut pending, long) = (Pending::default(), download("ann", &"x".repeat(4096)));
         (0..10_000).for_each(|_| pending.add(long.clone()));
         pending.add(download("bob", "probe.txt"));

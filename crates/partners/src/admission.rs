@@ -1,4 +1,4 @@
-//! Whether a file may be uploaded: its name, its conditions, its size, enough nodes for its copies, and a free slot on this node.
+//! Admission checks for uploads: name, preconditions, size, enough nodes for the copies, and a free slot on this node.
 
 use std::time::Duration;
 
@@ -12,19 +12,19 @@ use crate::problem::Problem;
 use crate::refusals::RETRY_AFTER_S;
 use crate::slots::Slot;
 
-/// Clients of SFTP wait 15 s for an answer and more.
+/// SFTP clients wait at least 15 s for a response.
 const SLOT_PATIENCE: Duration = Duration::from_secs(10);
 
-/// How many bytes an upload may have.
+/// The maximum size of an upload.
 #[derive(Clone, Copy, Debug)]
 pub struct SizeLimit {
     pub bytes: u64,
-    /// The quota of the account sets the limit, not the largest size of a file.
+    /// Whether the limit comes from the account's quota rather than the maximum file size.
     pub is_quota: bool,
 }
 
 impl SizeLimit {
-    /// For a file that replaces `replaced_bytes`. Refuses a length that is too large in any case.
+    /// Computes the limit for a file that replaces `replaced_bytes`. Refuses a length that already exceeds it.
     pub fn check(
         partners: &Partners,
         state: &State,
@@ -42,20 +42,20 @@ impl SizeLimit {
     }
 }
 
-/// The largest size of a file.
+/// Returns the maximum file size, and refuses a larger `length`.
 pub fn check_size(partners: &Partners, state: &State, length: Option<u64>) -> Result<u64, Problem> {
     let size_max = partners.parameters(state).files_size_max_bytes();
     match length.filter(|length| *length > size_max) {
-        Some(length) => Err(Problem::new(&codes::TOO_LARGE, format!("{length} bytes are more than {size_max}"))),
+        Some(length) => Err(Problem::new(&codes::TOO_LARGE, format!("the file is {length} bytes long, but the limit is {size_max}"))),
         None => Ok(size_max),
     }
 }
 
 pub fn over_quota(limit_bytes: u64) -> Problem {
-    Problem::new(&codes::QUOTA_EXCEEDED, format!("the account has room for {limit_bytes} bytes more"))
+    Problem::new(&codes::QUOTA_EXCEEDED, format!("the account has room for {limit_bytes} more bytes"))
 }
 
-/// Refuses a new name in a folder that is not there, in clusters that do not make it.
+/// Refuses a new name in a missing folder, unless the cluster creates missing folders.
 pub fn check_folder_above(
     partners: &Partners,
     state: &State,
@@ -88,14 +88,14 @@ pub fn slot(partners: &Partners, state: &State, account: &AccountName) -> Result
     })
 }
 
-/// The same for protocols whose clients cannot be told to come back in a moment: waits for a slot.
+/// Waits for a slot, for protocols whose clients cannot be told to retry.
 pub async fn slot_in_turn(partners: &Partners, state: &State, account: &AccountName) -> Result<UploadSlot, Problem> {
     let uploads_max = partners.parameters(state).gateway_uploads_max();
     let entering = partners.uploads.enter_within(account, uploads_max, SLOT_PATIENCE);
     let slot = entering.await.ok_or_else(|| shed(partners, uploads_max))?;
     Ok(UploadSlot {
         _slot: slot,
-        // Their connection counts.
+        // The connection already counts towards the account's limit.
         _presence: None,
         _gauge: OwnedGauge::enter(&partners.counters, |counters| &counters.uploads_in_flight),
     })
@@ -109,13 +109,13 @@ pub fn check_slot(partners: &Partners, state: &State, account: &AccountName) -> 
 
 fn shed(partners: &Partners, uploads_max: usize) -> Problem {
     add(&partners.counters.uploads_shed, 1);
-    let detail = format!("{uploads_max} uploads run here, or half of them by this account");
+    let detail = format!("this node allows {uploads_max} concurrent uploads, and half as many per account");
     Problem::new(&codes::UPLOADS_FULL, detail).retry_after_s(RETRY_AFTER_S)
 }
 
 /// The nodes for the copies of a new file.
 pub struct Copies {
-    /// The number of copies, the one on this node included.
+    /// The number of copies, including the one on this node.
     pub replicas: usize,
     /// The other nodes that can take a copy.
     candidates: Vec<NodeId>,
@@ -128,7 +128,7 @@ impl Copies {
         // The copy on a node that is about to be removed does not count.
         let replicas = state.needed_replicas() + usize::from(!state.keeps_contents(node));
         if candidates.len() + 1 < replicas {
-            let detail = format!("{replicas} nodes must hold the file, {} can", candidates.len() + 1);
+            let detail = format!("{replicas} nodes must hold the file, but only {} can", candidates.len() + 1);
             return Err(Problem::new(&codes::TOO_FEW_NODES, detail).retry_after_s(RETRY_AFTER_S));
         }
         Ok(Self { replicas, candidates })

@@ -1,4 +1,4 @@
-//! Proposes a change and seeks its outcome through fail-overs.
+//! Proposes a change and retries across fail-overs until its outcome is known.
 
 use std::time::Duration;
 
@@ -12,30 +12,30 @@ use crate::partners::Partners;
 use crate::problem::Problem;
 use crate::refusals;
 
-/// First and longest pause before a command is proposed again; an election takes a fraction of a second.
+/// The initial and maximum pause before a command is proposed again. An election takes a fraction of a second.
 const PAUSE_MIN: Duration = Duration::from_millis(20);
 const PAUSE_MAX: Duration = Duration::from_millis(500);
 
-/// Whether a command that may have been applied can be proposed again without harm.
+/// Whether a command that may already have been applied can safely be proposed again.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Repeat {
     Harmless,
     Never,
 }
 
-/// A command was carried out.
+/// A command that was applied.
 #[derive(Debug)]
 pub struct Committed {
     pub outcome: Outcome,
-    /// An earlier attempt without an answer may have taken effect: then the outcome is that of a repetition, which found what the first had left.
+    /// Whether an earlier attempt had an unknown outcome. If it took effect, `outcome` describes the repetition, which saw its result.
     pub after_unknown: bool,
 }
 
 /// Why a command did not succeed.
 #[derive(Debug)]
 pub enum CommitError {
-    /// This time nothing was changed. After an attempt without an answer that says little: that one may have taken effect, and the
-    /// state gone on since.
+    /// This attempt changed nothing. If `after_unknown` is set, an earlier attempt may still have taken effect, and the state may have
+    /// moved on since.
     Rejected { rejection: Rejection, after_unknown: bool },
     /// Nothing was changed, nor will it be.
     NotDone(String),
@@ -46,7 +46,7 @@ pub enum CommitError {
 }
 
 impl CommitError {
-    /// Whether the state may name what the command named.
+    /// Whether the command may have taken effect, so that the state may reference its data.
     pub fn may_have_happened(&self) -> bool {
         match self {
             Self::Rejected { after_unknown, .. } => *after_unknown,
@@ -67,7 +67,7 @@ impl From<CommitError> for Problem {
     }
 }
 
-/// Proposes a command that changes no file, until its outcome is known. Files change only through a [`crate::Permit`].
+/// Proposes a command that changes no file, retrying until its outcome is known. Files change only through a [`crate::Permit`].
 pub async fn commit(partners: &Partners, command: Command, repeat: Repeat) -> Result<Outcome, CommitError> {
     let needs_no_permit = matches!(
         command,
@@ -82,14 +82,14 @@ pub async fn commit(partners: &Partners, command: Command, repeat: Repeat) -> Re
             | Command::Unlock { .. }
     );
     if !needs_no_permit {
-        tracing::error!("a handler has proposed a change of files without a permit");
+        tracing::error!("a handler proposed a file change without a permit");
         return Err(CommitError::Refused(Problem::new(&codes::INTERNAL, "the change was not authorised")));
     }
     propose(partners, command, repeat).await.map(|committed| committed.outcome)
 }
 
-/// Proposes until there is an outcome or the time is up. A command that was not done is tried again; one whose outcome is
-/// unknown only when that is harmless.
+/// Proposes until there is an outcome or time runs out. A command that was not applied is retried; one with an unknown outcome is retried
+/// only if that is harmless.
 pub(crate) async fn propose(partners: &Partners, command: Command, repeat: Repeat) -> Result<Committed, CommitError> {
     let deadline = Instant::now() + partners.config.commit_timeout;
     let mut pause = PAUSE_MIN;
@@ -102,7 +102,7 @@ pub(crate) async fn propose(partners: &Partners, command: Command, repeat: Repea
             }
             Ok(Err(ProposalError::NotDone { reason })) => CommitError::NotDone(reason),
             Ok(Err(ProposalError::Unknown { reason })) => CommitError::Unknown(reason),
-            Err(_) => CommitError::Unknown("no answer came in time".to_owned()),
+            Err(_) => CommitError::Unknown("no response arrived in time".to_owned()),
         };
         if let CommitError::Unknown(reason) = &failure {
             unknown = Some(reason.clone());

@@ -1,4 +1,4 @@
-//! Figures that all protocols count alike.
+//! Counters shared by all protocols.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -9,11 +9,11 @@ pub struct Counters {
     pub bytes_in: AtomicU64,
     pub bytes_out: AtomicU64,
     pub uploads_in_flight: AtomicU64,
-    /// Log-ins with a wrong name, password or key.
+    /// Logins with a wrong name, password or key.
     pub logins_failed: AtomicU64,
-    /// Log-ins refused because of too many of those.
+    /// Logins refused because of too many failed attempts.
     pub logins_limited: AtomicU64,
-    /// Uploads refused because too many ran.
+    /// Uploads refused because too many were running.
     pub uploads_shed: AtomicU64,
     /// Commands proposed again because their outcome was not known.
     pub commits_repeated: AtomicU64,
@@ -25,7 +25,7 @@ pub fn add(counter: &AtomicU64, amount: u64) {
     counter.fetch_add(amount, Ordering::Relaxed);
 }
 
-/// Adds one for as long as it lives.
+/// Increments a gauge until it is dropped.
 pub struct OwnedGauge<T> {
     counters: Arc<T>,
     gauge: fn(&T) -> &AtomicU64,

@@ -1,8 +1,8 @@
-//! Lets passwords be checked only as far as the wrong ones before them allow, also when many are tried at once.
+//! Rate-limits password checks by the number of recent failures, even when many checks run concurrently.
 //!
-//! Wrong passwords count by account and address; after some of them no password is checked for a while, not even the right one. Whether a
-//! password is wrong is known only after a slow check. So each password that is being checked counts as wrong meanwhile, and requests
-//! that have no room only because of such checks wait for their ends: a client with the right password on many connections is not refused.
+//! Failures are counted per account and address. After several, no password is checked for a while, not even the right one. A check is
+//! slow, so each check in progress counts as a failure until it finishes. Requests that are blocked only by such checks wait for them, so a
+//! client that uses the right password on many connections is not refused.
 
 use std::collections::HashMap;
 use std::net::IpAddr;
@@ -13,7 +13,7 @@ use flotilla_credentials::{LeakyBuckets, Rate};
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
-/// `None` stands for all names that cannot be accounts'.
+/// `None` represents all names that are not valid account names.
 type Key = (Option<String>, IpAddr);
 
 pub(crate) struct Guard(Mutex<Attempts>);
@@ -23,7 +23,7 @@ impl Guard {
         Self(Mutex::new(Attempts::new(Rate { burst, recover })))
     }
 
-    /// Waits until a password may be checked; fails with the time for which none may be.
+    /// Waits until a password may be checked. Fails with the remaining lockout time.
     pub(crate) async fn enter(&self, account: Option<&str>, address: IpAddr) -> Result<Attempt<'_>, Duration> {
         let key = key(account, address);
         loop {
@@ -37,7 +37,7 @@ impl Guard {
     }
 }
 
-/// A password that is being checked. It counts as what is known of it when this is dropped.
+/// A password check in progress. Its result is counted when this value is dropped.
 pub struct Attempt<'a> {
     guard: &'a Guard,
     key: Key,
@@ -52,23 +52,23 @@ impl Drop for Attempt<'_> {
 
 struct Attempts {
     wrong: LeakyBuckets,
-    /// Passwords that are being checked. There are no more than connections.
+    /// Checks in progress, bounded by the number of connections.
     under_way: HashMap<Key, Checks>,
 }
 
 #[derive(Default)]
 struct Checks {
     count: u32,
-    /// Where requests wait for the next end of a check.
+    /// Notifies waiting requests when a check ends.
     ended: Option<Arc<Notify>>,
 }
 
 /// Whether a password may be checked now.
 enum Admission {
     Admitted,
-    /// The checks under way decide; this reports the end of each.
+    /// The result depends on checks in progress. The notifier fires when each one ends.
     Undecided(Arc<Notify>),
-    /// None for this time.
+    /// No password is checked for this long.
     Refused(Duration),
 }
 
@@ -132,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn checks_under_way_count_as_wrong_until_they_turn_out_right() {
+    fn checks_in_progress_count_as_failures_until_they_succeed() {
         let (mut attempts, ann, now) = (attempts(3), of("ann", "192.0.2.1"), Instant::now());
         let begin = |attempts: &mut Attempts| match attempts.begin(&ann, now) {
             Admission::Admitted => "admitted",
@@ -163,7 +163,7 @@ mod tests {
             (of("ann", "2001:db8:0:1::1"), true),
             (of("bob", "2001:db8::1"), true),
             (key(None, "::ffff:192.0.2.1".parse().unwrap()), true),
-            // The same in another form.
+            // The same address in another form.
             (key(None, "192.0.2.1".parse().unwrap()), false),
         ] {
             let is_admitted = matches!(attempts.begin(&key, now), Admission::Admitted);

@@ -1,7 +1,7 @@
-//! Parts that all protocols for partners share: log-in, the file space, the upload pipe, and the record of what partners do.
+//! Code shared by all partner protocols: login, the file space, the upload pipeline and the activity log.
 //!
-//! A protocol's crate reads requests and writes answers. Whether a partner may log in, which names are the same, when a file may be
-//! stored and when it is, is decided here, once for all protocols.
+//! A protocol's crate reads requests and writes responses. This crate decides, once for all protocols, whether a partner may log in,
+//! which names are equivalent, whether a file may be stored, and when it counts as stored.
 //!
 //! | file | subject |
 //! |---|---|
@@ -9,16 +9,16 @@
 //! | `partner` | a partner who is logged in over SFTP or FTPS |
 //! | `login`, `guard` | names and passwords, and the limit for wrong ones |
 //! | `second_factor` | one-time codes |
-//! | `authority` | the one decision on what a partner may do: [`Caller::authorise`] |
-//! | `space` | the file space, which takes only a [`Permit`] |
-//! | `spelling` | which names are the same |
-//! | `port` | connections of SFTP and FTPS, and limits for them before the log-in |
+//! | `authority` | authorisation of every operation: [`Caller::authorise`] |
+//! | `space` | the file space, which accepts only a [`Permit`] |
+//! | `spelling` | which names are equivalent |
+//! | `port` | SFTP and FTPS connections, and their limits before login |
 //! | `admission`, `slots`, `pressure` | whether a file may be uploaded now |
 //! | `limits` | how many connections and transfers an account has at a time, and how fast they are |
-//! | `commit` | a command is proposed until its outcome is known |
-//! | `activity` | log-ins, downloads and changes of names on their way into the log |
+//! | `commit` | proposing a command until its outcome is known |
+//! | `activity` | recording logins, downloads and namespace changes |
 //! | `problem`, `codes`, `refusals` | errors that partners see |
-//! | `counters` | figures that the protocols share |
+//! | `counters` | counters that the protocols share |
 
 pub mod activity;
 pub mod admission;

@@ -1,4 +1,4 @@
-//! Limits of an account on this node: connections and transfers at a time, and bytes per second in each direction.
+//! Per-account limits on this node: concurrent connections and transfers, and bytes per second in each direction.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -12,7 +12,7 @@ use crate::partners::Partners;
 use crate::problem::Problem;
 use crate::refusals::RETRY_AFTER_S;
 
-/// As the partner sees it.
+/// The direction of a transfer, from the partner's point of view.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Direction {
     Upload,
@@ -22,7 +22,7 @@ pub enum Direction {
 #[derive(Default)]
 pub(crate) struct Limits {
     present: Mutex<HashMap<AccountName, u32>>,
-    /// Only of accounts with a limit.
+    /// Holds only accounts that have a bandwidth limit.
     paces: Mutex<HashMap<(AccountName, Direction), Arc<Pace>>>,
 }
 
@@ -58,7 +58,7 @@ impl Limits {
 }
 
 impl Partners {
-    /// Refuses one more connection or transfer than the account may have.
+    /// Registers a connection or transfer, and refuses it if the account is at its limit.
     pub fn enter(&self, state: &State, account: &AccountName) -> Result<Presence, Problem> {
         self.limits.enter(account, state.options_of(account).sessions_max()).map_err(|limit| {
             let detail = format!("this account may have {limit} connections and transfers at a time on one node");
@@ -66,7 +66,7 @@ impl Partners {
         })
     }
 
-    /// Returns when the account may move so many bytes.
+    /// Waits until the account may transfer `bytes` more bytes.
     pub(crate) async fn keep_pace(&self, account: &AccountName, direction: Direction, bytes: usize) {
         let Some(limit) = self.state().options_of(account).bytes_per_second() else { return };
         let pace = Arc::clone(self.limits.paces.lock().entry((account.clone(), direction)).or_default());
@@ -79,7 +79,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_account_has_as_many_at_a_time_as_it_may() {
+    fn concurrent_connections_are_limited_per_account() {
         let limits = Arc::new(Limits::default());
         let [ann, bob] = ["ann", "bob"].map(|name| AccountName::parse(name).unwrap());
         let first = limits.enter(&ann, Some(2)).unwrap();

@@ -1,4 +1,4 @@
-//! Names and passwords of partners.
+//! Password logins for partners.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -18,7 +18,7 @@ use crate::partners::{Partners, now_ms};
 use crate::problem::Problem;
 use crate::refusals::RETRY_AFTER_S;
 
-/// A login does not wait longer for a cluster without a primary.
+/// The longest time that a login waits for a cluster without a primary.
 const RENEWAL_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The time that a client is told to wait. Wrong passwords count for three times as long.
@@ -35,12 +35,12 @@ pub struct Client {
 }
 
 impl Partners {
-    /// The account's own spelling of a name: case does not matter.
+    /// The account's stored spelling of a name. Names are case-insensitive.
     pub fn known_name(&self, name: AccountName) -> AccountName {
         self.state().account_named(&name).map_or(name, |row| row.name.clone())
     }
 
-    /// Asks the directories about a partner whose key is not known here. Whether anything may have changed.
+    /// Looks up a partner with an unknown key in the directories. Returns whether anything may have changed.
     pub async fn look_in_directories(&self, state: &State, name: &AccountName) -> bool {
         let Some(directories) = self.directories.as_ref().filter(|_| !state.integrations.is_empty()) else {
             return false;
@@ -54,14 +54,14 @@ impl Partners {
         true
     }
 
-    /// Why no credential lets this name in at the moment. For the record: the client must not learn it.
+    /// Why this name cannot log in now with any credential. Only for the activity log: the client must not learn it.
     pub fn reason_against(&self, name: &str, client: Client) -> Option<&'static str> {
         let Ok(name) = AccountName::parse(name) else { return Some("the name is not valid") };
         let state = self.state();
         state.account_named(&name).map_or(Some("no account has this name"), |row| shut_out(&state, row, client))
     }
 
-    /// Refuses, and records it, while there were too many wrong logins for this account from this address.
+    /// Starts a check. Refuses it, and records the refusal, while this account and address have too many failed logins.
     pub(crate) async fn begin_check<'a>(
         &'a self,
         (name, account): (&'a str, Option<&AccountName>),
@@ -72,20 +72,20 @@ impl Partners {
             add(&self.counters.logins_limited, 1);
             self.activity.refused_as(Some(name), client, "too many failed logins from this address", None);
             let problem =
-                Problem::new(&codes::TOO_MANY_ATTEMPTS, "too many wrong passwords for this account from here");
+                Problem::new(&codes::TOO_MANY_ATTEMPTS, "too many wrong passwords for this account from this address");
             problem.retry_after_s(wait.as_secs() + 1)
         })?;
         Ok(Check { partners: self, name, client, attempt, reason })
     }
 }
 
-/// A password or code that is being checked. A wrong one is recorded when this is dropped, even if the client has left by then.
+/// A password or code check in progress. A failure is recorded when this value is dropped, even if the client has disconnected.
 pub(crate) struct Check<'a> {
     partners: &'a Partners,
     name: &'a str,
     client: Client,
     pub(crate) attempt: Attempt<'a>,
-    /// For the record, if it is wrong.
+    /// The reason to record if the check fails.
     reason: &'static str,
 }
 
@@ -99,7 +99,7 @@ impl Check<'_> {
         })
     }
 
-    /// Records a refusal that has another cause than a wrong password or code.
+    /// Records a refusal caused by something other than a wrong password or code.
     pub(crate) fn refuse(&self, problem: &Problem) {
         if !self.attempt.is_wrong {
             let reason = self.reason_against();
@@ -116,7 +116,7 @@ impl Drop for Check<'_> {
         }
         let Self { partners, name, client, .. } = *self;
         let against = self.reason_against();
-        // A person of a directory has no account before the first login.
+        // A directory user has no account before their first login.
         let reason = against.filter(|_| self.reason != REFUSED_BY_DIRECTORY).unwrap_or(self.reason);
         partners.activity.refused_as(Some(name), client, reason, None);
         add(&partners.counters.logins_failed, 1);
@@ -126,10 +126,10 @@ impl Drop for Check<'_> {
     }
 }
 
-/// The account of this name and password, and the state in which it was found. Every refusal is recorded. Success is not: the caller
-/// records it with [`Recorder::logged_in`](crate::activity::Recorder::logged_in) when nothing else is missing.
+/// Returns the account with this name and password, and the state in which it was found. Every refusal is recorded. Success is not: the
+/// caller records it with [`Recorder::logged_in`](crate::activity::Recorder::logged_in) once all other checks have passed.
 ///
-/// A wrong password, an account that is shut out and a name without account cost the same and answer alike.
+/// A wrong password, a blocked account and an unknown name take the same time and get the same response.
 pub async fn check_password(
     partners: &Partners,
     credentials: &BasicCredentials,
@@ -148,7 +148,7 @@ async fn find(
     account: Option<&AccountName>,
     check: &mut Check<'_>,
 ) -> Result<(AccountName, Arc<State>), Problem> {
-    // A directory may know a name that is not valid here.
+    // A directory may contain a name that is not a valid account name.
     if let Some(name) = account.cloned().or_else(|| local_name(&credentials.name))
         && let Some(found) = by_directory(partners, &name, credentials, check).await?
     {
@@ -159,7 +159,7 @@ async fn find(
     Ok((account.clone(), renew_hash(partners, credentials, account, state).await))
 }
 
-/// The account of somebody whose password a directory knows. `None`: the password is a matter of the account, or nobody has the name.
+/// Checks the password against the directories. Returns `None` if the account has a local password, or if no directory has the name.
 async fn by_directory(
     partners: &Partners,
     name: &AccountName,
@@ -171,7 +171,7 @@ async fn by_directory(
     if state.integrations.is_empty() {
         return Ok(None);
     }
-    // An account that this node does not know yet must not be taken for somebody of the directory.
+    // A local account that this node has not applied yet must not be mistaken for a directory user.
     if !state.accounts.contains(name) {
         state = partners.latest_or_refuse().await?;
     }
@@ -184,11 +184,11 @@ async fn by_directory(
         Answer::Right(account) => account,
         Answer::NotAsked => return Ok(None),
         Answer::Limited => {
-            let reason = "too many wrong passwords: the directory is not asked again for some minutes";
+            let reason = "too many wrong passwords: the directory will not be queried again for a few minutes";
             return Err(Problem::new(&codes::TOO_MANY_ATTEMPTS, reason).retry_after_s(DIRECTORY_PAUSE_S));
         }
         Answer::Unavailable(_) => {
-            let reason = "the password was not checked: the directory does not answer";
+            let reason = "the password was not checked: the directory is not responding";
             return Err(Problem::new(&codes::DIRECTORY_UNAVAILABLE, reason).retry_after_s(RETRY_AFTER_S));
         }
         Answer::Wrong => {
@@ -198,7 +198,7 @@ async fn by_directory(
     };
     let mut state = partners.state();
     if !state.accounts.contains(&account) {
-        // An account may have come with this login.
+        // This login may have created the account.
         state = partners.latest_or_refuse().await?;
     }
     let row = state.accounts.get(&account).ok_or_else(refused)?;
@@ -209,8 +209,8 @@ async fn by_directory(
     Ok(Some((account, state)))
 }
 
-/// Puts a hash of ours in the place of one that another server has made, now that the password is known. Sessions refer to the hash with
-/// which they began, so this comes before them. Without a majority, the next login does it.
+/// Replaces a hash imported from another server with our own, now that the password is known. Sessions refer to the hash they started with,
+/// so this runs before one is opened. Without a quorum, it is left to the next login.
 async fn renew_hash(
     partners: &Partners,
     credentials: &BasicCredentials,
@@ -220,7 +220,7 @@ async fn renew_hash(
     let Some(account) = state.accounts.get(name).filter(|row| is_of_other_kind(&row.password_hash)) else {
         return state;
     };
-    // A password that is too short for a new account stays good, and so does its hash.
+    // A password that is too short for a new account stays valid and keeps its hash.
     let Ok(hash) = partners.passwords.hash(&credentials.password).await else { return state };
     let command = Command::PutAccount(PutAccount {
         name: name.clone(),
@@ -232,13 +232,13 @@ async fn renew_hash(
         now_ms: now_ms(),
     });
     if let Err(error) = timeout(RENEWAL_TIMEOUT, partners.log.propose(command)).await {
-        tracing::debug!(account = %name, %error, "the hash of another server stays for now");
+        tracing::debug!(account = %name, %error, "keeping the imported password hash for now");
     }
-    // Another login may have been quicker: then its hash is there.
+    // A concurrent login may already have stored its hash.
     partners.latest().await.unwrap_or(state)
 }
 
-/// The state in which the account has this password.
+/// Returns the state in which the account has this password, if any.
 async fn matching(
     partners: &Partners,
     credentials: &BasicCredentials,
@@ -250,9 +250,9 @@ async fn matching(
     if verify(partners, credentials, stored.as_deref()).await? {
         return Ok(Some(state));
     }
-    // Said at once: a guesser who misses the quick answer to a right one could go away before this one has an answer.
+    // Count the failure now. An attacker who gets no quick success could disconnect before this check completes.
     attempt.is_wrong = true;
-    // The account may be newer than what this node knows.
+    // The account may be newer than this node's state.
     let state = partners.latest_or_refuse().await?;
     let newer = stored_hash(&state, account, client);
     if newer == stored || !verify(partners, credentials, newer.as_deref()).await? {
@@ -264,7 +264,7 @@ async fn matching(
 
 fn stored_hash(state: &State, account: Option<&AccountName>, client: Client) -> Option<String> {
     let account = state.accounts.get(account?)?;
-    // A directory or a provider knows whether they may come in.
+    // A directory or provider decides whether this user may log in.
     let is_elsewhere = DirectoryPerson::read(&account.password_hash).is_some();
     (!is_elsewhere && shut_out_with_password(state, account, client).is_none()).then(|| account.password_hash.clone())
 }
@@ -283,7 +283,7 @@ async fn verify(partners: &Partners, credentials: &BasicCredentials, stored: Opt
     }
 }
 
-/// The answer to a log-in with a wrong name or password.
+/// The error for a login with a wrong name or password.
 pub fn refused() -> Problem {
     Problem::new(&codes::UNAUTHORIZED, "no account has this name and password")
         .with(header::WWW_AUTHENTICATE, "Basic realm=\"Flotilla\", charset=\"UTF-8\"")

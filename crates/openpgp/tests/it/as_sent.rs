@@ -4,7 +4,7 @@ use flotilla_openpgp::{PgpError::*, verify_detached};
 
 use crate::{gnupg::Gnupg, messages::with_generated_key, *};
 
-/// The contents, and what is left out.
+/// Returns the contents, and a description of what was left out.
 fn opened(mut message: &[u8], key: &PrivateKey, options: ReadOptions) -> Result<(Vec<u8>, String), PgpError> {
     let (mut output, signers) = (Vec::new(), [key.public()]);
     let result = match decrypt(&mut &*message, &mut output, from_ref(key), &[], options) {
@@ -32,7 +32,7 @@ fn rewrapped(armored: &str, width: usize) -> String {
 }
 
 #[test]
-fn armour_that_was_touched_is_read() {
+fn reformatted_armour_is_read() {
     let (gpg, key) = with_generated_key();
     let contents = (0..6000).map(|number| format!("{number};ä\n")).collect::<String>().into_bytes();
     for command in ["-z0 -ae -r partner", "-z0 -as"] {
@@ -71,7 +71,7 @@ fn armour_that_was_touched_is_read() {
 }
 
 #[test]
-fn nothing_that_may_be_a_further_message_is_passed_over() {
+fn a_possible_second_message_is_never_skipped() {
     let (gpg, key) = with_generated_key();
     let binary = gpg.run("-e -r partner", TEXT);
     for command in ["-ae -r partner", "-as", "--clearsign"] {
@@ -101,7 +101,7 @@ fn nothing_that_may_be_a_further_message_is_passed_over() {
 }
 
 #[test]
-fn a_cleartext_gives_what_gnupg_gives_and_never_unsigned_text() {
+fn cleartext_output_matches_gnupg_and_never_includes_unsigned_text() {
     let (gpg, key) = with_generated_key();
     for (text, left_out) in [
         (&b""[..], ""),

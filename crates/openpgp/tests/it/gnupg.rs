@@ -1,4 +1,4 @@
-//! The real GnuPG, with a home of its own and a clock that the test sets.
+//! The real GnuPG, with its own home folder and a clock that the test controls.
 
 use std::{
     fs,

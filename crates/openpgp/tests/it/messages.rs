@@ -59,7 +59,7 @@ fn compressed_files_are_not_compressed_again() {
 }
 
 #[test]
-fn rsa_curve25519_and_nist_keys_of_gnupg_work_in_both_directions() {
+fn gnupg_rsa_curve25519_and_nist_keys_work_in_both_directions() {
     for (primary, subkeys) in [
         ("rsa2048 sign,encr never", &[][..]),
         ("ed25519 cert never", &["cv25519 encr never", "ed25519 sign never"]),
@@ -73,7 +73,7 @@ fn rsa_curve25519_and_nist_keys_of_gnupg_work_in_both_directions() {
 }
 
 #[test]
-fn options_of_senders_are_understood() {
+fn messages_made_with_various_sender_options_are_read() {
     let (gpg, key) = with_generated_key();
     let other = PrivateKey::generate("other", NOW_MS).unwrap();
     gpg.run("--import", other.armored().unwrap().as_bytes());
@@ -121,7 +121,7 @@ fn refusals_name_their_cause() {
 #[test]
 fn truncated_altered_and_extended_messages_are_refused() {
     let (gpg, key) = with_generated_key();
-    // The lengths near 8 KiB put the integrity check behind the end of the library's buffer.
+    // Lengths near 8 KiB put the integrity check just past the end of the library's buffer.
     for (options, length) in
         [("-z0", 8160), ("-z0", 8184), ("-z0", 20_000), ("-z0 -s", 20_000), ("", 20_000), ("-s", 9)]
     {
@@ -138,7 +138,7 @@ fn truncated_altered_and_extended_messages_are_refused() {
 }
 
 #[test]
-fn bombs_of_contents_packets_and_nesting_are_refused() {
+fn content_packet_and_nesting_bombs_are_refused() {
     let (gpg, key) = with_generated_key();
     assert_error!(decrypted(&gpg.run("-e -r partner", &vec![0; 2 << 20]), &key, &[]), TooLarge(_));
     let wrapped = |packets: &[u8]| decrypted(&gpg.run("--no-literal -e -r partner", packets), &key, &[]);
@@ -157,7 +157,7 @@ fn peak_memory_kib() -> u64 {
 
 #[test]
 fn memory_does_not_grow_with_the_message() {
-    // The measurement needs a process without other tests.
+    // The measurement needs a process in which no other tests run.
     if !std::env::args().any(|argument| argument == "--exact") {
         let alone = ["--exact", "messages::memory_does_not_grow_with_the_message"];
         return assert!(Command::new(std::env::current_exe().unwrap()).args(alone).status().unwrap().success());
@@ -186,7 +186,7 @@ fn memory_does_not_grow_with_the_message() {
 
 /// From version 2.3 on, GnuPG encrypts for its own keys in AEAD chunks of 4 MiB, which the limits must permit.
 #[test]
-fn a_large_armored_message_for_a_key_of_gnupg_is_read() {
+fn a_large_armored_message_for_a_gnupg_key_is_read() {
     let gpg = Gnupg::new();
     gpg.generate("ed25519 sign never", &["cv25519 encr never"]);
     let (contents, mut output) = (vec![7; 9 << 20], Vec::new());

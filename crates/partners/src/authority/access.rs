@@ -1,4 +1,4 @@
-//! From where, until when and over which protocols an account logs in.
+//! Restrictions on where, until when and over which protocols an account may log in.
 
 use std::net::IpAddr;
 
@@ -10,14 +10,14 @@ use crate::partners::now_ms;
 
 const KEYS_ONLY: &str = "the account is limited to SSH keys";
 
-/// Why an account cannot log in at the moment, although name and password may be right. For administrators: a guesser must not hear it.
+/// Why an account cannot log in now, even with the right password. Only for administrators: the client must not learn the reason.
 pub fn shut_out(state: &State, account: &Account, client: Client) -> Option<&'static str> {
     let options = state.options_of(&account.name);
     let protocols = options.protocols();
     if !account.enabled {
         Some("the account is disabled")
     } else if DirectoryPerson::read(&account.password_hash).is_some_and(|person| person.is_gone) {
-        Some("the directory does not let the person in any more")
+        Some("the directory no longer admits this user")
     } else if options.expires_ms().is_some_and(|expires_ms| expires_ms <= now_ms()) {
         Some("the account has expired")
     } else if client.protocol == Protocol::Ftp && !protocols.contains(&Protocol::Ftp) {
@@ -33,12 +33,12 @@ pub fn shut_out(state: &State, account: &Account, client: Client) -> Option<&'st
     }
 }
 
-/// The same for a login with a password.
+/// Like [`shut_out`], for a password login.
 pub(crate) fn shut_out_with_password(state: &State, account: &Account, client: Client) -> Option<&'static str> {
     shut_out(state, account, client).or_else(|| state.options_of(&account.name).is_keys_only().then_some(KEYS_ONLY))
 }
 
-/// Whether one of the addresses or networks holds the address. None of them means all.
+/// Whether the address is in one of the networks. An empty list allows every address.
 pub fn is_from<'a>(address: IpAddr, networks: impl IntoIterator<Item = &'a str>) -> bool {
     let address = address.to_canonical();
     let mut networks = networks.into_iter().map(str::trim).filter(|network| !network.is_empty()).peekable();

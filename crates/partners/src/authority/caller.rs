@@ -1,4 +1,4 @@
-//! A partner who has logged in, and the decision on each of their operations.
+//! A logged-in partner, and the authorisation of each of their operations.
 
 use std::sync::Arc;
 
@@ -15,7 +15,7 @@ use crate::problem::Problem;
 /// The credential of a login. It has to stay valid for as long as the session or the transfer lasts.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Proof {
-    /// The hash of the password at the login.
+    /// The password hash at the time of the login.
     Password(Arc<str>),
     /// The fingerprint of an SSH key.
     Key(String),
@@ -26,7 +26,7 @@ pub enum Proof {
 }
 
 impl Proof {
-    /// For a login with the password that the account has in this state.
+    /// The proof for a login with the account's password as of `state`.
     pub fn password(state: &State, account: &AccountName) -> Self {
         Self::Password(state.accounts.get(account).map_or("", |row| row.password_hash.as_str()).into())
     }
@@ -61,7 +61,7 @@ pub struct Caller {
     pub partners: Arc<Partners>,
     pub account: AccountName,
     pub client: Client,
-    /// A later account of the same name is another partner.
+    /// Distinguishes the account from a later one with the same name.
     pub(crate) created_ms: u64,
     proof: Proof,
     /// Whether the account's settings asked for a one-time code at the login.
@@ -71,7 +71,7 @@ pub struct Caller {
 }
 
 impl Caller {
-    /// After the last factor of a login. `state` is the one in which the partner was let in.
+    /// Call this after the last factor of a login. `state` is the state against which the partner was admitted.
     pub fn new(partners: &Arc<Partners>, state: &State, account: AccountName, client: Client, proof: Proof) -> Self {
         Self {
             partners: Arc::clone(partners),
@@ -84,7 +84,7 @@ impl Caller {
         }
     }
 
-    /// The caller may change what these locks protect.
+    /// Allows the caller to change what these locks protect.
     pub fn holding(self, locks: Vec<LockToken>) -> Self {
         Self { locks, ..self }
     }
@@ -96,15 +96,15 @@ impl Caller {
         if let Some(reason) = shut_out(state, account, self.client) {
             Err(Problem::new(&codes::ACCOUNT_DISABLED, reason))
         } else if !self.proof.is_valid(state, &self.account, self.client) {
-            Err(Problem::new(&codes::ACCOUNT_CHANGED, "the password or key is not valid any more: log in again"))
+            Err(Problem::new(&codes::ACCOUNT_CHANGED, "the password or key is no longer valid: log in again"))
         } else if !self.had_code && state.asks_for_code(&self.account, self.client.protocol) {
-            Err(Problem::new(&codes::ACCOUNT_CHANGED, "the account needs a one-time code now: log in again"))
+            Err(Problem::new(&codes::ACCOUNT_CHANGED, "the account now needs a one-time code: log in again"))
         } else {
             Ok(())
         }
     }
 
-    /// Decides on an operation in one state. This is the only source of permits.
+    /// Authorises an operation against the given state. This is the only source of permits.
     pub fn authorise(&self, state: Arc<State>, operation: Operation) -> Result<Permit, Problem> {
         self.check(&state)?;
         let operation = operation.normalised(&state, &self.account)?;
@@ -114,7 +114,8 @@ impl Caller {
         Ok(Permit { caller: self.clone(), operation, state })
     }
 
-    /// Decides in this node's state. That may be old, so only the latest state refuses an operation or reports a missing entry.
+    /// Authorises against this node's state. That state may be stale, so a refusal or a missing entry is confirmed against the latest
+    /// state.
     pub async fn permit(&self, operation: Operation) -> Result<Permit, Problem> {
         let first = self.authorise(self.partners.state(), operation.clone());
         if first.as_ref().is_ok_and(|permit| !operation.needs_entry() || permit.exists()) {

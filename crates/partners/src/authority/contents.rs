@@ -1,4 +1,4 @@
-//! Rules that depend on the files themselves: holds for the scanner, taken names, and the quota of a folder's owner.
+//! Rules that depend on the files themselves: scanner holds, name conflicts, and the quota of a folder's owner.
 
 use flotilla_model::{AccountName, Entry, FilePath, FileRecord, Rejection, State};
 
@@ -7,7 +7,7 @@ use crate::codes;
 use crate::problem::Problem;
 use crate::refusals::RETRY_AFTER_S;
 
-/// Entries of one move or copy whose scans are looked up.
+/// The maximum number of entries whose scan results are looked up for one move or copy.
 const SCANNED_ENTRIES_MAX: usize = 10_000;
 
 pub(super) fn check(state: &State, account: &AccountName, operation: &Operation) -> Result<(), Problem> {
@@ -45,7 +45,7 @@ fn held(path: &str) -> Problem {
     Problem::new(&codes::FILE_HELD, format!("/{path} has not been scanned yet")).retry_after_s(RETRY_AFTER_S)
 }
 
-/// Only files that were scanned, or will be, enter the shared folder of an account that holds its uploads for a scanner.
+/// If an account holds its uploads for a scanner, only files that were or will be scanned may enter its shared folders.
 fn check_scanned(state: &State, account: &AccountName, from: &FilePath, to: &FilePath) -> Result<(), Problem> {
     let owner = state.owner_of(account, to.as_str());
     let is_guarded = owner != *account && state.options_of(&owner).hold_until_scanned().is_some();
@@ -60,7 +60,7 @@ fn check_scanned(state: &State, account: &AccountName, from: &FilePath, to: &Fil
         }
         if left == 0 || entry.file().is_some_and(|file| !is_scanned(state, file)) {
             let detail =
-                format!("/{to} takes only scanned files, and /{from} has no record of a scan: upload it there");
+                format!("/{to} accepts only scanned files, and /{from} has no record of a scan: upload it there");
             return Err(Problem::new(&codes::NO_RIGHT, detail));
         }
         left -= 1;

@@ -1,4 +1,4 @@
-//! Locks that clients of WebDAV have set. They hold for all protocols.
+//! Locks set by WebDAV clients. They apply to all protocols.
 
 use std::collections::BTreeMap;
 
@@ -11,9 +11,9 @@ use crate::problem::Problem;
 /// A name that a request changes.
 struct Touched<'a> {
     path: &'a str,
-    /// And all that is below it.
+    /// Whether everything below the name changes too.
     is_deep: bool,
-    /// The name comes or goes, which changes the folder, too.
+    /// Whether the name is added or removed, which also changes its folder.
     in_folder: bool,
 }
 
@@ -47,7 +47,7 @@ fn touched<'a>(state: &State, account: &AccountName, operation: &'a Operation) -
         Operation::Remove(_) => vec![Touched::tree(path)],
         Operation::Move { to, .. } => vec![Touched::tree(path), Touched::tree(to.as_str())],
         Operation::Copy { to, .. } => vec![Touched::tree(to.as_str())],
-        // The log decides between two locks.
+        // Conflicts between two locks are resolved in the log.
         Operation::Lock { .. }
         | Operation::Inspect(_)
         | Operation::Enter(_)
@@ -59,7 +59,7 @@ fn touched<'a>(state: &State, account: &AccountName, operation: &'a Operation) -
     }
 }
 
-/// Refuses a change of what is locked, unless the lock is among the `named` ones.
+/// Refuses a change to a locked entry, unless the lock is in `named`.
 pub(super) fn check(
     state: &State,
     account: &AccountName,

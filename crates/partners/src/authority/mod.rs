@@ -1,11 +1,11 @@
-//! The one decision on what a partner may do, for all protocols.
+//! The single place that authorises partners' operations, for all protocols.
 //!
 //! A protocol translates its request into an [`Operation`]. [`Caller::authorise`] returns a [`Permit`] or the refusal. The file space
 //! ([`crate::space`]) accepts nothing but a permit, so a protocol cannot forget a check.
 //!
 //! | file | subject |
 //! |---|---|
-//! | `caller` | a partner who is logged in, and the decision |
+//! | `caller` | a logged-in partner, and authorisation |
 //! | `operation`, `permit` | the request and the proof that it was allowed |
 //! | `access` | from where and until when an account logs in |
 //! | `rights`, `locks`, `contents` | the rules: rights on folders, WebDAV locks, holds for the scanner and quotas |

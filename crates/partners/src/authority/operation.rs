@@ -1,4 +1,4 @@
-//! Requests of partners, in the form that all protocols share.
+//! Partners' requests, in a form that all protocols share.
 
 use flotilla_model::{AccountName, FilePath, Replaces, State};
 
@@ -6,18 +6,18 @@ use crate::codes;
 use crate::problem::Problem;
 use crate::spelling::spelled;
 
-/// Paths have no slashes at their ends. A path of the type `String` may be empty, for the top folder.
+/// An operation on a partner's files. Paths have no leading or trailing slash. A `String` path may be empty, meaning the root folder.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Operation {
-    /// Whether an entry exists, its kind, size and time.
+    /// Reads whether an entry exists, and its kind, size and time.
     Inspect(String),
-    /// A folder becomes the current one.
+    /// Changes the current folder.
     Enter(String),
     List(String),
-    /// The headers of a download, without its contents.
+    /// Reads the headers of a download, without the contents.
     Describe(String),
     Read(String),
-    /// Everything at and below some names of a folder.
+    /// Reads everything at and below the given names in a folder.
     ReadTrees {
         folder: String,
         names: Vec<String>,
@@ -27,13 +27,13 @@ pub enum Operation {
         path: FilePath,
         length: u64,
     },
-    /// A piece of a parallel upload. It never takes its name: the upload that joins the pieces is a [`Operation::Write`].
+    /// A piece of a parallel upload. It never becomes visible under its name; the upload that joins the pieces is an [`Operation::Write`].
     SendPiece {
         path: FilePath,
         length: u64,
     },
     MakeFolder(FilePath),
-    /// A file, or a folder with everything in it.
+    /// Removes a file, or a folder with everything in it.
     Remove(FilePath),
     Move {
         from: FilePath,
@@ -44,10 +44,10 @@ pub enum Operation {
         from: FilePath,
         to: FilePath,
         replaces: Replaces,
-        /// A folder is copied without its contents.
+        /// Whether a folder is copied without its contents.
         is_shallow: bool,
     },
-    /// The time or the properties of an entry.
+    /// Sets the time or the properties of an entry.
     Annotate(String),
     Lock {
         path: String,
@@ -56,7 +56,7 @@ pub enum Operation {
 }
 
 impl Operation {
-    /// The entry that the operation is about; of a move or a copy, the source.
+    /// The path that the operation applies to; for a move or copy, the source.
     pub fn path(&self) -> &str {
         match self {
             Self::Inspect(path)
@@ -91,7 +91,7 @@ impl Operation {
         !matches!(self, Self::Write { .. } | Self::SendPiece { .. } | Self::MakeFolder(_) | Self::Lock { .. })
     }
 
-    /// With checked paths, spelled as the account has them.
+    /// Validates the paths and converts them to the spelling stored in the account.
     pub(super) fn normalised(self, state: &State, account: &AccountName) -> Result<Self, Problem> {
         let parse = |path: &str| FilePath::parse(path).map_err(|error| Problem::new(&codes::BAD_PATH, error));
         let file = |path: FilePath| match path.as_str() {

@@ -1,4 +1,4 @@
-//! An operation that was authorised. While it runs, it is checked against the account's present settings.
+//! An authorised operation. While it runs, it is rechecked against the account's current settings.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,7 +15,7 @@ use crate::commit::{CommitError, Committed, Repeat, propose};
 use crate::limits::Direction;
 use crate::problem::Problem;
 
-/// How often a running transfer is checked. Polling also notices expiry, which no entry of the log announces.
+/// How often a running transfer is checked. Polling also detects expiry, which no log entry announces.
 const CHECK_PERIOD: Duration = Duration::from_millis(500);
 
 pub type BoxError = Box<dyn std::error::Error + Send + Sync>;
@@ -36,7 +36,7 @@ impl Permit {
         &self.caller.account
     }
 
-    /// With the paths as the account has them.
+    /// The operation, with its paths in the account's stored spelling.
     pub fn operation(&self) -> &Operation {
         &self.operation
     }
@@ -45,7 +45,7 @@ impl Permit {
         self.operation.path()
     }
 
-    /// The state of the decision.
+    /// The state against which the operation was authorised.
     pub fn state(&self) -> &Arc<State> {
         &self.state
     }
@@ -54,19 +54,19 @@ impl Permit {
         self.path().is_empty() || self.entry().is_ok()
     }
 
-    /// The top folder has no entry.
+    /// The entry at the operation's path. The root folder has none.
     pub fn entry(&self) -> Result<&Entry, Problem> {
         let entry = self.state.entry(self.account(), self.path());
-        entry.ok_or_else(|| Problem::new(&codes::NOT_FOUND, format!("there is no /{}", self.path())))
+        entry.ok_or_else(|| Problem::new(&codes::NOT_FOUND, format!("/{} does not exist", self.path())))
     }
 
-    /// Fails if the account has lost its access or the right since the decision, or the path leads elsewhere now.
+    /// Fails if the account has since lost its access or the required right, or if the path now resolves elsewhere.
     pub fn check(&self) -> Result<(), Problem> {
         let state = self.caller.partners.state();
         self.caller.check(&state)?;
         if let Some(path) = self.operation.paths().find(|path| !state.has_same_place(&self.state, self.account(), path))
         {
-            return Err(Problem::new(&codes::NO_RIGHT, format!("the share of /{path} has changed meanwhile")));
+            return Err(Problem::new(&codes::NO_RIGHT, format!("the share of /{path} has changed in the meantime")));
         }
         Rights { state: &state, account: self.account() }.check(&self.operation)
     }
@@ -81,7 +81,7 @@ impl Permit {
         }
     }
 
-    /// Returns when the account's bandwidth allows so many bytes. Fails if the permit is withdrawn.
+    /// Waits until the account's bandwidth limit allows `bytes` more bytes. Fails if the permit is withdrawn.
     pub async fn keep_pace(&self, way: Direction, bytes: usize) -> Result<(), Problem> {
         self.check()?;
         tokio::select! {
@@ -91,7 +91,7 @@ impl Permit {
         }
     }
 
-    /// The chunks of a transfer, within the account's bandwidth. If the permit is withdrawn, they end with that [`Problem`].
+    /// Throttles a transfer's chunks to the account's bandwidth. If the permit is withdrawn, the stream ends with that [`Problem`].
     pub fn metered<S, E>(&self, way: Direction, chunks: S) -> impl Stream<Item = Result<Bytes, BoxError>> + use<S, E>
     where
         S: Stream<Item = Result<Bytes, E>>,
@@ -108,7 +108,7 @@ impl Permit {
                 let chunk = chunks.next().await?;
                 let (partners, bytes) = (&permit.caller.partners, chunk.as_ref().map_or(0, Bytes::len));
                 partners.keep_pace(permit.account(), way, bytes).await;
-                // A fast transfer could end before the next period.
+                // A fast transfer could finish before the next periodic check.
                 let digest = settings_digest(&partners.state());
                 let is_changed = std::mem::replace(checked, digest) != digest;
                 Some(if is_changed { permit.check().map_err(BoxError::from).and(chunk) } else { chunk })
@@ -127,7 +127,7 @@ impl Permit {
         Rights { state: &self.state, account: self.account() }.limit(to, replaces)
     }
 
-    /// Proposes a command of the operation. An upload may have taken hours, so account, rights and locks are checked again.
+    /// Proposes a command for the operation. An upload may have taken hours, so the account, rights and locks are checked again.
     pub(crate) async fn propose(&self, command: Command, repeat: Repeat) -> Result<Committed, CommitError> {
         let Caller { partners, account, locks: named, .. } = &self.caller;
         let checked = self.check().and_then(|()| locks::check(&partners.state(), account, &self.operation, named));
@@ -135,14 +135,14 @@ impl Permit {
         propose(partners, command, repeat).await
     }
 
-    /// The error of a handler that uses a permit for another operation.
+    /// The error for a handler that uses a permit for a different operation.
     pub(crate) fn misused(&self, action: &str) -> Problem {
         tracing::error!(operation = ?self.operation, action, "a permit was used for another operation");
         Problem::new(&codes::INTERNAL, format!("the request was not authorised to {action}"))
     }
 }
 
-/// Changes with every setting of an account or a group.
+/// A digest that changes whenever a setting of any account or group changes.
 pub fn settings_digest(state: &State) -> u64 {
     state.accounts.digest().wrapping_add(state.partner_groups.digest())
 }

@@ -6,7 +6,7 @@ use super::operation::{Operation, folder_of};
 use crate::codes;
 use crate::problem::Problem;
 
-/// An account in one state.
+/// An account's rights in a given state.
 #[derive(Clone, Copy)]
 pub(super) struct Rights<'a> {
     pub(super) state: &'a State,
@@ -14,7 +14,7 @@ pub(super) struct Rights<'a> {
 }
 
 impl Rights<'_> {
-    /// The answer does not tell whether an entry exists in a place that the account cannot see.
+    /// The result does not reveal whether an entry exists in a place that the account cannot see.
     pub(super) fn check(self, operation: &Operation) -> Result<(), Problem> {
         let (checked, path) = (self.check_rights(operation), operation.path());
         let is_change = matches!(operation, Operation::Remove(_) | Operation::Annotate(_) | Operation::Move { .. });
@@ -23,7 +23,7 @@ impl Rights<'_> {
             !has_entry && self.sees(path) && self.state.shown_part(self.account, path).is_none()
         };
         if checked.is_err() && is_change && is_missing() {
-            return Err(Problem::new(&codes::NOT_FOUND, format!("there is no /{path}")));
+            return Err(Problem::new(&codes::NOT_FOUND, format!("/{path} does not exist")));
         }
         checked
     }
@@ -48,7 +48,7 @@ impl Rights<'_> {
             Operation::Remove(path) => self.at(Right::Delete, path.as_str()),
             Operation::Move { from, to, replaces } => {
                 self.move_from(from, to)?;
-                // A new name in the same folder needs no more than `rename`.
+                // Renaming within the same folder needs only `rename`.
                 let is_plain = stays(from, to) && !self.exists(to) && !self.has_rules_within(to);
                 if is_plain { Ok(()) } else { self.put_at(to, *replaces) }
             }
@@ -68,7 +68,7 @@ impl Rights<'_> {
         }
     }
 
-    /// An account sees an entry on which it has any right, the entries that it can list, and the folders on the way to those with rights.
+    /// An account sees entries on which it has any right, entries that it can list, and the ancestors of folders on which it has rights.
     fn sees(self, path: &str) -> bool {
         self.has(Right::List, folder_of(path)) || self.leads_to_rights(path)
     }
@@ -84,7 +84,7 @@ impl Rights<'_> {
 
     fn move_from(self, from: &FilePath, to: &FilePath) -> Result<(), Problem> {
         let (source, is_file) = (from.as_str(), self.state.file(self.account, from).is_some());
-        // Many clients upload under a temporary name. Their rename is a part of the upload.
+        // Many clients upload under a temporary name, so the rename counts as part of the upload.
         if is_file && stays(from, to) && self.state.temporary_names().contain(from.file_name()) {
             self.within(Right::Write, source).or_else(|_| self.take_away(Right::Rename, from))?;
         } else {
@@ -102,7 +102,7 @@ impl Rights<'_> {
         if replaces_folder { self.take_away(Right::Delete, to) } else { Ok(()) }
     }
 
-    /// An entry leaves its place with everything below it, which changes the folder above it, too.
+    /// Checks the right to remove an entry and everything below it from its place, which also changes the parent folder.
     fn take_away(self, right: Right, path: &FilePath) -> Result<(), Problem> {
         self.at(right, folder_of(path.as_str()))?;
         self.within(right, path.as_str())
@@ -120,7 +120,7 @@ impl Rights<'_> {
         self.state.allows(self.account, right, path)
     }
 
-    /// At the path, or somewhere below it.
+    /// Whether the account has the right at the path or anywhere below it.
     fn has_anywhere(self, right: Right, path: &str) -> bool {
         let options = self.state.options_of(self.account);
         self.has(right, path) || options.rules_within(path).any(|rule| self.has(right, &rule.folder))

@@ -1,4 +1,4 @@
-//! Each operation under each kind of rule. `tests/cluster/rules` crosses the rules with the protocols.
+//! Tests each operation under each kind of rule. `tests/cluster/rules` combines the rules with the protocols.
 
 use flotilla_model::{
     AccountName, AccountOption, AdmitMember, Authority, BlobId, Command, EncodedCommand, FilePath, FileStored,
@@ -17,7 +17,7 @@ fn path(text: &str) -> FilePath {
     FilePath::parse(text).unwrap()
 }
 
-/// The account `ann` with rules such as `in=lw`, a letter for each right, and with some files.
+/// A state with the account `ann`, some files, and rules such as `in=lw` (one letter per right).
 fn state(rules: &str) -> State {
     let rule = |rule: &str| {
         let (folder, letters) = rule.split_once('=').unwrap();
@@ -153,7 +153,7 @@ fn rights_cover_what_an_operation_reads_replaces_and_reveals() {
 }
 
 #[test]
-fn the_log_is_told_not_to_replace_more_than_the_rights_allow() {
+fn commands_replace_no_more_than_the_rights_allow() {
     for (rules, expected) in [("", Replaces::FileOrFolder), ("in=w", Replaces::File), ("in=m", Replaces::Nothing)] {
         let state = state(rules);
         assert_eq!(Rights { state: &state, account: &ann() }.limit(&path("in/x"), Replaces::FileOrFolder), expected);

@@ -1,7 +1,7 @@
-//! An upload that replaces a file or resumes, and its rows in the log.
+//! An upload that replaces a file or resumes an earlier upload, and its rows in the log.
 //!
-//! Over an older file, the first row is written before the client gets its answer. A new name needs none until the upload has taken a
-//! second or breaks off. An attempt that a newer attempt or a newer file has overtaken never gets a row again.
+//! When it replaces a file, the first row is written before the client gets a response. A new name needs no row until the upload has run
+//! for a second or is interrupted. An attempt that was superseded by a newer attempt or file never gets another row.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -17,11 +17,11 @@ use crate::problem::Problem;
 use crate::space::NewUpload;
 
 pub(super) struct Attempt {
-    /// Identifies the attempt, also through its resumptions. A later attempt has a later time.
+    /// Identifies the attempt across resumptions. A later attempt has a later time.
     pub(super) began_ms: u64,
-    /// The contents that had the name at the beginning.
+    /// The blob stored under the name when the attempt began.
     replaced: Option<BlobId>,
-    /// The newest transfer at the beginning.
+    /// The newest transfer when the attempt began.
     after: TransferId,
     /// The rows that the log has accepted. It removes them when a newer file takes the name.
     rows: Mutex<Vec<UploadId>>,
@@ -33,7 +33,7 @@ impl Attempt {
     pub(super) fn new(permit: &Permit) -> Self {
         let state = permit.state();
         let file = permit.entry().ok().and_then(|entry| entry.file());
-        // The clocks of nodes differ.
+        // Node clocks may differ.
         let after_rows = rows_of(state, permit).map(|(_, row)| row.created_ms + 1).max();
         let after_file = file.filter(|_| !state.has_attempts()).map(|file| file.arrived_ms);
         Self {
@@ -86,7 +86,7 @@ impl Attempt {
         permit
             .open_upload(NewUpload { id, length: LENGTH_UNKNOWN, sha256: None, condition, created_ms: self.began_ms })
             .await?;
-        // This node has now applied everything that came before the row.
+        // This node has now applied every entry before the row.
         if !self.is_current_by(&before, &partners.state(), name) {
             drop_rows(permit, [id]).await?;
             return Ok(false);
@@ -122,9 +122,9 @@ pub(super) async fn drop_rows(permit: &Permit, rows: impl IntoIterator<Item = Up
     Ok(())
 }
 
-/// The same for rows that do no harm until they expire.
+/// Like [`drop_rows`], but ignores failures, for rows that are harmless until they expire.
 pub(super) async fn tidy_rows(permit: &Permit, rows: Vec<UploadId>) {
     if let Err(problem) = drop_rows(permit, rows).await {
-        tracing::debug!(%problem, path = permit.path(), "rows of an upload are left to expire");
+        tracing::debug!(%problem, path = permit.path(), "leaving the rows of an upload to expire");
     }
 }

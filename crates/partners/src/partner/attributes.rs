@@ -20,7 +20,7 @@ impl Attributes {
         u32::try_from(self.modified_ms / 1000).unwrap_or(u32::MAX)
     }
 
-    /// The line of `ls -l`, which some clients show and others read.
+    /// Formats a line like `ls -l`, which some clients display and others parse.
     pub fn line(self, owner: &str, name: &str, now_ms: u64) -> String {
         const HALF_A_YEAR_MS: u64 = 182 * 86_400_000;
         let mode = if self.is_folder { "drwxr-xr-x" } else { "-rw-r--r--" };
@@ -37,7 +37,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn lines_look_like_those_of_ls() {
+    fn lines_match_the_ls_format() {
         let now_ms = 1_797_000_000_000;
         let file = Attributes::file(1234, now_ms - 60_000);
         assert_eq!(

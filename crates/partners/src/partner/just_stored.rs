@@ -1,5 +1,5 @@
-//! Files that were stored a moment ago. Clients check and date a file after its upload, and send it again if it is gone. A route may
-//! have moved it by then, so those requests are answered from here.
+//! Remembers recently stored files. After an upload, clients check the file and set its time, and resend it if it is gone. A route may
+//! already have moved it, so those requests are answered from this cache.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::net::IpAddr;
@@ -13,7 +13,7 @@ use super::{Attributes, Partner};
 
 /// Long enough for a few requests over a slow link. A client that asks later wants to know whether the file is still there.
 const LASTS: Duration = Duration::from_secs(10);
-/// Beyond this, the oldest are forgotten early.
+/// Beyond this many files, the oldest are evicted early.
 const FILES_MAX: usize = 20_000;
 
 type Key = (AccountName, String);
@@ -31,7 +31,7 @@ struct File {
     at: Instant,
     transfer: TransferId,
     attributes: Attributes,
-    /// Clients such as rclone use any connection of their pool. A connection that opens later belongs to another run.
+    /// Clients such as rclone may use any connection in their pool. A connection opened later belongs to a different run.
     address: IpAddr,
     last_connection: u64,
 }
@@ -52,7 +52,7 @@ impl Files {
 }
 
 impl Partner {
-    /// An upload of this connection has got its name, or its final name.
+    /// Records that an upload on this connection was stored, or renamed to its final name.
     pub(super) fn stored(&self, path: &FilePath, transfer: TransferId, attributes: Attributes) {
         let mut memory = self.memory.lock();
         memory.take_told(path.as_str());
@@ -66,12 +66,12 @@ impl Partner {
         self.partners.just_stored.0.lock().add((self.account.clone(), path.to_string()), file);
     }
 
-    /// The client has removed or renamed the file itself.
+    /// Forgets a file that the client itself removed or renamed.
     pub(super) fn forget_stored(&self, path: &str) {
         self.partners.just_stored.0.lock().by_name.remove(&(self.account.clone(), path.to_owned()));
     }
 
-    /// The file that a route has taken from this path, with its new time if the client sets one.
+    /// The attributes of a file that a route has moved from this path, with its new time if the client sets one.
     pub(super) fn taken(&self, state: &State, path: &str, modified_ms: Option<u64>) -> Option<Attributes> {
         let mut files = self.partners.just_stored.0.lock();
         let file = files.by_name.get_mut(&(self.account.clone(), path.to_owned()))?;
@@ -82,7 +82,7 @@ impl Partner {
         Some(file.attributes)
     }
 
-    /// The files that a route has taken from a folder, by name. rclone checks an upload over FTP by a listing.
+    /// The files that a route has moved out of a folder, by name. Over FTP, rclone verifies an upload with a listing.
     pub(super) fn taken_from(&self, state: &State, folder: &str) -> Vec<(String, Attributes)> {
         let prefix = if folder.is_empty() { String::new() } else { format!("{folder}/") };
         let files = self.partners.just_stored.0.lock();

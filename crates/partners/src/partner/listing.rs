@@ -1,4 +1,4 @@
-//! Folders that clients read.
+//! Folder listings.
 
 use std::collections::BTreeMap;
 
@@ -10,14 +10,14 @@ use crate::authority::{Operation, Permit};
 use crate::codes;
 use crate::problem::Problem;
 
-/// Entries of one answer: with the longest names, less than the 256 KiB that clients take.
+/// Entries per response. Even with the longest names this stays below the 256 KiB that clients accept.
 const ENTRIES: usize = 200;
 
-/// A folder at one moment.
+/// A snapshot of a folder.
 pub struct Listing {
     permit: Permit,
     after: Option<String>,
-    /// Uploads that broke off, and files that a route has just taken, by name. The client sees them as files: see `seen`.
+    /// Interrupted uploads and files that a route has just moved, by name. The client sees them as files; see `seen`.
     parts: BTreeMap<String, Attributes>,
     stage: Stage,
 }
@@ -31,7 +31,7 @@ enum Stage {
 }
 
 impl Partner {
-    /// Needs a majority: an old listing would deny the newest files.
+    /// Requires a quorum, because a stale listing would omit the newest files.
     pub async fn list(&self, path: &str) -> Result<Listing, Problem> {
         match self.look_in_latest(Operation::List(path.to_owned())).await? {
             (permit, Seen::Folder { .. }) => Ok(Listing::new(self, permit)),
@@ -67,7 +67,7 @@ impl Listing {
         &self.permit
     }
 
-    /// The next entries; none at the end.
+    /// The next entries; empty at the end.
     pub fn next_entries(&mut self) -> Vec<(String, Attributes)> {
         let mut found: Vec<(String, Attributes)> = Vec::new();
         if self.stage == Stage::Begin {

@@ -1,16 +1,16 @@
-//! A partner who is logged in over a protocol with sessions, SFTP or FTPS: what they find in their files, and how they change them.
+//! A partner who is logged in over a session protocol (SFTP or FTPS): their view of their files, and the changes they can make.
 //!
-//! To the account that sent it, an upload that broke off is a file that can be resumed. HTTPS shows only complete files.
+//! To the account that sent it, an interrupted upload looks like a file that can be resumed. HTTPS shows only complete files.
 //! `docs/design/appending-and-resuming.md` has the model.
 //!
 //! | file | subject |
 //! |---|---|
-//! | `names` | paths of clients, and changes of names |
+//! | `names` | client paths and namespace changes |
 //! | `seen`, `attributes` | the entry that an account finds under a path |
-//! | `listing` | folders that clients read |
+//! | `listing` | folder listings |
 //! | `start` | whether an upload replaces, resumes or appends |
 //! | `upload` | an upload from its beginning to its end |
-//! | `attempt` | the rows by which the log knows an upload that replaces or resumes |
+//! | `attempt` | the log rows for an upload that replaces or resumes |
 //! | `rescue` | uploads whose node has died |
 //! | `under_way`, `just_stored` | uploads that this node receives, and those that it has just stored |
 
@@ -49,7 +49,7 @@ use crate::limits::Presence;
 use crate::problem::Problem;
 use start::{Told, Version};
 
-/// Sizes that a connection remembers. Clients ask for one, or for a few in advance.
+/// The number of reported sizes that a connection remembers. Clients ask for one, or for a few in advance.
 const TOLD_MAX: usize = 64;
 
 pub struct Partner {
@@ -58,17 +58,17 @@ pub struct Partner {
     /// The number of the connection on this node. Later connections have higher ones.
     connection: u64,
     memory: Mutex<Memory>,
-    /// Counts among the connections that the account may have.
+    /// Counts towards the account's connection limit.
     _presence: Presence,
 }
 
-/// Earlier requests of a connection that give a later one its meaning.
+/// Earlier requests on a connection that determine the meaning of later ones.
 #[derive(Default)]
 struct Memory {
-    /// The last answers to questions for a size, by path.
+    /// The most recent sizes reported to the client, by path.
     told: VecDeque<(String, Told)>,
     last_stored: Option<FilePath>,
-    /// The last file that the client wanted to delete, and may only replace.
+    /// The last file that the client tried to delete but may only replace.
     to_replace: Option<FilePath>,
 }
 
@@ -78,8 +78,8 @@ impl Memory {
         self.told.remove(at).map(|(_, told)| told)
     }
 
-    /// The size that an upload starts from. That of a part stays until the name is stored or replaced, so that a refused resumption cannot
-    /// pass as an append when it is repeated.
+    /// The reported size that an upload starts from. The size of a part is remembered until the name is stored or replaced, so that a
+    /// refused resumption cannot pass as an append when it is repeated.
     fn told_for_upload(&mut self, path: &str) -> Option<Told> {
         let told = self.take_told(path);
         self.tell(path, told.filter(|told| matches!(told.version, Version::Part(_))));
@@ -94,7 +94,7 @@ impl Memory {
 }
 
 impl Partner {
-    /// Fails if the account has too many connections. `state` is the one in which the partner was let in.
+    /// Fails if the account has too many connections. `state` is the state against which the partner was admitted.
     pub fn enter(caller: Caller, state: &State, peer: SocketAddr) -> Result<Self, Problem> {
         Ok(Self {
             peer,

@@ -1,4 +1,4 @@
-//! Paths of clients, and changes of names.
+//! Client paths and namespace changes.
 
 use flotilla_model::{ActivityKind, FilePath, Replaces};
 
@@ -11,11 +11,11 @@ use crate::codes;
 use crate::problem::Problem;
 use crate::spelling::spelled;
 
-/// The path below the account's top folder, which is both `/` and the folder where a client begins. Dots are taken away as far as they go:
-/// nothing lies above the top.
+/// Resolves a path relative to the account's root, which is both `/` and the client's initial folder. Dot segments are resolved, and cannot
+/// go above the root.
 pub fn resolve(raw: &[u8]) -> Result<String, Problem> {
     let bad = |reason: &dyn std::fmt::Display| Problem::new(&codes::BAD_PATH, reason);
-    let text = std::str::from_utf8(raw).map_err(|_| bad(&"names are text in UTF-8: set the client to it"))?;
+    let text = std::str::from_utf8(raw).map_err(|_| bad(&"names must be UTF-8: set the client to UTF-8"))?;
     let text = text.strip_prefix('~').filter(|rest| rest.is_empty() || rest.starts_with('/')).unwrap_or(text);
     let mut names: Vec<&str> = Vec::new();
     for name in text.split('/') {
@@ -34,15 +34,15 @@ pub fn resolve(raw: &[u8]) -> Result<String, Problem> {
     Ok(path)
 }
 
-/// The same for a file that is to be written. `put x in/` must not make a file `in` if that folder is missing.
+/// Like [`resolve`], for a file to be written. `put x in/` must not create a file named `in` if that folder is missing.
 pub fn resolve_file(raw: &[u8]) -> Result<String, Problem> {
     if raw.ends_with(b"/") {
-        return Err(Problem::new(&codes::BAD_PATH, "the name of a file cannot end with a slash"));
+        return Err(Problem::new(&codes::BAD_PATH, "a file name cannot end with a slash"));
     }
     resolve(raw)
 }
 
-/// A path that is not the top folder.
+/// Parses a path that must not be the root folder.
 pub fn below_the_top(path: &str) -> Result<FilePath, Problem> {
     if path.is_empty() {
         return Err(Problem::new(&codes::TOP_FOLDER, "the top folder of an account cannot be moved or deleted"));
@@ -68,7 +68,7 @@ impl Partner {
         }
     }
 
-    /// Removes a file, and what broke off under its name: to the client both are one.
+    /// Removes a file and any interrupted upload under its name, since the client sees them as one.
     pub async fn remove_file(&self, path: &str) -> Result<(), Problem> {
         let path = below_the_top(path)?;
         let (permit, seen) = match self.look_in_latest(Operation::Remove(path.clone())).await {
@@ -87,15 +87,15 @@ impl Partner {
                     format!("/{} is still open: close it first", permit.path()),
                 ));
             }
-            // The file goes first: without its mark, a client could resume on it.
+            // Remove the file first. If its mark went first, a client could resume on top of the old file.
             _ if permit.exists() => permit.remove_file(None).await?,
             _ => permit.record(ActivityKind::Delete, None),
         }
         self.end_attempts(&permit).await
     }
 
-    /// Two removals need only `write`: that of an unfinished upload, and the one with which WinSCP and others make way for a file that they
-    /// have sent under a temporary name. The old file then stays until the rename replaces it.
+    /// Handles the two removals that need only `write`: removing an unfinished upload, and the removal by which WinSCP and others make way
+    /// for a file sent under a temporary name. In the second case the old file stays until the rename replaces it.
     async fn remove_by_writing(&self, path: FilePath, refusal: Problem) -> Result<(), Problem> {
         let Ok(permit) = self.authorise(self.partners.state(), Operation::Write { path, length: 0 }) else {
             return Err(refusal);
@@ -125,7 +125,7 @@ impl Partner {
         drop_rows(permit, row_ids(permit.state(), permit)).await
     }
 
-    /// Forgets what this connection was told about a name that it changes itself.
+    /// Forgets the sizes reported for a name that this connection itself changes.
     fn forget(&self, path: &str) {
         self.memory.lock().take_told(path);
         self.forget_stored(path);
@@ -139,7 +139,7 @@ impl Partner {
         let was_not_removed =
             to_replace.is_some_and(|kept| kept.as_str() == spelled(&state, &self.account, to.as_str()));
         let replaces = match state.folder(&self.account, &spelled(&state, &self.account, from.as_str())) {
-            // A folder never takes the place of a file.
+            // A folder never replaces a file.
             Some(_) => Replaces::Nothing,
             None if is_upload && was_not_removed => Replaces::File,
             None => replaces,
@@ -162,7 +162,7 @@ impl Partner {
         if let (Seen::File(file), true) = (&seen, is_upload) {
             self.stored(to, file.transfer, Attributes::file(file.length, file.modified_ms()));
         }
-        // Once the upgrade is finished, the log has done this.
+        // Once the upgrade is finished, the log does this itself.
         let state = self.partners.state();
         let rows = state.attempt_rows(&self.account).filter(|(_, row)| row.path == *to && !state.has_attempts());
         drop_rows(&permit, rows.map(|(id, _)| id).collect::<Vec<_>>()).await
