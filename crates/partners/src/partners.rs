@@ -1,4 +1,4 @@
-//! Parts that the protocols of one node share.
+//! State shared by all protocols on a node.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -28,23 +28,23 @@ pub use flotilla_clock::now_ms;
 /// Longer files are cheaper to stream to their holders: the log sends carried bytes to all nodes, and the holders write them twice.
 const CARRIED_MAX_BYTES: usize = 16 << 10;
 
-/// Longer a "not found" does not wait for a cluster without a primary; an election takes less.
+/// The longest time that a "not found" waits for a cluster without a primary. An election takes less.
 const LATEST_TIMEOUT: Duration = Duration::from_secs(2);
 const LATEST_PAUSE: Duration = Duration::from_millis(100);
 
-/// Where partners are served instead, while this node only stands by (`Cluster.mode` is passive and another node is the primary); an empty text if
-/// that is not known at the moment.
+/// Returns where partners are served instead while this node is on standby (`Cluster.mode` is passive and another node is the primary). The
+/// string is empty if that is currently unknown.
 pub type Standby = Arc<dyn Fn() -> Option<String> + Send + Sync>;
 
 #[derive(Clone, Debug)]
 pub struct PartnersConfig {
-    /// How long the outcome of a change is sought, through fail-overs, before the client hears that it is unknown.
+    /// How long a change is retried across fail-overs before the client is told that its outcome is unknown.
     pub commit_timeout: Duration,
-    /// Wrong passwords in a row that one account may have from one address.
+    /// The number of consecutive wrong passwords allowed per account and address.
     pub attempts_max: u32,
-    /// After this time one more is allowed.
+    /// The time after which one more attempt is allowed.
     pub attempts_recover: Duration,
-    /// Longest file that travels within the log.
+    /// The largest file whose contents are carried in the log.
     pub carried_max_bytes: usize,
 }
 
@@ -59,24 +59,24 @@ impl Default for PartnersConfig {
     }
 }
 
-/// The parts of a node on which the protocols are built.
+/// The node's components that the protocols depend on.
 #[derive(Clone)]
 pub struct Services {
-    /// The node that this process is.
+    /// This node's id.
     pub node: NodeId,
     pub log: Arc<dyn ReplicatedLog>,
     pub standby: Standby,
     pub files: Files,
-    /// One per process: its bounds and its cache are shared.
+    /// There is one per process, so that its limits and cache are shared.
     pub passwords: Passwords,
-    /// People whose passwords the company's own directory knows. `None` in tests.
+    /// The company directories that check users' passwords. `None` in tests.
     pub directories: Option<Arc<Directories>>,
-    /// Seal cookies, host keys and second factors.
+    /// The secrets that seal cookies, host keys and second factors.
     pub secrets: SecretHandle,
     pub tracer: Tracer,
 }
 
-/// One for all protocols of a node, so that their limits count together.
+/// Shared by all protocols on a node, so that limits apply across them.
 pub struct Partners {
     pub config: PartnersConfig,
     pub node: NodeId,
@@ -97,7 +97,7 @@ pub struct Partners {
 }
 
 impl Partners {
-    /// To be called on a tokio runtime.
+    /// Must be called on a tokio runtime.
     pub fn new(config: PartnersConfig, services: Services, counters: Arc<Counters>) -> Arc<Self> {
         let Services { node, log, standby, files, passwords, directories, secrets, tracer } = services;
         let activity = Recorder::new(Arc::clone(&log));
@@ -128,17 +128,17 @@ impl Partners {
         self.log.view().state
     }
 
-    /// A state with all that was acknowledged so far, if the cluster can tell it soon.
+    /// A state that includes everything acknowledged so far, if the cluster can confirm one in time.
     pub async fn latest(&self) -> Option<Arc<State>> {
         timeout(LATEST_TIMEOUT, self.log.latest()).await.ok()?.ok().map(|view| view.state)
     }
 
-    /// The same, for those who would say without it that something is not there: a node that is cut off cannot know.
+    /// Like `latest`, but fails on timeout. Use this before reporting something as missing, which a partitioned node cannot know.
     pub async fn latest_or_refuse(&self) -> Result<Arc<State>, Problem> {
         self.latest().await.ok_or_else(cannot_know)
     }
 
-    /// The same for clients that cannot be told to come back in a moment. It waits through an election, as a commit does.
+    /// Like `latest_or_refuse`, for clients that cannot be told to retry. Waits through an election, as a commit does.
     pub(crate) async fn latest_in_time(&self) -> Result<Arc<State>, Problem> {
         let asking = async {
             loop {
@@ -151,7 +151,7 @@ impl Partners {
         timeout(self.config.commit_timeout, asking).await.map_err(|_| cannot_know())
     }
 
-    /// While this node is on standby, partners are refused with the address that serves them.
+    /// Refuses partners while this node is on standby, and tells them which address serves them.
     pub fn refuse_on_standby(&self) -> Result<(), Problem> {
         let detail = match (self.standby)() {
             None => return Ok(()),
@@ -167,13 +167,13 @@ impl Partners {
     }
 }
 
-/// The answer of a node that has no majority, in place of one that may be out of date.
+/// The error that a node without a quorum returns instead of a possibly stale result.
 pub(crate) fn cannot_know() -> Problem {
-    let detail = "this node may not have the latest changes, and cannot reach the others: try again";
+    let detail = "this node may not have the latest changes, and cannot reach the other nodes: try again";
     Problem::new(&codes::NO_QUORUM, detail).retry_after_s(RETRY_AFTER_S)
 }
 
-/// The number of a new upload or content: those that were drawn later are higher.
+/// Generates an id for a new upload or blob. Later ids are higher.
 pub fn new_id() -> u128 {
     ulid::Ulid::from_datetime(flotilla_clock::now()).0
 }

@@ -1,4 +1,4 @@
-//! The listening side of SFTP and FTPS: limits for connections, load balancers, and the ordered stop.
+//! The listening side of SFTP and FTPS: connection limits, load balancers and graceful shutdown.
 
 use std::io;
 use std::net::SocketAddr;
@@ -17,22 +17,22 @@ use tokio_util::task::TaskTracker;
 
 use crate::{OwnedGauge, Partners, add};
 
-/// Time from the connection to the login: people type passwords.
+/// The time allowed between connecting and logging in, long enough to type a password.
 pub const LOGIN_TIMEOUT: Duration = Duration::from_secs(60);
-/// Time for last words to a client, and to the log.
+/// The time limit for final messages to a client and to the log.
 pub const FAREWELL_TIMEOUT: Duration = Duration::from_secs(1);
-/// Connections that the kernel holds ready.
+/// The length of the kernel's accept queue.
 const BACKLOG: i32 = 1024;
-/// Connections before their login, from all addresses together.
+/// The maximum number of unauthenticated connections, across all addresses.
 const WAITING_MAX: usize = 512;
-/// Time to store the received bytes after the budget of a stop is spent.
+/// The time allowed for storing received bytes once the grace period is over.
 const CUT_TIMEOUT: Duration = Duration::from_secs(5);
-/// Pause while the system has no room for a new connection.
+/// The pause while the system lacks the resources for a new connection.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
 #[derive(Clone, Debug)]
 pub struct PortConfig {
-    /// Connections beyond this are closed as they come.
+    /// Connections beyond this limit are closed immediately.
     pub connections_max: usize,
     /// Load balancers whose connections begin with the PROXY protocol.
     pub proxy_protocol: Vec<IpNet>,
@@ -43,7 +43,7 @@ pub struct PortConfig {
 pub struct ConnectionCounters {
     pub open: AtomicU64,
     pub accepted: AtomicU64,
-    /// Closed immediately because there were too many.
+    /// Connections closed immediately because the limit was reached.
     pub refused: AtomicU64,
 }
 
@@ -66,9 +66,9 @@ pub fn listen(address: SocketAddr) -> Result<TcpListener, ListenError> {
 pub struct Port {
     /// Transfers, which may outlive their connections.
     pub tasks: TaskTracker,
-    /// The server stops: sessions end with their last transfer.
+    /// Cancelled when the server starts to stop. Sessions then end after their last transfer.
     pub draining: CancellationToken,
-    /// The time is up: all sessions end.
+    /// Cancelled when the grace period is over. All sessions then end.
     pub cut: CancellationToken,
     connections: TaskTracker,
     room: WaitingRoom,
@@ -83,7 +83,7 @@ impl Port {
         Self { tasks, draining, cut, connections, room: WaitingRoom::default(), config: Arc::new(config), counters }
     }
 
-    /// Runs `serve` for each connection as a task of its own, so that a panic costs no other one. The stop closes the listener.
+    /// Runs `serve` in a separate task for each connection, so that a panic affects no other connection. Stopping closes the listener.
     pub fn serve<S, F>(&self, name: &'static str, listener: TcpListener, serve: S)
     where
         S: Fn(TcpStream, SocketAddr) -> F + Clone + Send + Sync + 'static,
@@ -120,29 +120,30 @@ impl Port {
         }
     }
 
-    /// The client of a connection. `None`: the peer is a load balancer that did not name it.
+    /// The client's address. Returns `None` if the peer is a load balancer that did not send it.
     pub async fn client(&self, stream: &mut (impl AsyncRead + Unpin), peer: SocketAddr) -> Option<SocketAddr> {
         if !self.config.proxy_protocol.iter().any(|network| network.contains(&peer.ip())) {
             return Some(peer);
         }
         let Ok(Ok(client)) = timeout(LOGIN_TIMEOUT, flotilla_tcp::proxied_client(stream)).await else {
-            tracing::debug!(%peer, "a load balancer did not name its client");
+            tracing::debug!(%peer, "a load balancer did not send its client's address");
             return None;
         };
         Some(client.unwrap_or(peer))
     }
 
-    /// A place among the connections that wait for their login, if one is free.
+    /// Reserves a slot for an unauthenticated connection, if one is free.
     pub fn admit(&self, client: SocketAddr) -> Option<Place> {
         let place = self.room.enter(client.ip(), WAITING_MAX, WAITING_BY_ADDRESS_MAX);
         if place.is_none() {
             add(&self.counters.refused, 1);
-            tracing::debug!(%client, "too many connections wait for their login");
+            tracing::debug!(%client, "too many unauthenticated connections");
         }
         place
     }
 
-    /// Takes nothing new from now on, lets transfers end within `graceful`, and stores what came of the rest. Says whether all could end.
+    /// Stops accepting work, gives transfers `graceful` to finish, and stores the bytes received by the rest. Returns whether all of them
+    /// finished.
     pub async fn stop(&self, graceful: Duration, partners: &Partners) -> bool {
         self.draining.cancel();
         self.connections.close();

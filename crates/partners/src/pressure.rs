@@ -1,4 +1,4 @@
-//! Back-pressure of the event queue: clients that fill it are first slowed, then refused, so that it is seldom full.
+//! Backpressure from the event queue. Clients that fill it are first slowed down and then refused, so that it is rarely full.
 
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ use crate::partners::Partners;
 use crate::problem::Problem;
 use crate::refusals::RETRY_AFTER_S;
 
-/// The longest delay, just before the queue is full. Clients wait for an answer longer than this.
+/// The longest delay, applied just before the queue is full. Client timeouts are longer than this.
 pub const DELAY_MAX: Duration = Duration::from_secs(1);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -36,7 +36,7 @@ impl Pressure {
         }
     }
 
-    /// For an upload: only those that start an event fill the queue.
+    /// The pressure on an upload. Only uploads that start an event fill the queue.
     fn of_upload(state: &State, account: &AccountName) -> Self {
         let is_held = state.scanner_of(account).is_some();
         if is_held || state.file_routes(account).next().is_some() { Self::of(state) } else { Self::None }
@@ -44,7 +44,7 @@ impl Pressure {
 }
 
 pub fn full() -> Problem {
-    let problem = Problem::new(&codes::QUEUE_FULL, "the event queue holds as many events, or as much data, as it may");
+    let problem = Problem::new(&codes::QUEUE_FULL, "the event queue has reached its limit on events or data");
     problem.retry_after_s(RETRY_AFTER_S)
 }
 
@@ -53,7 +53,7 @@ pub fn check_upload(state: &State, account: &AccountName) -> Result<(), Problem>
     if Pressure::of_upload(state, account) == Pressure::Full { Err(full()) } else { Ok(()) }
 }
 
-/// Lets an upload wait before its body is read.
+/// Delays an upload before its body is read.
 pub async fn slow_upload(partners: &Partners, account: &AccountName) {
     let pressure = Pressure::of_upload(&partners.state(), account);
     if let Pressure::Slow(delay) = pressure {

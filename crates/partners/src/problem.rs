@@ -1,4 +1,4 @@
-//! An error on its way to the partner: what is wrong, and what to do about it. HTTP shows it as a document (RFC 9457), SFTP as a line.
+//! An error for a partner: what is wrong, and what to do about it. HTTP sends it as a document (RFC 9457), SFTP as a line of text.
 
 use std::fmt;
 
@@ -38,19 +38,19 @@ impl Problem {
         self
     }
 
-    /// Without a header that it would have.
+    /// Removes a header from the response.
     pub fn without(mut self, name: HeaderName) -> Self {
         self.headers.retain(|(other, _)| *other != name);
         self
     }
 
-    /// "Not processed, safe to retry": says after how many seconds.
+    /// Marks the request as not processed and safe to retry after `seconds`.
     pub fn retry_after_s(mut self, seconds: u64) -> Self {
         self.retry_after_s = Some(seconds);
         self
     }
 
-    /// May be tried again sooner than others, if it may be tried again at all.
+    /// Caps the retry delay at `seconds`, if the request may be retried at all.
     pub fn retried_within(mut self, seconds: u64) -> Self {
         self.retry_after_s = self.retry_after_s.map(|others| others.min(seconds));
         self
@@ -60,17 +60,17 @@ impl Problem {
         self.code
     }
 
-    /// The detail of this case.
+    /// The description of this specific occurrence.
     pub fn detail(&self) -> &str {
         &self.detail
     }
 
-    /// The headers that its answer has besides, without `Retry-After`.
+    /// The extra response headers, excluding `Retry-After`.
     pub fn own_headers(&self) -> &[(HeaderName, HeaderValue)] {
         &self.headers
     }
 
-    /// The headers that its answer has besides.
+    /// The extra response headers.
     pub fn headers(&self) -> impl Iterator<Item = (HeaderName, HeaderValue)> + '_ {
         let retry = self.retry_after_s.map(|seconds| (header::RETRY_AFTER, HeaderValue::from(seconds)));
         self.headers.iter().cloned().chain(retry)

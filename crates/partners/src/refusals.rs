@@ -1,4 +1,4 @@
-//! Refusals of the layers below, as problems of this protocol.
+//! Converts errors from lower layers into problems for partners.
 
 use flotilla_files::{ReadError, StoreError, StreamError, UploadError};
 use flotilla_model::Rejection;
@@ -7,13 +7,13 @@ use http::header::HeaderName;
 use crate::codes::{self, Code};
 use crate::problem::Problem;
 
-/// The header by which tus says how much of an upload has come.
+/// The tus header that reports how much of an upload has been received.
 pub const UPLOAD_OFFSET: &str = "upload-offset";
 
-/// How the bytes of a client break off.
+/// The ways in which a client's body can fail.
 #[derive(Debug, thiserror::Error)]
 pub enum BodyError {
-    #[error("less than {progress_bytes} bytes came in {timeout_s} s")]
+    #[error("fewer than {progress_bytes} bytes arrived in {timeout_s} s")]
     Stalled { progress_bytes: u64, timeout_s: u64 },
     #[error("the body ended after {received} bytes, before its announced end")]
     CutOff { received: u64 },
@@ -21,7 +21,7 @@ pub enum BodyError {
     WrongSha1,
 }
 
-/// Seconds after which a shed request may be tried again. Uploads last seconds; less would only be knocking.
+/// Seconds after which a shed request may be retried. Uploads take seconds, so an earlier retry would be pointless.
 pub const RETRY_AFTER_S: u64 = 2;
 
 impl From<Rejection> for Problem {
@@ -66,7 +66,7 @@ impl From<Rejection> for Problem {
             _ => &codes::INTERNAL,
         };
         if *code == codes::INTERNAL {
-            tracing::error!(%rejection, "a command of the gateway was refused for an unexpected reason");
+            tracing::error!(%rejection, "a gateway command was refused for an unexpected reason");
         }
         let problem = Self::new(code, &rejection).retryable();
         match rejection {
@@ -81,7 +81,7 @@ impl From<Rejection> for Problem {
 /// The data of an event cannot be read from this node's disk.
 impl From<std::io::Error> for Problem {
     fn from(error: std::io::Error) -> Self {
-        Self::new(&codes::INTERNAL, format!("the data of the event cannot be read: {error}; use another node"))
+        Self::new(&codes::INTERNAL, format!("cannot read the event's data: {error}; use another node"))
     }
 }
 
@@ -97,13 +97,13 @@ impl From<UploadError> for Problem {
             UploadError::TooLarge { .. } => &codes::TOO_LARGE,
             UploadError::WrongLength { .. } => &codes::BODY_CUT_OFF,
             UploadError::WrongChecksum { actual } => {
-                let detail = format!("{} bytes with the SHA-256 {} came", actual.length, actual.sha256);
+                let detail = format!("received {} bytes with the SHA-256 {}", actual.length, actual.sha256);
                 return Self::new(&codes::DIGEST_MISMATCH, detail);
             }
             UploadError::Source(source) => match source.downcast_ref::<BodyError>() {
                 Some(error @ BodyError::Stalled { .. }) => return Self::new(&codes::BODY_STALLED, error),
                 Some(error @ BodyError::WrongSha1) => return Self::new(&codes::DIGEST_MISMATCH, error),
-                // The parts of an upload, of which none of their holders can be reached.
+                // No node that holds the upload's parts can be reached.
                 None if source.is::<StreamError>() => return Self::new(&codes::NO_HOLDER, source).retryable(),
                 _ => return Self::new(&codes::BODY_CUT_OFF, source),
             },
@@ -129,7 +129,7 @@ impl Problem {
         Self::new(&codes::STORAGE_FAILED, error).retryable()
     }
 
-    /// Adds `Retry-After` to what passes by itself.
+    /// Adds `Retry-After` to temporary problems.
     pub fn retryable(self) -> Self {
         if self.code().status.as_u16() == 503 { self.retry_after_s(RETRY_AFTER_S) } else { self }
     }

@@ -1,4 +1,4 @@
-//! One-time codes of partners, for every protocol that asks for them.
+//! Partners' one-time codes, for every protocol that asks for them.
 
 use flotilla_credentials::{Authenticator, CODE_SECRET_BYTES, authenticator, code_step, random_bytes};
 use flotilla_model::{
@@ -19,13 +19,13 @@ fn secret_of(partners: &Partners, account: &AccountName, factor: &PartnerFactor)
     let context = partner_factor_context(account);
     let secret = keys.iter().find_map(|key| key.open(&context, &factor.secret.0).ok());
     if secret.is_none() {
-        tracing::error!(%account, "the second factor cannot be opened: remove it and set it up again");
+        tracing::error!(%account, "cannot decrypt the second factor: remove it and set it up again");
     }
     secret.map(|secret| Zeroizing::new(secret.to_vec()))
 }
 
-/// Whether the code is right, and was not used before. The first right one confirms the factor. Wrong codes are limited together with wrong
-/// passwords, and every refusal is recorded.
+/// Whether the code is correct and unused. The first correct code confirms the factor. Wrong codes share a limit with wrong passwords, and
+/// every refusal is recorded.
 pub async fn check_code(
     partners: &Partners,
     (account, client): (&AccountName, Client),
@@ -81,7 +81,7 @@ pub async fn enrol(
             let change = SshAccessChange::EnrolFactor { secret: Sealed(sealed) };
             let change = Command::ChangeSshAccess { account: account.clone(), change, now_ms: now_ms() };
             let command = Command::Attributed {
-                // Administrators have names of their own: this is none of theirs.
+                // The prefix keeps this name distinct from any administrator's.
                 origin: Origin { who: format!("partner {account}"), remote: client.address.to_string() },
                 credential: "password".to_owned(),
                 command: EncodedCommand::new(&change),
@@ -92,5 +92,5 @@ pub async fn enrol(
         }
     };
     let shown = authenticator(&secret, account.as_str(), &state.cluster().name);
-    shown.ok_or_else(|| internal(&"no URI can be made of the secret"))
+    shown.ok_or_else(|| internal(&"cannot build a URI from the secret"))
 }

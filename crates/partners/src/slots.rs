@@ -1,4 +1,4 @@
-//! How many uploads or streams there are: a bound for each node, and for each account, so that none takes all.
+//! Limits the number of uploads or streams per node and per account, so that no account can take them all.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -31,7 +31,7 @@ pub struct Slot {
 }
 
 impl Slots {
-    /// `None` when `limit` are there, or the account has half of them.
+    /// Returns `None` if `limit` slots are in use, or if the account holds half of them.
     pub fn enter(&self, account: &AccountName, limit: usize) -> Option<Slot> {
         let mut counts = self.0.counts.lock();
         if !counts.has_room(account, limit) {
@@ -43,7 +43,7 @@ impl Slots {
         Some(Slot { slots: self.clone(), account: account.clone() })
     }
 
-    /// The same, after others have left if need be, but not later than after `patience`.
+    /// Like `enter`, but waits up to `patience` for a slot to become free.
     pub async fn enter_within(&self, account: &AccountName, limit: usize, patience: Duration) -> Option<Slot> {
         let entering = async {
             loop {
@@ -57,7 +57,7 @@ impl Slots {
         timeout(patience, entering).await.ok()
     }
 
-    /// Whether there is a place for one more.
+    /// Whether a slot is available.
     pub fn has_room(&self, account: &AccountName, limit: usize) -> bool {
         self.0.counts.lock().has_room(account, limit)
     }
@@ -90,7 +90,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_account_has_half_of_the_places_at_most() {
+    fn an_account_gets_at_most_half_of_the_slots() {
         let slots = Slots::default();
         let [ann, bob, eve] = ["ann", "bob", "eve"].map(|name| AccountName::parse(name).unwrap());
         let first = slots.enter(&ann, 3).unwrap();

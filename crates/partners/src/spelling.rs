@@ -1,12 +1,12 @@
-//! Which spellings of a name are the same: those that Unicode calls canonically equivalent. An "ä" is one character on Windows and Linux, and two
-//! (a letter and its dots) in names that a Mac sends.
+//! Treats canonically equivalent Unicode spellings of a name as the same name. An "ä" is one character on Windows and Linux, but two (a
+//! letter and its dots) in names that a Mac sends.
 //!
-//! New names are stored in the short form (NFC). What is there already is found however it was spelled.
+//! New names are stored in composed form (NFC). Existing names are found however they were spelled.
 
 use flotilla_model::{AccountName, FilePath, State};
 use icu_normalizer::{ComposingNormalizerBorrowed, DecomposingNormalizerBorrowed};
 
-/// The path as the account has it, or as it is to be called.
+/// The path in its stored spelling, or in the spelling under which it will be stored.
 pub fn spelled(state: &State, account: &AccountName, path: &str) -> String {
     let mut found = String::with_capacity(path.len());
     if path.is_ascii() {
@@ -24,6 +24,6 @@ pub fn spelled(state: &State, account: &AccountName, path: &str) -> String {
         let name = known.unwrap_or(&short);
         found.push_str(name);
     }
-    // A few characters are longer in NFC. A path at a limit then stays as the client has spelled it.
+    // A few characters are longer in NFC. If that exceeds a limit, the path keeps the client's spelling.
     if FilePath::parse(&found).is_ok() { found } else { path.to_owned() }
 }

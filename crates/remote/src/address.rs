@@ -125,7 +125,7 @@ pub fn check_site(urls: &[String], settings: &SiteSettings) -> Result<(), (&'sta
     for (field, value) in [("encryption", &settings.encryption), ("kms_key", &settings.kms_key)] {
         require(value.is_none() || urls.iter().all(is_bucket), field, "only s3:// sites have this setting")?;
     }
-    require(settings.max_connections != Some(0), "max_connections", "allow at least one connection")?;
+    require(settings.max_connections != Some(0), "max_connections", "at least one connection must be allowed")?;
     require(settings.max_rate.iter().all(|rate| rate.bytes() > 0), "max_rate", "the rate must be above zero")?;
-    require(settings.timeout.iter().all(|span| span.milliseconds() > 0), "timeout", "the time must be above zero")
+    require(settings.timeout.iter().all(|span| span.milliseconds() > 0), "timeout", "the timeout must be above zero")
 }

@@ -1,4 +1,4 @@
-//! Comparing a file at a site with the one that was sent, as far as the server and the settings allow.
+//! Compares a file at a site with the one that was sent, as far as the server and the settings allow.
 
 use futures::TryStreamExt;
 use ring::digest::{Context, SHA256};
@@ -7,14 +7,14 @@ use crate::error::{Result, SiteError};
 use crate::session::Sight;
 use crate::{Delivery, RemoteFile, Session, Source};
 
-/// What a comparison has shown about a file that may be the right one.
+/// How much a successful comparison was able to verify.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Proof {
     Checksum,
     Size,
     /// The name exists.
     Name,
-    /// The server answers no question about the file.
+    /// The server provides no information about the file.
     Nothing,
 }
 
@@ -65,7 +65,7 @@ impl Session {
         let (mut hash, mut length) = (Context::new(&SHA256), 0);
         while length <= delivery.length
             && let Some(piece) = pieces.try_next().await.or_else(|error| match error {
-                // The checksum shows whether a change of size or time means anything.
+                // The checksum shows whether a changed size or time reflects a real change.
                 SiteError::Changed(_) if length == delivery.length => Ok(None),
                 error => Err(error),
             })?

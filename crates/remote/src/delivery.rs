@@ -1,4 +1,4 @@
-//! Staging, committing, and finding out what happened.
+//! Stages and commits deliveries, and determines unknown outcomes.
 
 use crate::comparison::Proof;
 use crate::download::Retries;
@@ -10,18 +10,18 @@ use crate::s3::MultipartUpload;
 use crate::session::{Sight, make_folders};
 use crate::{Session, Source};
 
-/// A file that is to appear on a site.
+/// A file to deliver to a site.
 #[derive(Debug, Clone)]
 pub struct Delivery {
     pub path: String,
-    /// The same for each try; names the temporary file.
+    /// The same for every attempt. Determines the name of the temporary file.
     pub id: String,
     pub length: u64,
     pub sha256: [u8; 32],
     pub replaces: bool,
 }
 
-/// A delivery that lacks only its visible act.
+/// A delivery that only needs to be made visible.
 #[derive(Debug)]
 pub struct Staged {
     delivery: Delivery,
@@ -30,18 +30,18 @@ pub struct Staged {
     proof: Proof,
 }
 
-/// The outcome of a commit whose answer was lost.
+/// The outcome of a commit whose response was lost.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Finding {
     Delivered,
-    /// The temporary file is still there, or only another commit can show that it is not. Continue with [`Session::stage_again`].
+    /// The temporary file still exists, or only another commit can show that it does not. Continue with [`Session::stage_again`].
     NotDelivered,
-    /// The partner may have taken the file away.
+    /// The partner may have collected the file.
     Unknown,
 }
 
 impl Session {
-    /// Does all that the partner cannot see, resuming an earlier try where possible. After `Vanished` the outcome is unknown.
+    /// Does everything that the partner cannot see, resuming an earlier attempt where possible. After `Vanished` the outcome is unknown.
     pub async fn stage(&self, delivery: &Delivery, source: &dyn Source) -> Result<Staged> {
         check_path(&delivery.path)?;
         self.check_free(delivery).await?;
@@ -59,7 +59,8 @@ impl Session {
         Ok(staged)
     }
 
-    /// Prepares another commit while the first is in doubt. The temporary file is never written again: the first renaming may still end.
+    /// Prepares another commit while the outcome of the first is unknown. The temporary file is never rewritten, because the first rename
+    /// may still complete.
     pub async fn stage_again(&self, delivery: &Delivery, source: &dyn Source) -> Result<Staged> {
         match self.link().await? {
             SiteLink::Tree(tree) if !self.site.config.settings.skip_temporary_name => {
@@ -74,7 +75,7 @@ impl Session {
     /// Makes the file visible, and returns how it was verified.
     pub async fn commit(&self, staged: Staged, source: &dyn Source) -> Result<String, CommitError> {
         let (delivery, settings) = (&staged.delivery, &self.site.config.settings);
-        // Some servers replace a file although the request forbids it.
+        // Some servers replace a file even though the request forbids it.
         self.check_free(delivery).await.map_err(CommitError::NotDone)?;
         let link = self.link().await.map_err(CommitError::NotDone)?;
         match &link {
@@ -97,7 +98,7 @@ impl Session {
         }
     }
 
-    /// Finds the outcome after a crash or a lost answer between a successful `stage` and the end of `commit`.
+    /// Determines the outcome after a crash or a lost response between a successful `stage` and the end of `commit`.
     pub async fn find_out(&self, delivery: &Delivery) -> Result<Finding> {
         check_path(&delivery.path)?;
         let link = self.link().await?;
@@ -111,7 +112,8 @@ impl Session {
         let is_delivered = match &link {
             SiteLink::Bucket(bucket) if bucket.can_complete(delivery).await? => return Ok(Finding::NotDelivered),
             SiteLink::Bucket(bucket) => bucket.holds(delivery).await? && proof().await? != Proof::Nothing,
-            // The size alone cannot tell a file from the one that it was to replace, nor a name from a part of the file.
+            // The size alone cannot distinguish the file from the one it was to replace, and the name alone cannot rule out a partial
+            // file.
             SiteLink::Tree(_) if self.site.config.settings.skip_temporary_name => match proof().await? {
                 Proof::Checksum => true,
                 Proof::Size => !delivery.replaces,
@@ -122,7 +124,7 @@ impl Session {
                 match self.look(&path).await? {
                     Sight::Absent => proof().await? != Proof::Nothing,
                     Sight::File(_) if !delivery.replaces && proof().await? != Proof::Nothing => {
-                        // Both names stay if a server that renames by link and unlink stopped halfway.
+                        // Both names remain if a server that renames by link and unlink stopped halfway.
                         matches!(self.look(&path).await?, Sight::Absent)
                     }
                     Sight::File(_) | Sight::Hidden => return Ok(Finding::NotDelivered),
@@ -139,7 +141,7 @@ impl Session {
         is_harmless && !settings.skip_checksum
     }
 
-    /// Where the server does not tell, the request that creates the name guards it.
+    /// If the server does not report whether the name exists, the request that creates it must guard against that.
     async fn check_free(&self, delivery: &Delivery) -> Result<()> {
         if !delivery.replaces && matches!(self.look(&delivery.path).await?, Sight::File(_)) {
             return Err(SiteError::Exists(delivery.path.clone()));
@@ -154,7 +156,7 @@ impl Session {
             CommitError::NotDone(error) => error,
             unknown @ CommitError::Unknown(_) => return Err(unknown),
         };
-        // A general failure is also the answer for a file that the partner has taken.
+        // Servers also report a generic failure for a file that the partner has collected.
         Err(match self.look(&path).await {
             Ok(Sight::File(_)) => CommitError::NotDone(error),
             Ok(Sight::Absent) => CommitError::Unknown(SiteError::Missing(path)),
@@ -165,7 +167,7 @@ impl Session {
 
     async fn write_temporary(&self, tree: &dyn FileTree, delivery: &Delivery, source: &dyn Source) -> Result<Proof> {
         let path = temporary(delivery, tree.temporary_suffix());
-        // Only the checksum can show that an earlier try left the right bytes.
+        // Only the checksum can show that an earlier attempt left the right bytes.
         if !self.site.config.settings.skip_checksum
             && let Sight::File(left) = self.look(&path).await?
         {
@@ -198,7 +200,7 @@ impl Session {
         let is_gone = match &compared {
             Err(SiteError::Missing(_)) => true,
             Err(error) if error.concerns_site() => false,
-            // Reading may have used the file up.
+            // Reading may have consumed the file.
             _ if reads || compared.is_err() => match self.look_patiently(path).await? {
                 Sight::Absent => true,
                 Sight::Hidden => matches!(compared, Err(SiteError::Failed(_) | SiteError::NotOpened(_))),
@@ -209,7 +211,7 @@ impl Session {
         if is_gone { Err(SiteError::Vanished(path.into())) } else { compared }
     }
 
-    /// Repeats the question after a failure: a later attempt could not tell a collected file from one that was never written.
+    /// Retries the lookup after a failure, because a later attempt could not distinguish a collected file from one that was never written.
     async fn look_patiently(&self, path: &str) -> Result<Sight> {
         let mut retries = Retries::at(0);
         loop {
@@ -243,7 +245,7 @@ impl Session {
 
 fn of_atomic_act(error: SiteError) -> CommitError {
     match error {
-        // A missing temporary file may have been renamed by another try, or collected by the partner.
+        // A missing temporary file may have been renamed by another attempt, or collected by the partner.
         SiteError::Interrupted(_) | SiteError::Missing(_) => CommitError::Unknown(error),
         _ => CommitError::NotDone(error),
     }

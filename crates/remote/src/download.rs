@@ -1,4 +1,4 @@
-//! Reading a range of a file whose size is certain, such as an object that Flotilla has stored. It resumes and notices changes.
+//! Reads a range of a file whose size is known, such as an object that Flotilla stored. Resumes after failures and detects changes.
 
 use std::io;
 use std::ops::Range;
@@ -14,9 +14,9 @@ use crate::names::check_path;
 use crate::protocol::SiteLink;
 use crate::{Chunks, RemoteFile, Session};
 
-/// Most new tries in a row.
+/// The maximum number of consecutive retries.
 const RETRIES_MAX: u32 = 3;
-/// Progress after which failures no longer count as being in a row.
+/// The amount of progress that resets the count of consecutive failures.
 const RECOVERY_BYTES: u64 = 1024 * 1024;
 const RETRY_PAUSE: Duration = Duration::from_millis(250);
 
@@ -31,7 +31,7 @@ impl Retries {
         Self { failures: 0, failed_at: offset }
     }
 
-    /// Returns the error unless another try is due.
+    /// Pauses before a retry, or returns the error if no retry is due.
     pub(crate) async fn pause_or_give_up(&mut self, error: SiteError, offset: u64) -> Result<()> {
         if offset - self.failed_at >= RECOVERY_BYTES {
             self.failures = 0;
@@ -52,7 +52,7 @@ impl Retries {
 impl Session {
     /// Reads a range, resuming after lost connections. Each error wraps a [`SiteError`].
     ///
-    /// The last chunk follows the checks of version and checksum, so a reader that has all bytes has the right ones.
+    /// The last chunk is yielded only after the version and checksum are verified, so a reader that has all bytes has the right ones.
     pub fn read(&self, file: &RemoteFile, range: Range<u64>) -> Chunks {
         self.pieces(file, range).map_err(io::Error::other).boxed()
     }
@@ -83,7 +83,7 @@ struct ResumingReader {
     pieces: Option<Pieces>,
     /// The server's checksum, and that of the bytes so far.
     checksum: Option<([u8; 32], Context)>,
-    /// The last piece, while the final checks run.
+    /// The last piece, held back while the final checks run.
     last: Bytes,
     retries: Retries,
 }

@@ -1,4 +1,4 @@
-//! Failures, and which are worth another try.
+//! Site errors, and which of them are worth retrying.
 
 pub(crate) type Result<T, E = SiteError> = std::result::Result<T, E>;
 
@@ -11,16 +11,16 @@ pub enum SiteError {
     /// No request was sent.
     #[error("cannot connect to the site: {0}")]
     Unreachable(String),
-    /// A request has no usable answer, and may have been carried out.
+    /// A request got no usable response, and may have been carried out.
     #[error("the exchange with the site was interrupted: {0}")]
     Interrupted(String),
-    /// The site reported a failure that may pass, such as a full disk.
+    /// The site reported a possibly temporary failure, such as a full disk.
     #[error("{0}")]
     Failed(String),
-    /// The same when a file was to be opened, so nothing was written.
+    /// Like `Failed`, but while opening a file, so nothing was written.
     #[error("{0}")]
     NotOpened(String),
-    /// All bytes of a file were written, but its closing has no answer.
+    /// All bytes of a file were written, but the close request got no response.
     #[error("the site did not confirm the end of the file: {0}")]
     NotClosed(String),
     /// The site or the proxy rejected the credentials. Repeating them may lock the account.
@@ -57,7 +57,7 @@ pub enum SiteError {
 }
 
 impl SiteError {
-    /// Tells whether a later try may succeed without an administrator's help.
+    /// Whether a retry may succeed without an administrator's help.
     pub fn is_retryable(&self) -> bool {
         !matches!(
             self,
@@ -70,17 +70,17 @@ impl SiteError {
         )
     }
 
-    /// Tells whether other files and folders would fail in the same way.
+    /// Whether other files and folders would fail in the same way.
     pub fn concerns_site(&self) -> bool {
         matches!(self, Self::Unreachable(_) | Self::LoginRejected(_))
     }
 
-    /// Tells whether a comparison has found another file than the expected one.
+    /// Whether a comparison found a different file from the expected one.
     pub(crate) fn is_mismatch(&self) -> bool {
         matches!(self, Self::Damaged(_) | Self::WrongSize { .. } | Self::Changed(_))
     }
 
-    /// Keeps a failure in the middle of a file from being taken for a refusal that wrote nothing.
+    /// Prevents a failure in the middle of a file from being mistaken for a refusal that wrote nothing.
     pub(crate) fn after_opening(self) -> Self {
         if self.is_retryable() { self } else { Self::Failed(self.to_string()) }
     }
@@ -95,14 +95,14 @@ impl SiteError {
     }
 
     pub(crate) fn malformed(protocol: &str) -> Self {
-        Self::Interrupted(format!("the answer is not valid {protocol}; check the address"))
+        Self::Interrupted(format!("the response is not valid {protocol}; check the address"))
     }
 }
 
 /// A failed commit.
 #[derive(Debug, thiserror::Error)]
 pub enum CommitError {
-    /// The partner certainly has not received the file.
+    /// The partner has definitely not received the file.
     #[error(transparent)]
     NotDone(SiteError),
     /// The partner may have received the file, or a part of it.

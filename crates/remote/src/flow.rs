@@ -1,4 +1,4 @@
-//! The rate limit, progress, and the bytes of a source.
+//! Rate limiting, progress reporting, and reading from a source.
 
 use std::io;
 use std::pin::pin;
@@ -30,7 +30,7 @@ const BURST: Duration = Duration::from_millis(50);
 pub trait Source: Send + Sync {
     /// Returns the contents from the offset to the end.
     async fn read_from(&self, offset: u64) -> io::Result<Chunks>;
-    /// Notes any progress, also while verifying.
+    /// Reports any progress, including during verification.
     fn advanced(&self);
 }
 
@@ -46,7 +46,7 @@ impl Pacer {
         Self { bytes_per_second, busy_until: Arc::new(Mutex::new(Instant::now())) }
     }
 
-    /// Delays the bytes, in pieces so small that no delay looks like a stalled transfer.
+    /// Delays the bytes, in pieces small enough that no delay looks like a stalled transfer.
     pub(crate) fn pace(&self, pieces: Pieces) -> Pieces {
         let most = self.bytes_per_second.map_or(PIECE_BYTES_MAX, |rate| (rate / 32).clamp(1, PIECE_BYTES_MAX));
         stream::try_unfold((self.clone(), pieces, Bytes::new()), move |(pacer, mut pieces, mut rest)| async move {
@@ -78,7 +78,7 @@ pub(crate) async fn within<T>(limit: Duration, work: impl Future<Output = T>) ->
     })
 }
 
-/// Makes a stream fail if it ends before so many bytes.
+/// Makes a stream fail if it ends before `bytes` bytes.
 pub(crate) fn at_least(pieces: Pieces, bytes: u64) -> Pieces {
     stream::try_unfold((pieces, bytes), |(mut pieces, missing)| async move {
         match pieces.try_next().await? {
@@ -86,7 +86,7 @@ pub(crate) fn at_least(pieces: Pieces, bytes: u64) -> Pieces {
                 let missing = missing.saturating_sub(piece.len() as u64);
                 Ok(Some((piece, (pieces, missing))))
             }
-            None if missing > 0 => Err(SiteError::Interrupted("the connection ended before the file".into())),
+            None if missing > 0 => Err(SiteError::Interrupted("the connection closed before the end of the file".into())),
             None => Ok(None),
         }
     })
@@ -112,7 +112,7 @@ pub(crate) async fn reporting<T>(source: &dyn Source, signal: &Notify, work: imp
     }
 }
 
-/// Reads a source. If the length or, from offset 0, the checksum is wrong, an error takes the place of the last piece.
+/// Reads a source. If the length is wrong, or the checksum when reading from offset 0, an error replaces the last piece.
 pub(crate) async fn contents(source: &dyn Source, delivery: &Delivery, offset: u64) -> Result<Pieces> {
     let unreadable = |error: io::Error| SiteError::Source(error.to_string());
     let different = || SiteError::Source("the contents do not have the recorded size and checksum".into());

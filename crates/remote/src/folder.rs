@@ -47,7 +47,7 @@ impl NodeFolder {
         Ok(Self { base: Arc::new(base), timeout: site.timeout })
     }
 
-    /// Runs the work with the open parent folder and the last name of a path.
+    /// Runs `work` with the path's open parent folder and its last component.
     async fn at<T: Send + 'static>(
         &self,
         path: &str,
@@ -62,7 +62,7 @@ impl NodeFolder {
     }
 
     async fn open_file(&self, path: &str, flags: OFlags) -> Result<Arc<File>> {
-        // Opening a named pipe would wait without NONBLOCK.
+        // Without NONBLOCK, opening a named pipe would block.
         let flags = flags | OFlags::NOFOLLOW | OFlags::NONBLOCK | OFlags::CLOEXEC;
         self.at(path, move |parent, name| {
             let file = File::from(fs::openat(parent, name, flags, Mode::from_raw_mode(0o666))?);
@@ -235,7 +235,7 @@ impl FileTree for NodeFolder {
             let flags = if replaces { RenameFlags::empty() } else { RenameFlags::NOREPLACE };
             let folder = descend(&base, &folder)?;
             match fs::renameat_with(&folder, &from, parent, to, flags) {
-                // NFS has no flags for renaming; the caller has just seen that the name is free.
+                // NFS does not support rename flags. The caller has just checked that the name is free.
                 Err(Errno::INVAL | Errno::NOSYS) => fs::renameat(&folder, &from, parent, to)?,
                 renamed => renamed?,
             }

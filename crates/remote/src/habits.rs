@@ -1,4 +1,4 @@
-//! Learning a server's habits with a probe file, so that operators do not have to know them.
+//! Probes a server's quirks with a test file, so that operators do not have to know them.
 
 use std::io;
 use std::time::Duration;
@@ -15,13 +15,13 @@ use crate::session::{Sight, make_folders};
 use crate::{Chunks, CommitError, Delivery, Session, Source};
 
 const CONTENTS: &[u8] = b"This file tests a connection of Flotilla. It holds no data. Please ignore or delete it.\n";
-/// Longer than the resolution of times in SFTP and HTTP.
+/// Longer than the timestamp resolution of SFTP and HTTP.
 const TIME_STEP: Duration = Duration::from_millis(1100);
 
-/// What a probe has shown.
+/// The results of a probe.
 #[derive(Debug, Default)]
 pub struct Habits {
-    /// Sentences for people.
+    /// Human-readable findings.
     pub observations: Vec<String>,
     pub skip_checksum: bool,
     pub skip_temporary_name: bool,
@@ -59,7 +59,8 @@ fn verdict<T>(result: Result<T>) -> Result<Result<T>> {
 }
 
 impl Session {
-    /// Sends a small file of this name into a folder, examines, reads, renames, lists and deletes it. The partner may see and collect it.
+    /// Uploads a small file with this name to a folder, then examines, reads, renames, lists and deletes it. The partner may see and
+    /// collect it.
     pub async fn learn_habits(&self, folder: &str, name: &str) -> Result<Habits> {
         let (path, mut sha256) = (join(folder, name), [0; 32]);
         check_path(&path)?;
@@ -69,7 +70,7 @@ impl Session {
         let learned = probing.learn(folder).await;
         probing.tidy().await;
         match (learned, probing.path) {
-            (Err(error), Some(path)) => Err(SiteError::Failed(format!("{error}; the probe file {path:?} may be left"))),
+            (Err(error), Some(path)) => Err(SiteError::Failed(format!("{error}; the probe file {path:?} may have been left behind"))),
             (learned, _) => learned.map(|()| probing.habits),
         }
     }
@@ -117,7 +118,7 @@ impl Probing<'_> {
 
     async fn examine(&mut self) -> Result<()> {
         let Some(path) = self.path.clone() else { return Ok(()) };
-        // `look` would hide the times that the site is set to ignore.
+        // `look` would hide the times that the site is configured to ignore.
         let first = verdict(self.session.stat(&path).await)?;
         tokio::time::sleep(TIME_STEP).await;
         match (first, verdict(self.session.stat(&path).await)?) {
@@ -193,7 +194,7 @@ impl Probing<'_> {
                 self.path = self.path.take().filter(|_| !matches!(error, SiteError::Missing(_)));
             }
             (Err(SiteError::Missing(_)), _) => self.collected(),
-            (Err(error), _) if error.is_mismatch() => self.observe("the file comes back with other contents"),
+            (Err(error), _) if error.is_mismatch() => self.observe("the file comes back with different contents"),
             (Err(error), _) => self.observe(format!("reading is refused: {error}")),
         }
         Ok(())

@@ -1,4 +1,4 @@
-//! The HTTP client of WebDAV and S3. Redirects and the proxy variables of the environment are ignored.
+//! The HTTP client for WebDAV and S3. Ignores redirects and proxy environment variables.
 
 use std::error::Error;
 use std::io;
@@ -18,7 +18,7 @@ use crate::protocol::Incoming;
 use crate::{RemoteFile, SiteConfig, pinning, xml};
 
 const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
-/// Shorter than the usual keep-alive time of servers, so that a commit does not meet a closing connection.
+/// Shorter than the usual server keep-alive time, so that a commit is not sent on a closing connection.
 const IDLE_TIME: Duration = Duration::from_secs(4);
 pub(crate) const SHA256_METADATA: &str = "x-amz-meta-flotilla-sha256";
 
@@ -52,7 +52,7 @@ impl Http {
         within(self.timeout, request.send()).await?.map_err(explain)
     }
 
-    /// Sends a request with a body; the timeout starts again with each piece.
+    /// Sends a request with a body. The timeout restarts with each piece.
     pub(crate) async fn upload(&self, request: RequestBuilder, length: u64, pieces: Pieces) -> Result<Response> {
         let (pieces, signal) = signalling(pieces);
         let mut answer = pin!(request.header("content-length", length).body(Body::wrap_stream(pieces)).send());
@@ -64,7 +64,7 @@ impl Http {
         }
     }
 
-    /// Reads an XML answer whose root must have the given name, and returns what `extract` finds in the root.
+    /// Reads an XML response whose root must have the given name, and returns what `extract` finds in the root.
     pub(crate) async fn xml<T: Send + 'static>(
         &self,
         response: Response,
@@ -74,7 +74,7 @@ impl Http {
         xml::read(response, self.timeout).await?.parse(root, extract).await
     }
 
-    /// Streams a body from the offset, also if the server has ignored the requested range.
+    /// Streams a body from the offset, even if the server ignored the requested range.
     pub(crate) fn incoming(&self, response: Response, offset: u64) -> Result<Incoming> {
         let is_partial = response.status() == StatusCode::PARTIAL_CONTENT;
         if is_partial && !header(&response, "content-range").starts_with(&format!("bytes {offset}-")) {
@@ -93,7 +93,7 @@ impl Http {
     }
 }
 
-/// Reads the checksum from RFC 9530, RFC 3230 or S3. A checksum of parts ends in `-N` and is no valid base64.
+/// Reads the checksum from RFC 9530, RFC 3230 or S3 headers. A multipart checksum ends in `-N` and is not valid base64.
 fn offered_sha256(response: &Response) -> Option<[u8; 32]> {
     let digests = ["repr-digest", "digest"].into_iter().flat_map(|name| header(response, name).split(','));
     digests
@@ -126,14 +126,14 @@ pub(crate) fn explain(error: reqwest::Error) -> SiteError {
         match (cause.downcast_ref().and_then(io::Error::get_ref), cause.source()) {
             (Some(inner), _) => cause = inner,
             (None, Some(source)) => cause = source,
-            (None, None) if error.is_builder() => return SiteError::Invalid(format!("cannot form a request: {cause}")),
+            (None, None) if error.is_builder() => return SiteError::Invalid(format!("cannot build a request: {cause}")),
             (None, None) if error.is_connect() => return SiteError::Unreachable(cause.to_string()),
             (None, None) => return SiteError::Interrupted(cause.to_string()),
         }
     }
 }
 
-/// `detail` is empty, or a printable text of the server with a space before it.
+/// `detail` is either empty, or printable text from the server preceded by a space.
 pub(crate) fn status_error(status: StatusCode, path: &str, detail: &str) -> SiteError {
     let text = format!("the server answered {status}{detail} for {path:?}");
     match status.as_u16() {
@@ -151,14 +151,14 @@ pub(crate) fn status_error(status: StatusCode, path: &str, detail: &str) -> Site
     }
 }
 
-/// Returns a request for one more try. Its body must not be a stream.
+/// Clones a request for a retry. Its body must not be a stream.
 pub(crate) fn copy_of(request: &RequestBuilder) -> Result<RequestBuilder> {
     request
         .try_clone()
-        .ok_or_else(|| SiteError::Invalid("cannot form a request; check the address and the secret".into()))
+        .ok_or_else(|| SiteError::Invalid("cannot build a request; check the address and the secret".into()))
 }
 
-/// Returns the value of a header, or the empty text.
+/// Returns the value of a header, or an empty string.
 pub(crate) fn header<'a>(response: &'a Response, name: &str) -> &'a str {
     response.headers().get(name).and_then(|value| value.to_str().ok()).unwrap_or_default()
 }

@@ -1,6 +1,6 @@
 //! Clients for sites: partners' servers, buckets, and folders on the nodes.
 //!
-//! A delivery has two halves. `stage` does all that the partner cannot see and may be repeated; `commit` is the one visible act.
+//! A delivery has two halves. `stage` does everything that the partner cannot see, and may be repeated; `commit` makes the file visible.
 //! Paths are relative to the base of the site, with `/` between names; the empty path is the base.
 //!
 //! | file | subject |
@@ -9,25 +9,25 @@
 //! | `address` | URLs and settings, checked without I/O |
 //! | `session` | examining, moving and removing files |
 //! | `listing` | listings, and what they leave out |
-//! | `download` | reading a range of a file whose size is certain |
+//! | `download` | reading a range of a file whose size is known |
 //! | `whole_file` | reading a file to its end |
 //! | `delivery` | staging, committing, and finding out what happened |
 //! | `comparison` | comparing a sent file with its original |
-//! | `habits` | learning a server's habits with a probe file |
+//! | `habits` | probing a server's quirks with a test file |
 //! | `flow` | the rate limit, progress, and the bytes of a source |
 //! | `names` | acceptable paths and temporary names |
-//! | `error` | failures, and which are worth another try |
+//! | `error` | errors, and which are worth retrying |
 //! | `protocol` | the operations that each kind of site provides |
 //! | `sftp` | SFTP |
 //! | `webdav` | WebDAV and plain HTTPS |
 //! | `s3` | S3 |
 //! | `folder` | folders on the node |
 //! | `http` | the HTTP client of WebDAV and S3 |
-//! | `repeats` | pauses before their requests are repeated |
-//! | `xml` | their XML answers, within limits |
+//! | `repeats` | pauses before HTTP retries |
+//! | `xml` | XML responses, within limits |
 //! | `pinning` | certificates accepted by fingerprint |
 //! | `proxy` | tunnels through a proxy, and the login there |
-//! | `rejections` | logins that fail before a request of HTTP is sent |
+//! | `rejections` | logins that fail before an HTTP request is sent |
 
 mod address;
 mod comparison;

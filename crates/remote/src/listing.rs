@@ -1,4 +1,4 @@
-//! Listings of folders, with everything that they leave out.
+//! Folder listings, including a record of the entries that they leave out.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +10,7 @@ use crate::{RemoteFile, Session};
 
 /// The length at which an invalid path is cut.
 const SHOWN_CHARACTERS_MAX: usize = 200;
-/// Stands for the versions of several files that share a name.
+/// The placeholder version for several files that share a name.
 const REPEATED_VERSION: &str = "repeated";
 
 /// The contents of a folder. Temporary files of deliveries are in none of the lists.
@@ -20,7 +20,7 @@ pub struct Listing {
     pub files: Vec<RemoteFile>,
     /// Sorted by path.
     pub left_out: Vec<LeftOut>,
-    /// Paths of `files` that were listed with different versions, as mailboxes do with messages of the same name.
+    /// Paths in `files` that were listed with several versions, as mailboxes do for messages with the same name.
     pub repeated: BTreeSet<String>,
 }
 
@@ -29,14 +29,14 @@ pub struct Listing {
 pub struct LeftOut {
     pub path: String,
     pub is_folder: bool,
-    /// `Missing`: the entry has disappeared meanwhile.
+    /// `Missing` means that the entry has disappeared in the meantime.
     pub cause: SiteError,
 }
 
-/// What has become of a listed file.
+/// The current status of a listed file.
 #[derive(Debug)]
 pub enum Presence {
-    /// With the server's answer to a question about this file alone, if it gives one.
+    /// Holds the server's information about this individual file, if it provides any.
     Unchanged(Option<RemoteFile>),
     Changed,
     Gone,
@@ -96,7 +96,7 @@ impl Listing {
     }
 }
 
-/// Tells whether a new listing would show the same. Some servers list times without their seconds.
+/// Whether a new listing would show the same entry. Some servers list times without seconds.
 fn agrees(listed: &RemoteFile, now: &RemoteFile) -> bool {
     let minute_ms = now.modified_ms.map(|time_ms| time_ms - time_ms % 60_000);
     listed.version == now.version
@@ -138,7 +138,7 @@ impl Session {
         Ok(self.listing(folder, recursive).await?.files)
     }
 
-    /// Finds out whether a file is still as it was listed. Where `stat` cannot tell, the folder is listed again.
+    /// Checks whether a file is still as it was listed. If `stat` is not conclusive, the folder is listed again.
     pub async fn presence(&self, listed: &RemoteFile) -> Result<Presence> {
         let seen = match self.look(&listed.path).await? {
             Sight::File(now) if agrees(listed, &now) => return Ok(Presence::Unchanged(Some(now))),

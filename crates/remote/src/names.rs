@@ -9,10 +9,10 @@ pub(crate) const PATH_BYTES_MAX: usize = 1024;
 const TEMPORARY_PREFIX: &str = ".flotilla-";
 /// Nextcloud and ownCloud forbid the first, so WebDAV uses the second.
 pub(crate) const TEMPORARY_SUFFIXES: [&str; 2] = [".part", ".tmp"];
-/// In a name that is not UTF-8, a byte above 127 is kept as the character with this offset, in the last plane for private use.
+/// In a name that is not UTF-8, each byte above 127 is stored as the character at this offset, in the last private-use plane.
 const BYTE_OFFSET: u32 = 0x10_fe00;
 
-/// Tells whether a name stays inside its folder on every kind of server.
+/// Whether a name stays inside its folder on every kind of server.
 pub(crate) fn is_plain(name: &str) -> bool {
     let is_forbidden = |character: char| character.is_control() || matches!(character, '/' | '\\');
     !matches!(name, "" | "." | "..") && !name.contains(is_forbidden)
@@ -44,7 +44,7 @@ pub(crate) fn tag(delivery: &Delivery) -> String {
     hex::encode(&digest(&SHA256, &parts).as_ref()[..16])
 }
 
-/// Returns a path beside the final one. The final name is no part of it, so a partner's patterns do not match.
+/// Returns a path next to the final one. It does not contain the final name, so a partner's patterns do not match it.
 pub(crate) fn temporary(delivery: &Delivery, suffix: &str) -> String {
     join(split(&delivery.path).0, &format!("{TEMPORARY_PREFIX}{}{suffix}", tag(delivery)))
 }
@@ -53,7 +53,7 @@ pub(crate) fn is_temporary(name: &str) -> bool {
     name.starts_with(TEMPORARY_PREFIX) && TEMPORARY_SUFFIXES.iter().any(|suffix| name.ends_with(suffix))
 }
 
-/// Returns a name as text from which [`to_bytes`] gets the same bytes back.
+/// Encodes a name as text from which [`to_bytes`] recovers the original bytes.
 pub(crate) fn from_bytes(name: &[u8]) -> String {
     let character = |byte: &u8| match byte.is_ascii() {
         true => char::from(*byte),
@@ -80,7 +80,7 @@ pub(crate) fn to_bytes(path: &str) -> Vec<u8> {
     bytes
 }
 
-/// Returns a path of a listing for people and for the file space. Names that are not UTF-8 are read as Latin-1.
+/// Converts a listed path for display and for the file space. Names that are not UTF-8 are read as Latin-1.
 pub fn readable(path: &str) -> String {
     path.chars().map(|character| kept_byte(character).map_or(character, char::from)).collect()
 }

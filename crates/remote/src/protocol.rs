@@ -11,7 +11,7 @@ use crate::flow::Pieces;
 use crate::names::TEMPORARY_SUFFIXES;
 use crate::s3::S3Client;
 
-/// Most entries of one listing. A longer one fails, since a part of it would hide files for ever.
+/// The maximum number of entries in a listing. A longer listing fails, since truncating it would hide files forever.
 const ENTRIES_MAX: usize = 100_000;
 
 /// The entries of one folder, by name.
@@ -19,7 +19,7 @@ const ENTRIES_MAX: usize = 100_000;
 pub(crate) struct FolderEntries {
     pub files: Vec<RemoteFile>,
     pub folders: Vec<String>,
-    /// Name, whether it stands for a folder, and why it cannot be read.
+    /// Each entry's name, whether it is a folder, and why it cannot be read.
     pub unusable: Vec<(String, bool, String)>,
 }
 
@@ -40,9 +40,9 @@ pub(crate) struct Incoming {
     pub pieces: Pieces,
     /// Checksum of the whole file, if the server offers one.
     pub sha256: Option<[u8; 32]>,
-    /// The version of the open file after its last byte, if the server tells it.
+    /// The version of the open file after its last byte, if the server reports it.
     pub last_version: Arc<OnceLock<String>>,
-    /// The offset at which the server has announced that this download ends.
+    /// The offset at which this download ends, as announced by the server.
     pub announced_end: Option<u64>,
 }
 
@@ -64,11 +64,11 @@ pub(crate) trait SiteProtocol: Send + Sync {
     /// Examines the base and describes the result.
     async fn probe(&self) -> Result<String>;
     async fn entries(&self, folder: &str) -> Result<FolderEntries>;
-    /// Returns `None` unless the path is a regular file. `Refused` means that the server does not tell.
+    /// Returns `None` unless the path is a regular file. `Refused` means that the server withholds the information.
     async fn stat(&self, path: &str) -> Result<Option<RemoteFile>>;
-    /// Starts to read a range that is not empty.
+    /// Starts reading a non-empty range.
     async fn open(&self, file: &RemoteFile, range: Range<u64>) -> Result<Incoming>;
-    /// Starts to read from the offset until the server reports the end. The file's length is only a hint.
+    /// Starts reading from the offset until the server reports the end. The file's length is only a hint.
     async fn open_to_end(&self, file: &RemoteFile, offset: u64) -> Result<Incoming>;
     async fn remove(&self, path: &str) -> Result<()>;
     fn is_closed(&self) -> bool {

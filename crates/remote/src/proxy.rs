@@ -65,13 +65,13 @@ pub(crate) async fn dial(site: &SiteContext, host: &str, port: u16) -> Result<Tc
     }
 }
 
-/// Returns the status line of the answer.
+/// Returns the status line of the response.
 async fn ask_for_tunnel(stream: &mut TcpStream, target: &str, authorization: Option<&str>) -> io::Result<String> {
     let mut request = Zeroizing::new(format!("CONNECT {target} HTTP/1.1\r\nHost: {target}\r\n"));
     request.extend(authorization.iter().flat_map(|value| ["Proxy-Authorization: ", *value, "\r\n"]));
     request.push_str("\r\n");
     stream.write_all(request.as_bytes()).await?;
-    // Single bytes are read, since the greeting of an SSH server follows immediately.
+    // Read one byte at a time, since an SSH server's greeting follows immediately.
     let mut answer = Vec::new();
     while !answer.ends_with(b"\r\n\r\n") && answer.len() < ANSWER_BYTES_MAX {
         answer.push(stream.read_u8().await?);

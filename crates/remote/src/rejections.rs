@@ -1,4 +1,4 @@
-//! Logins that fail before a request of HTTP reaches the server: at the proxy, and in the handshake of TLS.
+//! Logins that fail before an HTTP request reaches the server: at the proxy, or in the TLS handshake.
 
 use std::error::Error;
 

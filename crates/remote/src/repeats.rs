@@ -1,4 +1,4 @@
-//! Pauses before a request is repeated that an HTTP server has turned away for the moment.
+//! Pauses before retrying a request that an HTTP server has temporarily refused.
 
 use std::time::Duration;
 
@@ -6,18 +6,18 @@ use reqwest::Response;
 
 use crate::http::header;
 
-/// Most repeats of one request. The step's own retries cover longer failures.
+/// The maximum number of retries per request. The step's own retries cover longer failures.
 const REPEATS_MAX: u32 = 3;
 const FIRST_PAUSE: Duration = Duration::from_millis(100);
-/// A server that asks for a longer pause gets no repeat, since the pause would hold a worker.
+/// If a server asks for a longer pause, the request is not retried, since the pause would block a worker.
 const PAUSE_MAX: Duration = Duration::from_secs(10);
 
-/// The repeats of one request so far.
+/// The number of retries of one request so far.
 #[derive(Default)]
 pub(crate) struct Repeats(u32);
 
 impl Repeats {
-    /// Waits for the next repeat, at least as long as the server has asked. Returns false if none is due.
+    /// Waits before the next retry, at least as long as the server asked. Returns false if no retry is due.
     pub(crate) async fn pause(&mut self, asked: Duration) -> bool {
         if self.0 == REPEATS_MAX || asked > PAUSE_MAX {
             return false;
@@ -28,7 +28,7 @@ impl Repeats {
     }
 }
 
-/// Reads `Retry-After` in either form of RFC 9110; zero without it.
+/// Reads `Retry-After` in either RFC 9110 form. Returns zero if the header is absent.
 pub(crate) fn asked_pause(response: &Response) -> Duration {
     let text = header(response, "retry-after");
     let until_date = || httpdate::parse_http_date(text).ok()?.duration_since(flotilla_clock::now()).ok();

@@ -57,7 +57,7 @@ impl Permit {
     /// The entry at the operation's path. The root folder has none.
     pub fn entry(&self) -> Result<&Entry, Problem> {
         let entry = self.state.entry(self.account(), self.path());
-        entry.ok_or_else(|| Problem::new(&codes::NOT_FOUND, format!("/{} does not exist", self.path())))
+        entry.ok_or_else(|| Problem::new(&codes::NOT_FOUND, format!("there is no /{}", self.path())))
     }
 
     /// Fails if the account has since lost its access or the required right, or if the path now resolves elsewhere.

@@ -23,7 +23,7 @@ impl Rights<'_> {
             !has_entry && self.sees(path) && self.state.shown_part(self.account, path).is_none()
         };
         if checked.is_err() && is_change && is_missing() {
-            return Err(Problem::new(&codes::NOT_FOUND, format!("/{path} does not exist")));
+            return Err(Problem::new(&codes::NOT_FOUND, format!("there is no /{path}")));
         }
         checked
     }

@@ -168,7 +168,8 @@ impl Partner {
         drop_rows(&permit, rows.map(|(id, _)| id).collect::<Vec<_>>()).await
     }
 
-    /// Sets the client's time of a file or folder. `length` has to be the present one. Returns the path as the account has it.
+    /// Sets the modification time of a file or folder. `length`, if given, must equal the current length. Returns the path in its stored
+    /// spelling.
     pub async fn set_attributes(
         &self,
         path: &str,
@@ -179,12 +180,12 @@ impl Partner {
         let taken = || self.taken(permit.state(), permit.path(), modified_ms);
         let attributes = seen.attributes().or_else(taken).ok_or_else(|| not_found(&permit))?;
         if length.is_some_and(|length| length != attributes.length) {
-            return Err(Problem::new(&codes::PARTIAL_PUT, "files are not changed in place: open the file to cut it"));
+            return Err(Problem::new(&codes::PARTIAL_PUT, "files are not changed in place: open the file to truncate it"));
         }
         // The time of an upload in progress is set through its handle.
         if modified_ms.is_some() && !path.is_empty() && matches!(seen, Seen::File(_) | Seen::Folder { .. }) {
             let annotated = permit.annotate(modified_ms, Vec::new()).await;
-            // The route may have taken the file since the look.
+            // A route may have moved the file since the lookup.
             if taken().is_none() || !annotated.as_ref().is_err_and(|problem| problem.is_of(&codes::NOT_FOUND)) {
                 annotated?;
             }
@@ -198,7 +199,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn paths_stay_below_the_top() {
+    fn paths_cannot_escape_the_root() {
         for (raw, expected) in [
             ("", ""),
             (".", ""),

@@ -1,7 +1,7 @@
-//! Uploads whose node has died. The node that was receiving the copy stores it as the part that the client resumes.
+//! Rescues uploads whose node has died. The node that was receiving the copy stores it as a part that the client can resume.
 //!
-//! Nothing is spent on this while all nodes live, except one row in the log for each long upload. The row has the id of the contents, by which
-//! the other node finds it.
+//! While all nodes are up, the only cost is one row in the log per long upload. The row has the blob's id, which is how the other node
+//! finds it.
 
 use std::time::Duration;
 
@@ -16,7 +16,7 @@ use crate::problem::Problem;
 use crate::space::parts::{expires_ms, part};
 use crate::space::storage::record;
 
-/// How long after the loss of a node clients wait for a rescue. The most impatient ones give up after 15 s.
+/// How long clients are kept waiting for a rescue after the loss of a node. The least patient clients give up after 15 s.
 pub(super) const RESCUE_PATIENCE: Duration = Duration::from_secs(10);
 
 /// Whether another node may be storing the bytes of the attempt at this path now.
@@ -28,7 +28,7 @@ pub(super) fn may_be_rescued(permit: &Permit) -> bool {
     newest.parts.is_empty() && state.members.values().any(is_lost)
 }
 
-/// Makes the remains of a copy the first part of its upload, if the log has a row for it.
+/// Stores an incomplete copy as the first part of its upload, if the log has a row for it.
 pub async fn rescue(partners: &Partners, remains: Remains) {
     let id = UploadId(remains.blob.0);
     let state = partners.state();

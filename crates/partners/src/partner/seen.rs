@@ -1,7 +1,7 @@
-//! The entry that an account finds under a path.
+//! The entry that an account sees at a path.
 //!
-//! To the account that sent it, an upload that broke off is the file of its name: a client that resumes it must see its length, and not that of an
-//! older file. Other protocols and routes see the older file.
+//! To the account that sent it, an interrupted upload appears as the file with that name, because a resuming client must see its length
+//! rather than that of an older file. Other protocols and routes see the older file.
 
 use flotilla_model::{Entry, FileRecord, PartialUpload};
 use tokio::time::{Instant, timeout_at};
@@ -20,9 +20,9 @@ pub enum Seen {
         modified_ms: u64,
     },
     File(FileRecord),
-    /// An upload that broke off, or that another node receives.
+    /// An upload that was interrupted, or that another node is receiving.
     Part(PartialUpload),
-    /// An upload that this node receives, with the beginning of its attempt.
+    /// An upload that this node is receiving, with the start time of its attempt.
     Receiving {
         attributes: Attributes,
         began_ms: Option<u64>,
@@ -30,7 +30,7 @@ pub enum Seen {
 }
 
 impl Seen {
-    /// The entry at the permit's path, without the uploads that only this node knows.
+    /// The entry at the permit's path, ignoring uploads that are known only to this node.
     pub(super) fn in_log(permit: &Permit) -> Self {
         let state = permit.state();
         match (state.shown_part(permit.account(), permit.path()), permit.entry()) {
@@ -68,14 +68,15 @@ pub(super) fn not_found(permit: &Permit) -> Problem {
 }
 
 impl Partner {
-    /// Authorises a change or a listing in a state with everything that was acknowledged, on any node.
+    /// Authorises a change or listing against a state that includes everything acknowledged on any node.
     pub(super) async fn look_in_latest(&self, operation: Operation) -> Result<(Permit, Seen), Problem> {
         let permit = self.authorise(self.partners.latest_in_time().await?, operation)?;
         let seen = self.seen(&permit);
         Ok((permit, seen))
     }
 
-    /// The same for a question about one entry. A node without a majority still serves the files that it knows, but reports none as missing.
+    /// Like `look_in_latest`, for a query about one entry. A node without a quorum still serves the files that it knows, but never reports
+    /// one as missing.
     async fn look(&self, operation: Operation) -> Result<(Permit, Seen), Problem> {
         let latest = self.partners.latest().await;
         let is_latest = latest.is_some();
@@ -90,7 +91,7 @@ impl Partner {
         self.partners.under_way.seen_by(permit, self.connection).unwrap_or_else(|| Seen::in_log(permit))
     }
 
-    /// An entry that exists.
+    /// Looks up an entry that must exist.
     pub async fn inspect(&self, path: &str) -> Result<(Permit, Seen), Problem> {
         match self.look(Operation::Inspect(path.to_owned())).await? {
             (permit, Seen::Nothing) => Err(not_found(&permit)),
@@ -98,7 +99,7 @@ impl Partner {
         }
     }
 
-    /// Returns the path of the folder as the account has it.
+    /// Returns the folder's path in its stored spelling.
     pub async fn enter_folder(&self, path: &str) -> Result<String, Problem> {
         match self.look(Operation::Enter(path.to_owned())).await? {
             (permit, Seen::Folder { .. }) => Ok(permit.path().to_owned()),
@@ -119,8 +120,8 @@ impl Partner {
         }
     }
 
-    /// Answers a question for the attributes of a path, and returns the path as the account has it. The answer is remembered, since a
-    /// client resumes at the length that it gets. Right after the loss of a node, it waits for the rescue of an upload.
+    /// Returns a path's attributes and its stored spelling. The result is remembered, since a client resumes at the length it was given.
+    /// Just after the loss of a node, this waits for the upload to be rescued.
     pub async fn stat(&self, path: &str) -> Result<(String, Attributes), Problem> {
         let (mut permit, mut seen) = self.look(Operation::Inspect(path.to_owned())).await?;
         let deadline = Instant::now() + RESCUE_PATIENCE;
@@ -136,7 +137,7 @@ impl Partner {
         let taken = || self.taken(permit.state(), permit.path(), None);
         let found = seen.attributes().or_else(taken);
         let length = found.map_or(0, |found| found.length);
-        // The size of a file that a route has taken is no offset for whatever has the name next.
+        // The size of a file that a route has moved away is not a valid offset for the next file with that name.
         let version = seen
             .version()
             .map(|version| if version == Version::Nothing && length > 0 { Version::Taken } else { version });

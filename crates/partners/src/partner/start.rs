@@ -1,4 +1,5 @@
-//! Whether an upload replaces a file, resumes an attempt or appends to a version. A pure decision; in doubt it refuses.
+//! Decides whether an upload replaces a file, resumes an attempt or appends to a version. The decision is pure, and refuses ambiguous
+//! cases.
 
 use flotilla_model::{FileRecord, PartialUpload, Sha256};
 
@@ -9,34 +10,34 @@ use crate::problem::Problem;
 /// How a client has opened a file.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Mode {
-    /// All bytes go to the end, whatever their offsets say.
+    /// All bytes are appended, regardless of their offsets.
     pub is_append: bool,
-    /// Nothing of the former file stays.
+    /// The previous contents are discarded.
     pub is_truncate: bool,
     /// The name must be new.
     pub is_exclusive: bool,
     pub must_exist: bool,
-    /// Every write has an offset, so a client that resumes names one.
+    /// Every write carries an offset, so a resuming client always gives one.
     pub has_offsets: bool,
-    /// The offset of the first byte, if the client has named it in advance.
+    /// The offset of the first byte, if the client announced it.
     pub offset: u64,
-    /// The length of the whole file, if the client has named it in advance.
+    /// The length of the whole file, if the client announced it.
     pub length: Option<u64>,
 }
 
-/// The thing whose size a client was told.
+/// The version whose size was reported to a client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Version {
     Nothing,
     File(Sha256),
     /// The attempt that began at this time.
     Part(u64),
-    /// A file that a route has taken.
+    /// A file that a route has moved away.
     Taken,
 }
 
-/// The answer to a question for a size. A client that resumes sends what follows `length`, although the broken connection may have
-/// delivered more bytes since.
+/// A size that was reported to a client. A resuming client sends the bytes after `length`, even if the broken connection has delivered more
+/// since.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Told {
     pub(super) version: Version,
@@ -47,9 +48,9 @@ pub(super) struct Told {
 pub(super) enum Start {
     /// The client sends the whole file.
     Replace,
-    /// The client sends what follows so many bytes of an attempt.
+    /// The client continues an attempt from the given offset.
     Resume(PartialUpload, u64),
-    /// The client sends what follows so many bytes of a file, or a new file if there is none.
+    /// The client continues a file from the given offset, or creates the file if there is none.
     Append(Option<(FileRecord, u64)>),
 }
 
@@ -70,22 +71,22 @@ impl Start {
                 {
                     Some(length) if length <= part.parts_bytes() => Ok(Self::Resume(part.clone(), length)),
                     Some(_) => {
-                        refused(format!("only {} bytes of the upload are here: resume there", part.parts_bytes()))
+                        refused(format!("only {} bytes of the upload are stored: resume from there", part.parts_bytes()))
                     }
-                    None => refused("an upload of this name broke off: resume it, or send the whole file".to_owned()),
+                    None => refused("an upload with this name was interrupted: resume it, or send the whole file".to_owned()),
                 }
             }
             Seen::File(file) if [0, file.length].contains(&offset) => {
                 Ok(Self::Append(Some((file.clone(), file.length))))
             }
             Seen::Nothing if offset == 0 => Ok(Self::Append(None)),
-            // Writes of SFTP may come out of order.
+            // SFTP writes may arrive out of order.
             Seen::Nothing if !mode.is_append => Ok(Self::Replace),
-            _ => refused(format!("files are not changed in place, and byte {offset} is not where this one ends")),
+            _ => refused(format!("files are not changed in place, and byte {offset} is not the end of this file")),
         }
     }
 
-    /// The bytes that stand before the client's first one.
+    /// The number of existing bytes that precede the client's first byte.
     pub(super) fn length(&self) -> u64 {
         match self {
             Self::Replace | Self::Append(None) => 0,
@@ -95,7 +96,7 @@ impl Start {
 }
 
 pub(super) fn changed() -> Problem {
-    Problem::new(&codes::UPLOAD_BUSY, "the file has changed meanwhile, so nothing was added to it: try again")
+    Problem::new(&codes::UPLOAD_BUSY, "the file has changed in the meantime, so nothing was added to it: try again")
 }
 
 #[cfg(test)]
@@ -131,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn mode_size_and_offset_decide() {
+    fn the_start_depends_on_mode_size_and_offset() {
         let (file, part, nothing) = (file(), part(), Seen::Nothing);
         let (plain, append) = (Mode::default(), Mode { is_append: true, ..Mode::default() });
         let truncate = Mode { is_truncate: true, ..plain };

@@ -1,5 +1,5 @@
-//! Uploads that this node receives. Clients look at a file while they write it, and come back before the node has noticed that their
-//! former connection is dead.
+//! Tracks the uploads that this node is receiving. Clients inspect a file while writing it, and reconnect before the node notices that
+//! their old connection is dead.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -15,7 +15,7 @@ use super::attempt::Attempt;
 use super::{Attributes, Seen};
 use crate::authority::Permit;
 
-/// How long a client that has come back waits until the bytes of its former connection are stored.
+/// How long a reconnected client waits for the bytes of its old connection to be stored.
 const STORING_TIMEOUT: Duration = Duration::from_secs(10);
 
 type Key = (AccountName, String);
@@ -58,7 +58,7 @@ impl Shown {
     }
 }
 
-/// An upload from its beginning until its bytes are stored.
+/// Represents an upload from its start until its bytes are stored.
 pub(super) struct Entry {
     under_way: UnderWay,
     key: Key,
@@ -70,7 +70,7 @@ fn key(permit: &Permit) -> Key {
 }
 
 impl UnderWay {
-    /// A number that is higher than those of all other connections on this node.
+    /// Returns a number higher than that of any earlier connection on this node.
     pub(super) fn next_connection(&self) -> u64 {
         let mut known = self.0.lock();
         known.last_connection += 1;
@@ -90,7 +90,7 @@ impl UnderWay {
         Entry { under_way: self.clone(), key, receiving }
     }
 
-    /// The uploads of a name, each with its attempt if that is the current one.
+    /// The uploads to a name, each with its attempt if that is the current one.
     fn at(&self, permit: &Permit) -> Vec<Receiving> {
         let mut uploads = self.0.lock().uploads.get(&key(permit)).cloned().unwrap_or_default();
         for upload in &mut uploads {
@@ -99,13 +99,13 @@ impl UnderWay {
         uploads
     }
 
-    /// A connection sees its own upload, or else the current attempt of another one.
+    /// A connection sees its own upload, or otherwise the current attempt of another connection.
     pub(super) fn seen_by(&self, permit: &Permit, connection: u64) -> Option<Seen> {
         let uploads = self.at(permit);
         let own = uploads.iter().rfind(|upload| upload.connection == connection);
         let upload = own.or_else(|| uploads.iter().rfind(|upload| upload.attempt.is_some()))?;
         let mut attributes = upload.shown.attributes();
-        // The last byte of a broken upload is not kept: OpenSSH resumes only files that are shorter than its own.
+        // The last byte of an interrupted upload is not kept, because OpenSSH resumes only files that are shorter than its own.
         attributes.length = attributes.length.saturating_sub(u64::from(own.is_none()));
         Some(Seen::Receiving { attributes, began_ms: upload.attempt.as_ref().map(|attempt| attempt.began_ms) })
     }
@@ -129,7 +129,7 @@ impl UnderWay {
         !others.is_empty()
     }
 
-    /// The name was deleted: uploads that still run leave no part under it.
+    /// Marks the name as deleted, so that uploads still running leave no part under it.
     pub(super) fn overtake(&self, permit: &Permit) {
         for attempt in self.at(permit).into_iter().filter_map(|upload| upload.attempt) {
             attempt.is_overtaken.store(true, Ordering::Relaxed);
@@ -146,7 +146,7 @@ impl Entry {
         self.receiving.stop.clone()
     }
 
-    /// Shows the upload to other connections, in place of earlier attempts.
+    /// Makes the upload visible to other connections, replacing earlier attempts.
     pub(super) fn claim(&self, attempt: &Arc<Attempt>) {
         for upload in self.under_way.0.lock().uploads.get_mut(&self.key).into_iter().flatten() {
             match &upload.attempt {
@@ -157,7 +157,7 @@ impl Entry {
         }
     }
 
-    /// From now on clients see what the log has.
+    /// From now on, clients see the state recorded in the log.
     pub(super) fn end(&self) {
         let mut known = self.under_way.0.lock();
         if let Some(uploads) = known.uploads.get_mut(&self.key) {

@@ -1,4 +1,4 @@
-//! A folder's entries, and a file's bytes from a node that has them.
+//! Lists a folder's entries, and reads a file's bytes from a node that holds them.
 
 use std::ops::Range;
 
@@ -11,13 +11,13 @@ use crate::partners::Partners;
 use crate::problem::Problem;
 
 impl Permit {
-    /// The entries of the folder that may be listed, in the order of their names. With any other permit there are none.
+    /// The folder's entries, sorted by name. Empty unless the permit is for a listing.
     pub fn entries<'a>(&'a self, after: Option<&'a str>) -> impl Iterator<Item = (&'a str, &'a Entry)> + 'a {
         let is_listing = matches!(self.operation(), Operation::List(_));
         is_listing.then(|| self.state().list_folder(self.account(), self.path(), after)).into_iter().flatten()
     }
 
-    /// A range of the file that may be read, or of one of the files.
+    /// Opens a range of a file that the permit allows reading.
     pub async fn open(&self, record: &FileRecord, range: Range<u64>) -> Result<Download, Problem> {
         if !matches!(self.operation(), Operation::Read(_) | Operation::ReadTrees { .. }) {
             return Err(self.misused("read"));
@@ -29,7 +29,7 @@ impl Permit {
         Ok(open_even_if_held(partners, self.state(), record, range).await?)
     }
 
-    /// The first `length` bytes of an unfinished upload, as the beginning of the file that may be written.
+    /// Opens the first `length` bytes of an unfinished upload, as the start of the file that the permit allows writing.
     pub fn open_parts(&self, upload: &PartialUpload, length: u64) -> Result<ChunkStream, Problem> {
         self.check_upload()?;
         let partners = &self.caller().partners;
@@ -52,19 +52,19 @@ pub(crate) async fn open_even_if_held(
     partners.files.read(request).await
 }
 
-/// Nodes that have the contents, those that run first.
+/// The nodes that hold the blob, running nodes first.
 fn holders(state: &State, blob: BlobId) -> Vec<NodeId> {
     let mut holders = state.blobs.get(&blob).map_or_else(Vec::new, |blob| blob.holders.clone());
     holders.sort_by_key(|node| !state.members.get(node).is_some_and(flotilla_model::Member::is_up));
     holders
 }
 
-/// The first `length` bytes of an upload in parts, one part after the other.
+/// Streams the first `length` bytes of an upload's parts, in order.
 fn open_parts(partners: &Partners, state: &State, upload: &PartialUpload, length: u64) -> ChunkStream {
     let mut left = length;
     let mut reads = Vec::with_capacity(upload.parts.len());
     for part in &upload.parts {
-        // A shorter stream would make a file with a gap.
+        // Skipping the part would produce a file with a gap.
         let Some(row) = state.blobs.get(&part.blob) else {
             return stream::iter([Err(StreamError::Aborted("the unfinished upload has ended".to_owned()))]).boxed();
         };

@@ -3,7 +3,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `names` | folders, removals, moves, copies, properties and locks |
-//! | `storage` | an upload's bytes to the disks of several nodes, then its command to the log |
+//! | `storage` | storing an upload on several nodes and committing it |
 //! | `parts` | rows and parts of unfinished uploads |
 //! | `download` | a folder's entries, and a file's bytes from a node that has them |
 

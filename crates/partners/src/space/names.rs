@@ -1,4 +1,4 @@
-//! Changes of the name space. No bytes move. Each change that succeeds is recorded as the partner's activity.
+//! Namespace changes, which transfer no file contents. Each successful change is recorded as partner activity.
 
 use flotilla_model::{
     ActivityKind, ChangeProperties, Command, CopyEntry, Lock, LockToken, MoveEntry, Outcome, Rejection, Replaces,
@@ -39,7 +39,7 @@ impl Permit {
         Ok(())
     }
 
-    /// Carries out a move or a copy. Returns whether it has replaced an entry.
+    /// Performs a move or copy. Returns whether it replaced an entry.
     pub async fn place(&self) -> Result<bool, Problem> {
         let (Operation::Move { from, to, replaces } | Operation::Copy { from, to, replaces, .. }) = self.operation()
         else {

@@ -11,7 +11,7 @@ use crate::commit::Repeat;
 use crate::partners::{Partners, now_ms};
 use crate::problem::Problem;
 
-/// The row of an upload that comes in parts.
+/// The row for a new multi-part upload.
 #[derive(Clone, Copy)]
 pub struct NewUpload {
     pub id: UploadId,
@@ -22,7 +22,7 @@ pub struct NewUpload {
 }
 
 impl Permit {
-    /// Proposed again with the same id, it only renews the row of an attempt.
+    /// Opens an upload. Proposing it again with the same id only renews the attempt's row.
     pub async fn open_upload(&self, upload: NewUpload) -> Result<(), Problem> {
         let NewUpload { id, length, sha256, condition, created_ms: now_ms } = upload;
         let (path, condition) = match self.operation() {
@@ -36,7 +36,7 @@ impl Permit {
         Ok(())
     }
 
-    /// Makes one upload of complete pieces.
+    /// Joins complete pieces into one upload.
     pub async fn join_uploads(&self, upload: NewUpload, pieces: Vec<UploadId>) -> Result<(), Problem> {
         let NewUpload { id, sha256, condition, created_ms: now_ms, .. } = upload;
         let (account, path) = (self.account().clone(), self.target()?.clone());
@@ -53,7 +53,7 @@ impl Permit {
         Ok(())
     }
 
-    /// Records stored bytes as the part of an upload that begins at `offset`. Returns when the upload expires now.
+    /// Records stored bytes as the part that begins at `offset`. Returns the upload's new expiry time.
     pub async fn add_part(
         &self,
         (id, offset): (UploadId, u64),

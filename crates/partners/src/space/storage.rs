@@ -1,5 +1,5 @@
-//! How an uploaded file is stored: its bytes go to the disks of several nodes, then one command makes it appear in the name space. That command
-//! carries the bytes of a small file.
+//! Stores an uploaded file: its bytes go to the disks of several nodes, then one command adds it to the namespace. For a small file, that
+//! command also carries the bytes.
 
 use std::net::SocketAddr;
 
@@ -18,13 +18,13 @@ use crate::commit::{CommitError, Committed, Repeat, propose};
 use crate::partners::{Partners, new_id, now_ms};
 use crate::problem::Problem;
 
-/// How often contents get further copies because members joined or left during the upload.
+/// How many times extra copies are made because members joined or left during the upload.
 const MEMBER_CHANGES_MAX: usize = 3;
 /// Limit for the bytes that the state carries. Beyond it, for example while the disk of a holder is full, small files are streamed like large
 /// ones.
 const CARRIED_BYTES_MAX: u64 = 64 << 20;
 
-/// The client that sends a file. An upload may outlive its request, and the request's head with it.
+/// The client that sends a file. This is an owned copy, because an upload may outlive its request.
 #[derive(Clone, Debug)]
 pub struct Sender {
     pub peer: Option<SocketAddr>,
@@ -39,13 +39,13 @@ pub struct NewFile {
     pub copies: Copies,
 }
 
-/// An upload under way: the id of its contents, and its trace.
+/// An upload in progress: its blob id and its trace.
 pub struct IncomingFile {
     pub blob: BlobId,
     pub span: UploadSpan,
-    /// When the client has last changed the file.
+    /// The modification time supplied by the client.
     pub client_modified_ms: Option<u64>,
-    /// The upload in parts that ends with the file.
+    /// The multi-part upload that this file completes.
     pub finishes: Option<UploadId>,
     permit: Permit,
     path: FilePath,
@@ -55,14 +55,14 @@ pub struct IncomingFile {
 }
 
 impl Permit {
-    /// The file that may be written.
+    /// The path that the permit allows writing.
     pub fn target(&self) -> Result<&FilePath, Problem> {
         if let Operation::Write { path, .. } = self.operation() { Ok(path) } else { Err(self.misused("write")) }
     }
 }
 
 impl IncomingFile {
-    /// `blob` is the id of the contents, if it is drawn already.
+    /// `blob` is the blob id, if one has already been generated.
     pub fn new(
         permit: &Permit,
         sender: &Sender,
@@ -81,13 +81,14 @@ impl IncomingFile {
             traceparent: sender.traceparent.as_deref(),
             started_ms,
         });
-        // A proxy names no port.
+        // A proxy does not report the client's port.
         let remote = |peer: SocketAddr| if peer.port() == 0 { peer.ip().to_string() } else { peer.to_string() };
         let (remote, permit) = (sender.peer.map(remote).unwrap_or_default(), permit.clone());
         Ok(Self { blob, span, client_modified_ms: None, finishes: None, permit, path, condition, remote, started_ms })
     }
 
-    /// The command that makes the file appear, and only with this account: it may be removed and created again during the upload.
+    /// The command that creates the file. It is tied to this incarnation of the account, which may be removed and recreated during the
+    /// upload.
     fn command(&self, stored: &StoredBlob) -> Command {
         let Caller { partners, account, client, created_ms, .. } = self.permit.caller();
         let file = EncodedCommand::new(&Command::FileStored(FileStored {
@@ -114,13 +115,13 @@ impl IncomingFile {
         }
     }
 
-    /// Lets a file appear whose contents are the one part of its upload. They stay if that fails.
+    /// Creates a file from the single part of its upload. The part is kept if that fails.
     pub async fn appear_as_part(&self, stored: &StoredBlob) -> Result<Committed, CommitError> {
         self.permit.propose(self.command(stored), Repeat::Harmless).await
     }
 }
 
-/// Stores the bytes, then lets the file appear.
+/// Stores the bytes, then creates the file.
 pub async fn store<S, E>(
     file: &NewFile,
     incoming: &mut IncomingFile,
@@ -135,7 +136,7 @@ where
     Ok((stored, committed))
 }
 
-/// Stores the bytes. No command names them yet.
+/// Stores the bytes. No command references them yet.
 pub(crate) async fn receive<S, E>(file: &NewFile, incoming: &mut IncomingFile, bytes: S) -> Result<StoredBlob, Problem>
 where
     S: Stream<Item = Result<Bytes, E>>,
@@ -163,17 +164,17 @@ where
     Ok(stored)
 }
 
-/// The longest file that may travel within the log now.
+/// The largest file that may currently be carried in the log.
 fn gathered_max(partners: &Partners) -> usize {
     let state = partners.state();
-    // A witness stores no files, and its log would have these.
+    // A witness must store no files, but its log would contain these.
     let may_be_carried = state.formats().has(Feature::CarriedContents)
         && state.members.values().all(Member::is_full)
         && state.blobs.carried_bytes() < CARRIED_BYTES_MAX;
     if may_be_carried { partners.config.carried_max_bytes } else { 0 }
 }
 
-/// Lets a file with the stored bytes appear.
+/// Creates a file from the stored bytes.
 pub(crate) async fn appear(incoming: &mut IncomingFile, stored: &mut StoredBlob) -> Result<Committed, Problem> {
     let (committing, permit) = (incoming.span.commit(), &incoming.permit);
     let command = |stored: &StoredBlob| incoming.command(stored);
@@ -182,8 +183,8 @@ pub(crate) async fn appear(incoming: &mut IncomingFile, stored: &mut StoredBlob)
     committed
 }
 
-/// Proposes the command that names the contents, repeated until its outcome is known. Contents that no command will name are removed
-/// immediately; if that is uncertain, the sweep removes them later. Only the rescue of another node's upload has no permit.
+/// Proposes the command that references the blob, retrying until its outcome is known. A blob that no command will reference is removed
+/// immediately; if that is uncertain, the sweep removes it later. Only the rescue of another node's upload has no permit.
 pub(crate) async fn record(
     partners: &Partners,
     permit: Option<&Permit>,
@@ -224,16 +225,16 @@ pub(crate) async fn record(
     Err(error.into())
 }
 
-/// Removes stored bytes that no command will name.
+/// Removes stored bytes that no command will reference.
 pub(crate) async fn discard(partners: &Partners, blob: BlobId, stored: &StoredBlob) {
     if stored.gathered.is_none()
         && let Err(error) = partners.files.remove(blob, &stored.nodes).await
     {
-        tracing::debug!(%blob, %error, "contents that nothing names are left to the sweep");
+        tracing::debug!(%blob, %error, "leaving an unreferenced blob to the sweep");
     }
 }
 
-/// Copies the contents to members that have none, until there are as many copies as are needed now.
+/// Copies the blob to members that lack it, until it has the number of copies now required.
 async fn add_copies(partners: &Partners, blob: BlobId, stored: &mut StoredBlob) {
     let state = partners.state();
     for node in candidates(&state, partners.node) {
@@ -250,7 +251,7 @@ async fn add_copies(partners: &Partners, blob: BlobId, stored: &mut StoredBlob) 
         }
         match partners.files.send_copy(blob, node).await {
             Ok(()) => stored.nodes.push(node),
-            Err(error) => tracing::debug!(%blob, %node, %error, "a further copy could not be made"),
+            Err(error) => tracing::debug!(%blob, %node, %error, "cannot make an additional copy"),
         }
     }
 }

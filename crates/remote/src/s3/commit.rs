@@ -1,6 +1,6 @@
-//! The request that makes an object appear, and its outcome after a failure.
+//! The request that makes an object visible, and determining its outcome after a failure.
 //!
-//! Each object carries the tag of its delivery, so a repeat that meets its own first try recognises it.
+//! Each object carries its delivery's tag, so a retry recognises an object written by its own first attempt.
 
 use reqwest::{Method, RequestBuilder};
 use ring::digest::{SHA256, digest};
@@ -28,7 +28,7 @@ struct Unpublished {
     failure: StoreFailure,
     /// One of its requests may have been carried out.
     is_uncertain: bool,
-    /// After the last of those, the store has shown that it has no object of this delivery.
+    /// After the last such request, the store showed that it has no object from this delivery.
     is_absent: bool,
 }
 
@@ -78,7 +78,7 @@ impl S3Client {
             uploads.forget(delivery);
             return Ok(());
         };
-        // A request without an answer may still be at work, although its upload is open.
+        // A request that got no response may still be running, even though its upload is open.
         let has_lost_answer = upload.is_in_doubt || matches!(failure.error, SiteError::Interrupted(_));
         if matches!(failure.error, SiteError::Missing(_)) {
             uploads.forget(delivery);
@@ -94,7 +94,7 @@ impl S3Client {
         Err(failure.error)
     }
 
-    /// Repeats the act as far as Amazon advises, but first looks whether it has succeeded after all.
+    /// Retries the request as Amazon advises, but first checks whether it succeeded after all.
     async fn publish<F: Future<Output = Attempt<()>>>(
         &self,
         delivery: &Delivery,
@@ -122,7 +122,7 @@ impl S3Client {
         }
     }
 
-    /// Tells whether the store shows an object that this delivery has written.
+    /// Whether the store has an object that this delivery wrote.
     pub(crate) async fn holds(&self, delivery: &Delivery) -> Result<bool> {
         match self.has_own_object(delivery).await {
             Err(SiteError::Refused(_)) => Ok(false),
@@ -130,9 +130,9 @@ impl S3Client {
         }
     }
 
-    /// Tells whether a commit in doubt can be repeated without a second object, because its upload has not ended.
+    /// Whether a commit with an unknown outcome can be repeated without creating a second object, because its upload is still open.
     pub(crate) async fn can_complete(&self, delivery: &Delivery) -> Result<bool> {
-        // The doubt about any other upload arose on another node, which had an upload of its own.
+        // Any other unknown outcome arose on another node, which had its own upload.
         let Some(upload) = self.site.uploads.get(delivery).filter(|upload| upload.is_in_doubt) else {
             return Ok(false);
         };
@@ -141,7 +141,7 @@ impl S3Client {
                 self.site.uploads.forget(delivery);
                 Ok(false)
             }
-            // Without the right to ask, the next completion shows it.
+            // Without permission to check, the next completion will reveal the outcome.
             Err(SiteError::Refused(_)) => Ok(!self.holds(delivery).await?),
             answer => answer,
         }

@@ -28,14 +28,14 @@ use crate::site::SiteContext;
 use crate::xml::{children, text_of, token_of};
 
 const PAGE_KEYS: usize = 1000;
-/// Most pages of one listing. Stores may return pages with few keys or none.
+/// The maximum number of pages in a listing. Stores may return pages with few keys or none.
 const PAGES_MAX: usize = 2000;
 
 pub(crate) struct S3Client {
     site: Arc<SiteContext>,
     bucket: String,
     bucket_url: String,
-    /// Empty, or with a slash at its end.
+    /// Either empty or ending with a slash.
     prefix: String,
     region: String,
     credential: AwsCredential,
@@ -71,7 +71,7 @@ impl S3Client {
         self.site.http.client.request(method, format!("{}/{key}{query}", self.bucket_url))
     }
 
-    /// The answer to HEAD has no code, so the reason of a refusal is asked for with GET.
+    /// A HEAD response has no error code, so the reason for a refusal is fetched with GET.
     async fn head(&self, path: &str) -> Result<Response> {
         let refusal = match self.send(self.request(Method::HEAD, path, ""), path).await {
             Err(refusal @ SiteError::Refused(_)) => refusal,
@@ -83,7 +83,7 @@ impl S3Client {
         }
     }
 
-    /// Starts a download of the version that the file names, if it names one.
+    /// Starts a download, of the file's specific version if it has one.
     async fn get(&self, request: RequestBuilder, file: &RemoteFile, offset: u64) -> Result<Incoming> {
         let response = self.send(request.header("x-amz-checksum-mode", "ENABLED"), &file.path).await?;
         if !file.version.is_empty() && version(header(&response, "etag")) != file.version {
@@ -92,7 +92,7 @@ impl S3Client {
         self.site.http.incoming(response, offset)
     }
 
-    /// Copies an object within the store, which allows that up to 5 GiB, and removes the original.
+    /// Copies an object within the store, which is possible up to 5 GiB, and removes the original.
     pub(crate) async fn move_object(&self, from: &str, to: &str) -> Result<()> {
         let source = encode_path(&format!("/{}/{}{from}", self.bucket, self.prefix));
         let request = self.with_encryption(self.request(Method::PUT, to, ""));
@@ -133,7 +133,7 @@ fn read_page(root: Node<'_, '_>, prefix: &str) -> Result<(FolderEntries, Option<
         let key = text_of(node, if is_folder { "Prefix" } else { "Key" });
         let key: Vec<u8> = if is_encoded { percent_decode_str(&key.replace('+', " ")).collect() } else { key.into() };
         let Some(name) = key.strip_prefix(prefix.as_bytes()) else { continue };
-        // A name above the limit is still too long after this cut.
+        // A name above the limit is still too long after this truncation.
         let shown: String = String::from_utf8_lossy(name).chars().take(PATH_BYTES_MAX + 1).collect();
         let shown = if is_folder { shown.trim_end_matches('/').to_owned() } else { shown };
         if str::from_utf8(name).is_err() {
@@ -145,7 +145,7 @@ fn read_page(root: Node<'_, '_>, prefix: &str) -> Result<(FolderEntries, Option<
             entries.files.push(RemoteFile {
                 path: shown,
                 length: text_of(node, "Size").parse().unwrap_or(0),
-                // Whole seconds, as in the answer to HEAD.
+                // Whole seconds, as in a HEAD response.
                 modified_ms: modified.and_then(|time| u64::try_from(time.as_second() * 1000).ok()),
                 version: version(text_of(node, "ETag")),
             });

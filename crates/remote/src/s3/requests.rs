@@ -1,4 +1,4 @@
-//! Signed requests, the errors of the store, and which of them allow a repeat.
+//! Signed requests, the store's errors, and which of them allow a retry.
 
 use std::time::Duration;
 
@@ -28,7 +28,7 @@ pub(super) enum Repetition {
 
 pub(super) struct StoreFailure {
     pub error: SiteError,
-    /// Empty if the answer has none.
+    /// Empty if the response has no error code.
     pub code: String,
     pub repetition: Repetition,
     pub pause: Duration,
@@ -52,7 +52,7 @@ impl StoreFailure {
         let text = |advice: &str| format!("the store answered {status}{detail} for {path:?}; {advice}");
         let repetition = match (code.as_str(), status.as_u16()) {
             ("SlowDown" | "RequestTimeout" | "OperationAborted" | CONFLICT, _) | (_, 429) => Repetition::Safe,
-            // An answer to HEAD has no code.
+            // A HEAD response has no error code.
             ("InternalError" | "ServiceUnavailable", _) | (_, 500 | 503) => Repetition::Advised,
             _ => Repetition::Useless,
         };
@@ -69,16 +69,16 @@ impl StoreFailure {
                 SiteError::Refused(text("the object is in an archive class, so restore it in the bucket"))
             }
             "NoSuchBucket" => SiteError::Refused("the bucket does not exist; check its name and `endpoint`".into()),
-            "RequestTimeTooSkewed" => SiteError::Failed(text("the clocks of node and store differ")),
+            "RequestTimeTooSkewed" => SiteError::Failed(text("the clocks of the node and the store differ")),
             "BadDigest" | "IncompleteBody" | "XAmzContentSHA256Mismatch" => {
-                SiteError::Failed(text("the upload was damaged on its way"))
+                SiteError::Failed(text("the upload was damaged in transit"))
             }
             _ => status_error(status, path, &detail),
         };
         Self { error, code, repetition, pause: Duration::ZERO }
     }
 
-    /// Waits for the next repeat. Returns false if none is due.
+    /// Waits before the next retry. Returns false if no retry is due.
     pub(super) async fn is_repeated(&self, repeats: &mut Repeats) -> bool {
         self.repetition != Repetition::Useless && repeats.pause(self.pause).await
     }
@@ -88,7 +88,7 @@ fn code_and_message(root: Node<'_, '_>) -> (String, String) {
     (printable(text_of(root, "Code")), printable(text_of(root, "Message")))
 }
 
-/// Repeats a request whose second execution does no harm.
+/// Retries an idempotent request.
 pub(super) async fn repeating<T, F: Future<Output = Attempt<T>>>(attempt: impl Fn() -> F) -> Result<T> {
     let mut repeats = Repeats::default();
     loop {
@@ -103,7 +103,7 @@ pub(super) async fn repeating<T, F: Future<Output = Attempt<T>>>(attempt: impl F
 }
 
 impl S3Client {
-    /// Signs a request together with the checksum of its body, which the store compares.
+    /// Signs a request together with the checksum of its body, which the store verifies.
     pub(super) fn sign(&self, request: RequestBuilder, body_sha256: Option<&[u8]>) -> Result<RequestBuilder> {
         let unsignable = || SiteError::Invalid("cannot sign the request; check `endpoint` and the path".into());
         let mut request = request.build().map_err(explain)?;
@@ -117,7 +117,7 @@ impl S3Client {
         Ok(RequestBuilder::from_parts(self.site.http.client.clone(), request))
     }
 
-    /// Sends a request without a body, and repeats it after failures that pass.
+    /// Sends a request without a body, and retries it after temporary failures.
     pub(super) async fn send(&self, request: RequestBuilder, path: &str) -> Result<Response> {
         repeating(|| self.send_once(&request, None, path)).await
     }

@@ -1,4 +1,4 @@
-//! The ends of an upload: the file appears, what came is kept, or the upload fails.
+//! The ways an upload ends: the file is created, the received bytes are kept, or the upload fails.
 
 use flotilla_files::{BlobDigest, ByteRange, ChunkStream, ReadRequest};
 use flotilla_model::{BlobId, FilePath, LENGTH_UNKNOWN, Outcome, PutCondition, Rejection, Replaces, UploadId};
@@ -16,13 +16,13 @@ use crate::space::NewUpload;
 use crate::space::storage::{appear, discard, receive};
 
 impl Upload {
-    /// Lets the file appear, as its first `length` bytes.
+    /// Creates the file from the first `length` bytes received.
     pub async fn finish(&mut self, received: Received, length: u64, modified_ms: Option<u64>) -> Result<(), Problem> {
         // A part lacks at least one byte of its file.
         if let Some(Start::Resume(part, _)) = &self.start
             && length <= part.parts_bytes()
         {
-            let detail = format!("{length} bytes cannot be all of the upload that broke off: send the whole file");
+            let detail = format!("{length} bytes cannot be the whole of the interrupted upload: send the whole file");
             self.discard(received).await;
             return Err(Problem::new(&codes::PARTIAL_PUT, detail));
         }
@@ -44,7 +44,7 @@ impl Upload {
         Ok(())
     }
 
-    /// The file becomes a copy of another one, and shares its contents.
+    /// Creates the file as a copy of another one, sharing its contents.
     pub async fn finish_as_copy(&mut self, from: FilePath) -> Result<(), Problem> {
         let to = self.permit.target()?.clone();
         let copy = Operation::Copy { from, to, replaces: Replaces::File, is_shallow: true };
@@ -56,13 +56,13 @@ impl Upload {
     async fn tidy_after_file(&self) {
         self.entry.end();
         let state = self.partner.partners.state();
-        // Once the upgrade is finished, the log removes the rows of attempts by itself, unless a copy has brought the old contents back.
+        // Once the upgrade is finished, the log removes the attempts' rows itself, unless a copy has brought the old contents back.
         let mut rows = if state.has_attempts() { Vec::new() } else { row_ids(&state, &self.permit) };
         rows.extend(self.attempt.iter().flat_map(|attempt| attempt.rows()).chain(self.scratch_row()));
         tidy_rows(&self.permit, rows).await;
     }
 
-    /// The beginning of what is stored, as contents of its own.
+    /// Stores the first `length` bytes as a new blob.
     async fn cut(&self, received: Received, length: u64) -> Result<Received, Problem> {
         let (partners, whole) = (&*self.partner.partners, &received.stored);
         let chunks: ChunkStream = match &whole.gathered {
@@ -89,25 +89,25 @@ impl Upload {
         self.keep(received, true).await.map(drop)
     }
 
-    /// The client has gone. Returns the length at which it can resume; an append and an overtaken attempt leave nothing.
+    /// Handles a client disconnect. Returns the length at which the client can resume; an append or a superseded attempt leaves nothing.
     pub async fn break_off(&mut self, received: Option<Received>) -> Result<Option<u64>, Problem> {
         let (partner, came) = (self.partner.clone(), self.shown().attributes().length);
         let kept = match received {
             Some(received) => self.keep(received, false).await?,
             None => self.paused.as_ref().filter(|_| self.scratch_row().is_none()).map(|(_, part)| part.parts_bytes()),
         };
-        tracing::info!(account = %partner.account, path = self.permit.path(), came, "an upload broke off");
+        tracing::info!(account = %partner.account, path = self.permit.path(), came, "an upload was interrupted");
         partner.partners.activity.broke_off(partner.client, &partner.account, self.permit.path(), came);
         self.tidy_after_failure(false).await;
         Ok(kept)
     }
 
-    /// Records the run as the attempt's part, in place of its earlier ones. If there is no current attempt and the client `continues`,
-    /// the run goes into a row that nobody sees. Returns the length of a part that others see.
+    /// Records the run as the attempt's part, replacing its earlier ones. If there is no current attempt and the client `continues`, the
+    /// run goes into a hidden row. Returns the length of the part if it is visible.
     async fn keep(&mut self, mut received: Received, continues: bool) -> Result<Option<u64>, Problem> {
         let (permit, length) = (self.permit.clone(), received.length());
         let (partners, account) = (&permit.caller().partners, permit.account());
-        // A node that has lost its link to this one may have filled the row of these contents.
+        // A node that lost its link to this one may already have filled this blob's row.
         let is_filled =
             partners.state().upload(account, UploadId(self.blob.0)).is_some_and(|row| !row.parts.is_empty());
         let mut id = UploadId(if is_filled { new_id() } else { self.blob.0 });
@@ -139,8 +139,8 @@ impl Upload {
         Ok(is_shown.then_some(length))
     }
 
-    /// Earlier parts usually go after the bytes that replace them are recorded. They go before if the quota has no room for both. The row
-    /// `kept` then stands for the attempt.
+    /// Earlier parts are normally removed after their replacement is recorded. If the quota has no room for both, they are removed first,
+    /// and the row `kept` represents the attempt.
     async fn make_room(&self, kept: UploadId, length: u64) {
         let (state, permit) = (self.partner.partners.state(), &self.permit);
         let mut rows = self.rows_besides(kept);
@@ -165,12 +165,12 @@ impl Upload {
         self.paused.as_ref().filter(|(_, row)| row.is_piece()).map(|(id, _)| *id)
     }
 
-    /// The upload was refused. Its mark stays, since the client may try to resume.
+    /// Handles a refused upload. Its mark stays, since the client may try to resume.
     pub async fn fail(&mut self, problem: &Problem) {
         tracing::info!(account = %self.partner.account, path = self.permit.path(), %problem, "an upload failed");
         let Partner { caller, .. } = &*self.partner;
         caller.partners.activity.upload_failed(caller.client, &caller.account, self.permit.path(), problem.detail());
-        // A client that wanted to change some bytes in place has not given up the file.
+        // A client that tried to edit bytes in place did not mean to discard the file.
         let was_edit = !self.mode.is_truncate
             && self.start == Some(Start::Replace)
             && matches!(self.former, Seen::File(_))

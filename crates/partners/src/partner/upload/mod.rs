@@ -5,8 +5,8 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `mod` | the beginning: authorisation, and the decision where the first byte goes |
-//! | `receiving` | a run of bytes on its way to the disks |
+//! | `mod` | the start: authorisation, and deciding where the first byte goes |
+//! | `receiving` | storing a run of bytes |
 //! | `ending` | the file, the kept part, or the failure |
 
 mod ending;
@@ -30,7 +30,7 @@ use crate::partners::{new_id, now_ms};
 use crate::problem::Problem;
 use crate::space::storage::IncomingFile;
 
-/// Other nodes take 30 s of silence for a dead connection. After this much silence, a protocol ends the run and calls [`Upload::pause`].
+/// Other nodes treat 30 s of silence as a dead connection. After this much silence, a protocol ends the run and calls [`Upload::pause`].
 pub const PAUSE: Duration = Duration::from_secs(20);
 
 pub struct Upload {
@@ -42,11 +42,11 @@ pub struct Upload {
     former: Seen,
     /// `None` until it is known where the first byte goes.
     start: Option<Start>,
-    /// `None` for an append, which nobody else sees until it is complete.
+    /// `None` for an append, which is invisible until it is complete.
     attempt: Option<Arc<Attempt>>,
     /// The bytes up to the last pause.
     paused: Option<(UploadId, PartialUpload)>,
-    /// The id of the next run's contents, and of the row by which another node finds them.
+    /// The id of the next run's blob, and of the row by which another node finds it.
     blob: BlobId,
     entry: Entry,
     started_ms: u64,
@@ -82,7 +82,7 @@ impl Partner {
         let mut permit = self.authorise(partners.latest_in_time().await?, write.clone())?;
         let told = self.memory.lock().told_for_upload(permit.path());
         let may_resume = !mode.is_truncate && (!mode.is_append || mode.offset > 0 || told.is_some());
-        // The client may have lost its connection, which this node does not know yet.
+        // The client may have lost its old connection without this node noticing yet.
         if may_resume && partners.under_way.end_others(&permit, self.connection).await {
             permit = self.authorise(partners.latest_in_time().await?, write)?;
         }
@@ -127,17 +127,18 @@ impl Upload {
         &self.former
     }
 
-    /// The file as its client sees it meanwhile. The protocol counts the bytes.
+    /// The file as its client sees it during the upload. The protocol counts the bytes.
     pub fn shown(&self) -> Arc<Shown> {
         self.entry.shown()
     }
 
-    /// Cancelled when the client has come back on another connection.
+    /// Cancelled when the client has reconnected.
     pub fn stop(&self) -> CancellationToken {
         self.entry.stop()
     }
 
-    /// Decides by the offset of the first byte, before that byte is answered. Returns how many bytes stand before it.
+    /// Decides how the upload starts from the offset of its first byte, before that write is acknowledged. Returns the number of bytes that
+    /// precede it.
     pub async fn start_at(&mut self, offset: u64) -> Result<u64, Problem> {
         if let Some(start) = &self.start {
             return Ok(start.length());
@@ -156,7 +157,7 @@ impl Upload {
         if let Some(attempt) = &self.attempt {
             if start == Start::Replace {
                 self.partner.memory.lock().take_told(permit.path());
-                // If a newer attempt or file has come meanwhile, the old file is out of reach without a mark.
+                // If a newer attempt or file has appeared in the meantime, the old file is unreachable even without a mark.
                 if self.old_file().is_some_and(|file| file.length > 0) {
                     attempt.note(permit, UploadId(self.blob.0)).await?;
                 }
@@ -167,12 +168,12 @@ impl Upload {
         Ok(self.start.insert(start).length())
     }
 
-    /// For a client that writes nothing: the file will be the first `length` bytes of the present one.
+    /// For a client that writes nothing: truncates the current file to `length` bytes.
     pub fn shorten_to(&mut self, length: u64) {
         self.start = Some(Start::Append(self.old_file().cloned().map(|file| (file, length))));
     }
 
-    /// For a client that writes nothing: the present file gets the client's time.
+    /// For a client that writes nothing: sets the current file's modification time.
     pub async fn date(&self, modified_ms: Option<u64>) -> Result<(), Problem> {
         if modified_ms.is_none() {
             return Ok(());

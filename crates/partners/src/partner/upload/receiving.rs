@@ -1,4 +1,4 @@
-//! A run of an upload's bytes on its way to the disks. Every run is stored as the whole file so far.
+//! Stores one run of an upload's bytes. Every run is stored as the whole file so far.
 
 use std::time::Duration;
 
@@ -20,11 +20,11 @@ use crate::space::download::open_even_if_held;
 use crate::space::storage::{IncomingFile, NewFile, Sender, receive};
 use crate::{codes, pressure};
 
-/// An upload of a new name gets its row after this time, so that another node can rescue it.
+/// An upload to a new name gets its row after this time, so that another node can rescue it.
 const NOTED_AFTER: Duration = Duration::from_secs(1);
 
 impl Upload {
-    /// Stores the bytes that the cluster has already, then a run of the client's.
+    /// Stores the bytes that the cluster already has, followed by a run from the client.
     pub async fn receive<E: Into<BoxError>>(
         &mut self,
         bytes: impl Stream<Item = Result<Bytes, E>>,
@@ -43,12 +43,12 @@ impl Upload {
             ended.cancel();
             stored
         };
-        // A row that is being written is awaited, so that it cannot appear after the file.
+        // Wait for any row that is being written, so that it cannot appear after the file.
         match tokio::join!(storing, self.keep_noted(&ended)).0 {
             Ok(stored) => Ok(Received { incoming, stored }),
             Err(problem) => {
                 incoming.span.end_with(&Err::<(), _>(problem.clone()));
-                // The limit is that of the whole file.
+                // The limit applies to the whole file.
                 let before = self.start.as_ref().map_or(0, Start::length);
                 let is_quota = problem.is_of(&codes::QUOTA_EXCEEDED) && file.size_limit.is_quota;
                 Err(if is_quota { over_quota(file.size_limit.bytes.saturating_sub(before)) } else { problem })
@@ -64,7 +64,7 @@ impl Upload {
         Ok((file, IncomingFile::new(&self.permit, &sender, self.condition(), self.started_ms, Some(blob))?))
     }
 
-    /// The old file and the parts of the name go when the new file appears.
+    /// The old file and any parts under the name are removed when the new file appears, so they do not count.
     pub(super) fn size_limit(&self, length: Option<u64>) -> Result<SizeLimit, Problem> {
         let (partners, account, path) = (&self.partner.partners, self.permit.account(), self.permit.target()?);
         let state = partners.state();
@@ -93,14 +93,14 @@ impl Upload {
         match (&self.paused, &self.start) {
             (Some((id, _)), _) if partners.state().upload(permit.account(), *id).is_none() => {
                 let detail =
-                    "the upload has expired during its pause, or another one has taken the name: send it again";
+                    "the upload expired while paused, or another upload has taken the name: send it again";
                 Err(Problem::new(&codes::UPLOAD_BUSY, detail))
             }
             (Some((_, part)), _) => permit.open_parts(part, part.parts_bytes()),
             (_, Some(Start::Resume(part, length))) => permit.open_parts(part, *length),
             (_, Some(Start::Append(Some((file, length))))) if *length > 0 => {
                 let state = partners.state();
-                // With a scanner, the longer file is held in its turn.
+                // With a scanner, the extended file will be held too.
                 if state.is_held(file.blob) && state.scanner_of(permit.account()).is_none() {
                     return Err(Rejection::FileHeld { path: permit.target()?.clone() }.into());
                 }
@@ -123,7 +123,7 @@ impl Upload {
             if let Some(id) = if has_room { Some(own) } else { rows.last().copied() }.filter(|_| !is_fresh)
                 && let Err(problem) = attempt.note(&self.permit, id).await
             {
-                tracing::debug!(%problem, "an upload is not noted in the log");
+                tracing::debug!(%problem, "cannot record an upload in the log");
             }
         }
     }
