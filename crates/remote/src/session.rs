@@ -15,29 +15,29 @@ use crate::site::SiteContext;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RemoteFile {
     pub path: String,
-    /// As the server reports it; 0 if it reports none.
+    /// The length that the server reports, or 0 if it reports none.
     pub length: u64,
     pub modified_ms: Option<u64>,
-    /// A text that changes when the file does, as far as the server shows.
+    /// A string that changes when the file does, as far as the server reveals changes.
     pub version: String,
 }
 
-/// A server's answer to the question whether a file exists.
+/// Whether a file exists, according to the server.
 #[derive(Debug)]
 pub(crate) enum Sight {
     File(RemoteFile),
     Absent,
-    /// The server refuses to tell.
+    /// The server withholds the information.
     Hidden,
 }
 
-/// One connection to a site, restored when it is lost. Clones and open reads share the connection and its slot.
+/// One connection to a site, re-established when lost. Clones and open reads share the connection and its slot.
 #[derive(Clone)]
 pub struct Session {
     pub(crate) site: Arc<SiteContext>,
     address: Arc<SiteAddress>,
     link: Arc<Mutex<SiteLink>>,
-    /// Some servers deny every file, so a denial counts only after `stat` has shown one.
+    /// Some servers report every file as missing, so such a report counts only after `stat` has found a file.
     has_seen_a_file: Arc<AtomicBool>,
     _slot: Arc<OwnedSemaphorePermit>,
 }
@@ -66,7 +66,7 @@ impl Session {
         Ok(link.clone())
     }
 
-    /// Fails if the server does not accept the login. Over HTTP only a request shows that.
+    /// Fails if the server does not accept the login. Over HTTP, this takes a request.
     pub async fn check_login(&self) -> Result<()> {
         if !matches!(*self.address, SiteAddress::WebDav(_)) {
             return Ok(());
@@ -101,7 +101,7 @@ impl Session {
         }
     }
 
-    /// Moves a file, and creates the folders for it. It replaces no file.
+    /// Moves a file, creating the target folders. Never replaces a file.
     pub async fn move_file(&self, from: &str, to: &str) -> Result<()> {
         check_path(from).and(check_path(to))?;
         if matches!(self.look(to).await?, Sight::File(_)) {
@@ -122,14 +122,14 @@ impl Session {
         Ok(found(self.link().await?.protocol().stat(path).await)?.flatten())
     }
 
-    /// Removes a file, never a folder. A missing file is no error.
+    /// Removes a file, never a folder. A missing file is not an error.
     pub async fn remove(&self, path: &str) -> Result<()> {
         check_path(path)?;
         found(self.link().await?.protocol().remove(path).await).map(drop)
     }
 }
 
-/// Creates the folders in which a file is to lie.
+/// Creates the parent folders of a path.
 pub(crate) async fn make_folders(tree: &dyn FileTree, path: &str) -> Result<()> {
     for (end, _) in path.match_indices('/') {
         tree.make_folder(&path[..end]).await?;

@@ -28,16 +28,16 @@ pub struct SiteConfig {
     /// Addresses of the same files, tried in order when connecting.
     pub urls: Vec<String>,
     pub settings: SiteSettings,
-    /// Password, secret access key, or for HTTPS without a user a bearer token.
+    /// The password, the secret access key, or a bearer token for HTTPS without a user.
     pub secret: Zeroizing<String>,
     pub further_secrets: FurtherSecrets,
-    /// Trust in the server, and the client certificate.
+    /// The trusted CAs and the client certificate.
     pub tls: rustls::ClientConfig,
-    /// The only folders in which `file://` addresses may lie.
+    /// The only folders that `file://` addresses may point into.
     pub local_roots: Vec<PathBuf>,
 }
 
-/// The secrets of a site beside its password. Those that the site lacks are empty.
+/// A site's secrets other than its password. Missing ones are empty.
 #[derive(Default)]
 pub struct FurtherSecrets {
     /// SFTP: a key without a passphrase.
@@ -53,7 +53,7 @@ pub struct Site {
     slots: Arc<Semaphore>,
 }
 
-/// The right to one of a site's connections.
+/// A permit to use one of a site's connections.
 pub struct Slot(OwnedSemaphorePermit);
 
 pub(crate) struct SiteContext {

@@ -1,4 +1,4 @@
-//! Reading a file until the server reports its end. Sizes and times are only hints, and the file may be gone once it has been opened.
+//! Reads a file until the server reports its end. Sizes and times are only hints, and the file may disappear once it has been opened.
 
 use std::io;
 
@@ -25,7 +25,7 @@ impl Session {
         let reader = WholeReader {
             session: self.clone(),
             is_seen: seen.is_some(),
-            // The larger size only makes more requests wait for their answers at the same time.
+            // Using the larger size only increases the number of requests in flight.
             file: seen
                 .map_or_else(|| listed.clone(), |seen| RemoteFile { length: seen.length.max(listed.length), ..seen }),
             offset: 0,
@@ -45,13 +45,13 @@ impl Session {
 
 struct WholeReader {
     session: Session,
-    /// As it was before the first byte.
+    /// The file's attributes before the first byte was read.
     file: RemoteFile,
-    /// Whether `file` comes from `stat`, so that later answers can be compared with it.
+    /// Whether `file` comes from `stat`, so that later responses can be compared with it.
     is_seen: bool,
     offset: u64,
     incoming: Option<Incoming>,
-    /// More certain than a listed size.
+    /// More reliable than a listed size.
     announced_end: Option<u64>,
     /// The server's checksum, and that of the bytes so far.
     checksum: Option<([u8; 32], Context)>,
@@ -62,7 +62,7 @@ impl WholeReader {
     async fn next(&mut self) -> Result<Option<Bytes>> {
         loop {
             match self.advance().await {
-                // Without a time, nothing shows that the rest belongs to the same file.
+                // Without a modification time, nothing proves that the rest belongs to the same file.
                 Err(error) if self.offset > 0 && !self.can_resume() && !self.has_listed_size() => return Err(error),
                 Err(error) => self.retries.pause_or_give_up(error, self.offset).await?,
                 piece => return piece,
@@ -97,7 +97,8 @@ impl WholeReader {
         Ok(Some(piece))
     }
 
-    /// After a broken connection: tells whether the file is gone although all its listed bytes have come. Fails unless reading may continue.
+    /// After a broken connection, checks whether the file is gone even though all its listed bytes have arrived. Fails unless reading may
+    /// continue.
     async fn was_taken_whole(&mut self) -> Result<bool> {
         let path = &self.file.path;
         let is_gone = match self.session.look(path).await? {
@@ -122,7 +123,7 @@ impl WholeReader {
         Ok(incoming)
     }
 
-    /// A download is given up only if the file can be read again. A question without an answer is no reason to discard it.
+    /// A download is discarded only if the file can be read again. An unanswered query is no reason to discard it.
     async fn check_unchanged(&mut self, last_version: Option<&String>) -> Result<()> {
         let is_suspect = match last_version {
             Some(version) => *version != self.file.version,

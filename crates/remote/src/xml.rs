@@ -1,4 +1,5 @@
-//! XML answers of WebDAV and S3 sites. A large answer needs about ten times its length in memory, so only a few are handled at a time.
+//! XML responses from WebDAV and S3 sites. A large response needs about ten times its length in memory, so only a few are handled at a
+//! time.
 
 use std::time::Duration;
 
@@ -10,24 +11,24 @@ use crate::error::{Result, SiteError, printable};
 use crate::flow::within;
 use crate::http::explain;
 
-/// Enough for some 60,000 entries of a WebDAV folder.
+/// Enough for about 60,000 entries of a WebDAV folder.
 const BYTES_MAX: usize = 32 << 20;
 const NODES_MAX: u32 = 2_000_000;
-/// Time for a whole answer, as a multiple of the timeout.
+/// The time allowed for a whole response, as a multiple of the timeout.
 const TIMEOUTS: u32 = 20;
-/// Longer answers are large. A page of an S3 listing is usually shorter.
+/// Longer responses count as large. A page of an S3 listing is usually shorter.
 const SMALL_BYTES_MAX: usize = 1 << 20;
-/// Ids of uploads and tokens of pages are kept, and sent back in addresses.
+/// The size limit for upload ids and page tokens, which are kept and sent back in URLs.
 const TOKEN_BYTES_MAX: usize = 8 << 10;
 
-/// Large answers that the process holds, and that it parses. Further ones wait.
+/// The number of large responses that the process may hold, and may parse, at a time. The rest wait.
 static HELD: Semaphore = Semaphore::const_new(4);
 static PARSED: Semaphore = Semaphore::const_new(1);
 
-/// The body of an answer.
+/// The body of a response.
 pub(crate) struct XmlAnswer {
     bytes: Vec<u8>,
-    /// The permit of a large answer.
+    /// The permit held for a large response.
     held: Option<SemaphorePermit<'static>>,
 }
 
@@ -37,7 +38,7 @@ pub(crate) async fn read(mut response: Response, timeout: Duration) -> Result<Xm
         while let Some(chunk) = within(timeout, response.chunk()).await?.map_err(explain)? {
             let length = answer.bytes.len() + chunk.len();
             if length > BYTES_MAX {
-                return Err(SiteError::Interrupted("the answer is too long; move old files out of the folder".into()));
+                return Err(SiteError::Interrupted("the response is too long; move old files out of the folder".into()));
             }
             if length > SMALL_BYTES_MAX && answer.held.is_none() {
                 answer.held = HELD.acquire().await.ok();
@@ -50,18 +51,18 @@ pub(crate) async fn read(mut response: Response, timeout: Duration) -> Result<Xm
 }
 
 impl XmlAnswer {
-    /// Requires a root of the given name.
+    /// Parses a document whose root must have the given name.
     pub(crate) async fn parse<T: Send + 'static>(
         self,
         root: &'static str,
         extract: impl FnOnce(Node<'_, '_>) -> Result<T> + Send + 'static,
     ) -> Result<T> {
-        let other = move || SiteError::malformed(&format!("XML with the root <{root}> (it has another root)"));
+        let other = move || SiteError::malformed(&format!("XML with the root <{root}> (it has a different root)"));
         self.parse_any(move |element| if element.tag_name().name() == root { extract(element) } else { Err(other()) })
             .await
     }
 
-    /// Parses outside the runtime's threads, since a large answer takes seconds.
+    /// Parses outside the runtime's threads, since a large response takes seconds.
     pub(crate) async fn parse_any<T: Send + 'static>(
         self,
         extract: impl FnOnce(Node<'_, '_>) -> Result<T> + Send + 'static,
@@ -79,7 +80,8 @@ impl XmlAnswer {
     }
 }
 
-/// Servers copy names into XML that it cannot carry. DEL is valid XML and keeps such names out of listings.
+/// Servers copy names with characters that XML does not allow. These are replaced by DEL, which is valid XML and keeps such names out of
+/// listings.
 fn legal_text(bytes: Vec<u8>) -> String {
     let is_illegal =
         |character| matches!(character, '\0'..='\x08' | '\x0b' | '\x0c' | '\x0e'..='\x1f' | '\u{fffd}'..='\u{ffff}');
@@ -101,12 +103,12 @@ pub(crate) fn elements<'a, 'input>(
     node.descendants().filter(move |node| node.tag_name().name() == name)
 }
 
-/// Returns the text of the first element of that name, or the empty text.
+/// Returns the text of the first element with that name, or an empty string.
 pub(crate) fn text_of<'a>(node: Node<'a, '_>, name: &'static str) -> &'a str {
     elements(node, name).find_map(|node| node.text()).unwrap_or_default()
 }
 
-/// Returns a text that a later request has to repeat.
+/// Returns a token that a later request must send back.
 pub(crate) fn token_of(node: Node<'_, '_>, name: &'static str) -> Result<String> {
     match text_of(node, name) {
         token if token.len() <= TOKEN_BYTES_MAX => Ok(token.to_owned()),

@@ -1,4 +1,4 @@
-//! Steps are checked when a route is set, so that a mistake does not wait for the first file.
+//! Validates steps when a route is set, so that mistakes surface before the first file arrives.
 
 use flotilla_client::api::{Action, OnFailureStep, ScanStep, Service, WhenStep};
 use flotilla_client::settings::{SettingError, without_defaults};
@@ -11,17 +11,17 @@ use flotilla_model::{
 use crate::schedule::zone;
 use crate::{Naming, Placeholders, Times};
 
-/// Settings go along with each event that waits.
+/// The settings are stored with each waiting event.
 const SETTINGS_BYTES_MAX: usize = 8 << 10;
 const DAYS: [&str; 7] = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"];
-/// A worker waits through this time.
+/// A worker is blocked for this time.
 const STABLE_MS_MAX: u64 = 600_000;
 /// The code pages that `flotilla-archives` decodes.
 const CODE_PAGES: [u32; 15] = [437, 737, 850, 852, 857, 862, 866, 874, 932, 936, 949, 950, 1250, 1251, 1252];
-/// A node of 0.8 cannot read a step that has one of these.
+/// A 0.8 node cannot read a step that has one of these settings.
 const SETTINGS_OF_0_9: [&str; 5] = ["accepts_unprotected", "code_page", "marker", "move_to", "unix_line_ends"];
 
-/// The step as people have written it; `None` for the basic kinds.
+/// The step as the user wrote it; `None` for the basic kinds.
 pub fn action_of(step: &Step) -> Option<Action> {
     match step {
         Step::Action { settings, .. } | Step::When { settings, .. } => read_stored(settings),
@@ -31,13 +31,13 @@ pub fn action_of(step: &Step) -> Option<Action> {
     }
 }
 
-/// Checks a step and gives its form in the state.
+/// Validates a step and returns its stored form.
 pub fn step_of(action: &Action) -> Result<Step, SettingError> {
     let settings = without_defaults(action).to_string();
     if settings.len() > SETTINGS_BYTES_MAX {
         return Err(SettingError::new(
             "type",
-            format!("the settings of a step have at most {SETTINGS_BYTES_MAX} bytes"),
+            format!("the settings of a step may have at most {SETTINGS_BYTES_MAX} bytes"),
         ));
     }
     check_values(action)?;
@@ -98,13 +98,13 @@ fn check_values(action: &Action) -> Result<(), SettingError> {
             ("unix_line_ends", "the file itself is the result")
         }
         Action::Decompress(step) if step.code_page.is_some_and(|page| !CODE_PAGES.contains(&page)) => {
-            return Err(SettingError::new("code_page", format!("the code pages are {CODE_PAGES:?}")));
+            return Err(SettingError::new("code_page", format!("the supported code pages are {CODE_PAGES:?}")));
         }
         Action::Decompress(step) if step.max_files > Some(RUN_FILES_MAX as u32) => {
-            ("max_files", "at most 10000 are possible")
+            ("max_files", "the maximum is 10000")
         }
         Action::Fetch(step) if step.stable_for.as_ref().is_some_and(|time| time.milliseconds() > STABLE_MS_MAX) => {
-            ("stable_for", "at most 10m are possible")
+            ("stable_for", "the maximum is 10m")
         }
         Action::Fetch(step) => return crate::fetching::check_fetch(step),
         _ => return Ok(()),
@@ -112,7 +112,7 @@ fn check_values(action: &Action) -> Result<(), SettingError> {
     Err(SettingError::new(field, message))
 }
 
-/// Refuses the settings that nodes of the former release cannot read, until the upgrade is finished.
+/// Until the upgrade is finished, refuses settings that nodes of the previous release cannot read.
 pub fn check_release(action: &Action, formats: Release) -> Result<(), SettingError> {
     let pairs = action.pairs();
     match pairs.iter().find(|(name, _)| SETTINGS_OF_0_9.contains(&name.as_str())) {
@@ -137,7 +137,7 @@ fn check_patterns(action: &Action) -> Result<(), SettingError> {
     for (field, pattern) in action.pairs() {
         let filled = match field.as_str() {
             "names" if pattern.split('{').next().is_some_and(|plain| plain.contains('/')) => {
-                Err("a pattern is for names; set the folder apart".to_owned())
+                Err("a pattern matches names only; set the folder separately".to_owned())
             }
             _ if matches!(action, Action::When(_)) => continue,
             "folder" | "into" | "move_to" => values.folder(&pattern, 0),
@@ -188,7 +188,7 @@ fn minute(text: &str) -> Option<u16> {
     Some(hour * 60 + minute).filter(|all| minute < 60 && *all <= 24 * 60)
 }
 
-/// Whether each step can stand where it does. The error has the position of the first that cannot.
+/// Checks that each step is allowed at its position. The error holds the position of the first that is not.
 pub fn check_order(kind: &KindPattern, steps: &[Step]) -> Result<(), (usize, String)> {
     let (mut has_files, mut has_branch) = (kind.is_of_files(), false);
     for (position, step) in steps.iter().enumerate() {
@@ -212,7 +212,7 @@ pub fn check_order(kind: &KindPattern, steps: &[Step]) -> Result<(), (usize, Str
             }
             _ if has_files => continue,
             _ if kind.schedule_name().is_some() => {
-                "needs a file: put select before it. Fetched files take the routes of the account"
+                "needs a file: put select before it. Fetched files follow the account's routes"
             }
             _ => "needs a file, and events of this kind have none",
         };
@@ -232,7 +232,7 @@ fn changes_the_set_of_files(step: &Step) -> bool {
     }
 }
 
-/// An account or an integration that a step names.
+/// An account or an integration that a step refers to.
 pub struct Reference<'a> {
     pub field: &'static str,
     pub name: &'a str,
@@ -272,7 +272,7 @@ impl Reference<'_> {
             (None, _) if !state.accounts.contains(&name) => format!("there is no account {name}"),
             (Some(kind), None) => format!("there is no {kind} {name}: add it under integrations first"),
             (_, Some(row)) if matches!(self.field, "sign_with" | "keys" | "key") && row.secret.is_none() => {
-                format!("{name} is a public key, and a private key is needed")
+                format!("{name} is a public key, but a private key is needed")
             }
             _ => return Ok(()),
         };
@@ -291,7 +291,7 @@ mod tests {
     }
 
     #[test]
-    fn mistakes_name_their_setting() {
+    fn validation_errors_name_their_setting() {
         for (value, field) in [
             (json!({"type": "send"}), "site"),
             (json!({"type": "send", "site": "a", "folder": "../x"}), "folder"),
@@ -310,7 +310,7 @@ mod tests {
     }
 
     #[test]
-    fn new_settings_wait_for_the_end_of_the_upgrade() {
+    fn new_settings_are_refused_until_the_upgrade_is_finished() {
         for (value, field) in [
             (json!({"type": "select", "older_than": "3 months"}), Some("older_than")),
             (json!({"type": "select", "older_than": "2 weeks", "folder": "1y"}), None),
@@ -332,7 +332,7 @@ mod tests {
     }
 
     #[test]
-    fn steps_stand_where_they_make_sense() {
+    fn steps_are_allowed_only_in_valid_positions() {
         for (kind, kinds, wrong) in [
             ("file.received.a", "when delete on-failure delete", None),
             ("file.scheduled.a", "schedule select delete", None),

@@ -1,6 +1,6 @@
 //! The values at which `{counter}` continues after a restore.
 //!
-//! The backup does not tell how many numbers the former cluster has used since. Ids skip billions, but a counter has to fit its width. So
+//! The backup does not record how many numbers the former cluster has used since. Ids skip billions, but a counter has to fit its width. So
 //! each counter skips a generous estimate, and the operator is told the result.
 
 use std::collections::BTreeMap;
@@ -10,9 +10,9 @@ use flotilla_model::{AccountName, State};
 use crate::{Naming, action_of};
 
 const DAY_MS: u64 = 86_400_000;
-/// A counter skips a tenth of its range, but not more than this, even if it was hardly used.
+/// Even a rarely used counter skips a tenth of its range, up to this limit.
 const USUAL_GAP: u64 = 10_000;
-/// A counter that is nearly used up skips this many, even if the numbers become longer.
+/// A nearly exhausted counter still skips this many, even if the numbers gain a digit.
 const LEAST_GAP: u64 = 10;
 /// The days after the backup may have been this much busier than those before.
 const PEAK_FACTOR: u64 = 4;
@@ -22,15 +22,15 @@ const PEAK_FACTOR: u64 = 4;
 pub struct CounterGap {
     pub account: AccountName,
     pub pattern: String,
-    /// The last number that the backup knows.
+    /// The last number used according to the backup.
     pub last: u64,
-    /// The last number that is left out.
+    /// The last number that is skipped.
     pub skipped_until: u64,
-    /// The next number has more digits than the pattern asks for.
+    /// Whether the next number has more digits than the pattern specifies.
     pub exceeds_width: bool,
 }
 
-/// All counters of a backup's state. `chosen`: the gap that the operator wants instead of the estimate.
+/// Computes the gaps for all counters in a backup's state. `chosen` is the operator's override for the estimate.
 pub fn counter_gaps(state: &State, now_ms: u64, chosen: Option<u64>) -> Vec<CounterGap> {
     let mut counters: BTreeMap<_, _> = state.counters.iter().map(|(key, last)| (key.clone(), *last)).collect();
     // A counter may have been used for the first time after the backup.
@@ -68,7 +68,7 @@ fn estimate(last: u64, highest: Option<u64>, per_day: u64, elapsed_ms: u64) -> u
     let usual = highest.map_or(USUAL_GAP, |highest| highest.div_ceil(10).min(USUAL_GAP));
     let at_peak = per_day.saturating_mul(PEAK_FACTOR);
     let generous = usual.max(at_peak.saturating_mul(elapsed_ms.div_ceil(DAY_MS).max(1)));
-    // The margin leaves half of the remaining numbers. The likely use is skipped in any case: a repeat is worse than a longer name.
+    // The margin leaves half of the remaining numbers. The likely use is always skipped, because a duplicate is worse than a longer name.
     let room = highest.and_then(|highest| highest.checked_sub(last)).map_or(u64::MAX, |left| left / 2);
     let likely = per_day.saturating_mul(2).saturating_mul(elapsed_ms).div_ceil(DAY_MS);
     generous.min(room).max(likely).max(LEAST_GAP)

@@ -1,4 +1,4 @@
-//! Cron lines that are being saved, and stored ones that schedulers read in different ways.
+//! Checks new cron lines, and warns about stored ones that schedulers interpret differently.
 //!
 //! An earlier release accepted ambiguous lines. Their schedules keep their times, and can still be paused and edited.
 
@@ -14,7 +14,7 @@ fn times_of(steps: &[Step]) -> Option<ScheduleStep> {
     if let Action::Schedule(times) = action_of(steps.first()?)? { Some(times) } else { None }
 }
 
-/// Checks the cron line of `steps`, unless the `former` steps of the route have the same. `formats` are those of the cluster.
+/// Checks the cron line of `steps`, unless the route's `former` steps have the same line. `formats` is the cluster's format release.
 pub fn check_new_cron_line(steps: &[Step], former: &[Step], formats: Release, now_ms: u64) -> Result<(), SettingError> {
     let Some(ScheduleStep { cron: Some(line), time_zone, .. }) = times_of(steps) else { return Ok(()) };
     if times_of(former).and_then(|times| times.cron).as_ref() == Some(&line) {
@@ -27,7 +27,7 @@ pub fn check_new_cron_line(steps: &[Step], former: &[Step], formats: Release, no
         None if timetable.next_after(now_ms).is_none() => {
             "all times of this line are in the past; check its years".to_owned()
         }
-        // A primary of 0.8 would skip the schedule without a word.
+        // A 0.8 primary would silently skip the schedule.
         None if timetable.has_extended_syntax() && !formats.has(Feature::ServiceSettings) => {
             "years, cron(…), W and + are new in 0.9; finish the upgrade first".to_owned()
         }
@@ -59,7 +59,7 @@ mod tests {
     }
 
     #[test]
-    fn only_new_lines_must_be_clear_and_known_to_all_nodes() {
+    fn only_new_lines_must_be_unambiguous_and_supported_by_all_nodes() {
         for (line, former, release, refusal) in [
             ("0 15 10 ? * 6L", "@daily", "0.9", Some("friL")),
             ("0 15 10 ? * 6L", "0 15 10 ? * 6L", "0.9", None),
@@ -81,7 +81,7 @@ mod tests {
     }
 
     #[test]
-    fn a_stored_ambiguous_line_is_named_with_its_present_meaning() {
+    fn a_stored_ambiguous_line_is_reported_with_its_current_meaning() {
         assert!(cron_warning(&steps("0 15 10 ? * 6L")).unwrap().contains("runs as \"0 15 10 ? * satL\""));
         assert_eq!(cron_warning(&steps("15 10 * * 6L")), None);
     }

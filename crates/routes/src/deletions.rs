@@ -1,4 +1,4 @@
-//! The number of files that a schedule would delete if it ran now, so that a wrong age or folder shows before the files are gone.
+//! Counts the files that a schedule would delete if it ran now, so that a wrong age or folder is noticed before the files are gone.
 
 use std::collections::BTreeSet;
 
@@ -11,7 +11,7 @@ fn deletes(action: &Action) -> bool {
     matches!(action, Action::Delete(_)) || action.pairs().iter().any(|(name, _)| name == "deletes_original")
 }
 
-/// Whether the next steps work on new files instead of the present ones.
+/// Whether the following steps work on new files instead of the current ones.
 fn makes_files(action: &Action) -> bool {
     match action {
         Action::Sign(step) => !step.detached,
@@ -20,15 +20,15 @@ fn makes_files(action: &Action) -> bool {
     }
 }
 
-/// Counts the files that exist now and that a successful run deletes. Returns nothing if the steps delete no such files, whatever they select.
-/// It may walk through all files of the account.
+/// Counts the existing files that a successful run would delete. Returns `None` if the steps never delete such files, whatever they select.
+/// May walk all of the account's files.
 pub fn deletions(state: &State, account: &AccountName, steps: &[Step], now_ms: u64) -> Option<Deletions> {
     let steps = steps.split(|step| *step == Step::OnFailure).next()?;
     if !steps.iter().filter_map(action_of).any(|action| deletes(&action)) {
         return None;
     }
     let mut plan = Plan::new(state, account, None, (0, now_ms));
-    // The files of the run under their present paths, which a move does not change; absent while the run works on its own results.
+    // The run's files under their current paths, which a move does not change; `None` while the run works on its own results.
     let (mut taken, mut deleted, mut later) = (None::<Vec<_>>, None::<BTreeSet<_>>, 0);
     for step in steps {
         let Some(action) = action_of(step) else {

@@ -10,19 +10,19 @@ const PLACEHOLDERS: [&str; 2] = ["{name}", "{stem}"];
 pub struct Marker<'a>(pub &'a str);
 
 impl Marker<'_> {
-    /// The text before and behind the placeholder.
+    /// The text before and after the placeholder.
     fn ends(&self) -> Option<(&str, &str)> {
         PLACEHOLDERS.iter().find_map(|placeholder| self.0.split_once(placeholder))
     }
 
-    /// The name of the marker for the file of this name.
+    /// The name of the marker for the file with this name.
     pub fn of(&self, name: &str) -> String {
         let Some((before, behind)) = self.ends() else { return self.0.to_owned() };
         let stem = name.rsplit_once('.').map(|(stem, _)| stem).filter(|stem| !stem.is_empty()).unwrap_or(name);
         format!("{before}{}{behind}", if self.0.contains("{stem}") { stem } else { name })
     }
 
-    /// Whether a file of this name is a marker.
+    /// Whether a file with this name is a marker.
     pub fn matches(&self, name: &str) -> bool {
         match self.ends() {
             Some((before, behind)) => name.strip_prefix(before).is_some_and(|rest| rest.ends_with(behind)),
@@ -36,7 +36,7 @@ impl Marker<'_> {
     }
 }
 
-/// The folder below which a pattern puts all files: its folders before the first placeholder.
+/// The folder under which a pattern puts all files: the folders before its first placeholder.
 pub fn archive_of(pattern: &str) -> &str {
     let fixed = match pattern.split_once('{') {
         Some((before, _)) => before.rsplit_once('/').map_or("", |(folders, _)| folders),
@@ -55,7 +55,7 @@ pub(crate) fn check_fetch(step: &FetchStep) -> Result<(), SettingError> {
     let why = if step.deletes {
         "choose either deletes or move_to"
     } else if move_to.is_empty() || move_to == folder {
-        "name another folder than the fetched one"
+        "name a different folder from the one being fetched"
     } else if step.recursive && (archive.is_empty() || format!("{folder}/").starts_with(&format!("{archive}/"))) {
         "with recursive, begin with a fixed folder that holds only moved files, such as done/{date}"
     } else {
@@ -71,7 +71,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_marker_is_named_after_its_file_or_stands_for_the_folder() {
+    fn a_marker_is_named_after_its_file_or_covers_the_folder() {
         for (pattern, marker) in [("{name}.done", "a.b.csv.done"), ("ok_{stem}", "ok_a.b"), ("READY", "READY")] {
             assert_eq!(Marker(pattern).of("a.b.csv"), marker);
             assert!(Marker(pattern).matches(marker) && !Marker(pattern).matches("a.b.csv"), "{pattern}");
@@ -79,7 +79,7 @@ mod tests {
     }
 
     #[test]
-    fn settings_that_would_fetch_nothing_or_the_same_files_for_ever_are_refused() {
+    fn settings_that_would_fetch_nothing_or_refetch_forever_are_refused() {
         let field = |step| check_fetch(&serde_json::from_value(step).unwrap()).err().map(|error| error.field);
         for marker in ["{name}", "*.done", "{date}.ok", "{name}.{stem}", "", "ok/{name}"] {
             assert_eq!(field(json!({"marker": marker})).as_deref(), Some("marker"), "{marker}");

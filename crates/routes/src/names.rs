@@ -7,10 +7,10 @@ use crate::Placeholders;
 
 const SAME_FOLDER: &str = "{folder}";
 const PGP_EXTENSIONS: [&str; 3] = ["pgp", "gpg", "asc"];
-/// Bytes that a message shows of each end of a long path.
+/// The number of bytes that a message shows from each end of a long path.
 const SHOWN_BYTES: usize = 100;
 
-/// A long path without its middle. Reports are cut, and the path must leave room for the reason.
+/// Elides the middle of a long path. Reports are truncated, and the path must leave room for the reason.
 pub(crate) fn abridged(path: &str) -> String {
     if path.len() <= 2 * SHOWN_BYTES {
         return path.to_owned();
@@ -19,13 +19,13 @@ pub(crate) fn abridged(path: &str) -> String {
     format!("{}…{}", &path[..head], &path[tail..])
 }
 
-/// The patterns for folder and name of a step's results.
+/// The patterns for the folder and name of a step's results.
 #[derive(Clone, Copy, Debug)]
 pub struct Naming<'a> {
     pub folder: &'a str,
-    /// `None`: the file's name without the extension of OpenPGP.
+    /// `None` means the file's name without its OpenPGP extension.
     pub name: Option<&'a str>,
-    /// All files together have one result.
+    /// Whether all files produce a single result.
     is_joint: bool,
 }
 
@@ -69,7 +69,7 @@ impl<'a> Naming<'a> {
         patterns.into_iter().find(|pattern| pattern.contains("{counter")).map(str::to_owned)
     }
 
-    /// How many results so many files have.
+    /// The number of results for the given number of files.
     pub fn count(&self, files: usize) -> usize {
         if self.is_joint { files.min(1) } else { files }
     }
@@ -87,17 +87,17 @@ impl<'a> Naming<'a> {
     /// The path of a result whose name is known.
     pub fn path_of(&self, name: &str, values: &Placeholders<'_>, index: usize) -> Result<FilePath, String> {
         let path = format!("{}/{name}", values.folder(self.folder, index)?);
-        FilePath::parse(&path).map_err(|error| format!("{:?} cannot be the name of a file: {error}", abridged(&path)))
+        FilePath::parse(&path).map_err(|error| format!("{:?} is not a valid file name: {error}", abridged(&path)))
     }
 }
 
 impl Placeholders<'_> {
-    /// A folder without slashes at its ends; empty for the top.
+    /// A folder without leading or trailing slashes; empty for the root.
     pub fn folder(&self, pattern: &str, index: usize) -> Result<String, String> {
         let folder =
             self.fill_name(pattern, index)?.split('/').filter(|part| !part.is_empty()).collect::<Vec<_>>().join("/");
         match FilePath::parse(&folder) {
-            Err(error) if !folder.is_empty() => Err(format!("{:?} cannot be a folder: {error}", abridged(&folder))),
+            Err(error) if !folder.is_empty() => Err(format!("{:?} is not a valid folder: {error}", abridged(&folder))),
             _ => Ok(folder),
         }
     }

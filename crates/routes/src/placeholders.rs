@@ -1,4 +1,4 @@
-//! Placeholders in names and mails, such as `{stem}-{date:%Y%m%d}-{counter:4}.{ext}`. A value is never read as a pattern again.
+//! Placeholders in names and mails, such as `{stem}-{date:%Y%m%d}-{counter:4}.{ext}`. Substituted values are never expanded again.
 
 use flotilla_model::{EventKind, EventRecord, FilePath, WorkFile};
 use flotilla_timetable::Zone;
@@ -7,11 +7,11 @@ use jiff::Timestamp;
 use crate::names::abridged;
 
 const KNOWN: &str = "name, stem, ext, part:N, folder, path, size, sha256, transfer, account, event, date, time, counter, count, files, reason";
-/// Names that `{files}` lists.
+/// The maximum number of names that `{files}` lists.
 const LISTED_MAX: usize = 100;
-/// Longest filled text of a mail.
+/// The maximum size of a mail text after expansion.
 const TEXT_BYTES_MAX: usize = 1 << 20;
-/// The limit for a filled name, folder or pattern, which is that of a path.
+/// The limit for an expanded name, folder or pattern, which is the same as for a path.
 const NAME_BYTES_MAX: usize = FilePath::MAX_LENGTH;
 
 /// The values for one run.
@@ -19,7 +19,7 @@ const NAME_BYTES_MAX: usize = FilePath::MAX_LENGTH;
 pub struct Placeholders<'a> {
     pub account: &'a str,
     pub event: u64,
-    /// The arrival of the file, or the time for which the run was scheduled: the same in every attempt.
+    /// When the file arrived, or when the run was scheduled. It is the same in every attempt.
     pub at_ms: u64,
     pub files: &'a [WorkFile],
     /// `{counter}` of the first file.
@@ -33,12 +33,12 @@ impl<'a> Placeholders<'a> {
         Self { account: event.account.as_str(), event: event.id.0, at_ms, files, ..Self::default() }
     }
 
-    /// The text for the file at `index`. `{{` is a brace.
+    /// Expands the pattern for the file at `index`. `{{` is a literal brace.
     pub fn fill(&self, pattern: &str, index: usize) -> Result<String, String> {
         self.fill_up_to(pattern, index, TEXT_BYTES_MAX)
     }
 
-    /// The same for a name, a folder or a pattern of names.
+    /// Like `fill`, for a name, a folder or a name pattern.
     pub(crate) fn fill_name(&self, pattern: &str, index: usize) -> Result<String, String> {
         self.fill_up_to(pattern, index, NAME_BYTES_MAX)
     }
@@ -46,7 +46,7 @@ impl<'a> Placeholders<'a> {
     fn fill_up_to(&self, pattern: &str, index: usize, bytes_max: usize) -> Result<String, String> {
         let fitting = |text: String| match text.len() {
             length if length <= bytes_max => Ok(text),
-            _ => Err(format!("{:?} gives more than {bytes_max} bytes: use a shorter pattern", abridged(pattern))),
+            _ => Err(format!("{:?} expands to more than {bytes_max} bytes: use a shorter pattern", abridged(pattern))),
         };
         let (mut text, mut rest) = (String::new(), pattern);
         while let Some((before, behind)) = rest.split_once('{') {
@@ -94,7 +94,7 @@ impl<'a> Placeholders<'a> {
             ("count", "") => self.files.len().to_string(),
             ("files", "") => self.list(),
             ("reason", "") => self.reason.to_owned(),
-            _ => return Err(format!("{{{placeholder}}} is not a placeholder; there are: {KNOWN}")),
+            _ => return Err(format!("{{{placeholder}}} is not a placeholder; use one of: {KNOWN}")),
         })
     }
 
@@ -118,7 +118,7 @@ mod tests {
     use crate::check::example;
 
     #[test]
-    fn placeholders_are_filled_once() {
+    fn placeholders_are_expanded_only_once() {
         let files = [example("in/PAY_{date}-7.csv").unwrap(), example(".profile").unwrap()];
         let at_ms = "2027-06-30T22:30:05Z".parse::<Timestamp>().unwrap().as_millisecond() as u64;
         let values = Placeholders { account: "ann", files: &files, at_ms, first_number: 9, ..Placeholders::default() };
@@ -137,7 +137,7 @@ mod tests {
     }
 
     #[test]
-    fn filled_texts_are_bounded() {
+    fn expanded_texts_are_bounded() {
         let files = vec![example(&["x".repeat(200).as_str(); 20].join("/")).unwrap(); 200];
         let values = Placeholders { files: &files, ..Placeholders::default() };
         assert!(values.fill("{files}", 0).is_ok() && values.fill_name("{path}", 0).is_ok());

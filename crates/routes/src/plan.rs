@@ -28,7 +28,7 @@ impl<'a> Plan<'a> {
         Self { state, account, event, at_ms, files, remaining: 0 }
     }
 
-    /// Gives what the step does, its files on a line each, and why it would fail.
+    /// Returns what the step does, its files (one per line), and why it would fail.
     pub fn advance(&mut self, action: &Action) -> (String, Option<String>, Option<String>) {
         match self.effect(action) {
             Ok((does, names)) => match names.as_slice() {

@@ -1,4 +1,4 @@
-//! When a schedule runs, and what becomes of the runs that it has missed.
+//! When a schedule runs, and how missed runs are handled.
 
 use flotilla_client::api::{Action, MissedRuns, ScheduleStep, Service};
 use flotilla_client::settings::SettingError;
@@ -7,7 +7,7 @@ use flotilla_timetable::{Holidays, Timetable, Zone};
 
 use crate::action_of;
 
-/// A run that starts within this time was not missed. An election takes far less.
+/// A run that starts within this time does not count as missed. An election takes far less.
 const LATE_MS: u64 = 60_000;
 
 /// The times of one schedule.
@@ -52,7 +52,7 @@ impl Times {
         self.timetable.next_after(after_ms).filter(|_| !self.is_paused)
     }
 
-    /// Whether the years of the cron line are over.
+    /// Whether all years in the cron line are in the past.
     pub fn has_ended(&self, now_ms: u64) -> bool {
         self.timetable.next_after(now_ms).is_none()
     }
@@ -67,7 +67,7 @@ impl Times {
     }
 }
 
-/// Whether selected files stay where they are, so that each run takes them again.
+/// Whether selected files stay where they are, so that each run selects them again.
 pub fn repeats_files(route: &Route) -> bool {
     let mut are_left = false;
     for step in route.steps.iter().take_while(|step| **step != Step::OnFailure) {

@@ -1,4 +1,4 @@
-//! The files that `select` takes, and those that `wait-for` waits for.
+//! Finds the files for `select` and `wait-for`.
 
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -9,21 +9,21 @@ use flotilla_model::{AccountName, BlobId, Entry, FilePath, FileRecord, State, Wo
 use crate::Placeholders;
 use crate::names::abridged;
 
-/// Most files that one run selects, oldest first; the next run takes the rest. Their names must fit into one entry of the log.
+/// The maximum number of files that one run selects, oldest first; the next run gets the rest. Their names must fit into one log entry.
 pub const SELECTED_MAX: usize = 2000;
 const NAMES_BYTES_MAX: usize = 200_000;
-/// All different patterns of a `wait-for`, filled for all files of the run.
+/// The total size of a `wait-for`'s distinct patterns, expanded for all files of the run.
 const PATTERNS_BYTES_MAX: usize = 4 << 20;
 
 /// The files that a step has found.
 #[derive(Debug, Default)]
 pub struct Selection {
     pub files: Vec<WorkFile>,
-    /// The number of further files that match, but do not fit into the run.
+    /// The number of additional files that match but do not fit into the run.
     pub remaining: usize,
     /// The patterns of a `wait-for` that no file matches.
     pub missing: Vec<String>,
-    /// A sentence about files that no step can take, because their paths are too long.
+    /// A note about files that no step can process because their paths are too long.
     pub left_out: Option<String>,
 }
 
@@ -43,14 +43,16 @@ impl Placeholders<'_> {
 struct Collector<'a> {
     oldest: BTreeMap<(u64, FilePath), &'a FileRecord>,
     offered: usize,
-    /// Files without a valid path, and the first of them or its folder. Earlier releases let a moved folder make such paths.
+    /// The number of files without a valid path, and the first of them or its folder. In earlier releases, moving a folder could create
+    /// such paths.
     left_out: Option<(u64, String)>,
 }
 
 impl<'a> Collector<'a> {
-    /// Offers each file of a folder that `is_wanted` accepts by its name and row, unless it is reserved.
+    /// Offers each file in a folder that `is_wanted` accepts by its name and row, unless it is reserved.
     ///
-    /// Folders that others share with the account are entered only by name: a rule for the top folder must not delete their files.
+    /// Folders that other accounts share with this one are entered only if named explicitly, because a rule for the root folder must not
+    /// delete their files.
     fn walk(
         &mut self,
         (state, account): (&'a State, &'a AccountName),
@@ -60,7 +62,7 @@ impl<'a> Collector<'a> {
     ) {
         let owner = state.owner_of(account, top);
         let mut path = if top.is_empty() { String::new() } else { format!("{top}/") };
-        // Each level has the length of its folder's path.
+        // Each level stores the length of its folder's path.
         let entries = state.list_folder(account, top, None);
         let mut levels: Vec<(usize, Box<dyn Iterator<Item = _>>)> = vec![(path.len(), Box::new(entries))];
         while let Some((length, entries)) = levels.last_mut() {
@@ -134,12 +136,12 @@ pub fn selected(
     let [arrived_until_ms, fetched_until_ms] =
         [&step.older_than, &step.fetched_before].map(|age| age.as_ref().map(|age| age.before_ms(now_ms)));
     let temporary = state.temporary_names();
-    // A pattern such as `*.part` asks for leftovers by name.
+    // A pattern such as `*.part` explicitly asks for leftovers.
     let takes_temporary =
         |name: &str| names.iter().any(|pattern| temporary.contain(pattern) && matches_pattern(pattern, name));
     let folder = values.folder(step.folder.as_deref().unwrap_or_default(), 0)?;
     let owner = state.owner_of(account, &folder);
-    // A file in a shared folder has its event under the account that has sent it.
+    // The event for a file in a shared folder belongs to the account that sent it.
     let unfinished: LazyCell<BTreeSet<BlobId>, _> = LazyCell::new(|| {
         let others = state.events.values().filter(|event| event.id.0 != values.event).filter_map(|event| {
             let file = event.file()?;
@@ -162,13 +164,14 @@ pub fn selected(
 /// The patterns for one folder, each with its position among all patterns.
 #[derive(Default)]
 struct Patterns {
-    /// In lower case. A run may wait for thousands of names in a folder of a million files, so these are looked up.
+    /// Literal names, in lower case. A run may wait for thousands of names in a folder of a million files, so these are looked up rather
+    /// than matched.
     plain: BTreeMap<String, usize>,
     with_wildcards: BTreeMap<String, usize>,
 }
 
 impl Patterns {
-    /// Whether the pattern is new.
+    /// Returns whether the pattern is new.
     fn add(&mut self, pattern: &str, position: usize) -> bool {
         let known = if pattern.contains(['*', '?']) { &mut self.with_wildcards } else { &mut self.plain };
         *known.entry(pattern.to_ascii_lowercase()).or_insert(position) == position
@@ -180,7 +183,7 @@ impl Patterns {
     }
 }
 
-/// The files that are there, and the patterns for which none is. It walks through each folder once.
+/// Returns the files that exist, and the patterns that match none. Walks each folder once.
 pub fn awaited(
     state: &State,
     account: &AccountName,
@@ -205,7 +208,7 @@ pub fn awaited(
     for (folder, patterns) in &folders {
         collector.walk((state, account), (folder, false), &BTreeSet::new(), |name, _| {
             let mut is_wanted = false;
-            // A file with too long a path cannot be taken, so it fulfils no pattern.
+            // A file whose path is too long cannot be processed, so it satisfies no pattern.
             let is_usable = folder.len() + name.len() < FilePath::MAX_LENGTH;
             for position in patterns.matching(name).filter(|_| !temporary.contain(name)) {
                 missing[position].take_if(|_| is_usable);

@@ -1,4 +1,4 @@
-//! The command `INSTREAM` of clamd(8).
+//! The `INSTREAM` command of clamd(8).
 
 use std::io;
 
@@ -20,7 +20,7 @@ pub(crate) async fn read_reply(reader: &mut (impl AsyncBufRead + Unpin)) -> io::
     let mut line = Vec::new();
     reader.take(REPLY_MAX_BYTES).read_until(0, &mut line).await?;
     if line.pop() != Some(0) {
-        return Err(io::Error::other("the answer is incomplete; check that clamd listens on this port"));
+        return Err(io::Error::other("the response is incomplete; check that clamd listens on this port"));
     }
     let line = String::from_utf8_lossy(&line);
     if line == "stream: OK" {
@@ -30,6 +30,6 @@ pub(crate) async fn read_reply(reader: &mut (impl AsyncBufRead + Unpin)) -> io::
     } else if line.starts_with("INSTREAM size limit exceeded") {
         Ok(ScanReply::Stopped(Verdict::NotScanned { reason: "the file exceeds StreamMaxLength of clamd".to_owned() }))
     } else {
-        Err(io::Error::other(format!("the answer is \"{}\"; see the log of clamd", printable(&line))))
+        Err(io::Error::other(format!("the response is \"{}\"; see clamd's log", printable(&line))))
     }
 }

@@ -1,4 +1,5 @@
-//! One file and its answer. Servers answer while they read, so a client that reads only after writing blocks for ever.
+//! Sends one file and reads the response concurrently. Servers respond while they read, so a client that reads only after writing would
+//! deadlock.
 
 use std::io;
 use std::pin::pin;
@@ -17,7 +18,7 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// After a failed write, the server's reason may still be on its way.
 const LAST_ANSWER_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// An answer, before it is compared with the bytes that were sent.
+/// A response, before it is compared with the bytes that were sent.
 pub(crate) enum ScanReply {
     /// `returned` is the digest of the file, if the server sent it back.
     Passed {
@@ -60,7 +61,7 @@ pub(crate) async fn exchange(
         }
     });
     let (reply, sent) = tokio::select! {
-        // An answer that is waiting already came before the last byte.
+        // A response that is already waiting arrived before the last byte.
         biased;
         reply = &mut receiving => (reply, None),
         sent = send(server, writer, timeout, name, source) => match sent {
@@ -92,7 +93,7 @@ async fn while_progressing(
     }
 }
 
-/// `sent` is `None` if the answer came before the end of the file.
+/// `sent` is `None` if the response arrived before the end of the file.
 fn judge(server: &Server, length: u64, reply: ScanReply, sent: Option<Digest>) -> Verdict {
     match (reply, sent) {
         (ScanReply::Stopped(verdict), _) => verdict,
@@ -120,12 +121,12 @@ async fn send(
         if server.is_clamd() { clamd::REQUEST.to_vec() } else { icap::request(&server.url, name, source.length) };
     let frame = if server.is_clamd() { clamd::frame } else { icap::frame };
     let mut digest = Context::new(&SHA256);
-    // Each piece waits for the next, so that the last byte leaves together with the end mark.
+    // Each piece is held until the next arrives, so that the last byte is sent together with the end marker.
     while let Some(piece) = source.next(timeout).await.map_err(SendFailure::Contents)? {
         within(timeout, writer.write_all(&buffer)).await.map_err(SendFailure::Connection)?;
         buffer.clear();
         frame(&mut buffer, &piece);
-        // The digest is for files that come back, and clamd returns none.
+        // The digest is only for files that are sent back, which clamd never does.
         if !server.is_clamd() {
             digest.update(&piece);
         }

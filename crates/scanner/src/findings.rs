@@ -2,16 +2,16 @@
 
 use crate::{Verdict, printable};
 
-/// Beginnings of names that mean a limit: those of ClamAV and Symantec.
+/// Name prefixes with which ClamAV and Symantec report a limit.
 const LIMITS: [&str; 2] = ["Heuristics.Limits.Exceeded", "File policy violation File Size Blocked"];
-/// Beginnings of names that mean encrypted contents: those of ClamAV, and of MetaDefender and Clearswift.
+/// Name prefixes with which ClamAV, MetaDefender and Clearswift report encrypted contents.
 const ENCRYPTED: [&str; 2] = ["Heuristics.Encrypted.", "Encrypted Archive"];
 
-/// All that one answer reports about a file.
+/// Everything that one response reports about a file.
 #[derive(Default)]
 pub(crate) struct ScanFindings {
     names: Vec<String>,
-    /// Those of the names that the scanner calls container violations: archives that it did not examine.
+    /// The names that the scanner reports as container violations, meaning archives that it did not examine.
     containers: Vec<String>,
 }
 
@@ -53,7 +53,7 @@ impl ScanFindings {
     }
 
     fn reason_not_scanned(&self, name: &str) -> Option<String> {
-        // Symantec repeats the name of a container violation with further words.
+        // Symantec repeats the name of a container violation with extra text.
         let is_container = self.containers.iter().any(|container| name.starts_with(container.as_str()));
         known_reason(name)
             .or_else(|| is_container.then(|| format!("the scanner did not examine all of the file ({name})")))

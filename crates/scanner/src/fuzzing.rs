@@ -1,4 +1,4 @@
-//! Entry points for the fuzz targets in `tests/fuzz`: the private parsers of answers, with plain arguments and results.
+//! Entry points for the fuzz targets in `tests/fuzz`: the private response parsers, with plain arguments and results.
 
 use std::io;
 use std::sync::atomic::AtomicU64;
@@ -8,7 +8,7 @@ use tokio::io::AsyncBufRead;
 use crate::exchange::ScanReply;
 use crate::{Verdict, clamd, icap};
 
-/// Reads an ICAP answer about a file of `length` bytes, and counts the bytes that the scanner returns. For tests.
+/// Reads an ICAP response about a file of `length` bytes, and counts the bytes that the scanner returns. For tests.
 pub async fn read_icap_answer(
     mut reader: impl AsyncBufRead + Unpin,
     length: u64,
@@ -17,7 +17,7 @@ pub async fn read_icap_answer(
     icap::read_reply(&mut reader, length, returned_bytes).await.map(verdict)
 }
 
-/// Reads an answer of clamd. For tests.
+/// Reads a clamd response. For tests.
 pub async fn read_clamd_answer(mut reader: impl AsyncBufRead + Unpin) -> io::Result<Verdict> {
     clamd::read_reply(&mut reader).await.map(verdict)
 }

@@ -1,4 +1,4 @@
-//! `RESPMOD` of ICAP (RFC 3507). Requests offer no preview, since servers use it to pass files unread.
+//! ICAP `RESPMOD` (RFC 3507). Requests offer no preview, since servers use it to pass files unread.
 
 use std::io;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -67,7 +67,7 @@ pub(crate) async fn read_reply(
             return Ok(ScanReply::Stopped(Verdict::NotScanned { reason }));
         }
         404 | 405 => return Err(io::Error::other("no such service for RESPMOD; check the path of the address")),
-        status => return Err(io::Error::other(format!("the answer is ICAP {status}; see the scanner's log"))),
+        status => return Err(io::Error::other(format!("the response is ICAP {status}; see the scanner's log"))),
     }
     let parts = head.field("encapsulated").ok_or_else(malformed)?;
     if parts.contains("req-hdr") {
@@ -86,7 +86,7 @@ pub(crate) async fn read_reply(
     Ok(if returned.is_some() { ScanReply::Passed { tag, returned } } else { ScanReply::Stopped(changed()) })
 }
 
-/// Hashes a chunked body. Returns `None` if the body has another length than the file.
+/// Hashes a chunked body. Returns `None` if its length differs from the file's.
 async fn read_body(
     reader: &mut (impl AsyncBufRead + Unpin),
     mut missing_bytes: u64,
@@ -117,7 +117,7 @@ async fn read_body(
 }
 
 fn malformed() -> io::Error {
-    io::Error::other("the answer is not valid ICAP; check the scheme and port of the address")
+    io::Error::other("the response is not valid ICAP; check the scheme and port of the address")
 }
 
 async fn read_line(reader: &mut (impl AsyncBufRead + Unpin)) -> io::Result<String> {
@@ -126,7 +126,7 @@ async fn read_line(reader: &mut (impl AsyncBufRead + Unpin)) -> io::Result<Strin
     match line.pop() {
         Some(b'\n') => Ok(String::from_utf8_lossy(&line).trim_end_matches('\r').to_owned()),
         Some(_) => Err(malformed()),
-        None => Err(io::Error::other("the connection ended before the answer; see the scanner's log")),
+        None => Err(io::Error::other("the connection closed before the response; see the scanner's log")),
     }
 }
 

@@ -1,4 +1,4 @@
-//! Clients of virus scanners. A file is clean only if the scanner answers after it has received the last byte.
+//! Clients for virus scanners. A file is clean only if the scanner answers after it has received the last byte.
 //!
 //! The caller decides what happens to a file that is not scanned.
 //!
@@ -43,7 +43,7 @@ pub enum Verdict {
     NotScanned { reason: String },
 }
 
-/// A scan without a verdict. All variants but `Contents` mean that the scanner is down.
+/// A scan without a verdict. Every variant except `Contents` means that the scanner is down.
 #[derive(Debug, thiserror::Error)]
 pub enum ScanError {
     #[error("cannot read the file: {0}")]
@@ -56,7 +56,7 @@ pub enum ScanError {
     Unreliable(String),
 }
 
-/// Makes a text from a server fit for one line of a log.
+/// Sanitises a server's text for a single log line.
 fn printable(text: &str) -> String {
     text.trim().chars().filter(|character| !character.is_control()).take(200).collect()
 }

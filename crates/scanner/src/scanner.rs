@@ -13,7 +13,7 @@ use crate::server::Server;
 use crate::source::Source;
 use crate::{Chunks, ScanError, Verdict, check_scanner};
 
-/// One node's client of a scanner.
+/// One node's client for a scanner.
 pub struct Scanner {
     servers: Vec<Server>,
     tls: TlsConnector,
@@ -43,7 +43,7 @@ impl Scanner {
     /// Scans a whole file. Empty files and files above `max_size` are not sent.
     pub async fn scan(&self, name: &str, length: u64, contents: Chunks) -> Result<Verdict, ScanError> {
         if length > self.max_bytes {
-            let reason = format!("the file has {length} bytes, and max_size is {} bytes", self.max_bytes);
+            let reason = format!("the file has {length} bytes, but max_size is {} bytes", self.max_bytes);
             return Ok(Verdict::NotScanned { reason });
         }
         let mut source = Source::new(length, contents);

@@ -13,7 +13,7 @@ use url::Url;
 
 use crate::{Invalid, ScanError};
 
-/// A server that failed is asked last for this long.
+/// A server that failed is tried last for this long.
 const DEMOTION: Duration = Duration::from_secs(30);
 
 /// Checks addresses and settings without I/O.
@@ -24,12 +24,12 @@ pub fn check_scanner(urls: &[String], settings: &ScannerSettings) -> Result<(), 
     for url in urls {
         Server::parse(url).map_err(|problem| ("urls", problem))?;
     }
-    // The archive of the acceptance test has this size, and no ZIP64 records.
+    // The acceptance test builds an archive of this size without ZIP64 records.
     if settings.max_size.as_ref().is_some_and(|size| !(1000..=4_000_000_000).contains(&size.bytes())) {
         return Err(("max_size", "the size must be between 1kB and 4GB".to_owned()));
     }
     if settings.max_connections == Some(0) {
-        return Err(("max_connections", "allow at least one connection".to_owned()));
+        return Err(("max_connections", "at least one connection must be allowed".to_owned()));
     }
     if settings.timeout.as_ref().is_some_and(|timeout| timeout.duration().is_zero()) {
         return Err(("timeout", "the timeout must be longer than zero".to_owned()));

@@ -9,7 +9,7 @@ use futures::StreamExt;
 use crate::Chunks;
 use crate::exchange::within;
 
-/// If a server fails after more than this, the scan fails, and the caller's retry begins with another server.
+/// If a server fails after more bytes than this, the scan fails, and the caller's retry starts with another server.
 const KEPT_MAX_BYTES: u64 = 1 << 20;
 const PIECE_MAX_BYTES: usize = 64 << 10;
 
@@ -34,7 +34,7 @@ impl Source {
         self.read_bytes <= KEPT_MAX_BYTES
     }
 
-    /// Returns no empty piece, which would end the file in both protocols, and `None` only after exactly `length` bytes.
+    /// Never returns an empty piece, which would end the file in both protocols. Returns `None` only after exactly `length` bytes.
     pub(crate) async fn next(&mut self, timeout: Duration) -> io::Result<Option<Bytes>> {
         if let Some(piece) = self.kept.get(self.next_piece) {
             self.next_piece += 1;

@@ -1,4 +1,4 @@
-//! A client for each integration. It is kept until the settings change, since it holds the limits for connections and bandwidth.
+//! One client per integration. It is cached until the settings change, since it holds the connection and bandwidth limits.
 
 use std::collections::BTreeMap;
 use std::error::Error;
@@ -44,7 +44,7 @@ pub struct Services {
     trust: ReceiverTrust,
     /// The folder below which this node may use `file://` sites.
     sites_dir: Option<PathBuf>,
-    /// With the version of their settings.
+    /// The cached clients, each with the version of its settings.
     clients: Mutex<BTreeMap<AccountName, (u64, ServiceClient)>>,
     pub(crate) health: HealthOfAll,
     /// When each integration was last used, and with which version of its settings.
@@ -132,7 +132,7 @@ impl Services {
 
     fn secret(&self, name: &AccountName, row: &Integration) -> Result<SecretParts, &'static str> {
         SecretParts::open(&self.secrets.current(), name, row)
-            .ok_or("the cluster secret does not open its secret: set it again")
+            .ok_or("its secret cannot be decrypted with the cluster secret: set it again")
     }
 
     fn build(&self, name: &AccountName, row: &Integration) -> Result<ServiceClient, Box<dyn Error>> {

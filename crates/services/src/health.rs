@@ -1,4 +1,5 @@
-//! Whether the services answer this node: noted at each use, probed in the background, and tested on request. A site's state is the cluster's.
+//! Tracks whether this node can reach each service: recorded at each use, probed in the background, and tested on request. The state of a
+//! site is cluster-wide.
 
 use std::collections::BTreeMap;
 use std::error::Error;
@@ -17,17 +18,17 @@ use crate::{Services, detail};
 const PROBE_EVERY: Duration = Duration::from_secs(60);
 /// Reading a key checks its signatures, and there may be thousands of keys.
 const KEYS_EVERY: Duration = Duration::from_secs(3600);
-/// Sites are never probed: partners lock accounts after failed logins. A node's own record of one lasts this long.
+/// How long a node remembers a site's failure. Sites are never probed, because partners lock accounts after failed logins.
 const SITE_FAILURE_LIFE: Duration = Duration::from_secs(15 * 60);
-/// Time to exchange a new key with a partner.
+/// Enough time to exchange a new key with a partner.
 const KEY_WARNING_MS: u64 = 30 * 86_400_000;
-/// The others follow in the next round.
+/// The number of probes per round. The rest follow in the next round.
 const PROBES_MAX: usize = 32;
 
 type Tested = Result<String, Box<dyn Error + Send + Sync>>;
 
 impl Services {
-    /// Records whether an integration has answered.
+    /// Records whether an integration responded.
     pub fn note<T, E: Display>(&self, name: &str, result: &Result<T, E>) {
         let Ok(name) = AccountName::parse(name) else { return };
         if let Some(row) = self.log.view().state.integrations.get(&name) {
@@ -36,7 +37,7 @@ impl Services {
         }
     }
 
-    /// The health of the integrations that were used with their present settings.
+    /// The health of the integrations that have been used with their current settings.
     pub fn health(&self) -> BTreeMap<AccountName, Health> {
         let (state, mut used) = (self.log.view().state, self.used.lock());
         used.retain(|name, (version, at)| {
@@ -56,7 +57,7 @@ impl Services {
         all
     }
 
-    /// Asks the services that have not been used for a while.
+    /// Probes the services that have not been used for a while.
     pub async fn probe(&self) {
         self.drop_removed();
         let state = self.log.view().state;

@@ -1,6 +1,6 @@
-//! The integrations that routes and the tracking feed work with, as one node uses them.
+//! One node's clients for the integrations that routes and the tracking feed use.
 //!
-//! Every node has clients of its own, built from the replicated settings when they are first needed.
+//! Every node has its own clients, built from the replicated settings on first use.
 
 mod clients;
 mod health;

@@ -19,13 +19,13 @@ const PART_BYTES_MAX: usize = 32 << 10;
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct SecretParts(BTreeMap<SecretPart, Password>);
 
-/// The secrets of a request.
+/// The secrets supplied in a request.
 #[derive(Debug, Default)]
 pub struct NewSecrets {
-    /// A password or a key, without the name of a part.
+    /// A password or key given without a part name.
     pub unnamed: Option<Password>,
     pub parts: SecretChanges,
-    /// Opens a new key or certificate.
+    /// Decrypts a new key or certificate.
     pub passphrase: Option<Password>,
 }
 
@@ -54,7 +54,7 @@ impl SecretParts {
         (*part == part_of(kind, text.as_str())).then_some(text.as_str())
     }
 
-    /// Tells whether nodes before release 0.9 can use the secret.
+    /// Whether nodes before release 0.9 can use the secret.
     pub fn suits_every_release(&self, kind: &str) -> bool {
         self.0.is_empty() || self.as_text(kind).is_some()
     }
@@ -73,7 +73,7 @@ impl SecretParts {
         self.0.keys().copied().collect()
     }
 
-    /// Returns the empty text for a missing part.
+    /// Returns an empty string for a missing part.
     pub(crate) fn text(&self, part: SecretPart) -> Zeroizing<String> {
         Zeroizing::new(self.0.get(&part).map_or("", Password::as_str).to_owned())
     }
@@ -83,13 +83,13 @@ impl SecretParts {
         pem.map(|pem| ClientIdentity::read(pem.as_str().as_bytes(), None)).transpose()
     }
 
-    /// Describes the client certificate for people.
+    /// A human-readable description of the client certificate.
     pub fn client_certificate(&self) -> Option<String> {
         let info = self.client_identity().ok()??.info;
         Some(format!("{}, valid until {}", info.subject, from_ms(info.not_after_ms).strftime("%Y-%m-%d")))
     }
 
-    /// Applies the secrets of a request, for an integration that will have the settings of `row`. Opening a key may take seconds.
+    /// Applies a request's secrets to an integration that will have the settings in `row`. Decrypting a key may take seconds.
     pub fn changed(mut self, row: &Integration, new: NewSecrets, now_ms: u64) -> Result<Self, SettingError> {
         let NewSecrets { unnamed, parts, passphrase } = new;
         let passphrase = passphrase.as_ref().map(Password::as_str);
@@ -121,7 +121,7 @@ impl SecretParts {
             };
             check_use(part, row).map_err(wrong)?;
             if text.as_str().is_empty() || text.as_str().len() > PART_BYTES_MAX {
-                return Err(wrong(&format!("a part has 1 to {PART_BYTES_MAX} bytes")));
+                return Err(wrong(&format!("a part must have 1 to {PART_BYTES_MAX} bytes")));
             }
             if !part.is_file() && text.as_str().contains(char::is_control) {
                 return Err(wrong("the value must be one line"));
@@ -139,14 +139,14 @@ fn check_use(part: SecretPart, row: &Integration) -> Result<(), &'static str> {
     let has = |scheme: &str| row.urls.iter().any(|url| url.to_ascii_lowercase().starts_with(scheme));
     let (is_used, otherwise) = match part {
         SecretPart::Password => return Ok(()),
-        SecretPart::PrivateKey => (site.is_some() && has("sftp:"), "only a site over SFTP has a private key"),
-        SecretPart::SessionToken => (site.is_some() && has("s3:"), "only a site over S3 has a session token"),
+        SecretPart::PrivateKey => (site.is_some() && has("sftp:"), "only an SFTP site has a private key"),
+        SecretPart::SessionToken => (site.is_some() && has("s3:"), "only an S3 site has a session token"),
         SecretPart::ProxyPassword => {
             (site.is_some_and(|site| site.proxy_user.is_some()), "only a site with `proxy_user` has a proxy password")
         }
         SecretPart::ClientCertificate => (
             (site.is_some() && (has("https:") || has("s3:"))) || (row.kind == Integration::TRACKING && !has("http:")),
-            "only a site over HTTPS or S3, or a reader of the feed over TLS, has a client certificate",
+            "only an HTTPS or S3 site, or a feed reader that uses TLS, has a client certificate",
         ),
     };
     if is_used { Ok(()) } else { Err(otherwise) }
@@ -210,7 +210,7 @@ mod tests {
     }
 
     #[test]
-    fn parts_change_one_by_one() {
+    fn parts_can_be_changed_individually() {
         let key = flotilla_ssh_keys::begin_client_key("").unwrap().private;
         let mut parts = SecretParts::default();
         for (change, names, password) in [
@@ -228,7 +228,7 @@ mod tests {
     }
 
     #[test]
-    fn useless_parts_are_refused() {
+    fn unused_parts_are_refused() {
         for (change, field) in [
             (named(SessionToken, Some("token")), "secrets.session_token"),
             (named(ClientCertificate, Some("pem")), "secrets.client_certificate"),

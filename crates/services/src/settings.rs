@@ -1,4 +1,4 @@
-//! Settings of services: checked before they are stored, and described for people.
+//! Validates service settings before they are stored, and describes them for display.
 
 use flotilla_client::api::{Action, Service, from_ms};
 use flotilla_client::settings::SettingError;
@@ -8,10 +8,10 @@ use flotilla_model::{AccountName, Feature, Integration, State};
 use flotilla_openpgp::{PgpError, PrivateKey, PublicKey};
 use flotilla_timetable::Holidays;
 
-/// The settings of a site that release 0.8 knows. Its nodes cannot use a site that has another one.
+/// The site settings that release 0.8 supports. Its nodes cannot use a site that has any other.
 const SITE_SETTINGS_OF_0_8: &str = "user host_keys certificates endpoint region proxy max_connections max_rate timeout skip_checksum skip_temporary_name";
 
-/// Checks new settings, and completes those of a key. `former` is the row whose secret stays if no new one is given.
+/// Validates new settings and, for a key, fills in the derived ones. `former` is the row whose secret is kept if no new one is given.
 pub fn check_service(
     state: &State,
     service: &mut Service,
@@ -115,7 +115,7 @@ fn why_unusable(key: &PublicKey, error: &PgpError) -> String {
     }
 }
 
-/// Whether the keys with which a step encrypts or signs can do so now.
+/// Checks that the keys with which a step encrypts or signs are currently usable.
 pub fn check_keys(state: &State, action: &Action) -> Result<(), SettingError> {
     let key = |name: &String| public_key(state.integrations.get(&AccountName::parse(name).ok()?)?);
     let (recipients, field, signer) = match action {

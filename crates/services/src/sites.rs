@@ -1,4 +1,4 @@
-//! Logins at sites. The nodes take turns until one has succeeded, and none logs in while a rejected login holds the site back.
+//! Logins to sites. The nodes take turns until one succeeds, and no node logs in while the site is held back after a rejected login.
 
 use std::time::Duration;
 
@@ -10,11 +10,11 @@ use flotilla_remote::{Session, SiteError};
 
 use crate::{ServiceError, Services};
 
-/// For this time after a success, logins need no turn.
+/// For this long after a success, nodes may log in without taking turns.
 const TRUSTED_MS: u64 = 10_000;
 /// An unchanged failure is recorded again after this time.
 const REPEAT_MS: u64 = 60_000;
-/// A test asks all nodes at the same time. A login that was rejected so recently stands for the others.
+/// A test runs on all nodes at the same time. A rejection this recent counts for the other nodes too.
 const SAME_TEST_MS: u64 = 3000;
 const TURN_POLL: Duration = Duration::from_millis(20);
 
@@ -38,7 +38,7 @@ pub(crate) enum Caller {
     Operator,
 }
 
-/// The last failure of a site, for people.
+/// A human-readable description of a site's last failure.
 pub(crate) fn trouble(name: &AccountName, row: &SiteState) -> Option<String> {
     let (failure, time) =
         (row.failure.as_ref()?, |time_ms| from_ms(time_ms).strftime("%Y-%m-%d %H:%M UTC").to_string());
@@ -68,14 +68,14 @@ impl Services {
 
     async fn connect_as(&self, name: &str, caller: Caller) -> Result<Session, ConnectError> {
         let (row, site) = (self.row(Integration::SITE, name)?, self.site(name)?);
-        // The wait for a connection can be long, so the turn is taken after it.
+        // Waiting for a connection can take long, so take the turn only afterwards.
         let slot = site.slot().await?;
         let login = self.begin_login(row.0, &row.1, caller).await?;
         let session = match site.connect_in(slot).await {
             Ok(session) if login.has_turn => session.check_login().await.map(|()| session),
             session => session,
         };
-        // Without a turn an HTTP client has sent nothing yet.
+        // Without a turn, an HTTP client has not sent anything yet.
         if login.has_turn || session.is_err() {
             login.end(session.as_ref().err()).await;
         }
@@ -90,7 +90,7 @@ impl Services {
         }
     }
 
-    /// Sends a probe file to a folder of a site, and returns what its server does and which settings would have to change.
+    /// Sends a probe file to a site's folder, and returns the server's behaviour and the settings that should change.
     pub async fn probe_site(&self, name: &str, folder: &str) -> Result<SiteHabits, ConnectError> {
         let session = self.connect_as(name, Caller::Operator).await?;
         let habits = session.learn_habits(folder, &format!("flotilla-probe-{}.txt", now_ms())).await?;
@@ -104,7 +104,7 @@ impl Services {
             ("skip_size", now.skip_size, habits.skip_size),
             ("ignore_times", now.ignore_times, habits.ignore_times),
         ];
-        // The operator may know more than one probe shows, so a setting is never proposed to be taken back.
+        // The operator may know more than one probe shows, so never suggest turning a setting off.
         let missing = settings.iter().filter(|(_, is_set, fits)| *fits && !is_set);
         let unneeded = settings.iter().filter(|(_, is_set, fits)| *is_set && !fits);
         let mut observations = habits.observations;
@@ -152,7 +152,7 @@ impl Services {
 }
 
 impl Login<'_> {
-    /// `None` during an upgrade, and if the settings have changed meanwhile.
+    /// `None` during an upgrade, or if the settings have changed in the meantime.
     fn row(&self) -> Option<SiteState> {
         let state = self.services.log.view().state;
         let is_current = state.integrations.get(&self.name).is_some_and(|row| row.version == self.version);
@@ -172,7 +172,7 @@ impl Login<'_> {
             row.failure.as_ref().is_some_and(|failure| failure.reason == reason && failure.at_ms + REPEAT_MS > now_ms())
         };
         let news = match error {
-            // Logins that were under way together count as one.
+            // Concurrent logins count as one.
             Some(SiteError::LoginRejected(_)) if !self.has_turn && row.rejected_logins > 0 => return,
             Some(SiteError::LoginRejected(reason)) => SiteNews::LoginRejected { reason: reason.clone() },
             Some(error) if self.has_turn || !is_known(&error.to_string()) => {
@@ -183,7 +183,7 @@ impl Login<'_> {
             _ => return,
         };
         if let Err(error) = self.propose(news).await {
-            tracing::warn!(site = %self.name, %error, "the state of a site was not recorded");
+            tracing::warn!(site = %self.name, %error, "cannot record the state of a site");
         }
     }
 }

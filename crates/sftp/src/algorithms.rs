@@ -1,7 +1,8 @@
-//! Algorithms that the server offers, most wanted first. The client's order decides.
+//! The algorithms that the server offers, in order of preference. The client's order decides.
 //!
-//! No modular Diffie-Hellman: its large groups cost seconds of processor time before the log-in. No ChaCha20: clients that prefer it would
-//! use it, at two to three times the cost of AES-GCM. No SHA-1, CBC or compression. ECDSA stays: clients of 2016 know no newer host key.
+//! No modular Diffie-Hellman: its large groups cost seconds of CPU time before login. No ChaCha20: clients that prefer it would use it, at
+//! two to three times the cost of AES-GCM. No SHA-1, CBC or compression. ECDSA is kept because clients from 2016 support no newer host key
+//! type.
 //!
 //! Only the [legacy port](crate::legacy) adds weak algorithms.
 
@@ -12,12 +13,13 @@ use russh::keys::{Algorithm, EcdsaCurve, HashAlg, PrivateKey};
 use russh::server::Config;
 use russh::{MethodKind, MethodSet, Preferred, SshId, cipher, compression, kex, mac};
 
-/// Largest packet. Clients cut their writes by it, and some send a few bytes more than it allows: below the 256 KiB at which the library
-/// ends the session.
+/// The maximum packet size. Clients split their writes by it and some exceed it by a few bytes, so it stays below the 256 KiB at which the
+/// library ends the session.
 pub(crate) const PACKET_BYTES_MAX: u32 = 255 << 10;
-/// Bytes that a client may send ahead: at 100 ms to the client, 160 MB/s. They wait in memory while the disk is behind.
+/// Bytes that a client may send ahead, which allows 160 MB/s at 100 ms latency. They are buffered in memory while the disk is behind.
 const WINDOW_BYTES: u32 = 16 << 20;
-/// Messages that wait for a channel; beyond it the connection is not read. Consecutive data counts once, as the window bounds it.
+/// The number of messages queued for a channel before the connection is no longer read. Consecutive data counts once, since the window
+/// bounds it.
 const WAITING_MESSAGES_MAX: usize = 64;
 /// A client with a full key ring tries one key after the other.
 const ATTEMPTS_MAX: usize = 20;
@@ -47,7 +49,7 @@ const CIPHERS: &[cipher::Name] =
 
 const CHECKSUMS: &[mac::Name] = &[mac::HMAC_SHA512_ETM, mac::HMAC_SHA256_ETM, mac::HMAC_SHA512, mac::HMAC_SHA256];
 
-/// The ways to log in that clients are told.
+/// The authentication methods advertised to clients.
 pub(crate) fn methods() -> MethodSet {
     MethodSet::from([MethodKind::PublicKey, MethodKind::Password, MethodKind::KeyboardInteractive].as_slice())
 }
@@ -56,7 +58,7 @@ fn is_on_nist_curve(algorithm: &Algorithm) -> bool {
     matches!(algorithm, Algorithm::Ecdsa { .. })
 }
 
-/// The settings for connections that show these host keys.
+/// The configuration for connections that use these host keys.
 pub(crate) fn config(mut keys: Vec<PrivateKey>, with_nist_curves: bool, idle_timeout: Duration) -> Config {
     let mut exchanges = KEY_EXCHANGES.to_vec();
     let is_only_nist = keys.iter().all(|key| is_on_nist_curve(&key.algorithm()));
@@ -67,10 +69,10 @@ pub(crate) fn config(mut keys: Vec<PrivateKey>, with_nist_curves: bool, idle_tim
         keys.retain(|key| is_only_nist || !is_on_nist_curve(&key.algorithm()));
     }
     let mut config = Config::default();
-    // Clients know servers by this name, and treat some of them in their own way.
+    // Clients identify servers by this name, and special-case some of them.
     config.server_id = SshId::Standard(Cow::Borrowed(concat!("SSH-2.0-Flotilla_", env!("CARGO_PKG_VERSION"))));
     config.methods = methods();
-    // Wrong log-ins are limited for all protocols together, and cost the same whatever is wrong.
+    // Failed logins are rate-limited across all protocols, and take the same time whatever the cause.
     config.auth_rejection_time = Duration::ZERO;
     config.auth_rejection_time_initial = None;
     config.keys = keys;

@@ -1,7 +1,8 @@
-//! Answers on their way to the client.
+//! Sends responses to the client.
 //!
-//! One task sends them, and the task that reads requests never waits for it: a client that asks for a whole file in advance reads answers
-//! only as fast as it can, and its messages about that must be read meanwhile. The bytes of files that wait have a bound.
+//! A dedicated task sends them, and the task that reads requests never waits for it. A client that requests a whole file in advance reads
+//! responses at its own pace, and its flow-control messages must still be read in the meantime. The amount of buffered file data is
+//! bounded.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -23,14 +24,14 @@ const NAME: u8 = 104;
 const ATTRIBUTES: u8 = 105;
 const EXTENDED_REPLY: u8 = 201;
 
-/// Bytes of files of one channel that wait for the client.
+/// The limit on buffered file data per channel.
 const DATA_BYTES_MAX: usize = 4 << 20;
-/// Other answers of one channel that wait for the client. One that takes none asks no longer.
+/// The limit on other queued responses per channel. A client that does not read them is served no further.
 const WAITING_MAX: usize = 100_000;
-/// Small answers are sent together, up to this.
+/// Small responses are batched up to this size.
 const TOGETHER_BYTES: usize = 32 << 10;
 
-/// Results in the numbers of the protocol.
+/// The protocol's status codes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Status {
     Ok = 0,
@@ -44,12 +45,12 @@ pub(crate) enum Status {
 
 struct Answer {
     packet: Bytes,
-    /// Behind the packet, without a copy.
+    /// Data sent after the packet, without copying.
     data: Vec<Bytes>,
     _room: Option<OwnedSemaphorePermit>,
 }
 
-/// Where all tasks of a channel put their answers.
+/// The queue into which all tasks of a channel put their responses.
 #[derive(Clone)]
 pub(crate) struct Answers {
     sender: mpsc::UnboundedSender<Answer>,
@@ -57,7 +58,7 @@ pub(crate) struct Answers {
     room: Arc<Semaphore>,
 }
 
-/// The other end: to be sent by a task of its own.
+/// The receiving end of the queue, drained by a dedicated task.
 pub(crate) struct Outbox {
     receiver: mpsc::UnboundedReceiver<Answer>,
     waiting: Arc<AtomicUsize>,
@@ -69,7 +70,7 @@ pub(crate) fn answers() -> (Answers, Outbox) {
     (Answers { sender, waiting: Arc::clone(&waiting), room }, Outbox { receiver, waiting })
 }
 
-/// A packet that begins with the number of its request.
+/// Builds a packet that starts with its request id.
 fn packet(kind: u8, id: u32, fill: impl FnOnce(&mut BytesMut)) -> Bytes {
     let mut out = BytesMut::with_capacity(64);
     out.put_u32(0);
@@ -93,11 +94,11 @@ fn put_text(out: &mut BytesMut, text: impl AsRef<[u8]>) {
 impl Answers {
     fn send(&self, packet: Bytes, data: Vec<Bytes>, room: Option<OwnedSemaphorePermit>) {
         self.waiting.fetch_add(1, Ordering::Relaxed);
-        // Without a receiver the client has gone.
+        // If the receiver is gone, the client has disconnected.
         let _ = self.sender.send(Answer { packet, data, _room: room });
     }
 
-    /// Whether the client asks and takes no answers.
+    /// Whether the client keeps sending requests without reading the responses.
     pub(crate) fn are_too_many(&self) -> bool {
         self.waiting.load(Ordering::Relaxed) > WAITING_MAX
     }
@@ -146,7 +147,7 @@ impl Answers {
         self.send(packet(ATTRIBUTES, id, |out| write(attributes, out)), Vec::new(), None);
     }
 
-    /// Names with their lines of `ls -l`.
+    /// Sends names with their `ls -l` lines.
     pub(crate) fn names(&self, id: u32, names: &[(String, String, Attributes)]) {
         let packet = packet(NAME, id, |out| {
             out.put_u32(names.len() as u32);
@@ -163,7 +164,7 @@ impl Answers {
         self.send(packet(EXTENDED_REPLY, id, fill), Vec::new(), None);
     }
 
-    /// Waits until so many bytes of a file may be on their way to the client.
+    /// Waits until there is buffer space for `bytes` bytes of file data.
     pub(crate) async fn room(&self, bytes: usize) -> Option<OwnedSemaphorePermit> {
         let bytes = u32::try_from(bytes.min(DATA_BYTES_MAX)).ok()?;
         Arc::clone(&self.room).acquire_many_owned(bytes).await.ok()
@@ -180,7 +181,7 @@ impl Answers {
     }
 }
 
-/// The number by which clients decide, and often all that they show.
+/// The status code that clients act on, and often the only thing they display.
 fn status_of(problem: &Problem) -> Status {
     let is_one_of = |codes: &[&codes::Code]| codes.iter().any(|code| problem.is_of(code));
     if is_one_of(&[&codes::NOT_FOUND, &codes::FOLDER_MISSING, &codes::PARENT_IS_FILE]) {
@@ -199,7 +200,7 @@ fn status_of(problem: &Problem) -> Status {
 }
 
 impl Outbox {
-    /// Sends answers until no task can give any more, then ends the channel.
+    /// Sends responses until all senders are dropped, then closes the channel.
     pub(crate) async fn deliver(mut self, channel: ChannelWriteHalf<Msg>, counters: Arc<Counters>) {
         let mut together = BytesMut::new();
         while let Some(first) = self.receiver.recv().await {
@@ -226,7 +227,7 @@ impl Outbox {
                 return;
             }
         }
-        // Without a status `scp` reports a failure.
+        // Without an exit status, `scp` reports a failure.
         let _ = channel.exit_status(0).await;
         let _ = channel.eof().await;
         let _ = channel.close().await;

@@ -1,4 +1,4 @@
-//! Attributes of files, as SFTP sends them.
+//! File attributes in the SFTP wire format.
 
 use bytes::{BufMut, BytesMut};
 use flotilla_partners::partner::Attributes;
@@ -11,7 +11,7 @@ const PERMISSIONS: u32 = 0x4;
 const TIMES: u32 = 0x8;
 const EXTENDED: u32 = 0x8000_0000;
 
-/// Partners have no users on this system. Clients show the numbers, and none of them is the superuser's.
+/// Partners have no system users. Clients display the numeric ids, so use one that is not root's.
 const OWNER_ID: u32 = 1000;
 const FILE_MODE: u32 = 0o100_644;
 const FOLDER_MODE: u32 = 0o040_755;
@@ -24,7 +24,7 @@ pub(crate) struct Wanted {
 }
 
 impl Wanted {
-    /// Owner and mode mean nothing here, and are read over.
+    /// Owner and mode have no meaning here and are skipped.
     pub(crate) fn read(fields: &mut Fields) -> Result<Self, Malformed> {
         let flags = fields.u32()?;
         let mut wanted = Self::default();
@@ -66,7 +66,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_written_is_read() {
+    fn attributes_round_trip() {
         let mut out = BytesMut::new();
         write(Attributes::file(5, 7_000), &mut out);
         let wanted = Wanted::read(&mut Fields::new(out.freeze())).unwrap();

@@ -25,10 +25,10 @@ use crate::offers::Offers;
 use crate::server::Shared;
 use crate::session::{Partner, serve};
 
-/// Clients open one, and some a second one for a listing.
+/// Clients open one channel, and some open a second for listings.
 const CHANNELS_MAX: usize = 10;
 
-/// Proofs that the client has shown, and those that are missing.
+/// The credentials that the client has presented, and those still missing.
 struct Shown {
     account: AccountName,
     state: Arc<State>,
@@ -39,15 +39,15 @@ pub(crate) struct Connection {
     shared: Arc<Shared>,
     peer: SocketAddr,
     profile: Profile,
-    /// Until the login.
+    /// The connection's slot among the unauthenticated connections, held until login.
     place: Option<Place>,
-    /// A key or a password, behind which a one-time code is asked for.
+    /// An accepted key or password that still needs a one-time code.
     half: Option<Shown>,
     offers: Offers,
     partner: Option<Arc<Partner>>,
-    /// Why the client has to go, although it has logged in.
+    /// Why the client must be disconnected even though it has logged in.
     refusal: Option<Problem>,
-    /// Open channels without their subsystem.
+    /// Open channels that have not requested a subsystem yet.
     channels: HashMap<ChannelId, Channel<Msg>>,
     pub(crate) logged_in: CancellationToken,
     pub(crate) sessions: TaskTracker,
@@ -74,7 +74,7 @@ impl Connection {
         Client { address: self.peer.ip(), protocol: Protocol::Sftp }
     }
 
-    /// All methods stay open, since people mistype.
+    /// All methods remain available, since people mistype.
     fn refused() -> Auth {
         Auth::Reject { proceed_with_methods: Some(methods()), partial_success: false }
     }
@@ -111,7 +111,7 @@ impl Connection {
         }
     }
 
-    /// Looks again in the latest state: the key may have been added through another node a moment ago.
+    /// Also checks the latest state, since the key may have just been added through another node.
     async fn key(&self, user: &str, key: &PublicKey) -> Option<Shown> {
         let account = self.shared.partners.known_name(AccountName::parse(user).ok()?);
         let address = self.peer.ip();
@@ -164,14 +164,14 @@ const PASSWORD: &str = "Password: ";
 impl Handler for Connection {
     type Error = russh::Error;
 
-    /// The library would choose up to 8,192 bits, which cost seconds of processor time.
+    /// The library would choose up to 8,192 bits, which costs seconds of CPU time.
     async fn lookup_dh_gex_group(&mut self, wanted: &GexParams) -> Result<Option<DhGroup>, Self::Error> {
         Ok((wanted.min_group_size() <= DH_GROUP14.bit_size()).then_some(DH_GROUP14))
     }
 
     async fn authentication_banner(&mut self) -> Result<Option<String>, Self::Error> {
         let standby = self.shared.partners.refuse_on_standby();
-        Ok(standby.err().map(|problem| format!("This node stands by: {}.\n", problem.detail())))
+        Ok(standby.err().map(|problem| format!("This node is on standby: {}.\n", problem.detail())))
     }
 
     async fn auth_none(&mut self, user: &str) -> Result<Auth, Self::Error> {
@@ -235,7 +235,7 @@ impl Handler for Connection {
             return Ok(Self::refused());
         }
         self.offers.named(user);
-        // Proofs under another name do not count.
+        // Credentials presented under another name do not count.
         self.half = self.half.take().filter(|half| half.account.as_str() == user);
         let answer = response.and_then(|mut response| response.next());
         let Some(answer) = answer else {
@@ -339,14 +339,14 @@ impl Handler for Connection {
 }
 
 impl Connection {
-    /// A certificate is offered by its key alone; whether it counts is known when it is shown.
+    /// A certificate is offered by its key alone, so its validity is known only once it is presented.
     fn has_authorities(&self) -> bool {
         let partners = &self.shared.partners;
         !partners.parameters(&partners.state()).sftp_certificate_authorities().is_empty()
     }
 }
 
-/// The answer for clients of a node that cannot serve them.
+/// The error for clients of a node that cannot serve them yet.
 pub(crate) fn not_ready() -> Problem {
-    Problem::new(&codes::UPGRADE_UNFINISHED, "SFTP begins when the upgrade is finished")
+    Problem::new(&codes::UPGRADE_UNFINISHED, "SFTP is unavailable until the upgrade is finished")
 }

@@ -1,7 +1,7 @@
-//! Files that clients read.
+//! Downloads.
 //!
-//! Clients ask for many pieces before they take the first, some for the whole file. A task for each open file answers them in their order from one
-//! stream, as fast as the client takes them. Requests that follow each other wait as one.
+//! Clients request many pieces before reading the first, and some request the whole file. One task per open file answers the requests in
+//! order from a single stream, as fast as the client reads. Consecutive requests are queued as one entry.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -18,12 +18,12 @@ use tokio::sync::Notify;
 use crate::answers::{Answers, Status};
 use crate::session::Partner;
 
-/// The longest answer. Some clients lose data if they get less than they asked for.
+/// The largest response. Some clients lose data if they get less than they requested.
 const READ_BYTES_MAX: u32 = 256 << 10;
-/// Groups of requests that wait. Each stands for any number of requests in the order of the file.
+/// The maximum number of queued request groups. Each represents any number of consecutive requests.
 const WAITING_MAX: usize = 50_000;
 
-/// Requests whose numbers and offsets follow each other.
+/// Requests with consecutive ids and offsets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Run {
     id: u32,
@@ -47,7 +47,7 @@ enum Next {
 }
 
 impl Waiting {
-    /// `false`: there are too many.
+    /// Returns `false` if the queue is full.
     fn push(&mut self, id: u32, offset: u64, length: u32) -> bool {
         if let Some(last) = self.runs.back_mut()
             && last.length == length
@@ -105,7 +105,7 @@ impl Queue {
     }
 }
 
-/// A file that is open for reading, as the session has it.
+/// The session's handle to a file that is open for reading.
 pub(crate) struct Download {
     pub(crate) record: FileRecord,
     pub(crate) path: String,
@@ -130,12 +130,12 @@ impl Download {
         Self { record, path, queue }
     }
 
-    /// `false`: the client has asked for too many places of the file without taking answers.
+    /// Returns `false` if the client has requested too many separate ranges without reading the responses.
     pub(crate) fn read(&self, id: u32, offset: u64, length: u32) -> bool {
         self.queue.change(|waiting| waiting.push(id, offset, length))
     }
 
-    /// The task answers it, after all that was asked for before.
+    /// The task answers the CLOSE after all earlier requests.
     pub(crate) fn close(self, id: u32) {
         self.queue.change(|waiting| {
             waiting.close = Some(id);
@@ -158,10 +158,10 @@ struct Reading {
     permit: Permit,
     record: FileRecord,
     stream: Option<ChunkStream>,
-    /// Offset in the stream, without `rest`.
+    /// The offset in the stream, excluding `rest`.
     position: u64,
     rest: Bytes,
-    /// Up to here the client has got the file from its beginning.
+    /// The end of the contiguous range that the client has received from the start of the file.
     seen_to: u64,
     delivery: Option<Delivery>,
 }
@@ -188,7 +188,7 @@ impl Reading {
             return self.answers.status(id, Status::EndOfFile, "");
         }
         let wanted = u64::from(length.min(READ_BYTES_MAX)).min(self.record.length - offset) as usize;
-        // Requests may have waited here for long.
+        // Requests may have been queued for a long time.
         if let Err(problem) = self.permit.keep_pace(Direction::Download, wanted).await {
             return self.answers.problem(id, &problem);
         }
@@ -199,7 +199,7 @@ impl Reading {
                 self.sent(offset, wanted);
             }
             Err(problem) => {
-                tracing::warn!(path = self.permit.path(), %problem, "a download broke off");
+                tracing::warn!(path = self.permit.path(), %problem, "a download was interrupted");
                 self.stream = None;
                 self.answers.problem(id, &problem);
             }
@@ -248,7 +248,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_whole_file_that_is_asked_for_in_advance_waits_as_one() {
+    fn pipelined_reads_of_a_whole_file_are_queued_as_one_entry() {
         let mut waiting = Waiting::default();
         for number in 0..10_000 {
             assert!(waiting.push(number, u64::from(number) * 32_768, 32_768));

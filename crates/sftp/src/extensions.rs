@@ -1,4 +1,4 @@
-//! Requests that OpenSSH has added to the protocol (its file `PROTOCOL`, section 4), as far as they mean something here.
+//! OpenSSH's protocol extensions (its `PROTOCOL` file, section 4), as far as they apply here.
 
 use bytes::BufMut;
 use flotilla_partners::{Problem, codes};
@@ -6,7 +6,7 @@ use flotilla_partners::{Problem, codes};
 use crate::answers::Answers;
 use crate::session::Partner;
 
-/// With their versions. Links do not exist here.
+/// The supported extensions and their versions. Links are not supported.
 pub(crate) const OFFERED: &[(&str, &[u8])] = &[
     ("posix-rename@openssh.com", b"1"),
     ("statvfs@openssh.com", b"2"),
@@ -19,7 +19,7 @@ pub(crate) const OFFERED: &[(&str, &[u8])] = &[
 ];
 
 const PACKET_BYTES: u64 = 256 << 10;
-/// Clients cut their requests by it, and a request of this size fits one packet of SSH.
+/// Clients size their requests by this value, and a request of this size fits in one SSH packet.
 const DATA_BYTES: u64 = 255 << 10;
 /// Some clients send as many requests in advance as there are handles.
 const HANDLES: u64 = 1000;
@@ -34,7 +34,7 @@ pub(crate) fn limits(answers: &Answers, id: u32) {
     });
 }
 
-/// The quota of the account that owns the path, or else the disk of this node.
+/// Reports the quota of the account that owns the path, or otherwise this node's disk space.
 pub(crate) fn space(partner: &Partner, path: &str, answers: &Answers, id: u32) -> Result<(), Problem> {
     let partners = &partner.shared.partners;
     let state = partners.state();

@@ -12,7 +12,7 @@ pub struct FuzzedRequest {
     pub id: Option<u32>,
     /// The data of a WRITE, or the first string of another request.
     pub subject: Option<Vec<u8>>,
-    /// The length and the time of modification in the attributes.
+    /// The length and modification time from the attributes.
     pub attributes: Option<(Option<u64>, Option<u64>)>,
 }
 

@@ -34,11 +34,12 @@ fn has_ended(last_day: Date, now_ms: u64) -> bool {
 
 pub(crate) fn open(shared: &Arc<Shared>, address: SocketAddr, last_day: Date) -> Result<(), ListenError> {
     if has_ended(last_day, now_ms()) {
-        tracing::warn!(%address, %last_day, "the legacy port of SFTP stays closed: sftp.legacy_until is past");
+        tracing::warn!(%address, %last_day, "the legacy SFTP port stays closed: sftp.legacy_until has passed");
         return Ok(());
     }
     let listener = listen(address)?;
-    // Diffie-Hellman takes 45 ms before the login. On a thread of its own it slows no transfer of other ports. The thread lasts as long as the process.
+    // Diffie-Hellman takes 45 ms before login. A dedicated thread keeps it from slowing transfers on other ports. The thread lasts as long
+    // as the process.
     let runtime = Builder::new_multi_thread().worker_threads(1).thread_name("sftp-legacy").enable_all().build();
     let runtime = &*Box::leak(Box::new(runtime.map_err(|source| ListenError { address, source })?));
     let of_loop = Arc::clone(shared);
@@ -46,12 +47,12 @@ pub(crate) fn open(shared: &Arc<Shared>, address: SocketAddr, last_day: Date) ->
         let shared = Arc::clone(&of_loop);
         async move {
             if has_ended(last_day, now_ms()) {
-                return tracing::info!(%peer, %last_day, "a connection was refused: sftp.legacy_until is past");
+                return tracing::info!(%peer, %last_day, "a connection was refused: sftp.legacy_until has passed");
             }
             drop(runtime.spawn(serve(shared, stream, peer, Profile::Legacy)).await);
         }
     });
-    tracing::warn!(%address, %last_day, "the legacy port of SFTP offers weak algorithms");
+    tracing::warn!(%address, %last_day, "the legacy SFTP port offers weak algorithms");
     Ok(())
 }
 
@@ -60,7 +61,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_last_day_counts_to_its_end() {
+    fn the_last_day_is_included() {
         let last_day = Date::constant(1970, 1, 2);
         assert_eq!([0, 172_799_999, 172_800_000].map(|now_ms| has_ended(last_day, now_ms)), [false, false, true]);
     }

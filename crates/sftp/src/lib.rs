@@ -1,19 +1,19 @@
-//! SFTP, version 3, for partners (draft-ietf-secsh-filexfer-02, with the extensions of OpenSSH).
+//! SFTP, version 3, for partners (draft-ietf-secsh-filexfer-02, with OpenSSH's extensions).
 //!
-//! [`Sftp`] accepts SSH connections, and serves the subsystem `sftp` on them. Everything else that SSH can do is refused. Log-ins, the file
-//! space and uploads are those of [`flotilla_partners`], as for every protocol.
+//! [`Sftp`] accepts SSH connections, and serves the `sftp` subsystem on them. Everything else that SSH can do is refused. Logins, the file
+//! space and uploads come from [`flotilla_partners`], as for every protocol.
 //!
 //! | file | subject |
 //! |---|---|
-//! | `server` | the port: its start, the host keys, and the life of a connection |
+//! | `server` | listening, host keys and the connection lifecycle |
 //! | `algorithms`, `legacy` | what the server offers for keys, ciphers and checksums, and the port for weak ones |
-//! | `connection` | one SSH connection: log-in and channels |
+//! | `connection` | one SSH connection: login and channels |
 //! | `login` | keys, certificates and one-time codes |
 //! | `offers` | refused keys, until it is known whether the login failed |
-//! | `session` | the requests of one channel, in their order |
-//! | `wire`, `attributes`, `answers` | packets of SFTP, in and out |
-//! | `download` | files that are read |
-//! | `upload` | files that are written |
+//! | `session` | the request loop of one channel |
+//! | `wire`, `attributes`, `answers` | incoming and outgoing SFTP packets |
+//! | `download` | reading files |
+//! | `upload` | writing files |
 //! | `extensions` | what OpenSSH has added to the protocol |
 //! | `fuzzing` | entry points for the fuzz targets |
 

@@ -1,4 +1,4 @@
-//! Keys and certificates of partners. Passwords are checked as for every protocol.
+//! Logins with keys and certificates. Passwords are checked by the code that all protocols share.
 
 use std::net::IpAddr;
 
@@ -12,16 +12,16 @@ fn admitted<'a>(state: &'a State, account: &AccountName, address: IpAddr) -> Opt
     state.accounts.get(account).filter(|account| shut_out(state, account, client).is_none())
 }
 
-/// The key, if the account may log in with it from there.
+/// Returns the proof if the account may log in with this key from this address.
 pub(crate) fn by_key(state: &State, account: &AccountName, key: &PublicKey, address: IpAddr) -> Option<Proof> {
     admitted(state, account, address)?;
     let proof = Proof::Key(key.fingerprint(HashAlg::Sha256).to_string());
     proof.is_valid(state, account, Client { address, protocol: Protocol::Sftp }).then_some(proof)
 }
 
-/// The certificate, if a trusted CA has made it for the account. Its times and signature were checked before.
+/// Accepts a certificate that a trusted CA issued for the account. Its validity period and signature have already been checked.
 ///
-/// `authorities`: public keys, separated by commas.
+/// `authorities` is a comma-separated list of public keys.
 pub(crate) fn by_certificate(
     state: &State,
     account: &AccountName,
@@ -29,12 +29,12 @@ pub(crate) fn by_certificate(
     address: IpAddr,
     authorities: &str,
 ) -> Result<Proof, &'static str> {
-    admitted(state, account, address).ok_or("the account does not exist or may not log in now, or from there")?;
+    admitted(state, account, address).ok_or("the account does not exist, or may not log in now or from this address")?;
     let authorities = authorities.split(',').filter_map(|text| PublicKey::from_openssh(text.trim()).ok());
     if !authorities.into_iter().any(|authority| authority.key_data() == certificate.signature_key()) {
         return Err("the certificate's CA is not in Sftp.certificateAuthorities");
     }
-    // OpenSSH takes a certificate without names for any account. That is seldom meant.
+    // OpenSSH accepts a certificate without principals for any account, which is rarely intended.
     if !certificate.valid_principals().iter().any(|name| name == account.as_str()) {
         return Err("the certificate does not name the account as a principal");
     }
@@ -43,7 +43,7 @@ pub(crate) fn by_certificate(
             "source-address" if is_from(address, value.split(',')) => {}
             "source-address" => return Err("the certificate is for another address"),
             "force-command" if value.starts_with("internal-sftp") => {}
-            _ => return Err("the certificate has a critical option that this server does not have"),
+            _ => return Err("the certificate has a critical option that this server does not support"),
         }
     }
     let fingerprint = certificate.public_key().fingerprint(HashAlg::Sha256).to_string();

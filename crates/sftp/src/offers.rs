@@ -7,9 +7,9 @@ use flotilla_model::AccountName;
 use flotilla_partners::{Client, Partners, now_ms};
 use russh::keys::{Certificate, HashAlg, PublicKey};
 
-/// Offers that wait for the end of the connection. Beyond that, the oldest is recorded immediately.
+/// The maximum number of offers held until the connection ends. Beyond that, the oldest is recorded immediately.
 const OFFERS_MAX: usize = 32;
-/// Longer than any valid name, so that a cut name stays invalid.
+/// Longer than any valid name, so that a truncated name stays invalid.
 const NAME_CHARACTERS_MAX: usize = AccountName::MAX_LENGTH + 1;
 
 struct Offer {
@@ -22,7 +22,7 @@ pub(crate) struct Offers {
     partners: Arc<Partners>,
     client: Client,
     open: Vec<Offer>,
-    /// The name of a client that has shown nothing so far.
+    /// The user name of a client that has presented no credential so far.
     bare_name: Option<String>,
     has_shown_anything: bool,
     /// The account for which the client has sent a code.
@@ -42,12 +42,12 @@ impl Offers {
         self.bare_name = Some(shortened(name));
     }
 
-    /// The check of a password records its own refusal.
+    /// The password check records its own refusal.
     pub(crate) fn password(&mut self) {
         self.has_shown_anything = true;
     }
 
-    /// An offered key, which may be that of a certificate. The reason against a certificate of this key stays.
+    /// Notes an offered key, which may belong to a certificate. An existing refusal reason for that certificate is kept.
     pub(crate) fn key(&mut self, name: &str, key: &PublicKey, is_too_weak: bool) {
         let fingerprint = key.fingerprint(HashAlg::Sha256).to_string();
         let reason = match self.partners.reason_against(name, self.client) {
@@ -78,10 +78,10 @@ impl Offers {
         self.add(Offer { name, fingerprint: Some(fingerprint), reason });
     }
 
-    /// The first factor was right, and a code has to follow.
+    /// Notes that the first factor was correct and a code must follow.
     pub(crate) fn code_expected(&mut self, account: &AccountName, fingerprint: Option<&str>) {
         self.settle(account);
-        // After a wrong code, OpenSSH shows its key again and leaves. That is no further attempt.
+        // After a wrong code, OpenSSH presents its key again and disconnects. That does not count as another attempt.
         if self.code_for.as_ref() == Some(account) {
             return;
         }
@@ -89,19 +89,19 @@ impl Offers {
         self.add(Offer { name: account.to_string(), fingerprint, reason: "a one-time code is needed" });
     }
 
-    /// The check of a code records its own refusal.
+    /// The code check records its own refusal.
     pub(crate) fn code(&mut self, account: &AccountName) {
         self.settle(account);
         self.code_for = Some(account.clone());
     }
 
-    /// The login to this account has an outcome that is recorded elsewhere.
+    /// Notes that the outcome of the login to this account is recorded elsewhere.
     pub(crate) fn settle(&mut self, account: &AccountName) {
         self.has_shown_anything = true;
         self.open.retain(|offer| !offer.name.eq_ignore_ascii_case(account.as_str()));
     }
 
-    /// Records the offers under other names. The session may last for days.
+    /// Records the offers made under other names now, since the session may last for days.
     pub(crate) fn record(&mut self) {
         std::mem::take(&mut self.open).iter().for_each(|offer| self.record_one(offer));
     }
@@ -127,13 +127,13 @@ impl Offers {
 
 impl Drop for Offers {
     fn drop(&mut self) {
-        // A node on standby has sent the client elsewhere, whatever it offered.
+        // A standby node redirects the client, whatever it offered.
         if self.partners.refuse_on_standby().is_err() {
             return;
         }
-        // The library refuses an expired certificate without a call to the handler.
+        // The library refuses an expired certificate without calling the handler.
         if let Some(name) = self.bare_name.take().filter(|_| !self.has_shown_anything) {
-            let nothing = "the client showed no password, key or valid certificate";
+            let nothing = "the client presented no password, key or valid certificate";
             let reason = self.partners.reason_against(&name, self.client).unwrap_or(nothing);
             self.open.push(Offer { name, fingerprint: None, reason });
         }

@@ -1,4 +1,4 @@
-//! The port: its start, the host keys, and the life of a connection.
+//! The SFTP listener, the host keys and the connection lifecycle.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -25,20 +25,19 @@ use crate::algorithms;
 use crate::connection::{Connection, not_ready};
 use crate::legacy::{self, Profile};
 
-/// The most bytes that one system call reads for a small packet. Large ones are read past this buffer.
+/// The size of the read buffer for small packets. Large packets bypass it.
 const READ_BYTES: usize = 64 << 10;
-/// A connection on which nothing moves ends after this.
+/// An idle connection is closed after this time.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(1800);
 const HOST_KEYS_PAUSE: Duration = Duration::from_secs(1);
 
-/// The parts that the server works with.
 #[derive(Clone)]
 pub struct Dependencies {
     pub partners: Arc<Partners>,
     pub metrics: Arc<Metrics>,
 }
 
-/// Figures of SFTP alone.
+/// Metrics specific to SFTP.
 #[derive(Debug, Default)]
 pub struct Metrics {
     pub connections: Arc<ConnectionCounters>,
@@ -58,17 +57,17 @@ impl Metrics {
     }
 }
 
-/// Parts that the connections share.
+/// State shared by all connections.
 pub(crate) struct Shared {
     pub(crate) partners: Arc<Partners>,
     pub(crate) metrics: Arc<Metrics>,
     pub(crate) port: Port,
-    /// The node's runtime, for sessions of the legacy port too.
+    /// The node's runtime, which also runs the sessions of the legacy port.
     pub(crate) runtime: Handle,
     ssh: Mutex<Option<SshSettings>>,
 }
 
-/// For new connections, until what they were made of changes.
+/// The configuration for new connections, cached until its inputs change.
 struct SshSettings {
     host_keys_digest: u64,
     with_nist_curves: bool,
@@ -76,11 +75,11 @@ struct SshSettings {
     legacy: Arc<Config>,
 }
 
-/// A running server. Dropped without [`Sftp::stop`], it goes on until the process ends.
+/// A running server. If dropped without [`Sftp::stop`], it keeps running until the process exits.
 pub struct Sftp(Arc<Shared>);
 
 impl Sftp {
-    /// Binds and starts to serve. To be called on a tokio runtime.
+    /// Binds and starts serving. Must be called on a tokio runtime.
     pub fn start(address: SocketAddr, config: PortConfig, dependencies: Dependencies) -> Result<Self, ListenError> {
         let listener = listen(address)?;
         let Dependencies { partners, metrics } = dependencies;
@@ -90,9 +89,9 @@ impl Sftp {
         shared
             .port
             .serve("sftp", listener, move |stream, peer| serve(Arc::clone(&of_loop), stream, peer, Profile::Default));
-        // Ends when there are keys.
+        // The task ends once host keys exist.
         tokio::spawn(make_host_keys(Arc::clone(&shared)));
-        tracing::info!(local_address = %address, "the SFTP server listens");
+        tracing::info!(local_address = %address, "the SFTP server is listening");
         Ok(Self(shared))
     }
 
@@ -109,7 +108,7 @@ impl Sftp {
     }
 }
 
-/// The first node that can makes the cluster's keys. Until an upgrade is finished there is no place for them.
+/// Generates the cluster's host keys; the first node to succeed wins. They cannot be stored until an upgrade is finished.
 async fn make_host_keys(shared: Arc<Shared>) {
     let partners = &*shared.partners;
     while partners.state().ssh_host_keys.is_empty() {
@@ -124,14 +123,14 @@ async fn make_host_keys(shared: Arc<Shared>) {
         };
         let command = Command::ChangeSshHostKeys { change: SshHostKeyChange::Begin(keys), now_ms: now_ms() };
         if let Err(error) = commit(partners, command, Repeat::Harmless).await {
-            tracing::debug!(?error, "the host keys of SFTP are not stored yet");
+            tracing::debug!(?error, "the SFTP host keys are not stored yet");
             sleep(HOST_KEYS_PAUSE).await;
         }
     }
 }
 
 impl Shared {
-    /// The settings with the host keys that the cluster has now.
+    /// The configuration with the cluster's current host keys.
     fn ssh(&self, profile: Profile) -> Option<Arc<Config>> {
         let chosen =
             |known: &SshSettings| Arc::clone(if profile == Profile::Legacy { &known.legacy } else { &known.default });
@@ -147,7 +146,7 @@ impl Shared {
         let secrets = self.partners.secrets.current();
         let mut keys: Vec<_> =
             state.ssh_host_keys.values().filter_map(|key| Some((key, open_host_key(key, &secrets)?))).collect();
-        // Ed25519 first, as clients that take any key should get it.
+        // Ed25519 first, so that clients that accept any key type get it.
         keys.sort_by_key(|(key, _)| key.algorithm != "ssh-ed25519");
         if keys.is_empty() {
             return None;
@@ -169,7 +168,7 @@ pub(crate) async fn serve(shared: Arc<Shared>, stream: TcpStream, peer: SocketAd
     let Ok((stream, through_edge)) = flotilla_tcp::take_over(stream, Some(peer)).await else { return };
     let peer = through_edge.unwrap_or(peer);
     if let Err(error) = flotilla_tcp::prepare(&stream) {
-        tracing::debug!(%peer, %error, "a connection keeps the system's defaults");
+        tracing::debug!(%peer, %error, "cannot set socket options; keeping the system defaults");
     }
     let mut stream = BufReader::with_capacity(READ_BYTES, stream);
     let client = if through_edge.is_some() { Some(peer) } else { shared.port.client(&mut stream, peer).await };
@@ -204,14 +203,14 @@ pub(crate) async fn serve(shared: Arc<Shared>, stream: TcpStream, peer: SocketAd
         }
         () = async {
             deadline.await;
-            // A client that has logged in stays.
+            // The login timeout no longer applies once the client has logged in.
             if logged_in.is_cancelled() {
                 std::future::pending::<()>().await;
             }
         } => tracing::debug!(%client, "a client did not log in in time"),
         () = drained => {
             let farewell = async {
-                let _ = handle.disconnect(Disconnect::ByApplication, "the server stops".to_owned(), String::new()).await;
+                let _ = handle.disconnect(Disconnect::ByApplication, "the server is stopping".to_owned(), String::new()).await;
                 let _ = (&mut session).await;
             };
             let _ = timeout(FAREWELL_TIMEOUT, farewell).await;

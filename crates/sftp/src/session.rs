@@ -1,7 +1,7 @@
-//! The requests of one channel, in their order.
+//! Processes the requests of one channel in order.
 //!
-//! Names change in the order in which the client asks. Reading and writing open files is left to tasks of their own, so that a client with several
-//! files waits for none of them: the end of an upload is awaited only by a request for the same name.
+//! Namespace changes happen in the order requested. Open files are read and written by separate tasks, so a client with several open files
+//! is not blocked by any of them. Only a request for the same name waits for an upload to end.
 
 use std::collections::HashMap;
 use std::ops::Deref;
@@ -22,7 +22,7 @@ use crate::server::Shared;
 use crate::upload::Upload;
 use crate::wire::{self, Fields, Malformed, Packet, Packets};
 
-/// Files and folders that a channel may have open.
+/// The maximum number of open files and folders per channel.
 const HANDLES_MAX: usize = 1000;
 
 const FOR_READING: u32 = 0x1;
@@ -58,7 +58,7 @@ struct Session {
     answers: Answers,
     handles: HashMap<u32, Open>,
     last_handle: u32,
-    /// Uploads whose CLOSE is not answered yet.
+    /// Uploads whose CLOSE has not been answered yet.
     closing: Vec<(String, JoinHandle<()>)>,
 }
 
@@ -67,7 +67,7 @@ pub(crate) async fn serve(partner: Arc<Partner>, channel: Channel<Msg>) {
     let (mut incoming, outgoing) = channel.split();
     let (answers, outbox) = answers();
     let counters = Arc::clone(&partner.shared.partners.counters);
-    // Ends when nobody can answer any more.
+    // The task ends when all senders are dropped.
     let delivering = tokio::spawn(outbox.deliver(outgoing, counters));
     let (draining, cut) = (partner.shared.port.draining.clone(), partner.shared.port.cut.clone());
     let mut session = Session { partner, answers, handles: HashMap::new(), last_handle: 0, closing: Vec::new() };
@@ -88,13 +88,13 @@ pub(crate) async fn serve(partner: Arc<Partner>, channel: Channel<Msg>) {
                 Ok(Some(packet)) => session.answer(packet).await,
                 Ok(None) => break,
                 Err(error) => {
-                    tracing::debug!(account = %session.partner.account, %error, "a channel is not SFTP");
+                    tracing::debug!(account = %session.partner.account, %error, "a channel sent data that is not SFTP");
                     break 'channel;
                 }
             }
         }
         if session.answers.are_too_many() {
-            tracing::info!(account = %session.partner.account, "a client asks and takes no answers");
+            tracing::info!(account = %session.partner.account, "a client keeps sending requests without reading the responses");
             break;
         }
     }
@@ -105,7 +105,7 @@ pub(crate) async fn serve(partner: Arc<Partner>, channel: Channel<Msg>) {
     let _ = delivering.await;
 }
 
-/// Whether one of two paths lies below the other, or both are the same.
+/// Whether the paths are equal or one contains the other.
 fn are_related(one: &str, other: &str) -> bool {
     let is_below = |path: &str, folder: &str| {
         folder.is_empty() || path.strip_prefix(folder).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
@@ -121,7 +121,7 @@ impl Session {
                 self.partner.shared.metrics.count("write");
                 match (permitted, self.handles.get(&write.handle).and_then(|open| open.upload.as_ref())) {
                     (Err(problem), upload) => {
-                        // Access may return before the CLOSE, and these bytes would be missing then.
+                        // Fail the upload too: access might be restored before the CLOSE, and these bytes would then be missing.
                         upload.inspect(|upload| upload.refuse(problem.clone()));
                         self.answers.problem(write.id, &problem);
                     }
@@ -133,7 +133,7 @@ impl Session {
             }
             Packet::Other(wire::INIT, _) => self.answers.version(OFFERED),
             Packet::Other(kind, mut fields) => {
-                // Without a number there is nothing to answer.
+                // A request without an id cannot be answered.
                 let Ok(id) = fields.u32() else { return };
                 let answered = match permitted {
                     Ok(()) => self.request(kind, id, &mut fields).await,
@@ -151,7 +151,7 @@ impl Session {
         }
     }
 
-    /// Answers a request, or says why it is refused.
+    /// Answers a request, or returns the reason for refusing it.
     async fn request(&mut self, kind: u8, id: u32, fields: &mut Fields) -> Result<Result<(), Problem>, Malformed> {
         self.partner.shared.metrics.count(operation(kind));
         match kind {
@@ -176,7 +176,7 @@ impl Session {
                 let (offset, length) = (fields.u64()?, fields.u32()?);
                 match self.handles.get(&handle).and_then(|open| open.download.as_ref()) {
                     Some(download) if download.read(id, offset, length) => {}
-                    Some(_) => self.answers.status(id, Status::Failure, "too many requests wait"),
+                    Some(_) => self.answers.status(id, Status::Failure, "too many pending requests"),
                     None => self.answers.status(id, Status::Failure, "the handle is not open for reading"),
                 }
             }
@@ -231,7 +231,7 @@ impl Session {
                 let (from, to) = (fields.string()?, fields.string()?);
                 return Ok(self.rename(id, &from, &to, Replaces::Nothing).await);
             }
-            _ => self.answers.status(id, Status::Unsupported, "this server does not have that"),
+            _ => self.answers.status(id, Status::Unsupported, "this server does not support that operation"),
         }
         Ok(Ok(()))
     }
@@ -244,7 +244,7 @@ impl Session {
                 let (from, to) = (fields.string()?, fields.string()?);
                 return Ok(self.rename(id, &from, &to, Replaces::File).await);
             }
-            // The CLOSE syncs, and says so.
+            // The data is synced on CLOSE, which reports the result.
             b"fsync@openssh.com" => {
                 let handle = fields.handle()?;
                 if self.handles.contains_key(&handle) { self.answers.ok(id) } else { self.unknown_handle(id) }
@@ -277,13 +277,13 @@ impl Session {
                         self.answers.ok(id);
                     }
                     _ => {
-                        let problem = Problem::new(&codes::PARTIAL_PUT, "only whole files are copied, into new ones");
+                        let problem = Problem::new(&codes::PARTIAL_PUT, "only whole files can be copied, and only into new files");
                         copy.inspect(|copy| copy.refuse(problem.clone()));
                         return Ok(Err(problem));
                     }
                 }
             }
-            _ => self.answers.status(id, Status::Unsupported, "this server does not have that extension"),
+            _ => self.answers.status(id, Status::Unsupported, "this server does not support that extension"),
         }
         Ok(Ok(()))
     }
@@ -292,7 +292,7 @@ impl Session {
         self.answers.status(id, Status::Failure, "the handle does not exist");
     }
 
-    /// Waits for uploads whose end decides what a request finds.
+    /// Waits for uploads whose outcome affects a request for this path.
     async fn settle(&mut self, path: &str) {
         let (related, others) = self.closing.drain(..).partition(|(closing, _)| are_related(closing, path));
         self.closing = others;
@@ -302,7 +302,7 @@ impl Session {
         }
     }
 
-    /// The path of a request, once the uploads that concern it have ended.
+    /// Resolves a request's path, after waiting for the uploads that affect it.
     async fn settled(&mut self, raw: &[u8]) -> Result<String, Problem> {
         let path = resolve(raw)?;
         self.settle(&self.spelled(&path)).await;
@@ -473,7 +473,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn paths_are_related_when_one_holds_the_other() {
+    fn paths_are_related_when_one_contains_the_other() {
         for (one, other, expected) in [
             ("a", "a", true),
             ("a/b", "a", true),

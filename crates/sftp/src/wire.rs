@@ -1,12 +1,12 @@
-//! Packets of SFTP as they come: cut out of the channel's bytes, read field by field. The bytes of a WRITE are not copied.
+//! Splits a channel's bytes into SFTP packets and reads them field by field. The data of a WRITE is not copied.
 
 use std::collections::VecDeque;
 
 use bytes::{Buf, Bytes, BytesMut};
 
-/// Longest packet that is read. Clients are told 256 KiB, and some go a little beyond.
+/// The largest accepted packet. Clients are told 256 KiB, and some go slightly beyond.
 const PACKET_BYTES_MAX: usize = 512 << 10;
-/// The longest part of a packet in front of the bytes of a WRITE.
+/// The length of the handles that this server issues.
 const HANDLE_BYTES: usize = 4;
 
 pub(crate) const INIT: u8 = 1;
@@ -28,16 +28,16 @@ pub(crate) const STAT: u8 = 17;
 pub(crate) const RENAME: u8 = 18;
 pub(crate) const EXTENDED: u8 = 200;
 
-/// The bytes are no packet of SFTP.
+/// The bytes are not a valid SFTP packet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the packet is malformed")]
 pub(crate) struct Malformed;
 
-/// A packet that came whole.
+/// A complete packet.
 #[derive(Debug)]
 pub(crate) enum Packet {
     Write(Write),
-    /// Any other request, by its number, without its type.
+    /// Any other request: its type, and the fields that follow.
     Other(u8, Fields),
 }
 
@@ -51,7 +51,7 @@ pub(crate) struct Write {
     pub(crate) length: usize,
 }
 
-/// The bytes of a channel that are not read yet.
+/// The unread bytes of a channel.
 #[derive(Default)]
 pub(crate) struct Packets {
     pieces: VecDeque<Bytes>,
@@ -66,7 +66,7 @@ impl Packets {
         }
     }
 
-    /// The next packet, if all of it has come. After an error the channel cannot be read any more.
+    /// Returns the next packet if it is complete. After an error the channel can no longer be read.
     pub(crate) fn next(&mut self) -> Result<Option<Packet>, Malformed> {
         let Some(length) = self.length() else { return Ok(None) };
         if !(1..=PACKET_BYTES_MAX).contains(&length) {
@@ -91,7 +91,7 @@ impl Packets {
             return Err(Malformed);
         }
         let pieces = self.take_pieces(length);
-        // rclone up to 1.60 sends its whole buffer behind the last piece of a file.
+        // rclone up to 1.60 sends its whole buffer after the last piece of a file.
         self.take_pieces(rest - length);
         Ok(Some(Packet::Write(Write { id, handle, offset, pieces, length })))
     }
@@ -102,7 +102,7 @@ impl Packets {
         Some(u32::from_be_bytes([next()?, next()?, next()?, next()?]) as usize)
     }
 
-    /// So many bytes in one piece. They are there.
+    /// Takes `length` contiguous bytes, which must be available.
     fn take(&mut self, length: usize) -> Bytes {
         let mut pieces = self.take_pieces(length);
         if pieces.len() == 1 {
@@ -152,7 +152,7 @@ impl Fields {
         if self.0.len() < length { Err(Malformed) } else { Ok(self.0.split_to(length)) }
     }
 
-    /// A handle that this server has given out.
+    /// Reads a handle issued by this server.
     pub(crate) fn handle(&mut self) -> Result<u32, Malformed> {
         let bytes = self.string()?;
         <[u8; HANDLE_BYTES]>::try_from(bytes.as_ref()).map(u32::from_be_bytes).map_err(|_| Malformed)
@@ -181,7 +181,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn packets_read_the_same_however_they_were_cut(
+        fn packets_parse_the_same_however_they_are_split(
             writes in prop::collection::vec(prop::collection::vec(any::<u8>(), 0..50), 1..5),
             cuts in prop::collection::vec(1usize..40, 1..50),
         ) {
@@ -201,7 +201,7 @@ mod tests {
         }
 
         #[test]
-        fn no_bytes_cause_a_panic(pieces in prop::collection::vec(prop::collection::vec(any::<u8>(), 0..40), 0..10)) {
+        fn arbitrary_bytes_never_cause_a_panic(pieces in prop::collection::vec(prop::collection::vec(any::<u8>(), 0..40), 0..10)) {
             let mut packets = Packets::default();
             for piece in pieces {
                 packets.push(piece.into());
@@ -211,7 +211,7 @@ mod tests {
     }
 
     #[test]
-    fn bytes_behind_the_data_of_a_write_are_skipped() {
+    fn bytes_after_the_data_of_a_write_are_skipped() {
         let mut packet = write_packet(1, 0, b"abcd");
         packet[25..29].copy_from_slice(&2u32.to_be_bytes());
         let mut packets = Packets::default();
@@ -223,7 +223,7 @@ mod tests {
     }
 
     #[test]
-    fn lengths_have_a_limit() {
+    fn packet_lengths_are_limited() {
         for length in [0, 1 + PACKET_BYTES_MAX as u32, u32::MAX] {
             let mut packets = Packets::default();
             packets.push(Bytes::copy_from_slice(&length.to_be_bytes()));

@@ -1,6 +1,6 @@
-//! Lines that were written for other schedulers: those that have several meanings, and those that need another setting here.
+//! Cron lines written for other schedulers that are ambiguous or need a different setting here.
 //!
-//! A stored line never changes its meaning. So an ambiguous line can still be read, and only new ones are refused.
+//! A stored line never changes its meaning. Ambiguous lines can therefore still be read, and only new ones are refused.
 
 use crate::cron::Cron;
 use crate::days::{DayRule, WeekdayNumbering, in_names};
@@ -9,9 +9,9 @@ use crate::line::{CronLayout, CronLine, argument_of, is_wildcard, normalised};
 /// A line that schedulers read in different ways.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CronAmbiguity {
-    /// The reason, and the line to write for each meaning.
+    /// The reason, and the line to write for each possible meaning.
     pub advice: String,
-    /// How a stored schedule runs, as words that follow "runs".
+    /// How a stored schedule runs, as a phrase that follows "runs".
     pub present_meaning: String,
 }
 
@@ -38,10 +38,9 @@ fn misplaced_question_mark(line: &CronLine<'_>) -> Option<CronAmbiguity> {
     });
     let advice = match (is_of_amazon, is_valid(line)) {
         (true, true) => format!(
-            "six fields begin with seconds here, but with minutes at AWS; write \"{wrapped}\" if the line is from AWS, \
-             or \"{plain}\" if it begins with seconds"
+            "six fields begin with seconds here, but with minutes in AWS; write \"{wrapped}\" if the line is from AWS, or \"{plain}\" if it begins with seconds"
         ),
-        (true, false) => format!("six fields begin with seconds here, but with minutes at AWS; write \"{wrapped}\""),
+        (true, false) => format!("six fields begin with seconds here, but with minutes in AWS; write \"{wrapped}\""),
         (false, true) => {
             format!("? belongs in the day or the weekday; check the order of the fields, or write \"{plain}\"")
         }
@@ -69,7 +68,7 @@ fn numberings(line: &CronLine<'_>) -> &'static [WeekdayNumbering] {
 }
 
 fn weekday_numbers(line: &CronLine<'_>) -> Option<CronAmbiguity> {
-    // Names in the place of `*/2` must still be required together with the day.
+    // Names that replace `*/2` must still be required together with the day.
     let plus = if is_wildcard(line.day) || line.takes_either_day() { "" } else { "+" };
     let rewritten = |numbering| {
         let weekday = format!("{plus}{}", weekdays_in_names(line, numbering)?);
@@ -87,7 +86,7 @@ fn weekday_numbers(line: &CronLine<'_>) -> Option<CronAmbiguity> {
         return None;
     }
     let choice = |(text, numbering): &(String, WeekdayNumbering)| match numbering {
-        WeekdayNumbering::Quartz => format!("\"{text}\" if 1 is Sunday, as in Quartz and at AWS"),
+        WeekdayNumbering::Quartz => format!("\"{text}\" if 1 is Sunday, as in Quartz and AWS"),
         WeekdayNumbering::Crontab => format!("\"{text}\" if 0 is Sunday, as in crontab"),
         WeekdayNumbering::Spring => format!("\"{text}\" if steps begin with Monday, as in Spring"),
     };
@@ -120,7 +119,7 @@ fn day_and_weekday(line: &CronLine<'_>) -> Option<CronAmbiguity> {
     })
 }
 
-/// The reason why a line cannot be read and what to write instead, if the line is of a known dialect.
+/// For a line in a known dialect, explains why it cannot be read and what to write instead.
 pub(crate) fn advice_for_unreadable(expression: &str) -> Option<String> {
     let words: Vec<&str> = expression.split_whitespace().collect();
     let expression = expression.trim();
@@ -135,10 +134,10 @@ pub(crate) fn advice_for_unreadable(expression: &str) -> Option<String> {
 fn zone_prefix(words: &[&str]) -> Option<String> {
     let (first, rest) = words.split_first()?;
     let (_, zone) = first.split_once('=').filter(|(key, _)| ["CRON_TZ", "TZ"].contains(&&*key.to_ascii_uppercase()))?;
-    Some(format!("the time zone is a setting of its own; write \"{}\" and set the time zone {zone}", rest.join(" ")))
+    Some(format!("the time zone is a separate setting; write \"{}\" and set the time zone {zone}", rest.join(" ")))
 }
 
-/// `rate(5 minutes)` of AWS, and `@every 5m` of Go programs.
+/// Recognises AWS's `rate(5 minutes)`, and `@every 5m` from Go programs.
 fn interval(expression: &str, words: &[&str]) -> Option<String> {
     let span = match (words, argument_of("rate", expression)) {
         ([shorthand, span], _) if shorthand.eq_ignore_ascii_case("@every") => (*span).to_owned(),
@@ -152,7 +151,7 @@ fn interval(expression: &str, words: &[&str]) -> Option<String> {
     Some(format!("an interval is not a cron line; remove cron and set every to {span}"))
 }
 
-/// `at(2027-03-26T16:30:00)` of AWS.
+/// Recognises AWS's `at(2027-03-26T16:30:00)`.
 fn single_time(expression: &str) -> Option<String> {
     let time: jiff::civil::DateTime = argument_of("at", expression)?.trim().parse().ok()?;
     Some(format!("a single time needs a line with a year; write \"{}\"", time.strftime("%-S %-M %-H %-d %-m ? %Y")))
@@ -180,7 +179,7 @@ fn hashed_values(words: &[&str]) -> Option<String> {
         .then(|| format!("H stands for a value that Jenkins picks; choose the values yourself, such as \"{line}\""))
 }
 
-/// A whole line of a crontab file.
+/// Recognises a whole crontab line, including its command.
 fn trailing_command(words: &[&str]) -> Option<String> {
     let (times, command) = words.split_at_checked(5)?;
     let line = times.join(" ");

@@ -8,7 +8,7 @@ pub(crate) struct CronField {
     name: &'static str,
     pub(crate) min: i16,
     max: i16,
-    /// Names of the values from `min` on, of which three letters suffice.
+    /// The names of the values, starting at `min`. Their first three letters suffice.
     names: &'static str,
 }
 

@@ -1,4 +1,4 @@
-//! A cron line split into its fields. The number of fields, or `cron(…)` around them, gives their order.
+//! A cron line split into its fields. The number of fields, or an enclosing `cron(…)`, determines their order.
 
 use std::fmt;
 
@@ -13,7 +13,7 @@ pub(crate) enum CronLayout {
     WithSeconds,
     /// Seconds come first and years last, as in Quartz.
     WithYears,
-    /// `cron(…)` of AWS: no seconds, and years last.
+    /// AWS's `cron(…)`: no seconds, and years last.
     Amazon,
 }
 
@@ -60,7 +60,7 @@ impl<'a> CronLine<'a> {
         Ok(Self { layout, second, minute, hour, day, month, weekday, year })
     }
 
-    /// The numbering by which the line runs.
+    /// The weekday numbering used to evaluate the line.
     pub(crate) fn numbering(&self) -> WeekdayNumbering {
         match self.layout {
             CronLayout::Crontab | CronLayout::WithSeconds => WeekdayNumbering::Crontab,
@@ -83,7 +83,7 @@ pub(crate) fn is_wildcard(field: &str) -> bool {
     field.starts_with(['*', '?'])
 }
 
-/// A field as the parsers read it.
+/// Normalises a field for the parsers.
 pub(crate) fn normalised(field: &str) -> String {
     field.to_ascii_lowercase().replace('?', "*")
 }

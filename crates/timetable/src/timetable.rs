@@ -1,4 +1,4 @@
-//! From local times to instants, across changes of daylight saving time.
+//! Converts local times to instants, across daylight saving changes.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use jiff::{
 
 use crate::{Holidays, TimetableError, Zone, cron::Cron, dialects::advice_for_unreadable, line::CronLine};
 
-/// The end of a search. The rarest day, a 29 February on a given weekday, recurs within 40 years.
+/// How far a search looks ahead. The rarest day, a 29 February on a given weekday, recurs within 40 years.
 const HORIZON_YEARS: i16 = 100;
 const INTERVAL_MAX: Duration = Duration::from_secs(3653 * 86_400);
 const ONE_SECOND: SignedDuration = SignedDuration::from_secs(1);
@@ -28,7 +28,7 @@ enum Recurrence {
 }
 
 impl Timetable {
-    /// Reads five fields, six with seconds first, seven with years last, `cron(…)` of AWS, or a shorthand such as `@daily`.
+    /// Reads five fields, six with seconds first, seven with years last, AWS's `cron(…)`, or a shorthand such as `@daily`.
     /// Check new lines with [`crate::CronAmbiguity`] too.
     ///
     /// With fixed hours, times that the clock skips fire once at the end of the gap, and repeated times fire the first

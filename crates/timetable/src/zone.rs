@@ -1,4 +1,4 @@
-//! Time zones from the database inside the binary.
+//! Time zones from the database embedded in the binary.
 
 use jiff::tz::TimeZone;
 

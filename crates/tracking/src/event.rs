@@ -1,4 +1,4 @@
-//! Entries of the feed as CloudEvents 1.0. The fields of their data are also the columns of the database.
+//! Feed entries as CloudEvents 1.0. Their data fields are also the database columns.
 
 use std::ops::RangeInclusive;
 
@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 pub(crate) const TYPE_PREFIX: &str = "org.flotilla.";
 const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'.').remove(b'-').remove(b'_');
 
-/// The event of an entry. Its `id` is the position, by which receivers drop repetitions.
+/// The event for an entry. Its `id` is the position, which lets receivers drop duplicates.
 pub fn cloud_event(cluster: &str, position: u64, entry: &FeedEntry) -> Value {
     let (subject, data) = match &entry.fact {
         FeedFact::Transfer { change, row } => {
@@ -23,7 +23,7 @@ pub fn cloud_event(cluster: &str, position: u64, entry: &FeedEntry) -> Value {
         }
         FeedFact::Activity { number, row } => {
             let mut data = activity_fields(*number, row);
-            // No column: the exporter may lack the right to add one to an existing table.
+            // This field has no column, because the exporter may lack the right to add one to an existing table.
             data["attempts"] = row.attempts().into();
             (row.who().to_owned(), data)
         }
@@ -37,7 +37,7 @@ pub fn cloud_event(cluster: &str, position: u64, entry: &FeedEntry) -> Value {
 /// The event for positions that left the feed unread. Its `sequence` is the last of them.
 pub fn gap_event(cluster: &str, lost: RangeInclusive<u64>, at_ms: u64) -> Value {
     let mut event = envelope(cluster, *lost.end(), "gap", at_ms, gap_fields(&lost));
-    // An earlier attempt may have delivered the entry of that position, so the gap needs an id of its own.
+    // An earlier attempt may have delivered the entry at that position, so the gap needs its own id.
     event["id"] = format!("gap-{}-{}", lost.start(), lost.end()).into();
     event
 }
@@ -146,7 +146,7 @@ pub(crate) fn audit_fields(row: &AuditRecord) -> Value {
     })
 }
 
-/// JSON with escapes for everything but ASCII, which is safe in every encoding.
+/// JSON with all non-ASCII characters escaped, which is safe in every encoding.
 pub(crate) fn ascii_json(value: &Value) -> String {
     let mut text = String::new();
     for unit in value.to_string().encode_utf16() {

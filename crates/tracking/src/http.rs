@@ -1,4 +1,4 @@
-//! The batched mode of CloudEvents over HTTP. Only a status of 2xx counts as delivery.
+//! The batched mode of CloudEvents over HTTP. Only a 2xx status counts as delivered.
 
 use reqwest::Client;
 use reqwest::redirect::Policy;
@@ -20,14 +20,14 @@ pub(crate) async fn send(access: &ReaderAccess, address: &ReaderAddress, mut eve
             200..300 if rest.is_empty() => return Ok(()),
             200..300 => events = rest,
             413 if part.len() > 1 => limit = part.len() / 2,
-            status => return Err(format!("the answer is HTTP {status}; {}", fix(status)).into()),
+            status => return Err(format!("the response is HTTP {status}; {}", fix(status)).into()),
         }
     }
 }
 
 fn fix(status: u16) -> &'static str {
     match status {
-        300..400 => "redirections are not followed, so set the final address",
+        300..400 => "redirects are not followed, so set the final address",
         401 | 403 => "check the token",
         404 | 405 => "check the path of the address",
         400 | 415 => "the receiver must accept application/cloudevents-batch+json",

@@ -38,7 +38,7 @@ pub type Invalid = (&'static str, String);
 pub enum TrackingError {
     #[error("{0}")]
     Settings(String),
-    /// Names each server with the reason of its failure.
+    /// Lists each server with the reason for its failure.
     #[error("{0}")]
     Unavailable(String),
 }

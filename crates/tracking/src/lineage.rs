@@ -1,5 +1,5 @@
 //! The cluster to which each record belongs. A restored cluster delivers the records of its backup under the id of the former cluster, so
-//! that readers recognise those which they have already.
+//! that readers recognise the ones they already have.
 
 use flotilla_model::{RestorePoint, State};
 

@@ -14,7 +14,7 @@ pub fn check_tracker(urls: &[String], settings: &TrackingSettings) -> Result<(),
         return Err(("urls", "name a server, such as https://monitor.example.org/events".to_owned()));
     };
     if servers.iter().any(|server| server.kind != first.kind) {
-        return Err(("urls", "all addresses must be of one kind; add an integration for each kind".to_owned()));
+        return Err(("urls", "all addresses must be of the same kind; add an integration for each kind".to_owned()));
     }
     if first.kind == ReaderKind::Postgres && !settings.types.is_empty() {
         return Err(("types", "a database receives all types; remove types".to_owned()));

@@ -33,7 +33,7 @@ pub(crate) async fn send(access: &ReaderAccess, address: &ReaderAddress, events:
         within(timeout, stream.write_all(frames.as_bytes())).await?;
     }
     within(timeout, stream.flush()).await?;
-    // A close that is already on its way, such as the refusal of this client, must not pass for the answer.
+    // A close that is already in flight, such as a refusal of this client, must not be mistaken for the acknowledgement.
     if let Ok(early) = tokio::time::timeout(round_trips, stream.read(&mut [0])).await {
         let detail = early.err().filter(|error| error.kind() != ErrorKind::UnexpectedEof);
         let detail = detail.map(|error| format!(" ({error})")).unwrap_or_default();
@@ -64,7 +64,7 @@ fn frame(cluster: &str, event: &Value) -> String {
     let host: String = cluster.chars().filter(char::is_ascii_graphic).take(255).collect();
     let host = if host.is_empty() { "-" } else { &host };
     let (priority, time) = (FACILITY_LOCAL0 * 8 + severity, event["time"].as_str().unwrap_or("-"));
-    // UTF-8 would require a byte order mark, which parsers of JSON refuse.
+    // UTF-8 would require a byte order mark, which JSON parsers refuse.
     let message = format!("<{priority}>1 {time} {host} flotilla - {short_type} - {}", ascii_json(event));
     format!("{} {message}", message.len())
 }

@@ -1,4 +1,4 @@
-//! One reader of the feed, with servers that stand in for each other.
+//! One reader of the feed, with fail-over between its servers.
 
 use std::error::Error;
 use std::time::{Duration, Instant};
@@ -15,10 +15,10 @@ use crate::postgres::{self, DatabaseSession};
 use crate::settings::{ReaderAddress, ReaderKind, parse_all, selects};
 use crate::{Cause, Feed, Lineage, TrackingError, check_tracker, cloud_event, gap_event, http, syslog};
 
-/// A server that failed is asked last for this long.
+/// A server that failed is tried last for this long.
 const DEMOTION: Duration = Duration::from_secs(30);
 
-/// The means to reach the servers of a reader.
+/// Everything needed to reach a reader's servers.
 pub(crate) struct ReaderAccess {
     pub(crate) cluster: String,
     pub(crate) secret: Zeroizing<String>,
@@ -41,7 +41,7 @@ pub struct Tracker {
 }
 
 impl Tracker {
-    /// `cluster` names the sequence of positions: a feed that starts again needs another name.
+    /// `cluster` identifies the sequence of positions, so a feed that starts over needs a different name.
     pub fn new(
         cluster: String,
         urls: &[String],
@@ -94,7 +94,7 @@ impl Tracker {
                 .map(|()| "the receiver accepted an empty batch".to_owned()),
             ReaderKind::Syslog => syslog::send(&self.access, &address, &[])
                 .await
-                .map(|()| "the server accepted a connection with TLS".to_owned()),
+                .map(|()| "the server accepted a TLS connection".to_owned()),
             ReaderKind::Postgres => postgres::test(&self.access, &address).await,
         };
         result.map_err(|cause| TrackingError::Unavailable(describe(&address, &*cause)))

@@ -1,4 +1,4 @@
-//! Uploads to S3. Objects appear whole, so no temporary name is needed: a large file is staged as parts, and a small one not at all.
+//! Uploads to S3. Objects appear atomically, so no temporary name is needed. A large file is staged as parts; a small one needs no staging.
 
 use std::collections::VecDeque;
 
@@ -19,10 +19,10 @@ use crate::names::tag;
 use crate::xml::token_of;
 use crate::{Delivery, Source};
 
-/// Size of a part, of which one is in memory. Files above 78 GiB need larger ones.
+/// The size of a part. One part is held in memory at a time. Files above 78 GiB need larger parts.
 const PART_BYTES: u64 = 8 * 1024 * 1024;
 const PARTS_MAX: u64 = 10_000;
-/// Most remembered uploads; the oldest is then left to the lifecycle rule of the bucket.
+/// The maximum number of remembered uploads. Beyond it, the oldest is left to the bucket's lifecycle rule.
 const UNFINISHED_MAX: usize = 256;
 const DELIVERY_METADATA: &str = "x-amz-meta-flotilla-delivery";
 
@@ -31,12 +31,12 @@ pub(crate) struct MultipartUpload {
     pub(super) id: String,
     /// The checksum and the ETag of each stored part.
     pub(super) parts: Vec<(Vec<u8>, String)>,
-    /// Its completion was requested, and the result is not known.
+    /// Whether completion was requested but its outcome is unknown.
     pub(super) is_in_doubt: bool,
 }
 
 impl MultipartUpload {
-    /// The body of the request that completes it.
+    /// The body of the request that completes the upload.
     pub(super) fn list_of_parts(&self) -> String {
         let mut body = String::from("<CompleteMultipartUpload>");
         for (number, (_, etag)) in (1..).zip(&self.parts) {
@@ -47,7 +47,7 @@ impl MultipartUpload {
     }
 }
 
-/// Uploads that a later try on this node can resume. The store's own list does not show which delivery began an upload.
+/// Uploads that a later attempt on this node can resume. The store's own list does not show which delivery started an upload.
 #[derive(Default)]
 pub(crate) struct UnfinishedUploads(Mutex<VecDeque<(String, MultipartUpload)>>);
 
@@ -79,11 +79,11 @@ pub(super) struct Payload {
     pieces: Vec<Bytes>,
     length: u64,
     sha256: Vec<u8>,
-    /// Object Lock requires a checksum header, and this is the one that all stores know.
+    /// Object Lock requires a checksum header, and MD5 is the one that all stores support.
     md5: String,
 }
 
-/// Cuts a source into payloads.
+/// Splits a source into payloads.
 pub(super) struct PayloadReader<'a> {
     source: &'a dyn Source,
     pieces: Pieces,
@@ -115,7 +115,7 @@ impl<'a> PayloadReader<'a> {
     }
 }
 
-/// Tells whether the head of an object shows that the delivery has written it.
+/// Whether an object's headers show that this delivery wrote it.
 pub(super) fn describes(head: &Response, delivery: &Delivery) -> bool {
     header(head, DELIVERY_METADATA) == tag(delivery)
         && header(head, SHA256_METADATA) == BASE64_STANDARD.encode(delivery.sha256)
@@ -128,7 +128,7 @@ impl S3Client {
             return Ok(None);
         }
         let mut upload = match self.site.uploads.get(delivery) {
-            // Even if it has ended meanwhile, a new upload could deliver a second copy.
+            // Even if this upload has ended in the meantime, a new one could deliver a second copy.
             Some(upload) if upload.is_in_doubt => return Ok(Some(upload)),
             earlier => self.resume_or_begin(delivery, earlier).await?,
         };
@@ -146,7 +146,7 @@ impl S3Client {
         }
     }
 
-    /// A request that creates the object of a delivery, or begins to.
+    /// A request that creates a delivery's object, or starts its multipart upload.
     pub(super) fn new_object(&self, method: Method, delivery: &Delivery, query: &str) -> RequestBuilder {
         self.with_encryption(self.request(method, &delivery.path, query))
             .header("content-type", "application/octet-stream")
@@ -166,7 +166,7 @@ impl S3Client {
         given.fold(request, |request, (name, value)| request.header(name, value))
     }
 
-    /// A denied upload does not show which rule of the bucket's policy has denied it.
+    /// Adds advice on encryption, since a denied upload does not say which rule of the bucket policy denied it.
     pub(super) fn advising_on_encryption(&self, error: SiteError) -> SiteError {
         if !error.to_string().contains(ACCESS_DENIED) {
             return error;
@@ -195,7 +195,7 @@ impl S3Client {
         let path = &delivery.path;
         if let Some(upload) = earlier {
             match self.is_open(path, &upload).await {
-                // Without the right to ask, the next request shows whether the upload is open.
+                // Without permission to check, the next request will show whether the upload is open.
                 Ok(true) | Err(SiteError::Refused(_)) => return Ok(upload),
                 Ok(false) => self.site.uploads.forget(delivery),
                 Err(error) => return Err(error),
@@ -208,7 +208,7 @@ impl S3Client {
         Ok(MultipartUpload { id, parts: Vec::new(), is_in_doubt: false })
     }
 
-    /// Reads the whole source, so that its checksum is compared, and sends the parts that the store lacks.
+    /// Reads the whole source so that its checksum is verified, and sends the parts that the store lacks.
     async fn send_parts(&self, delivery: &Delivery, upload: &mut MultipartUpload, source: &dyn Source) -> Result<()> {
         let (path, part_bytes) = (&delivery.path, PART_BYTES.max(delivery.length.div_ceil(PARTS_MAX)));
         let mut reader = PayloadReader::new(delivery, source).await?;
@@ -242,7 +242,7 @@ impl S3Client {
 
     pub(super) async fn abort(&self, delivery: &Delivery, upload: &MultipartUpload) {
         self.site.uploads.forget(delivery);
-        // A failure leaves the parts to the lifecycle rule of the bucket.
+        // If this fails, the parts are left to the bucket's lifecycle rule.
         let _ = self.send(self.upload_request(Method::DELETE, &delivery.path, upload, ""), &delivery.path).await;
     }
 }

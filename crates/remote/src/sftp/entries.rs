@@ -1,4 +1,4 @@
-//! The entries of a folder. SFTP leaves type, size and time optional, so each is asked for again where a listing lacks it.
+//! Folder entries. Type, size and time are optional in SFTP, so any that a listing lacks are requested separately.
 
 use super::SftpClient;
 use super::packets::{SftpAttributes, SftpRequest, kind};
@@ -26,7 +26,7 @@ impl EntryType {
         })
     }
 
-    /// Reads the first letter of a line in the form of `ls -l`.
+    /// Reads the type from the first letter of an `ls -l` line.
     fn of_line(line: &[u8]) -> Option<Self> {
         let (letter, rights) = line.get(..10)?.split_first()?;
         let letter = Some(letter).filter(|_| rights.iter().all(|right| b"rwxsStT-".contains(right)))?;
@@ -47,10 +47,10 @@ pub(super) fn describe(path: &str, attributes: &SftpAttributes) -> RemoteFile {
     RemoteFile { path: path.into(), length, modified_ms, version }
 }
 
-/// An entry as the server has listed it.
+/// An entry as listed by the server.
 struct Listed {
     name: String,
-    /// `None` if the listing has none, or two that contradict each other.
+    /// `None` if the listing gives no type, or two conflicting ones.
     entry_type: Option<EntryType>,
     attributes: SftpAttributes,
 }
@@ -66,8 +66,8 @@ impl SftpClient {
                 Some(EntryType::Link) if EntryType::of(&attributes) == Some(EntryType::Folder) => {
                     entries.unusable.push((name, true, "it is a link to a folder; fetch from its target".into()));
                 }
-                Some(EntryType::Link) => entries.unusable.push((name, false, "it is a link to no file".into())),
-                Some(EntryType::Special) => entries.unusable.push((name, false, "it is no regular file".into())),
+                Some(EntryType::Link) => entries.unusable.push((name, false, "it is a link that does not point to a file".into())),
+                Some(EntryType::Special) => entries.unusable.push((name, false, "it is not a regular file".into())),
             }
         }
         Ok(entries)
@@ -93,7 +93,7 @@ impl SftpClient {
                     | (Some(EntryType::File), Some(EntryType::Folder)) => None,
                     (of_attributes, of_line) => of_attributes.or(of_line),
                 };
-                // A name above the limit is still too long after this cut.
+                // A name above the limit is still too long after this truncation.
                 let name = from_bytes(&name[..name.len().min(PATH_BYTES_MAX + 1)]);
                 all.push(Listed { name, entry_type, attributes });
             }
@@ -105,7 +105,8 @@ impl SftpClient {
         Ok(answered(self.channel.call(request, kind::NAME, &self.shown(path)).await)?.is_some())
     }
 
-    /// Asks for what the listing lacks. A link to a file becomes that file; other links stay links, with the attributes of their targets.
+    /// Fetches the attributes that the listing lacks. A link to a file is treated as that file; other links stay links, with their targets'
+    /// attributes.
     async fn completed(&self, folder: &str, listed: Listed) -> Result<Listed> {
         let is_complete = match listed.entry_type {
             Some(EntryType::File) => listed.attributes.length.is_some() && listed.attributes.modified_seconds.is_some(),
@@ -125,7 +126,8 @@ impl SftpClient {
             None if answered(self.open_folder(&path).await)?.is_some() => EntryType::Folder,
             found => found.unwrap_or(EntryType::File),
         };
-        // A link to its own folder would bring each file in many times, so a folder of unlisted type may not be one.
+        // A link to its own folder would list each file many times, so a folder whose type was not listed must be checked for being a
+        // link.
         let stays_link = match listed.entry_type {
             Some(EntryType::Link) => found != EntryType::File,
             _ => found == EntryType::Folder && self.is_link(&path).await?,
@@ -142,7 +144,7 @@ impl SftpClient {
     }
 }
 
-/// Turns every negative answer into `None`.
+/// Turns every refusal into `None`.
 fn answered<T>(result: Result<T>) -> Result<Option<T>> {
     match result {
         Err(SiteError::Missing(_) | SiteError::Refused(_) | SiteError::Failed(_)) => Ok(None),

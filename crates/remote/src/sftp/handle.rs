@@ -14,7 +14,7 @@ use crate::flow::Pieces;
 
 /// The size that every server must accept.
 const BLOCK_BYTES: usize = 32 * 1024;
-/// Most open requests of a transfer: 2 MiB, as with OpenSSH.
+/// The maximum number of outstanding requests per transfer: 2 MiB, as in OpenSSH.
 const DEPTH_MAX: usize = 64;
 const FSYNC: &str = "fsync@openssh.com";
 
@@ -48,7 +48,7 @@ impl SftpHandle {
         (block, self.channel.send(request))
     }
 
-    /// Reads a range, or less if the server reports the end before.
+    /// Reads a range, or less if the server reports the end earlier.
     pub(super) fn read(self, range: Range<u64>) -> Pieces {
         let expected_end = range.end;
         Reading { file: self, left: range, expected_end, open: VecDeque::new(), last_version: None }.pieces()
@@ -95,7 +95,7 @@ impl SftpHandle {
 
 struct Reading {
     file: SftpHandle,
-    /// The bytes that were not asked for yet.
+    /// The bytes that have not been requested yet.
     left: Range<u64>,
     expected_end: u64,
     open: VecDeque<(Range<u64>, AwaitedAnswer)>,
@@ -108,7 +108,8 @@ impl Reading {
             .boxed()
     }
 
-    /// Asks for the expected bytes and one block more. Further requests follow as the file proves longer: some servers mind reads far behind the end.
+    /// Requests the expected bytes plus one block. More requests follow if the file turns out to be longer, since some servers reject reads
+    /// far past the end.
     fn ask(&mut self) {
         let reached = self.open.front().map_or(self.left.start, |(block, _)| block.start);
         let horizon = self.expected_end.saturating_add(reached.saturating_sub(self.expected_end).saturating_mul(2));
@@ -130,7 +131,7 @@ impl Reading {
         let data = answer.require(kind::DATA, &self.file.path).and_then(|mut answer| answer.string());
         let is_at_expected_end = block.start == self.expected_end;
         let data = match data {
-            // Some servers answer a read behind the last byte with a failure or with no data, and mailboxes have dropped the file by then.
+            // Some servers answer a read past the last byte with a failure or with no data, and mailboxes have dropped the file by then.
             Err(SiteError::Missing(_)) if is_at_expected_end && block.start > 0 => return self.finish().await,
             Err(SiteError::Failed(_)) if is_at_expected_end && block.start > 0 => {
                 let behind = self.read_across(&block).await?;
@@ -152,14 +153,14 @@ impl Reading {
         Ok(Some(data))
     }
 
-    /// Reads a block together with the byte before it, which tells the end of a file from a failure where its listed size ends.
+    /// Reads a block together with the preceding byte, to distinguish the real end of a file from a failure at its listed size.
     async fn read_across(&mut self, block: &Range<u64>) -> Result<Bytes> {
         let (_, awaited) = self.file.ask_for(block.start - 1..block.end - 1);
         let data = self.file.channel.receive(awaited).await?.require(kind::DATA, &self.file.path)?.string()?;
         Ok(data.slice(data.len().min(1)..))
     }
 
-    /// All bytes have come, so no failure counts any more.
+    /// All bytes have arrived, so later failures are ignored.
     async fn finish(&mut self) -> Result<Option<Bytes>> {
         let Some(last_version) = &self.last_version else { return Ok(None) };
         let (channel, file) = (Arc::clone(&self.file.channel), &mut self.file);

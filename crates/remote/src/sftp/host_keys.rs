@@ -1,4 +1,4 @@
-//! The decision whether a server is the partner's.
+//! Verifies a server's host key.
 
 use russh::keys::ssh_key::Fingerprint;
 use russh::keys::{HashAlg, PublicKey, PublicKeyOrCertificate};
@@ -19,7 +19,7 @@ impl TrustedHostKeys {
             };
             list.push(parse_key(text).ok_or_else(|| {
                 format!(
-                    "entry {number} is no host key; write SHA256:…, a public key, or @cert-authority and a public key"
+                    "entry {number} is not a host key; write SHA256:…, a public key, or @cert-authority and a public key"
                 )
             })?);
         }
@@ -38,7 +38,7 @@ impl TrustedHostKeys {
     }
 }
 
-/// Reads a fingerprint or a public key, also after the host column of `known_hosts`.
+/// Reads a fingerprint or a public key, optionally preceded by the host column of `known_hosts`.
 fn parse_key(text: &str) -> Option<Fingerprint> {
     if text.starts_with("SHA256:") {
         return text.trim_end_matches('=').parse().ok();

@@ -63,7 +63,7 @@ impl SftpClient {
         if self.base.is_empty() && path.is_empty() { ".".into() } else { join(&self.base, path) }
     }
 
-    /// Follows links. A general failure counts as a refusal: some servers give it for every missing name.
+    /// Follows links. A generic failure counts as a refusal, because some servers return it for every missing name.
     async fn attributes(&self, path: &str) -> Result<SftpAttributes> {
         let ask = async |kind| {
             let request = SftpRequest::new(kind, self.full(path));
@@ -90,7 +90,7 @@ impl SftpClient {
         SftpHandle::open(&self.channel, SftpRequest::new(kind::OPENDIR, self.full(path)), &self.shown(path)).await
     }
 
-    /// `None`: the server does not tell.
+    /// Returns `None` if the server withholds the information.
     async fn exists(&self, path: &str) -> Result<Option<bool>> {
         match found(self.attributes(path).await) {
             Err(SiteError::Refused(_)) => Ok(None),
@@ -106,7 +106,7 @@ impl SiteProtocol for SftpClient {
             Ok(attributes) if EntryType::of(&attributes) == Some(EntryType::File) => {
                 return Err(SiteError::Refused(format!("{:?} is a file; the address must name a folder", self.base)));
             }
-            Err(SiteError::Refused(_)) => "but the server does not tell whether the folder exists",
+            Err(SiteError::Refused(_)) => "but the server does not report whether the folder exists",
             examined => examined.map(|_| "and the folder exists")?,
         };
         Ok(format!("logged in, {folder}; the host key is {}", self.host_key))
@@ -147,7 +147,7 @@ impl FileTree for SftpClient {
             return Ok(());
         }
         match self.change(SftpRequest::new(kind::MKDIR, self.full(path)).u32(NO_ATTRIBUTES), path).await {
-            // The folder may exist unseen, or another delivery was faster. The upload shows that.
+            // The folder may exist but be hidden, or another delivery may have just created it. The upload will show.
             Err(SiteError::Refused(_) | SiteError::Failed(_) | SiteError::Missing(_)) => Ok(()),
             made => made,
         }
@@ -169,7 +169,7 @@ impl FileTree for SftpClient {
         }
         let rename = || self.change(SftpRequest::new(kind::RENAME, self.full(from)).string(self.full(to)), to);
         match rename().await {
-            // Version 3 has no status for a name that is taken, and no way to replace in one step.
+            // Version 3 has no status for an existing name, and no atomic replace.
             Err(error @ SiteError::Failed(_)) if self.exists(to).await? == Some(true) => {
                 match self.exists(from).await? {
                     Some(true) => {}

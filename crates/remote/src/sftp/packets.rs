@@ -1,4 +1,4 @@
-//! Requests and answers of SFTP version 3 (draft-ietf-secsh-filexfer-02), many at a time on one channel.
+//! Requests and responses of SFTP version 3 (draft-ietf-secsh-filexfer-02), pipelined on one channel.
 
 pub mod fuzzing;
 
@@ -50,7 +50,7 @@ mod status {
     pub(super) const NO_SUCH_PATH: u32 = 10;
 }
 
-/// The limit of OpenSSH.
+/// The same limit as in OpenSSH.
 const PACKET_BYTES_MAX: u32 = 256 * 1024;
 
 fn malformed<E>(_: E) -> SiteError {
@@ -65,7 +65,7 @@ fn lost<E>(_: E) -> SiteError {
 pub(super) struct SftpRequest(Vec<u8>);
 
 impl SftpRequest {
-    /// Begins a request with its path, handle or name of an extension.
+    /// Starts a request with its path, handle or extension name.
     pub(super) fn new(kind: u8, subject: impl AsRef<[u8]>) -> Self {
         Self(vec![0, 0, 0, 0, kind, 0, 0, 0, 0]).string(subject)
     }
@@ -138,7 +138,7 @@ impl SftpAnswer {
         self.kind == kind::STATUS && self.rest.starts_with(&status::EOF.to_be_bytes())
     }
 
-    /// Requires a kind of answer, and turns a reported failure into an error about the path.
+    /// Requires the given response type, and turns a reported failure into an error about the path.
     pub(super) fn require(mut self, wanted: u8, path: &str) -> Result<Self> {
         let code = if self.kind == kind::STATUS { self.u32()? } else { status::OK };
         if code == status::OK {
@@ -159,9 +159,9 @@ pub(super) type AwaitedAnswer = oneshot::Receiver<SftpAnswer>;
 type Queued = (SftpRequest, oneshot::Sender<SftpAnswer>);
 
 pub(super) struct SftpChannel {
-    /// Bounded by the callers, each of which has a limited number of open requests.
+    /// Bounded by the callers, each of which limits its outstanding requests.
     requests: mpsc::UnboundedSender<Queued>,
-    /// The owner of the connection; ends with an error, a timeout or this value.
+    /// The task that owns the connection. It ends on an error or a timeout, or when this value is dropped.
     task: JoinHandle<()>,
     extensions: Vec<Bytes>,
     timeout: Duration,
@@ -179,7 +179,7 @@ impl SftpChannel {
         stream.write_all(&[0, 0, 0, 5, kind::INIT, 0, 0, 0, 3]).await.map_err(lost)?;
         let mut answer = SftpAnswer::read(&mut stream).await?.require(kind::VERSION, "")?;
         if answer.u32()? != 3 {
-            return Err(SiteError::Refused("the server does not support version 3 of SFTP".into()));
+            return Err(SiteError::Refused("the server does not support SFTP version 3".into()));
         }
         let mut extensions = Vec::new();
         while let (Ok(name), Ok(_)) = (answer.string(), answer.string()) {
@@ -208,7 +208,7 @@ impl SftpChannel {
         awaited
     }
 
-    /// Waits for an answer. After an error the channel is closed.
+    /// Waits for a response. After an error the channel is closed.
     pub(super) async fn receive(&self, awaited: AwaitedAnswer) -> Result<SftpAnswer> {
         let answer = within(self.timeout, awaited).await.and_then(|answer| answer.map_err(lost));
         if answer.is_err() {

@@ -20,10 +20,10 @@ use crate::flow::within;
 use crate::proxy;
 use crate::site::SiteContext;
 
-/// The message with which the server has ended the connection.
+/// The disconnect message from the server.
 type SshFarewell = Arc<Mutex<Option<RemoteDisconnectInfo>>>;
 
-/// A second handle of the socket. Dropping it ends the task of russh, even if the server is silent.
+/// A second handle to the socket. Dropping it ends russh's task, even if the server is silent.
 struct SocketGuard(std::net::TcpStream);
 
 impl Drop for SocketGuard {
@@ -113,7 +113,7 @@ impl SshConnection {
                 (Err(russh::Error::UnknownKey), _) => {
                     preferred.host_key_certificates.to_mut().clear();
                     seen.push(format!(
-                        "{host_key} with a certificate that is expired, of another CA or for another name"
+                        "{host_key} with a certificate that is expired, from another CA or for another name"
                     ));
                 }
                 (Err(russh::Error::NoCommonAlgo { .. }), _) if !seen.is_empty() => break,
@@ -138,7 +138,7 @@ impl SshConnection {
         loop {
             match channel.wait().await.ok_or_else(|| broken(russh::Error::Disconnect))? {
                 ChannelMsg::Success => return Ok(channel.into_stream()),
-                ChannelMsg::Failure => return Err(SiteError::Refused("the server offers no SFTP to this user".into())),
+                ChannelMsg::Failure => return Err(SiteError::Refused("the server does not offer SFTP to this user".into())),
                 _ => {}
             }
         }

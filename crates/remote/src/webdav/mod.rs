@@ -27,7 +27,7 @@ const PROPERTIES: &str = concat!(
 
 pub(crate) struct WebDavClient {
     site: Arc<SiteContext>,
-    /// The URL without a slash at its end.
+    /// The URL without a trailing slash.
     base: String,
 }
 
@@ -50,7 +50,7 @@ impl WebDavClient {
         }
     }
 
-    /// Repeats a request that was turned away. After an error of a gateway, only requests that do no harm twice are repeated.
+    /// Retries a request that was temporarily refused. After a gateway error, only idempotent requests are retried.
     async fn exchange(&self, request: &RequestBuilder, is_idempotent: bool) -> Result<Response> {
         let mut repeats = Repeats::default();
         loop {
@@ -72,14 +72,14 @@ impl WebDavClient {
             200..=206 => Ok(response),
             207 => {
                 let failed = self.site.http.xml(response, "multistatus", read_multistatus).await?.failed;
-                // RFC 4918 lists only failures in such an answer to MOVE or DELETE.
+                // RFC 4918 lists only failures in a multistatus response to MOVE or DELETE.
                 Err(failed.first().map_or_else(|| SiteError::malformed("WebDAV"), |entry| entry.error(path)))
             }
             _ => Err(self.refusal(response, path).await),
         }
     }
 
-    /// Servers that are built on sabre/dav, such as Nextcloud, explain an error in its body.
+    /// Servers built on sabre/dav, such as Nextcloud, explain an error in the response body.
     async fn refusal(&self, response: Response, path: &str) -> SiteError {
         let (status, mut detail) = (response.status(), String::new());
         if status != StatusCode::NOT_FOUND && header(&response, "content-type").contains("xml") {
@@ -89,7 +89,7 @@ impl WebDavClient {
         status_error(status, path, &detail)
     }
 
-    /// Asks the folder if the server answers no question about a single file.
+    /// Falls back to listing the folder if the server refuses queries about a single file.
     async fn is_file(&self, path: &str) -> Result<bool> {
         let (folder, name) = split(path);
         match found(self.stat(path).await) {
@@ -112,7 +112,7 @@ impl WebDavClient {
             };
             let may_pass = answer.failed.iter().any(|entry| entry.error(shown).is_retryable());
             if !may_pass || !repeats.pause(Duration::ZERO).await {
-                // Without any other entry, the failure is that of the path itself.
+                // If there is no other entry, the failure applies to the path itself.
                 let own_failure = answer.failed.first().filter(|_| answer.entries.count() == 0);
                 return own_failure.map(|entry| entry.error(shown)).map_or(Ok(Some(answer)), Err);
             }
@@ -120,7 +120,7 @@ impl WebDavClient {
     }
 }
 
-/// Tells whether a request was not carried out because of a lock or a rate limit.
+/// Whether a request was not carried out because of a lock or a rate limit.
 fn is_turned_away(status: StatusCode) -> bool {
     matches!(status, StatusCode::LOCKED | StatusCode::TOO_MANY_REQUESTS)
 }
@@ -141,12 +141,12 @@ impl SiteProtocol for WebDavClient {
         let path = if folder.is_empty() { String::new() } else { format!("{folder}/") };
         let unable = || SiteError::Refused("the server cannot list folders; ask the partner to enable WebDAV".into());
         let Multistatus { entries: mut all, failed } = self.properties(&path, "1").await?.ok_or_else(unable)?;
-        // A server behind a reverse proxy may know the folder by another path: the shortest one in its answer.
+        // A server behind a reverse proxy may use a different path for the folder. It is the shortest path in the response.
         let asked = path_on_server(&self.url(&path)).unwrap_or_default();
         let shortest = all.folders.iter().min_by_key(|path| path.len());
         let own = shortest.filter(|path| split(path).0 != asked).unwrap_or(&asked);
         let name_of = |path: &str| (split(path).0 == own).then(|| split(path).1.to_owned());
-        // A member with 404 has disappeared meanwhile.
+        // A member with status 404 has disappeared in the meantime.
         for entry in failed.iter().filter(|entry| entry.status != StatusCode::NOT_FOUND) {
             let Some(name) = name_of(&entry.path) else { return Err(entry.error(folder)) };
             all.unusable.push((name, entry.is_folder, format!("the server answered {} for it", entry.status)));
@@ -195,7 +195,7 @@ impl SiteProtocol for WebDavClient {
     }
 
     async fn remove(&self, path: &str) -> Result<()> {
-        // DELETE would remove a folder with all that it contains.
+        // DELETE would remove a folder with all its contents.
         if self.is_file(path).await? {
             self.send(self.request("DELETE", path), path).await?;
         }
@@ -220,7 +220,7 @@ impl FileTree for WebDavClient {
             request = request.header("if-none-match", "*");
         }
         let response = self.site.http.upload(request, length, pieces).await?;
-        // Without its folder, a file is refused with 409.
+        // A file whose folder is missing is refused with 409.
         let is_unwritten = is_turned_away(response.status()) || response.status() == StatusCode::CONFLICT;
         match self.accepted(response, path).await {
             Err(SiteError::Failed(why)) if is_unwritten => Err(SiteError::NotOpened(why)),

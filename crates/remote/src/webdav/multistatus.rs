@@ -1,4 +1,4 @@
-//! Answers with the status 207, in which each resource has its own status.
+//! Responses with status 207, in which each resource has its own status.
 
 use percent_encoding::percent_decode_str;
 use reqwest::StatusCode;
@@ -11,7 +11,7 @@ use crate::names::split;
 use crate::protocol::{FolderEntries, check_count};
 use crate::xml::{children, elements, text_of};
 
-/// Files, folders and failures have their paths on the server.
+/// Files, folders and failures, each with its path on the server.
 pub(super) struct Multistatus {
     pub entries: FolderEntries,
     pub failed: Vec<FailedEntry>,
@@ -26,7 +26,7 @@ pub(super) struct FailedEntry {
 impl FailedEntry {
     pub(super) fn error(&self, shown_path: &str) -> SiteError {
         match status_error(self.status, shown_path, "") {
-            // The request as a whole was accepted, so the login is right.
+            // The request as a whole was accepted, so the login is valid.
             SiteError::LoginRejected(why) => SiteError::Refused(why),
             error => error,
         }

@@ -1,4 +1,4 @@
-//! Combinations of habits that could cut or double a file, and that the drawn cases seldom meet.
+//! Combinations of server quirks that could truncate or duplicate a file, and that the random cases rarely hit.
 
 use anyhow::Result;
 use flotilla_remote::{CommitError, Session, SiteError};
@@ -22,7 +22,7 @@ async fn session(server: &HabitServer, skip_checksum: bool, skip_temporary_name:
     connect(site).await
 }
 
-/// Downloads a file of 1,000 bytes, and returns the length that has come.
+/// Downloads a file of 1,000 bytes, and returns the length received.
 async fn download(kind: ServerKind, habits: &[Habit]) -> Result<usize> {
     let server = HabitServer::start(kind, habits).await?;
     server.put("box/file", vec![1_u8; 1000]);

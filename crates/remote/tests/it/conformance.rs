@@ -63,7 +63,7 @@ pub(crate) async fn check(session: &Session, when_staged: Finding) -> Result<()>
     Ok(())
 }
 
-/// Cuts an upload, a download and the answer to a commit.
+/// Interrupts an upload, a download and the response to a commit.
 pub(crate) async fn check_cuts(session: &Session, relay: &CuttingRelay, resumes: bool) -> Result<()> {
     let file = TestFile::new("large", 10_000_000);
     relay.up.cut_after(9_000_000);
@@ -80,7 +80,7 @@ pub(crate) async fn check_cuts(session: &Session, relay: &CuttingRelay, resumes:
     assert!(session.download(&remote, Some(remote.clone())).try_collect::<Vec<_>>().await?.concat() == file.bytes);
     assert!(relay.down.has_cut() && relay.down.bytes.load(SeqCst) < 15_000_000);
 
-    // The cut moves through the answers of a commit until it hits the last one.
+    // The cut moves through a commit's responses until it hits the last one.
     for cut in (1..3000).step_by(40) {
         let file = TestFile::new(&format!("small-{cut}"), 100);
         let staged = session.stage(&file.delivery, &file).await?;

@@ -28,7 +28,7 @@ async fn a_folder_conforms_with_and_without_temporary_names() -> Result<()> {
 }
 
 #[tokio::test]
-async fn nothing_outside_the_roots_is_reached() -> Result<()> {
+async fn nothing_outside_the_roots_is_accessible() -> Result<()> {
     let outer = tempfile::tempdir()?;
     let root = outer.path().join("root");
     std::fs::create_dir(&root)?;
@@ -83,7 +83,7 @@ async fn rate_and_connections_are_limited() -> Result<()> {
 }
 
 #[test]
-fn mistakes_name_their_field() {
+fn validation_errors_name_their_field() {
     let field = |url: &str, change: fn(&mut SiteSettings)| {
         let mut settings = SiteSettings { user: Some("user".into()), ..SiteSettings::default() };
         change(&mut settings);

@@ -125,7 +125,7 @@ async fn listings_are_bounded_whatever_their_shape() -> Result<()> {
     let attributes: String = (0..100_000).map(|number| format!(" a{number}=''")).collect();
     fails(list(format!("<response{attributes}/>")).await, "more than 32 attributes");
     fails(list("<![CDATA[x]]>".repeat(100_000)).await, "CDATA sections");
-    // More large answers than may be held at a time: each returns its permit.
+    // More large responses than may be held at a time, so each must release its permit.
     let entry = "<response><href>/shaped/a</href><getcontentlength>1</getcontentlength></response>";
     for _ in 0..5 {
         assert_eq!(list(format!("{entry}{}", " ".repeat(1 << 20))).await?.len(), 1);

@@ -1,4 +1,4 @@
-//! Documented errors and restrictions of S3 and WebDAV, against imitations.
+//! Documented errors and restrictions of S3 and WebDAV, against mock servers.
 
 use anyhow::Result;
 use flotilla_config::SiteSettings;
@@ -14,7 +14,7 @@ use crate::support::{TestFile, changed, config, connect, fails, read, test};
 
 /// One byte more than a part.
 const LARGE: usize = (8 << 20) + 1;
-/// More failures than a request has repeats.
+/// More failures than a request has retries.
 const ALWAYS: u32 = 100;
 const INTERNAL: FaultAnswer = Error(500, "InternalError");
 const CONFLICT: FaultAnswer = Error(409, "ConditionalRequestConflict");
@@ -40,7 +40,7 @@ async fn deliver(session: &Session, file: &TestFile) -> Result<String, CommitErr
     session.commit(session.stage(&file.delivery, file).await.map_err(CommitError::NotDone)?, file).await
 }
 
-/// The whole copies that the partner has received.
+/// The number of complete copies that the partner has received.
 fn copies(server: &HabitServer, file: &TestFile) -> usize {
     let ledger = server.ledger();
     let collected = ledger.collected.iter().map(|(_, contents)| contents);
@@ -48,7 +48,7 @@ fn copies(server: &HabitServer, file: &TestFile) -> usize {
 }
 
 #[tokio::test]
-async fn s3_repeats_a_put_unless_the_first_one_has_succeeded() -> Result<()> {
+async fn s3_retries_a_put_unless_the_first_one_succeeded() -> Result<()> {
     let passing =
         [INTERNAL, Error(503, "ServiceUnavailable"), Error(503, "SlowDown"), Error(400, "RequestTimeout"), CONFLICT];
     let cases = passing
@@ -70,13 +70,13 @@ async fn s3_repeats_a_put_unless_the_first_one_has_succeeded() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_lasting_error_of_s3_is_unknown_only_if_the_object_cannot_be_looked_for() -> Result<()> {
+async fn a_persistent_s3_error_has_an_unknown_outcome_only_if_lookup_is_denied() -> Result<()> {
     let (file, lasting) = (TestFile::new("file", 10), fault(Write, INTERNAL, ALWAYS, false));
     let (server, session) = start(S3, &[lasting]).await?;
     assert!(matches!(deliver(&session, &file).await, Err(CommitError::NotDone(error)) if error.is_retryable()));
     assert_eq!(server.ledger().requests[&Write], 4);
 
-    // The repeat meets a taken name, and cannot see whose object it is.
+    // The retry finds the name taken, and cannot see whose object it is.
     let (server, session) = start(S3, &[&WRITE_ONLY[..], &[fault(Write, INTERNAL, 1, true)]].concat()).await?;
     fails(deliver(&session, &file).await, "outcome is unknown");
     assert_eq!((session.find_out(&file.delivery).await?, copies(&server, &file)), (Finding::Unknown, 1));
@@ -110,7 +110,7 @@ async fn an_open_upload_shows_that_nothing_was_delivered() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_completed_upload_that_was_collected_is_not_begun_again() -> Result<()> {
+async fn a_completed_upload_that_was_collected_is_not_restarted() -> Result<()> {
     let file = TestFile::new("file", LARGE);
     let habits = [Habit::CollectsFinalNames, Habit::Forbids(ListParts), fault(CompleteUpload, Disconnect, 1, true)];
     let (server, session) = start(S3, &habits).await?;
@@ -132,7 +132,7 @@ async fn a_conflict_at_completion_leads_to_a_new_upload() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_write_only_bucket_receives_files_and_keeps_taken_names() -> Result<()> {
+async fn a_write_only_bucket_receives_files_without_overwriting() -> Result<()> {
     let (server, session) = start(S3, &WRITE_ONLY).await?;
     assert!(test(site(&server)).await?.contains("denies listing"));
     let file = TestFile::new("file", 10);
@@ -159,7 +159,7 @@ async fn object_lock_and_a_kms_policy_accept_objects_and_parts() -> Result<()> {
 }
 
 #[test]
-fn settings_of_encryption_are_checked() {
+fn encryption_settings_are_checked() {
     for (url, encryption, kms_key, wrong) in [
         ("s3://b", Some("aws:kms:dsse"), Some("alias/a"), None),
         ("s3://b", Some("AES256"), None, None),
@@ -183,7 +183,7 @@ async fn an_archived_object_is_explained() -> Result<()> {
 }
 
 #[tokio::test]
-async fn only_wrong_credentials_are_a_rejected_login() -> Result<()> {
+async fn only_wrong_credentials_count_as_a_rejected_login() -> Result<()> {
     for (kind, answer, is_login) in [
         (S3, Error(400, "ExpiredToken"), true),
         (S3, Error(403, "InvalidAccessKeyId"), true),
@@ -203,7 +203,7 @@ async fn only_wrong_credentials_are_a_rejected_login() -> Result<()> {
 }
 
 #[tokio::test]
-async fn webdav_repeats_only_what_cannot_happen_twice() -> Result<()> {
+async fn webdav_retries_only_requests_that_cannot_take_effect_twice() -> Result<()> {
     let file = TestFile::new("file", 10);
     for (operation, status) in [(Stat, 429), (Stat, 502), (Stat, 503), (Rename, 423), (Rename, 429)] {
         let (server, session) = start(WebDav, &[fault(operation, Error(status, ""), 1, false)]).await?;

@@ -16,7 +16,7 @@ fn file(server: &Sshd, name: &str) -> String {
     std::fs::read_to_string(server.folder.path().join(name)).unwrap()
 }
 
-/// `key` names a file of the server's folder, or is empty.
+/// `key` names a file in the server's folder, or is empty.
 fn site(server: &Sshd, key: &str, password: &str) -> SiteConfig {
     let mut site = config(format!("sftp://127.0.0.1:{}", server.port), Sshd::USER, password);
     site.settings.host_keys = vec![server.fingerprint.clone()];
@@ -52,7 +52,7 @@ async fn ssh_needs_no_setting_for_nist_curves_and_small_groups() -> Result<()> {
 }
 
 #[tokio::test]
-async fn ssh_refusals_lead_to_the_older_algorithms_of_a_server() -> Result<()> {
+async fn ssh_refusals_suggest_the_servers_older_algorithms() -> Result<()> {
     let folder = tempfile::tempdir()?;
     let key = folder.path().join("rsa");
     ensure!(
@@ -91,7 +91,7 @@ async fn ssh_refusals_lead_to_the_older_algorithms_of_a_server() -> Result<()> {
 }
 
 #[tokio::test]
-async fn ssh_gives_key_and_password_in_the_order_of_the_server() -> Result<()> {
+async fn ssh_sends_key_and_password_in_the_order_the_server_requires() -> Result<()> {
     let orders = [
         "publickey,password",
         "password,publickey",
@@ -177,7 +177,7 @@ async fn every_kind_of_site_logs_in_at_its_proxy() -> Result<()> {
 }
 
 #[tokio::test]
-async fn alerts_about_the_client_certificate_are_rejected_logins() -> Result<()> {
+async fn client_certificate_alerts_count_as_rejected_logins() -> Result<()> {
     let listener = TcpListener::bind("127.0.0.1:0").await?;
     for (alert, expected) in [(116, "requires a client certificate"), (48, "rejected the client certificate")] {
         let refusing = async {

@@ -2,9 +2,9 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `combined_habits` | combinations that could cut or double a file, against imitations |
+//! | `combined_habits` | combinations that could truncate or duplicate a file, against mock servers |
 //! | `sftp`, `http`, `folder` | each kind of site |
-//! | `http_errors` | errors and restrictions of S3 and WebDAV, against imitations |
+//! | `http_errors` | errors and restrictions of S3 and WebDAV, against mock servers |
 //! | `logins` | algorithms, logins and proxies |
 //! | `conformance`, `support` | checks and helpers that they share |
 

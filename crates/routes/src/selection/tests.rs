@@ -1,4 +1,4 @@
-//! Selection in a state whose formats are those of 0.8, where a move can make paths of any length.
+//! Selection in a state with the 0.8 formats, where a move can create paths of any length.
 
 use flotilla_client::api::Action;
 use flotilla_client::settings::Settings;
@@ -78,7 +78,7 @@ fn the_oldest_files_of_all_folders_are_selected() {
 }
 
 #[test]
-fn files_with_too_long_a_path_are_left_out_and_named() {
+fn files_with_overlong_paths_are_skipped_and_reported() {
     let long = vec!["x".repeat(199); 20].join("/");
     let inner =
         [format!("b/{long}/one"), format!("b/{long}/two"), format!("b/{}", "y".repeat(200)), "b/near".to_owned()];
@@ -117,7 +117,7 @@ fn deleted(state: &State, steps: &str) -> Option<String> {
 }
 
 #[test]
-fn only_present_files_that_a_run_deletes_are_counted() {
+fn only_existing_files_that_a_run_deletes_are_counted() {
     let state = with_files(["a.csv", "a.done", "in/b.csv", "in/c.csv"].map(str::to_owned));
     for (steps, files) in [
         ("select recursive older_than=3m; delete", Some(4)),

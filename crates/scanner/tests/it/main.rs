@@ -1,4 +1,4 @@
-//! Scans with c-icap and ClamAV, and with scripted servers for answers that those never give.
+//! Scans with c-icap and ClamAV, and with scripted servers for responses that the real ones never give.
 
 #![allow(clippy::unwrap_used)]
 
@@ -97,7 +97,7 @@ async fn the_test_refuses_scanners_that_skip_large_files() {
 }
 
 #[tokio::test]
-async fn limits_of_clamav_mean_not_scanned() {
+async fn clamav_limits_mean_not_scanned() {
     let server = ClamAv::start("MaxFileSize 1M\nStreamMaxLength 3M\nAlertExceedsMax yes").await.unwrap();
     for url in [server.clamd_url(), server.icap_url("avscan")] {
         for padding_bytes in [2_000_000, 30_000_000] {
@@ -107,7 +107,7 @@ async fn limits_of_clamav_mean_not_scanned() {
 }
 
 #[tokio::test]
-async fn a_file_that_returns_while_it_is_sent_causes_no_deadlock() {
+async fn a_file_echoed_back_during_the_upload_causes_no_deadlock() {
     let server = ClamAv::start("").await.unwrap();
     for service in ["echo", "virus_scan"] {
         assert_is!(scan(&scanner(&[&server.icap_url(service)], "1GB", ""), 60_000_000, "").await, Ok(Clean { .. }));
@@ -127,7 +127,7 @@ async fn a_dead_engine_is_an_error_and_the_next_server_takes_over() {
         Err(ScanError::Server { .. })
     );
     assert_is!(scan(&scanner(&urls, "9MB", ""), 500_000, VIRUS).await, Ok(Infected { .. }));
-    // A large file cannot be repeated within one call.
+    // A large file cannot be resent within one call.
     let both = scanner(&urls, "9MB", "");
     assert_is!(scan(&both, 2_000_000, VIRUS).await, Err(ScanError::Server { .. }));
     assert_is!(scan(&both, 2_000_000, VIRUS).await, Ok(Infected { .. }));
@@ -136,7 +136,7 @@ async fn a_dead_engine_is_an_error_and_the_next_server_takes_over() {
 }
 
 #[tokio::test]
-async fn unusual_answers_are_never_clean() {
+async fn unusual_responses_never_count_as_clean() {
     let early = scripted("RESPMOD", "ICAP/1.0 204 Unmodified\r\n\r\n".into()).await;
     assert_is!(scan(&scanner(&[&early], "1GB", ""), 60_000_000, "").await, Ok(NotScanned { .. }));
     let answered =
@@ -160,7 +160,7 @@ async fn unusual_answers_are_never_clean() {
 }
 
 #[tokio::test]
-async fn an_archive_that_was_not_opened_is_not_scanned_unless_a_threat_is_reported_too() {
+async fn an_unopened_archive_counts_as_not_scanned_unless_a_threat_is_reported() {
     let deep = "Type=2; Resolution=0; Threat=Too deep;";
     for (infection, more, threat) in [
         (deep, "X-Virus-ID: Too deep", None),

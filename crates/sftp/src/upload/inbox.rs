@@ -1,4 +1,4 @@
-//! The client's messages about an open file, and their bytes in the order of the file.
+//! Receives the client's messages for an open file, and reorders their bytes into file order.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -16,7 +16,7 @@ use crate::answers::Answers;
 use crate::attributes::Wanted;
 use crate::wire::Write;
 
-/// Bytes that came before their turn. Clients with 64 requests in flight are ahead by a megabyte or two.
+/// The limit on bytes buffered out of order. Clients with 64 requests in flight are ahead by a megabyte or two.
 const AHEAD_BYTES_MAX: usize = 8 << 20;
 
 pub(super) enum Message {
@@ -27,16 +27,16 @@ pub(super) enum Message {
     Close(u32),
 }
 
-/// Why no more bytes come for now.
+/// Why the byte stream has ended for now.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum End {
-    /// The number of the CLOSE.
+    /// Holds the request id of the CLOSE.
     Closed(u32),
     Broken,
     Paused,
 }
 
-/// The first message that says where the file begins.
+/// The first message that determines where the file begins.
 pub(super) enum First {
     Write(Write),
     Close(u32),
@@ -55,7 +55,7 @@ pub(super) struct Inbox {
     ready: VecDeque<Bytes>,
     ahead: BTreeMap<u64, (usize, Vec<Bytes>)>,
     ahead_bytes: usize,
-    /// The whole length, as the client has set it.
+    /// The total length, as set by the client.
     pub(super) declared: Option<u64>,
     pub(super) modified_ms: Option<u64>,
     pub(super) original: Option<FilePath>,
@@ -89,13 +89,13 @@ impl Inbox {
         }
     }
 
-    /// The client's first byte has this offset, and so many bytes stand before it.
+    /// Sets the offset of the client's first byte, and the number of existing bytes that precede it.
     pub(super) fn begin_at(&mut self, offset: u64, bytes_before: u64) {
         self.next = offset;
         self.shown.length.store(bytes_before, Ordering::Relaxed);
     }
 
-    /// Takes what the client sets until it writes, closes or leaves.
+    /// Collects the attributes that the client sets until it writes, closes or disconnects.
     pub(super) async fn first(&mut self) -> Result<First, Problem> {
         loop {
             let message = tokio::select! {
@@ -126,7 +126,7 @@ impl Inbox {
         Ok(())
     }
 
-    /// Puts bytes into their place, and answers the request.
+    /// Buffers the bytes at their offset and acknowledges the request.
     pub(super) fn accept(&mut self, write: Write) -> Result<(), Problem> {
         add(&self.counters.bytes_in, write.length as u64);
         let (id, result) = (write.id, self.place(write));
@@ -148,7 +148,7 @@ impl Inbox {
         if offset > self.next {
             self.ahead_bytes += length;
             if self.ahead_bytes > AHEAD_BYTES_MAX {
-                let detail = format!("bytes from {} on are missing, and {AHEAD_BYTES_MAX} later ones came", self.next);
+                let detail = format!("bytes from offset {} are missing, and {AHEAD_BYTES_MAX} later bytes have arrived", self.next);
                 return Err(Problem::new(&codes::PARTIAL_PUT, detail));
             }
             self.ahead.insert(offset, (length, pieces));
@@ -169,7 +169,7 @@ impl Inbox {
         self.ready.extend(pieces);
     }
 
-    /// The next bytes of the file. The last one stays here until it is known that the file is complete.
+    /// The next bytes of the file. The last byte is held back until the file is known to be complete.
     pub(super) async fn next(&mut self) -> Option<Result<Bytes, Problem>> {
         loop {
             if self.ready.len() > 1 {
@@ -178,7 +178,7 @@ impl Inbox {
             match self.end {
                 Some(End::Closed(_)) if self.ahead.is_empty() => return self.ready.pop_front().map(Ok),
                 Some(End::Closed(_)) => {
-                    let detail = format!("the file is incomplete: bytes from {} on are missing", self.next);
+                    let detail = format!("the file is incomplete: bytes from offset {} are missing", self.next);
                     return Some(Err(Problem::new(&codes::BODY_CUT_OFF, detail)));
                 }
                 Some(End::Broken | End::Paused) => {
@@ -214,7 +214,7 @@ impl Inbox {
         Ok(())
     }
 
-    /// Answers everything that still comes, with the reason why nothing is stored.
+    /// Answers all remaining requests with the reason why nothing is stored.
     pub(super) async fn refuse(&mut self, problem: &Problem) {
         if let Some(End::Closed(id)) = self.end {
             return self.answers.problem(id, problem);
@@ -258,7 +258,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn bytes_come_into_their_order() {
+    async fn out_of_order_writes_are_reordered() {
         let (mut inbox, client) = inbox(false);
         for message in [write(2, b"cd"), write(6, b"g"), write(0, b"ab"), write(4, b"ef"), Message::Close(9)] {
             assert!(client.send(message).is_ok());
@@ -277,7 +277,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn of_a_broken_upload_the_last_byte_is_not_kept() {
+    async fn an_interrupted_upload_drops_its_last_byte() {
         for (data, kept) in [(&b"abc"[..], "ab"), (b"a", ""), (b"", "")] {
             let (mut inbox, client) = inbox(false);
             assert!(client.send(write(0, data)).is_ok());

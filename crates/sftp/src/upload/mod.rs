@@ -1,12 +1,12 @@
-//! Files that clients write. CLOSE is the receipt: it succeeds when the file is synced on as many nodes as it needs, and committed.
+//! Uploads. CLOSE is the receipt: it succeeds once the file is synced on enough nodes and committed.
 //!
-//! Each open file has a task. It takes the client's messages in their order, and puts the bytes into one stream for the upload pipe: first, for a client
-//! that resumes, those that the cluster has already, then the new ones. A connection that breaks off, and a client that pauses for long, leave
-//! an unfinished upload with all bytes but the last: OpenSSH resumes only files that are shorter than its own.
+//! Each open file has a task. It handles the client's messages in order and feeds the bytes to the upload pipeline as one stream. For a
+//! resuming client, the stream starts with the bytes that the cluster already has. A broken connection or a long pause leaves
+//! an unfinished upload with all bytes but the last, because OpenSSH resumes only files that are shorter than its own.
 //!
 //! | file | subject |
 //! |---|---|
-//! | `inbox` | the client's messages, and their bytes in the order of the file |
+//! | `inbox` | the client's messages, and their bytes in file order |
 //! | `receiving` | the task of an open file |
 
 mod inbox;
@@ -28,10 +28,11 @@ use crate::wire::Write;
 use inbox::{Inbox, Message};
 use receiving::Receiving;
 
-/// Bytes of one file that wait for disks and other nodes. OpenSSH sends 16 MiB without an answer; beyond this the connection is not read.
+/// The limit on bytes per file that are waiting for disks and other nodes. OpenSSH sends 16 MiB without a response. Beyond this limit the
+/// connection is not read.
 const WAITING_BYTES_MAX: usize = 32 << 20;
 
-/// A file that is open for writing, as the session has it.
+/// The session's handle to a file that is open for writing.
 pub(crate) struct Upload {
     pub(crate) path: String,
     messages: mpsc::UnboundedSender<Message>,
@@ -47,7 +48,7 @@ impl Upload {
         let counters = Arc::clone(&partner.shared.partners.counters);
         let inbox = Inbox::new(receiver, answers.clone(), upload.stop(), Arc::clone(&shown), counters, mode.is_append);
         let receiving = Receiving { upload, mode, inbox };
-        // Ends with the file's CLOSE, or after the connection. The server waits for it when it stops.
+        // The task ends on the file's CLOSE or after the connection closes. The server waits for it at shutdown.
         let task = partner.shared.port.tasks.spawn(receiving.run());
         Self { path, messages, room: Arc::new(Semaphore::new(WAITING_BYTES_MAX)), shown, task }
     }
@@ -77,17 +78,17 @@ impl Upload {
         self.send(Message::Set(wanted));
     }
 
-    /// A request that belongs to the file was refused, so the file would be incomplete.
+    /// Fails the upload because one of its requests was refused, which would leave the file incomplete.
     pub(crate) fn refuse(&self, problem: Problem) {
         self.send(Message::Refuse(problem));
     }
 
-    /// The file becomes a copy of another one.
+    /// Makes the file a copy of another one.
     pub(crate) fn copy_from(&self, original: FilePath) {
         self.send(Message::CopyFrom(original));
     }
 
-    /// The task answers the request. What it gives ends then.
+    /// The task answers the request. The returned handle completes once it has.
     pub(crate) fn close(self, id: u32) -> JoinHandle<()> {
         self.send(Message::Close(id));
         self.task

@@ -1,4 +1,4 @@
-//! The task of an open file: from its first byte to its end.
+//! The task that receives an open file, from its first byte to its end.
 
 use flotilla_partners::partner::{Mode, Received, Seen, Upload};
 use flotilla_partners::{Problem, codes};
@@ -26,7 +26,7 @@ impl Receiving {
         drop(upload);
         match (ended, inbox.end) {
             (Ok(()), Some(End::Closed(id))) => inbox.answers.ok(id),
-            // The connection may be alive, if another one has taken over the upload.
+            // The connection may still be alive if another one has taken over the upload.
             (Ok(()), _) => inbox.refuse(&incomplete("another connection has resumed the upload".to_owned())).await,
             (Err(problem), _) => inbox.refuse(&problem).await,
         }
@@ -37,7 +37,7 @@ impl Receiving {
             First::Write(write) => {
                 let started = self.upload.start_at(write.offset).await;
                 let bytes_before = started.inspect_err(|problem| self.inbox.answers.problem(write.id, problem))?;
-                // Bytes before their turn, in a new file, wait for those before them.
+                // In a new file, bytes that arrive early wait for the preceding ones.
                 let is_ahead = bytes_before == 0 && !self.mode.is_append;
                 self.inbox.begin_at(if is_ahead { 0 } else { write.offset }, bytes_before);
                 self.inbox.accept(write)?;
@@ -68,7 +68,7 @@ impl Receiving {
         }
     }
 
-    /// A file that was opened and closed without a byte. Returns the length of the file that is to be stored, if there is one.
+    /// Handles a file that was opened and closed without any write. Returns the length of the file to store, if any.
     async fn unwritten(&mut self) -> Result<Option<u64>, Problem> {
         if let Some(original) = self.inbox.original.take() {
             return self.upload.finish_as_copy(original).await.map(|()| None);
@@ -77,27 +77,27 @@ impl Receiving {
             _ if self.mode.is_truncate => {}
             (Seen::File(file), Some(length)) if length < file.length => self.upload.shorten_to(length),
             (Seen::File(file), Some(length)) if length > file.length => {
-                return Err(incomplete(format!("{length} bytes were announced, and {} came", file.length)));
+                return Err(incomplete(format!("{length} bytes were announced, but {} arrived", file.length)));
             }
             (Seen::File(_), _) => return self.upload.date(self.inbox.modified_ms).await.map(|()| None),
             (Seen::Part(part), _) => {
-                return Err(incomplete(format!("the upload broke off after {} bytes: resume it", part.parts_bytes())));
+                return Err(incomplete(format!("the upload was interrupted after {} bytes: resume it", part.parts_bytes())));
             }
             _ => {}
         }
         self.upload.start_at(0).await.map(Some)
     }
 
-    /// The file appears, if it is the one that the client has declared.
+    /// Creates the file if it matches what the client declared.
     async fn finish(&mut self, received: Received, bytes_before: u64) -> Result<(), Problem> {
         let total = received.length();
         let problem = match (self.inbox.declared, self.upload.former()) {
             (Some(length), _) if length > total => {
-                incomplete(format!("{length} bytes were announced, and {total} came"))
+                incomplete(format!("{length} bytes were announced, but {total} arrived"))
             }
-            // The client has written over the beginning of a longer file, and would leave a mixture of two.
+            // The client overwrote the start of a longer file, which would leave a mixture of the two.
             (None, Seen::File(file)) if !self.mode.is_truncate && bytes_before == 0 && file.length > total => {
-                let detail = format!("{total} bytes came, and the file that is there is longer: send all of it");
+                let detail = format!("{total} bytes arrived, but the existing file is longer: send the whole file");
                 Problem::new(&codes::PARTIAL_PUT, detail)
             }
             (declared, _) => {

@@ -11,7 +11,7 @@ fn refusal(expression: &str) -> Option<String> {
 }
 
 #[test]
-fn lines_with_one_meaning_run_when_their_authors_expect() {
+fn unambiguous_lines_run_when_their_authors_expect() {
     for (expression, times) in [
         ("0 15 10 ? * MON-FRI", "2027-01-01T10:15Z 2027-01-04T10:15Z"),
         ("0 0/30 9 1/1 * ? *", "2027-01-01T09:00Z 2027-01-01T09:30Z 2027-01-02T09:00Z"),
@@ -107,7 +107,7 @@ fn stored_ambiguous_lines_keep_their_times() {
 }
 
 #[test]
-fn a_line_with_years_ends() {
+fn a_line_with_years_eventually_stops_firing() {
     for expression in ["0 0 0 1 1 ? 2027", "cron(0 * 1 1 ? 2027)"] {
         let timetable = cron(expression, "Europe/Berlin").unwrap();
         assert_eq!(timetable.next_after(0), Some(ms("2027-01-01T00+01")));

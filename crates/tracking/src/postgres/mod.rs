@@ -1,4 +1,4 @@
-//! The export to PostgreSQL, exactly once: the position is a row that is locked and moved in the transaction of the batch.
+//! Exactly-once export to PostgreSQL. The position is a row that is locked and advanced in the batch's transaction.
 
 mod rows;
 mod session;
@@ -23,7 +23,7 @@ const TABLES: &str = "select relname::text,
         'flotilla_steps', 'flotilla_activity', 'flotilla_audit', 'flotilla_events', 'flotilla_gaps', 'flotilla_refused')";
 const POSITION: &str = "select position, filled_position from flotilla_position where cluster = $1";
 
-/// The session leaves `kept` while in use. An error or a dropped future closes it, which rolls the transaction back.
+/// The session is taken out of `kept` while in use. An error or a dropped future closes it, which rolls back the transaction.
 pub(crate) async fn advance(
     access: &ReaderAccess,
     address: &ReaderAddress,
@@ -95,7 +95,8 @@ async fn read_position(session: &DatabaseSession, query: &str, cluster: &str) ->
     Ok((position.try_into()?, filled.map(u64::try_from).transpose()?))
 }
 
-/// A restored cluster starts where the former one had got to, but not behind the backup: later positions mean other entries in each.
+/// A restored cluster starts at the former cluster's position, but not past the backup, since later positions refer to different entries in
+/// each.
 async fn add_position(session: &DatabaseSession, lineage: &Lineage<'_>) -> Result<(), Cause> {
     let inherit = "insert into flotilla_position (cluster, position, filled_position)
         select $1, least(position, $3::bigint), case when filled_position is not null then least(filled_position, $3::bigint) end
@@ -124,7 +125,7 @@ async fn export(session: &DatabaseSession, cluster: &str, feed: &dyn Feed) -> Re
     }
     let batch = FeedBatch::after(position, feed);
     let mut rows = ExportRows::new(session, &lineage);
-    // A full feed loses further entries during a back-fill. That back-fill covers them, so they cause no second one.
+    // A full feed drops more entries during a back-fill. That back-fill covers them, so they do not trigger another.
     let filled = match filled {
         Some(filled) if batch.lost.as_ref().is_none_or(|lost| *lost.end() <= filled) => filled,
         _ => back_fill(&mut rows, feed.state(), last).await.map(|()| last)?,

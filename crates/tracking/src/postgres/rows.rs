@@ -1,4 +1,4 @@
-//! Rows on their way to the database: one statement for each table. Refused rows are set aside, so they block nothing.
+//! Writes rows to the database, with one statement per table. Refused rows are set aside so that they block nothing.
 
 use std::collections::BTreeMap;
 
@@ -48,7 +48,7 @@ impl<'a> ExportRows<'a> {
                     if cluster == self.cluster_of(row) {
                         self.add_transfer(Replacement::ByPosition, *position, row);
                     } else {
-                        // The newest version, because no position keeps an older one from replacing the back-fill.
+                        // Use the newest version, because no position check prevents an older one from replacing the back-fill.
                         let newest = state.transfers.get(&row.id).unwrap_or(row);
                         self.add_transfer(Replacement::AfterRestore, *position, newest);
                     }
@@ -118,14 +118,14 @@ impl<'a> ExportRows<'a> {
     }
 
     pub(super) async fn flush(&mut self) -> Result<(), Cause> {
-        // The reverse order of names writes transfers before their steps, and changes after a restore after the earlier ones.
+        // Reverse name order writes transfers before their steps, and post-restore changes after the earlier ones.
         while let Some(((table, replacement), rows)) = self.tables.pop_last() {
             self.write(table, replacement, &Vec::from_iter(rows.into_values())).await?;
         }
         Ok(())
     }
 
-    /// Finds refused rows by halving.
+    /// Finds refused rows by bisection.
     async fn write(&self, table: &str, replacement: Replacement, rows: &[Value]) -> Result<(), Cause> {
         let Some(first) = rows.first() else { return Ok(()) };
         let statement = insertion(table, replacement, first);
@@ -158,7 +158,7 @@ fn insertion(table: &str, replacement: Replacement, row: &Value) -> String {
     let (columns, new) = (list(""), list("excluded."));
     let condition = match replacement {
         Replacement::ByPosition => format!("{table}.position < excluded.position"),
-        // The former cluster may have finished the transfer after the backup. That stands until this cluster finishes it too.
+        // The former cluster may have finished the transfer after the backup. Keep that result until this cluster finishes it too.
         Replacement::AfterRestore => format!("{table}.state <> 'Processed' or excluded.ended_at is not null"),
     };
     let conflict = match table {

@@ -46,7 +46,7 @@ impl DatabaseSession {
         !self.client.is_closed()
     }
 
-    /// Logs out, so that the server logs no broken connection.
+    /// Logs out, so that the server does not log a broken connection.
     pub(super) async fn close(mut self) {
         drop(self.client);
         let _ = tokio::time::timeout(self.timeout, self.connection.join_next()).await;

@@ -1,4 +1,4 @@
-//! A feed beside a real state.
+//! A test feed backed by a real state.
 
 use std::sync::Arc;
 
@@ -38,7 +38,7 @@ fn account() -> AccountName {
 }
 
 impl TestFeed {
-    /// Has one audit record, and the entries of `files` files.
+    /// Creates a feed with one audit record and the entries for `files` files.
     pub(crate) fn with_files(files: usize) -> Self {
         let (mut feed, now_ms) = (Self::default(), NOW_MS);
         let authority =

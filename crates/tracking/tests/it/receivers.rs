@@ -79,7 +79,7 @@ async fn batches_are_filtered_repeated_and_split() {
 }
 
 #[tokio::test]
-async fn a_server_that_reads_nothing_does_not_move_the_position() {
+async fn a_server_that_reads_nothing_does_not_advance_the_position() {
     let (receiver, feed) = (ScriptedReceiver::start().await, TestFeed::with_files(1));
     for scheme in ["syslog+tls", "https"] {
         let settings = TrackingSettings { types: vec![], timeout: "2s".parse().ok() };

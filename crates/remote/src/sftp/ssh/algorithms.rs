@@ -1,4 +1,4 @@
-//! The algorithms that SSH offers to a site: current ones always, older ones only if the site's settings name them.
+//! The SSH algorithms offered to a site: current ones always, older ones only if the site's settings list them.
 
 use std::borrow::Cow;
 
@@ -8,12 +8,12 @@ use russh::{AlgorithmKind, Preferred, cipher, kex, mac};
 
 use crate::error::{SiteError, printable};
 
-/// RSA signatures over SHA-1, by the host's key and by the user's.
+/// RSA signatures with SHA-1, for both host and user keys.
 pub(super) const RSA_SHA1: &str = "ssh-rsa";
-/// Most names of a server's list in a message.
+/// The maximum number of a server's algorithms shown in a message.
 const NAMES_SHOWN_MAX: usize = 24;
 
-/// Large groups come last, since one exchange takes up to seconds.
+/// Large groups come last, since one exchange can take seconds.
 const EXCHANGES: &[kex::Name] = &[
     kex::MLKEM768X25519_SHA256,
     kex::CURVE25519,

@@ -1,6 +1,6 @@
 //! The SSH login with a key, a password or both, in the order that the server asks for.
 //!
-//! Partners lock an account after a few wrong passwords, so one connection sends the password once at most.
+//! Partners lock an account after a few wrong passwords, so one connection sends the password at most once.
 
 use std::sync::Arc;
 
@@ -20,7 +20,7 @@ const PROMPT_ROUNDS_MAX: usize = 4;
 enum ProofVerdict {
     #[default]
     Unsent,
-    /// The server wants a further proof.
+    /// Accepted, but the server requires another credential.
     Accepted,
     Rejected,
 }
@@ -61,7 +61,7 @@ fn takes_password(methods: &[MethodKind]) -> bool {
     methods.contains(&MethodKind::Password) || methods.contains(&MethodKind::KeyboardInteractive)
 }
 
-/// Tells whether a server has ended the connection because of its load, and not because of the credentials.
+/// Whether the server disconnected because of its load rather than the credentials.
 fn is_busy(farewell: &RemoteDisconnectInfo) -> bool {
     let message = farewell.message.to_lowercase();
     matches!(farewell.reason_code, Disconnect::TooManyConnections | Disconnect::ServiceNotAvailable)
@@ -76,7 +76,7 @@ impl SshLogin<'_> {
         let wanted = match (methods.contains(&MethodKind::PublicKey), takes_password(methods)) {
             (true, _) if self.key.is_none() => "a key; store it as the part `private_key` of the site's secret",
             (_, true) if self.password.is_empty() => "a password; store it as the part `password` of the site's secret",
-            _ => "something other than one key and one password; ask the partner to allow a login for programs",
+            _ => "something other than one key and one password; ask the partner to allow automated logins",
         };
         let is_rsa = self.key.as_ref().is_some_and(|key| key.algorithm().is_rsa());
         let sha1 =
@@ -142,7 +142,7 @@ impl SshConnection {
         Ok(())
     }
 
-    /// Explains a dialogue that has not asked for the password, or has asked for more.
+    /// Explains a dialogue that did not ask for the password, or asked for more.
     async fn unanswered(&mut self, login: &SshLogin<'_>, methods: &[MethodKind]) -> SiteError {
         if login.question.is_none() && self.handle.is_closed() {
             return self.ended(login).await;
