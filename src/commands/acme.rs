@@ -98,9 +98,7 @@ pub(super) async fn run(command: AcmeCommand, format: Format) -> Result<()> {
         }
         AcmeCommand::Renew { connection, alias } => {
             let done = call(connect(&connection)?.renew_acme_certificate(&alias).await)?;
-            answer(format, &done, |_| {
-                format!("a new certificate {alias} is being ordered: flotilla acme show {alias}")
-            })
+            answer(format, &done, |_| format!("a new certificate {alias} is being ordered: flotilla acme show {alias}"))
         }
         AcmeCommand::Forget { connection, alias } => {
             let done = call(connect(&connection)?.forget_acme_certificate(&alias).await)?;

@@ -53,7 +53,10 @@ pub(super) async fn run(command: AdministratorCertificateCommand, format: Format
             let request = AdministratorCertificateRequest { certificate_pem, description };
             let view = call(connect(&connection)?.add_administrator_certificate(&name, &request).await)?;
             answer(format, &view, |view| {
-                format!("certificate {} ({}) logs in as {name} until {}", view.fingerprint, view.subject, view.not_after)
+                format!(
+                    "certificate {} ({}) logs in as {name} until {}",
+                    view.fingerprint, view.subject, view.not_after
+                )
             })
         }
         AdministratorCertificateCommand::Remove { connection, name, fingerprint } => {

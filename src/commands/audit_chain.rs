@@ -77,8 +77,10 @@ async fn rows_of(
     loop {
         let part = call(client.export_audit_log(after).await)?;
         let lines = part.split(|byte| *byte == b'\n').filter(|line| !line.is_empty());
-        let rows: Vec<AuditView> =
-            lines.map(serde_json::from_slice).collect::<Result<_, _>>().context("the node's response does not contain valid rows")?;
+        let rows: Vec<AuditView> = lines
+            .map(serde_json::from_slice)
+            .collect::<Result<_, _>>()
+            .context("the node's response does not contain valid rows")?;
         let Some(last) = rows.last() else { return Ok(()) };
         after = Some(last.id);
         take(&part, &rows)?;

@@ -175,7 +175,8 @@ pub(super) async fn run(command: EdgeCommand, format: Format) -> Result<()> {
             let former = call(client.integrations().await)?.into_iter().find(|row| row.name == name);
             let new = || EdgeSettings { ports: USUAL_PORTS.into(), ..EdgeSettings::default() };
             let former = former.map_or_else(|| Some(new()), |row| row.edge);
-            let former = former.with_context(|| format!("{name} is already used by another integration: choose another name"))?;
+            let former = former
+                .with_context(|| format!("{name} is already used by another integration: choose another name"))?;
             let request = request(vec![format!("edge://{address}")], Some(code), options.apply(former));
             let done = call(client.put_integration(&name, &request).await)?;
             answer(format, &done, |_| format!("{name} added; check it with 'flotilla integration test {name}'"))
@@ -232,7 +233,7 @@ async fn change(
     let row = call(client.integration(name).await)?;
     let settings = edit(row.edge.with_context(|| format!("{name} is not an Edge: see 'flotilla integration list'"))?)?;
     let done = call(client.replace_integration(name, &request(row.urls, None, settings), row.version).await)?;
-    answer(format, &done, |_| format!("{name} is changed"))
+    answer(format, &done, |_| format!("{name} changed"))
 }
 
 /// Lines of `flotilla integration show`.

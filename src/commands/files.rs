@@ -129,7 +129,8 @@ async fn found(client: &Client, filter: &FileFilterArguments, yes: bool) -> Resu
 async fn delete(client: &Client, files: &[FileName]) -> Result<()> {
     for (count, file) in files.iter().enumerate() {
         let deleted = call(client.delete_file(file).await);
-        deleted.with_context(|| format!("{} of {} files were deleted; cannot delete {}", count, files.len(), file.path))?;
+        deleted
+            .with_context(|| format!("{} of {} files were deleted; cannot delete {}", count, files.len(), file.path))?;
     }
     Ok(())
 }

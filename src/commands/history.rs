@@ -126,6 +126,6 @@ mod tests {
         for part in ["node 1: ft1", "00:00:10Z", "2.5 s", "20.0/s", "1.5 MB/s", "2/4", "0.25", "64.0 MB"] {
             assert!(text.contains(part), "{part} is not in\n{text}");
         }
-        assert!(text.ends_with("node 2: ft2\nhas not told of itself: it is not reached"), "{text}");
+        assert!(text.ends_with("node 2: ft2\ndid not report: it is not reached"), "{text}");
     }
 }

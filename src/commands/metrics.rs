@@ -35,7 +35,8 @@ pub(super) async fn run(arguments: &MetricsArguments, format: Format) -> Result<
         Format::Text => print(&selected(&text, search)),
         Format::Json => {
             let lines = text.lines().filter(|line| !line.starts_with('#') && name_of(line).contains(search));
-            let read = |line: &str| sample(line).with_context(|| format!("cannot parse a metric from the node: {line}"));
+            let read =
+                |line: &str| sample(line).with_context(|| format!("cannot parse a metric from the node: {line}"));
             let items = lines.map(read).collect::<Result<Vec<_>>>()?;
             answer(format, &Page { items, next_cursor: None }, |_| String::new())
         }

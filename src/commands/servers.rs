@@ -176,9 +176,9 @@ async fn taken_over(client: &Client, node: NodeId, patience: Duration) -> Result
 fn left_on(rows: &[ServerView], node: NodeId) -> Result<Option<LeavingView>> {
     let Some(row) = rows.iter().find(|row| row.node == node) else { return Ok(None) };
     // Removing the member anyway would override the person who cancelled the removal.
-    let left = row.leaving.with_context(|| {
-        format!("node {node} was not removed: someone ran 'servers keep {node}' in the meantime")
-    })?;
+    let left = row
+        .leaving
+        .with_context(|| format!("node {node} was not removed: someone ran 'servers keep {node}' in the meantime"))?;
     Ok(Some(left))
 }
 

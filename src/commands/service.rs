@@ -192,8 +192,8 @@ impl ChangeArguments {
         if self.settings.is_empty() && self.unset.is_empty() {
             return Ok(patch);
         }
-        let settings =
-            Settings::of_integration(&view.kind).context("use 'flotilla edge set' to change the settings of an Edge")?;
+        let settings = Settings::of_integration(&view.kind)
+            .context("use 'flotilla edge set' to change the settings of an Edge")?;
         let values = settings.patch(&settings.pairs(&self.settings)?, &self.unset)?;
         match (&view.directory, &view.sign_on) {
             (Some(_), _) => patch.directory = values,
@@ -220,5 +220,5 @@ pub(super) async fn change(arguments: ChangeArguments, format: Format) -> Result
     let after =
         after.map(|view| IntegrationRequest { password: patch.password, secrets: patch.secrets, ..view.into() });
     let lines = after.map(|after| differences::of_integration(Some(&before.into()), Some(&after)));
-    answer(format, &done, |_| with_heading(format!("{name} is changed"), &lines.unwrap_or_default()))
+    answer(format, &done, |_| with_heading(format!("{name} changed"), &lines.unwrap_or_default()))
 }

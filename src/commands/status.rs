@@ -89,7 +89,7 @@ fn text(status: &Status, with_actors: bool) -> String {
     let restarts: u64 = node.actors.iter().map(|actor| actor.restarts).sum();
     let mut text = format!(
         "cluster {} ({}), mode {}, term {}, log {}\n{}{}{}{}{}\n\
-         events  {} ready, {} waiting, {} in progress, {} dead, {} outcome unknown\n{}\
+         events  {} ready, {} waiting, {} in work, {} dead, {} outcome unknown\n{}\
          GMP     {} of {} workers busy on node {}, {} completed, {} failed\n\
          files   {} in the cluster; {} contents ({}) on node {}, {} with too few copies\n\
          actors  {} on node {}, {} restarts{}",

@@ -208,7 +208,7 @@ mod tests {
                     token_file = 't'\nuser = 'u'\n";
         let wrong = Profiles::read(text, Path::new("/d")).unwrap_err();
         for part in [
-            "profile a: urls names no node",
+            "profile a: urls is empty",
             "profile a: it needs one of",
             "profile -b: it needs one of",
             "profile -b: a name has",

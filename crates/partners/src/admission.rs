@@ -46,7 +46,10 @@ impl SizeLimit {
 pub fn check_size(partners: &Partners, state: &State, length: Option<u64>) -> Result<u64, Problem> {
     let size_max = partners.parameters(state).files_size_max_bytes();
     match length.filter(|length| *length > size_max) {
-        Some(length) => Err(Problem::new(&codes::TOO_LARGE, format!("the file is {length} bytes long, but the limit is {size_max}"))),
+        Some(length) => Err(Problem::new(
+            &codes::TOO_LARGE,
+            format!("the file is {length} bytes long, but the limit is {size_max}"),
+        )),
         None => Ok(size_max),
     }
 }

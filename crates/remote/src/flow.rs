@@ -86,7 +86,9 @@ pub(crate) fn at_least(pieces: Pieces, bytes: u64) -> Pieces {
                 let missing = missing.saturating_sub(piece.len() as u64);
                 Ok(Some((piece, (pieces, missing))))
             }
-            None if missing > 0 => Err(SiteError::Interrupted("the connection closed before the end of the file".into())),
+            None if missing > 0 => {
+                Err(SiteError::Interrupted("the connection closed before the end of the file".into()))
+            }
             None => Ok(None),
         }
     })

@@ -70,7 +70,9 @@ impl Session {
         let learned = probing.learn(folder).await;
         probing.tidy().await;
         match (learned, probing.path) {
-            (Err(error), Some(path)) => Err(SiteError::Failed(format!("{error}; the probe file {path:?} may have been left behind"))),
+            (Err(error), Some(path)) => {
+                Err(SiteError::Failed(format!("{error}; the probe file {path:?} may have been left behind")))
+            }
             (learned, _) => learned.map(|()| probing.habits),
         }
     }

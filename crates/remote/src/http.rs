@@ -126,7 +126,9 @@ pub(crate) fn explain(error: reqwest::Error) -> SiteError {
         match (cause.downcast_ref().and_then(io::Error::get_ref), cause.source()) {
             (Some(inner), _) => cause = inner,
             (None, Some(source)) => cause = source,
-            (None, None) if error.is_builder() => return SiteError::Invalid(format!("cannot build a request: {cause}")),
+            (None, None) if error.is_builder() => {
+                return SiteError::Invalid(format!("cannot build a request: {cause}"));
+            }
             (None, None) if error.is_connect() => return SiteError::Unreachable(cause.to_string()),
             (None, None) => return SiteError::Interrupted(cause.to_string()),
         }

@@ -38,7 +38,9 @@ pub(crate) async fn read(mut response: Response, timeout: Duration) -> Result<Xm
         while let Some(chunk) = within(timeout, response.chunk()).await?.map_err(explain)? {
             let length = answer.bytes.len() + chunk.len();
             if length > BYTES_MAX {
-                return Err(SiteError::Interrupted("the response is too long; move old files out of the folder".into()));
+                return Err(SiteError::Interrupted(
+                    "the response is too long; move old files out of the folder".into(),
+                ));
             }
             if length > SMALL_BYTES_MAX && answer.held.is_none() {
                 answer.held = HELD.acquire().await.ok();

@@ -29,7 +29,8 @@ pub(crate) fn by_certificate(
     address: IpAddr,
     authorities: &str,
 ) -> Result<Proof, &'static str> {
-    admitted(state, account, address).ok_or("the account does not exist, or may not log in now or from this address")?;
+    admitted(state, account, address)
+        .ok_or("the account does not exist, or may not log in now or from this address")?;
     let authorities = authorities.split(',').filter_map(|text| PublicKey::from_openssh(text.trim()).ok());
     if !authorities.into_iter().any(|authority| authority.key_data() == certificate.signature_key()) {
         return Err("the certificate's CA is not in Sftp.certificateAuthorities");

@@ -277,7 +277,10 @@ impl Session {
                         self.answers.ok(id);
                     }
                     _ => {
-                        let problem = Problem::new(&codes::PARTIAL_PUT, "only whole files can be copied, and only into new files");
+                        let problem = Problem::new(
+                            &codes::PARTIAL_PUT,
+                            "only whole files can be copied, and only into new files",
+                        );
                         copy.inspect(|copy| copy.refuse(problem.clone()));
                         return Ok(Err(problem));
                     }

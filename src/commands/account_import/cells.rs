@@ -45,9 +45,7 @@ pub(super) fn rows(text: &str) -> Result<Vec<Row<'_>>, String> {
         let line = start.line() + empty_lines.count() as u64 + lines_before;
         let row = Row { line, cells: record.iter().map(str::to_owned).collect(), written, separator: separator.into() };
         if row.cells.iter().any(|cell| cell.contains('\n') && !row.is_quoted(cell)) {
-            return Err(format!(
-                "line {line}: a cell has an unclosed quote, so it would swallow the following lines"
-            ));
+            return Err(format!("line {line}: a cell has an unclosed quote, so it would swallow the following lines"));
         }
         if row.cells.iter().any(|cell| !cell.trim().is_empty()) {
             rows.push(row);

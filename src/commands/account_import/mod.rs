@@ -100,7 +100,10 @@ async fn check(client: &Client, plan: &AccountImport) -> Result<Vec<ImportedAcco
         _ => {}
     }
     let planned = call(planned)?;
-    ensure!(planned.len() == plan.accounts.len(), "nothing was imported: accounts are missing from the node's response");
+    ensure!(
+        planned.len() == plan.accounts.len(),
+        "nothing was imported: accounts are missing from the node's response"
+    );
     Ok(planned)
 }
 

@@ -245,7 +245,7 @@ mod tests {
     #[test]
     fn a_table_that_could_lose_a_limit_is_refused() {
         for (text, named) in [
-            ("name,networks,Networks\nann,,192.0.2.0/24\n", "\"networks\" is there twice"),
+            ("name,networks,Networks\nann,,192.0.2.0/24\n", "\"networks\" appears twice"),
             ("name,,notes\n\n\nann,192.0.2.7,\n", "line 4: column 2 has a value but no name"),
             ("name,rights\nann,in=none, out=none\n", "column 3 has a value but no name"),
             ("name,rights,notes\nann,in=none, out=none,\n", "4 cells for 3 columns"),
@@ -254,8 +254,8 @@ mod tests {
             ("name,networks\nann,;\n", "names nothing"),
             ("name,networks\nann,192.0.2.0/33\n", "line 2: networks: \"192.0.2.0/33\""),
             ("name,protocols\nann,sftp as2\n", "\"as2\" is not a protocol"),
-            ("name,keys_only\nann,x\n", "write yes or no"),
-            ("name,quota_files\nann,5\nTotal,5\n", "a row of sums"),
+            ("name,keys_only\nann,x\n", "expected yes or no"),
+            ("name,quota_files\nann,5\nTotal,5\n", "a totals row"),
         ] {
             let problems = read(text).unwrap_err().join("\n");
             assert!(problems.contains(named), "{text:?}: {problems}");

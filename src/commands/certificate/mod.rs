@@ -64,7 +64,7 @@ pub(super) async fn run(command: CertificateCommand, format: Format) -> Result<(
         }
         C::Delete { place, alias } => {
             Target::of(&place)?.delete(&alias.alias).await?;
-            answer(format, &json!({ "deleted": alias.alias }), |_| format!("{} is deleted", alias.alias))
+            answer(format, &json!({ "deleted": alias.alias }), |_| format!("{} deleted", alias.alias))
         }
         C::Csr { place, alias, cancel: true, .. } => {
             Target::of(&place)?.delete_request(&alias.alias).await?;

@@ -81,8 +81,8 @@ mod tests {
             (&rows[2..], None, back(Some("a"), 0)),
             (&rows[3..], None, back(None, 3)),
             (&rows[..], Some(4), Err("has no version 4: see 'flotilla param history'".to_owned())),
-            (&rows[..], Some(9), Err("has that value already".to_owned())),
-            (&[], None, Err("has no history: nothing is known of it to go back to".to_owned())),
+            (&rows[..], Some(9), Err("already has that value".to_owned())),
+            (&[], None, Err("has no history to revert to".to_owned())),
         ];
         for (rows, to, expected) in cases {
             assert_eq!(way_back(rows, to), expected, "{to:?}");

@@ -184,6 +184,6 @@ mod tests {
         assert!(ended(&changes, Ok(())).is_ok());
         let error = ended(&changes, Err(coded(UNAVAILABLE, "no quorum"))).unwrap_err();
         assert_eq!(code_of(&error), CHECK_FAILED);
-        assert_eq!(error.to_string(), "it ended after 2048 of 3000 events: no quorum");
+        assert_eq!(error.to_string(), "stopped after 2048 of 3000 events: no quorum");
     }
 }

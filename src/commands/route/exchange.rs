@@ -104,7 +104,11 @@ impl RoutesFile {
         } else {
             flotilla_config::parse_toml(text).map_err(|problem| anyhow!("{problem}"))?.try_into()?
         };
-        ensure!(file.version == VERSION, "the file has version {}, but this program reads version {VERSION}", file.version);
+        ensure!(
+            file.version == VERSION,
+            "the file has version {}, but this program reads version {VERSION}",
+            file.version
+        );
         Ok(file)
     }
 

@@ -175,10 +175,7 @@ pub(super) fn read_steps(arguments: &StepArguments) -> Result<Vec<StepChange>> {
     let options = Options { webhook_key, webhook_ca, arguments };
     let steps: Vec<_> = arguments.steps.iter().map(|step| parse(step, &options)).collect::<Result<_>>()?;
     let is_used = steps.iter().any(|step| matches!(step, StepChange::Webhook { ca_pem: Some(_), .. }));
-    ensure!(
-        is_used || options.webhook_ca.is_none(),
-        "--webhook-ca requires a webhook with an https URL"
-    );
+    ensure!(is_used || options.webhook_ca.is_none(), "--webhook-ca requires a webhook with an https URL");
     Ok(steps)
 }
 

@@ -37,8 +37,9 @@ pub(super) fn draw(frame: &mut Frame<'_>, app: &App, now: Instant) {
     let area = frame.area();
     if area.width < COLUMNS_MIN || area.height < LINES_MIN {
         let (width, height) = (area.width, area.height);
-        let text =
-            format!("the terminal is too small at {width} columns and {height} lines: {COLUMNS_MIN} and {LINES_MIN} are needed. q quits");
+        let text = format!(
+            "{width} columns and {height} lines are too few: {COLUMNS_MIN} and {LINES_MIN} are needed. q quits"
+        );
         frame.render_widget(Paragraph::new(text).wrap(ratatui::widgets::Wrap { trim: true }), area);
         return;
     }

@@ -48,7 +48,7 @@ fn lines(app: &App, picture: &Picture) -> Vec<Line<'static>> {
     let (published, completed, failed) = (rate(rates.published), rate(rates.completed), rate(rates.failed));
     vec![
         Line::raw(format!(
-            "{} ready  {} waiting  {} blocked  {} in progress",
+            "{} ready  {} waiting  {} blocked  {} in work",
             queue.ready, queue.waiting, queue.blocked, queue.leased
         )),
         Line::styled(decided, style),

@@ -36,7 +36,7 @@ fn contents_match_what_the_standard_tools_read() {
         ("zip -q0 c a.zip b.zip; cat c.zip", unzip, ""),
         ("echo note | zip -qz a; cat a.zip", unzip, "the comment of the archive"),
         ("cat a.zip; head -c 80 /dev/zero", unzip, "80 bytes of padding"),
-        ("cat a.zip; printf '</html>'", unzip, "7 bytes behind the archive"),
+        ("cat a.zip; printf '</html>'", unzip, "7 bytes after the archive"),
         ("printf '\\357\\273\\277'; cat a.zip", unzip, "3 bytes before the archive"),
         ("printf '#!/bin/sh\\n'; cat a.zip", unzip, "a program of 10 bytes before the archive"),
         ("zip -q -fz c data; printf MZ; cat c.zip", unzip, "a program of 2 bytes before the archive"),

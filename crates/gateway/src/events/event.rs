@@ -41,7 +41,8 @@ impl EventReader {
         let kind = fields.kind.ok_or_else(|| missing("kind"))?;
         let data = fields.data.ok_or_else(|| missing("data"))?;
         if data.get().len() > Payload::MAX_LENGTH {
-            let detail = format!("the data is {} bytes long, but the limit is {}", data.get().len(), Payload::MAX_LENGTH);
+            let detail =
+                format!("the data is {} bytes long, but the limit is {}", data.get().len(), Payload::MAX_LENGTH);
             return Err(Problem::new(&codes::EVENT_TOO_LARGE, detail).field("data"));
         }
         Ok(NewEvent {

@@ -28,8 +28,7 @@ impl Target {
         }
         // Accept only the canonical form, so that each event has exactly one path.
         let id = name.parse().ok().filter(|id: &u64| id.to_string() == name);
-        let missing =
-            || Problem::new(&codes::NO_SUCH_EVENT, format!("{name:.40?} is not an event id")).field("path");
+        let missing = || Problem::new(&codes::NO_SUCH_EVENT, format!("{name:.40?} is not an event id")).field("path");
         Some(id.map(|id| Self::One(EventId(id))).ok_or_else(missing))
     }
 

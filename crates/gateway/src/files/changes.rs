@@ -116,7 +116,9 @@ fn destination(head: Head<'_>, state: &State) -> Result<FilePath, Problem> {
         Some((scheme, rest)) => {
             let (authority, path) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
             if !is_this_server(head, state, scheme, authority)? {
-                return Err(Problem::new(&codes::OTHER_SERVER, "the destination is on a different host").field("destination"));
+                return Err(
+                    Problem::new(&codes::OTHER_SERVER, "the destination is on a different host").field("destination")
+                );
             }
             path.to_owned()
         }

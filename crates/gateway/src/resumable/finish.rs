@@ -23,8 +23,9 @@ pub(super) async fn finish(context: &Context, sender: &Sender, caller: &Caller, 
         return Ok(());
     }
     pressure::check_upload(permit.state(), &caller.account)?;
-    let _finishing = Finishing::enter(context, id)
-        .ok_or_else(|| Problem::new(&codes::UPLOAD_BUSY, "this node is already assembling the file").retry_after_s(1))?;
+    let _finishing = Finishing::enter(context, id).ok_or_else(|| {
+        Problem::new(&codes::UPLOAD_BUSY, "this node is already assembling the file").retry_after_s(1)
+    })?;
     let whole = Whole { context, sender, permit: &permit, id, upload: &upload };
     let result = match whole.of_one_part().await {
         Ok(true) => Ok(()),

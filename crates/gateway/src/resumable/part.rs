@@ -146,7 +146,10 @@ impl Part {
         if self.upload.length == LENGTH_UNKNOWN {
             return Problem::new(&codes::TOO_LARGE, format!("a file may have at most {size_max} bytes"));
         }
-        Problem::new(&codes::UPLOAD_LENGTH, format!("only {rest} of the {} bytes remained to be sent", self.upload.length))
+        Problem::new(
+            &codes::UPLOAD_LENGTH,
+            format!("only {rest} of the {} bytes remained to be sent", self.upload.length),
+        )
     }
 
     /// Completes when reading must stop: the client has reconnected, or the upload is about to expire (only stored parts keep it alive). A

@@ -116,8 +116,7 @@ impl Target {
         let name = rest.strip_prefix('/')?;
         // Accept only the canonical form, so that each upload has exactly one path.
         let id = UploadId::parse(name).filter(|id| id.to_string() == name);
-        let missing =
-            || Problem::new(&codes::NO_SUCH_UPLOAD, format!("{name:.40?} is not an upload id")).field("path");
+        let missing = || Problem::new(&codes::NO_SUCH_UPLOAD, format!("{name:.40?} is not an upload id")).field("path");
         Some(id.map(Self::One).ok_or_else(missing))
     }
 

@@ -80,9 +80,7 @@ fn announced_length(head: Head<'_>) -> Result<u64, Problem> {
     match (bytes(head, UPLOAD_LENGTH)?, text(head.headers, UPLOAD_DEFER_LENGTH)?.as_deref()) {
         (Some(length), None) => Ok(length),
         (None, Some("1")) => Ok(LENGTH_UNKNOWN),
-        (None, None) => {
-            Err(Problem::header(UPLOAD_LENGTH, "the length must be given or deferred"))
-        }
+        (None, None) => Err(Problem::header(UPLOAD_LENGTH, "the length must be given or deferred")),
         _ => Err(Problem::header(UPLOAD_DEFER_LENGTH, "the value must be 1, and no length may be given")),
     }
 }

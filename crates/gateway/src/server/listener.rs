@@ -105,8 +105,9 @@ impl Accepting {
         let peer = stream.peer_addr().ok().map(flotilla_tcp::canonical);
         let (stream, through_edge) = flotilla_tcp::take_over(stream, peer).await.map_err(drop)?;
         let peer = through_edge.or(peer);
-        flotilla_tcp::prepare(&stream)
-            .unwrap_or_else(|error| tracing::debug!(?peer, %error, "cannot set socket options; keeping the system defaults"));
+        flotilla_tcp::prepare(&stream).unwrap_or_else(
+            |error| tracing::debug!(?peer, %error, "cannot set socket options; keeping the system defaults"),
+        );
         let is_balancer = |peer: &SocketAddr| {
             through_edge.is_none() && config.proxy_protocol.iter().any(|network| network.contains(&peer.ip()))
         };

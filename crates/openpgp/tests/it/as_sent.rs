@@ -111,7 +111,7 @@ fn cleartext_output_matches_gnupg_and_never_includes_unsigned_text() {
         (b"Latin-1: \xe4\xf6\r\n", ""),
         (b"\xef\xbb\xbfbyte order mark\n", ""),
         (b"- a\nFrom b\n-----BEGIN PGP SIGNATURE-----\n> c\n", ""),
-        (b"fixed   \nwidth\t\r\n", "unsigned blanks at the end of 2 lines"),
+        (b"fixed   \nwidth\t\r\n", "unsigned whitespace at the end of 2 lines"),
     ] {
         let message = gpg.run("--clearsign", text);
         assert_eq!(opened(&message, &key, OPTIONS).unwrap(), (gpg.run("-d", &message), left_out.to_owned()));

@@ -180,7 +180,10 @@ impl Partner {
         let taken = || self.taken(permit.state(), permit.path(), modified_ms);
         let attributes = seen.attributes().or_else(taken).ok_or_else(|| not_found(&permit))?;
         if length.is_some_and(|length| length != attributes.length) {
-            return Err(Problem::new(&codes::PARTIAL_PUT, "files are not changed in place: open the file to truncate it"));
+            return Err(Problem::new(
+                &codes::PARTIAL_PUT,
+                "files are not changed in place: open the file to truncate it",
+            ));
         }
         // The time of an upload in progress is set through its handle.
         if modified_ms.is_some() && !path.is_empty() && matches!(seen, Seen::File(_) | Seen::Folder { .. }) {

@@ -70,10 +70,13 @@ impl Start {
                 match if offset > 0 { Some(offset) } else { told.filter(|_| !mode.has_offsets).map(|told| told.length) }
                 {
                     Some(length) if length <= part.parts_bytes() => Ok(Self::Resume(part.clone(), length)),
-                    Some(_) => {
-                        refused(format!("only {} bytes of the upload are stored: resume from there", part.parts_bytes()))
-                    }
-                    None => refused("an upload with this name was interrupted: resume it, or send the whole file".to_owned()),
+                    Some(_) => refused(format!(
+                        "only {} bytes of the upload are stored: resume from there",
+                        part.parts_bytes()
+                    )),
+                    None => refused(
+                        "an upload with this name was interrupted: resume it, or send the whole file".to_owned(),
+                    ),
                 }
             }
             Seen::File(file) if [0, file.length].contains(&offset) => {

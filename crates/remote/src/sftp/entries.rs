@@ -66,7 +66,9 @@ impl SftpClient {
                 Some(EntryType::Link) if EntryType::of(&attributes) == Some(EntryType::Folder) => {
                     entries.unusable.push((name, true, "it is a link to a folder; fetch from its target".into()));
                 }
-                Some(EntryType::Link) => entries.unusable.push((name, false, "it is a link that does not point to a file".into())),
+                Some(EntryType::Link) => {
+                    entries.unusable.push((name, false, "it is a link that does not point to a file".into()))
+                }
                 Some(EntryType::Special) => entries.unusable.push((name, false, "it is not a regular file".into())),
             }
         }

@@ -138,7 +138,9 @@ impl SshConnection {
         loop {
             match channel.wait().await.ok_or_else(|| broken(russh::Error::Disconnect))? {
                 ChannelMsg::Success => return Ok(channel.into_stream()),
-                ChannelMsg::Failure => return Err(SiteError::Refused("the server does not offer SFTP to this user".into())),
+                ChannelMsg::Failure => {
+                    return Err(SiteError::Refused("the server does not offer SFTP to this user".into()));
+                }
                 _ => {}
             }
         }

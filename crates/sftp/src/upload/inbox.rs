@@ -148,7 +148,10 @@ impl Inbox {
         if offset > self.next {
             self.ahead_bytes += length;
             if self.ahead_bytes > AHEAD_BYTES_MAX {
-                let detail = format!("bytes from offset {} are missing, and {AHEAD_BYTES_MAX} later bytes have arrived", self.next);
+                let detail = format!(
+                    "bytes from offset {} are missing, and {AHEAD_BYTES_MAX} later bytes have arrived",
+                    self.next
+                );
                 return Err(Problem::new(&codes::PARTIAL_PUT, detail));
             }
             self.ahead.insert(offset, (length, pieces));

@@ -81,7 +81,10 @@ impl Receiving {
             }
             (Seen::File(_), _) => return self.upload.date(self.inbox.modified_ms).await.map(|()| None),
             (Seen::Part(part), _) => {
-                return Err(incomplete(format!("the upload was interrupted after {} bytes: resume it", part.parts_bytes())));
+                return Err(incomplete(format!(
+                    "the upload was interrupted after {} bytes: resume it",
+                    part.parts_bytes()
+                )));
             }
             _ => {}
         }

@@ -92,8 +92,7 @@ impl Upload {
         let (permit, partners) = (&self.permit, &self.partner.partners);
         match (&self.paused, &self.start) {
             (Some((id, _)), _) if partners.state().upload(permit.account(), *id).is_none() => {
-                let detail =
-                    "the upload expired while paused, or another upload has taken the name: send it again";
+                let detail = "the upload expired while paused, or another upload has taken the name: send it again";
                 Err(Problem::new(&codes::UPLOAD_BUSY, detail))
             }
             (Some((_, part)), _) => permit.open_parts(part, part.parts_bytes()),
