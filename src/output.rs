@@ -25,7 +25,7 @@ pub(crate) fn print(text: &str) -> Result<()> {
     print_while_read(text).map(drop)
 }
 
-/// Like [`print`], for callers that keep printing. Returns whether the reader is still there.
+/// Like [`print()`], for callers that keep printing. Returns whether the reader is still there.
 pub(crate) fn print_while_read(text: &str) -> Result<bool> {
     let mut out = io::stdout().lock();
     match out.write_all(text.as_bytes()).and_then(|()| out.flush()) {

@@ -279,7 +279,7 @@ fn one(view: &View) -> String {
     let urls = view.profile.urls.join("\n           ");
     let mark = if view.is_default { "   (default)" } else { "" };
     format!(
-        "profile    {}{mark}\nnodes      {urls}\nCAs        {}\nlogin      {}",
+        "profile    {}{mark}\nnodes      {urls}\nCAs        {}\nlog-in     {}",
         view.name,
         view.profile.ca_file.display(),
         login(&view.profile)

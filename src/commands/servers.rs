@@ -244,6 +244,6 @@ mod tests {
         assert!(left_on(&rows, NodeId(2)).unwrap().is_some_and(|left| left.contents == 2));
         assert!(left_on(&rows, NodeId(3)).unwrap().is_none(), "removed by somebody else");
         let kept = left_on(&rows, NodeId(1)).unwrap_err().to_string();
-        assert!(kept.contains("node 1 is kept"), "{kept}");
+        assert!(kept.contains("node 1 was not removed"), "{kept}");
     }
 }

@@ -6,7 +6,7 @@ pub(crate) struct ListArgument<'a> {
     pub(crate) is_long: bool,
     /// `-a`
     pub(crate) shows_all: bool,
-    /// As the client wrote it; empty for the current folder.
+    /// The path as the client wrote it; empty for the current folder.
     pub(crate) path: &'a str,
 }
 

@@ -20,7 +20,7 @@ use crate::PgpError;
 const PACKETS_BYTES_MAX: usize = 256 << 10;
 /// The allowance of outer layers, which are read in blocks: at most two AEAD chunks of 4 MiB.
 const BLOCK_BYTES_MAX: usize = 12 << 20;
-/// The file, its encryption, and two compressions.
+/// Enough for the file, its encryption and two layers of compression.
 const LAYERS_MAX: usize = 4;
 /// Each signature costs a pass over the contents.
 pub(crate) const SIGNATURES_MAX: usize = 16;

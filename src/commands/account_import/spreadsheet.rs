@@ -250,7 +250,7 @@ mod tests {
             ("name,rights\nann,in=none, out=none\n", "column 3 has a value but no name"),
             ("name,rights,notes\nann,in=none, out=none,\n", "4 cells for 3 columns"),
             ("name,notes,networks\nann,192.0.2.7\n", "2 cells for 3 columns"),
-            ("name,notes\nann,\"open\nbob,\"x\n", "line 2: the quotes"),
+            ("name,notes\nann,\"open\nbob,\"x\n", "line 2: a cell has an unclosed quote"),
             ("name,networks\nann,;\n", "names nothing"),
             ("name,networks\nann,192.0.2.0/33\n", "line 2: networks: \"192.0.2.0/33\""),
             ("name,protocols\nann,sftp as2\n", "\"as2\" is not a protocol"),

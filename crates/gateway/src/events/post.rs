@@ -135,7 +135,8 @@ fn room(context: &Context, length: u64) -> Result<SemaphorePermit<'_>, Problem> 
     }
     let counted = if length > UNCOUNTED_BYTES_MAX { length } else { 0 };
     context.bodies.try_acquire_many(counted as u32).map_err(|_| {
-        let detail = format!("{BODIES_BYTES_MAX} bytes of events are being published");
+        let detail =
+            format!("the limit of {BODIES_BYTES_MAX} bytes of events being published at a time has been reached");
         Problem::new(&codes::PUBLISHING_FULL, detail).retry_after_s(RETRY_AFTER_S)
     })
 }

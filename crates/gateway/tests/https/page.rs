@@ -344,7 +344,7 @@ async fn a_file_counts_as_fetched_only_when_fully_sent() {
     let mut archive = visit.form(&rig, "/web/archive", &[("folder", ""), ("name", "a"), ("name", "b")]).await;
     assert!(archive.chunk().await.unwrap().is_some());
     drop(archive);
-    wait_until("the archive that broke off is recorded", || downloads().len() == 3).await;
+    wait_until("the interrupted archive is recorded", || downloads().len() == 3).await;
     assert!(downloads().iter().all(|row| row.fetched.is_none()), "{:?}", downloads());
     assert_eq!(rig.get("/files/a").await, "hello");
     wait_until("the whole file is recorded", || downloads().iter().any(|row| row.fetched.is_some())).await;

@@ -443,7 +443,7 @@ async fn an_upload_does_not_expire_while_its_client_is_sending() {
     }));
     let at = format!("/uploads/{id}");
     let mut sending = unfinished(&rig, &at, 0, bytes_of(1000, 1), "").await;
-    assert_eq!(sending.status().await, 503, "it is asked to go on before the upload expires");
+    assert_eq!(sending.status().await, 503, "the client is asked to resume before the upload expires");
     rig.log.apply(&Command::Tick { now_ms: now_ms + 6000 });
     assert_eq!(offset(&rig, &at).await, "1000");
 }

@@ -89,7 +89,7 @@ impl Caller {
         Self { locks, ..self }
     }
 
-    /// Fails once the partner could not log in again in the same way.
+    /// Fails if the partner could no longer log in with the same credentials.
     pub fn check(&self, state: &State) -> Result<(), Problem> {
         let account = state.accounts.get(&self.account).filter(|row| row.created_ms == self.created_ms);
         let account = account.ok_or_else(|| Problem::new(&codes::ACCOUNT_DISABLED, "the account was removed"))?;
