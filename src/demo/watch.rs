@@ -52,5 +52,5 @@ async fn line(cluster: &mut LocalCluster) -> String {
             status.queue.dead
         );
     }
-    "no node answers".to_owned()
+    "no node is responding".to_owned()
 }

@@ -1,6 +1,6 @@
-//! ASCII armour as mail programs and editors leave it: quoted, indented, wrapped again, with any line ends, or in UTF-16.
+//! ASCII armour as mail programs and editors leave it: quoted, indented, re-wrapped, with any line endings, or in UTF-16.
 //!
-//! The library's reader is strict about lines, and ignores everything behind the first block. This one reads the whole input.
+//! The library's reader is strict about lines, and ignores everything after the first block. This one reads the whole input.
 //! It ignores the checksum, as RFC 9580 (section 6.1) requires.
 
 use std::io::{self, BufRead, BufReader, Cursor, Read};
@@ -15,10 +15,10 @@ const DASHES: &[u8] = b"-----";
 const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
 /// Longer lines are read in pieces.
 const PIECE_BYTES: usize = 16 << 10;
-/// The padding and the checksum, even if quoted-printable has made `=3D` of each `=`.
+/// The padding and the checksum, even if quoted-printable has turned each `=` into `=3D`.
 const CHECKSUM_BYTES_MAX: usize = 13;
 
-/// The contents of a block, according to its first line.
+/// The type of a block, according to its first line.
 #[derive(Clone, Copy, PartialEq)]
 pub(crate) enum Block {
     /// The whole input, which has no armour.
@@ -36,7 +36,7 @@ enum Place {
     Outside,
     Headers,
     Data,
-    /// With the number of bytes since the first `=`.
+    /// Holds the number of bytes since the first `=`.
     Checksum(usize),
 }
 
@@ -48,7 +48,7 @@ pub(crate) struct Armor<'a> {
     rest: Vec<u8>,
     encoded: Vec<u8>,
     decoded: Cursor<Vec<u8>>,
-    /// The quotation marks and blanks before the first line of the current block.
+    /// The quote markers and whitespace before the first line of the current block.
     pub quote: Vec<u8>,
     /// Lines of text that belong to no block.
     pub outside_lines: u64,
@@ -58,12 +58,12 @@ pub(crate) fn position(bytes: &[u8], text: &[u8]) -> Option<usize> {
     bytes.windows(text.len()).position(|window| window == text)
 }
 
-/// Bytes that no text has. NUL and 0x1a fill records, and mail in Japanese has escapes.
+/// Whether the byte never occurs in text. NUL and 0x1a pad records, and Japanese mail contains escapes.
 fn is_binary(byte: u8) -> bool {
     matches!(byte, 1..=8 | 0x0e..=0x19 | 0x1c..=0x1f)
 }
 
-/// White space, the quotation mark of mail, and the no-break space in UTF-8 and Latin-1.
+/// Whitespace, the email quote marker, and the no-break space in UTF-8 and Latin-1.
 fn is_blank(byte: u8) -> bool {
     matches!(byte, b' ' | b'\t' | b'\r' | b'\n' | b'>' | 0xc2 | 0xa0 | 0 | 0x1a)
 }
@@ -131,7 +131,7 @@ impl<'a> Armor<'a> {
     }
 
     fn pass_over(&mut self, text: &[u8]) -> Result<(), PgpError> {
-        // Either is the remainder of a further message.
+        // Either case is the remainder of another message.
         if text.iter().any(|byte| is_binary(*byte)) {
             return Err(PgpError::DataOutsideArmor);
         }
@@ -162,7 +162,7 @@ impl<'a> Armor<'a> {
         Ok(piece)
     }
 
-    /// A line of a cleartext with its LF. It ends early when it is longer than `bytes_max`.
+    /// Reads a cleartext line including its LF. Stops early if the line is longer than `bytes_max`.
     pub(crate) fn text_line(&mut self, bytes_max: usize) -> Result<Vec<u8>, PgpError> {
         let mut line = Vec::new();
         while line.last() != Some(&b'\n') && line.len() <= bytes_max {

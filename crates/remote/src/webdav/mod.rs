@@ -30,7 +30,7 @@ const PROPERTIES: &str = concat!(
 
 pub(crate) struct WebDavClient {
     site: Arc<SiteContext>,
-    /// The URL without a slash at its end.
+    /// The URL without a trailing slash.
     base: String,
 }
 
@@ -53,7 +53,7 @@ impl WebDavClient {
         }
     }
 
-    /// Repeats a request that was turned away. After an error of a gateway, only requests that do no harm twice are repeated.
+    /// Retries a request that was temporarily refused. After a gateway error, only idempotent requests are retried.
     async fn exchange(&self, request: &RequestBuilder, is_idempotent: bool) -> Result<Response> {
         let mut repeats = Repeats::default();
         loop {
@@ -97,7 +97,7 @@ impl WebDavClient {
         status_error(status, path, &detail)
     }
 
-    /// Asks the folder if the server answers no question about a single file.
+    /// Falls back to listing the folder if the server refuses queries about a single file.
     async fn is_file(&self, path: &str) -> Result<bool> {
         let (folder, name) = split(path);
         match found(self.stat(path).await) {
@@ -120,7 +120,7 @@ impl WebDavClient {
             };
             let may_pass = answer.failed.iter().any(|entry| entry.error(shown).is_retryable());
             if !may_pass || !repeats.pause(Duration::ZERO).await {
-                // Without any other entry, the failure is that of the path itself.
+                // If there is no other entry, the failure applies to the path itself.
                 let own_failure = answer.failed.first().filter(|_| answer.entries.count() == 0);
                 return own_failure.map(|entry| entry.error(shown)).map_or(Ok(Some(answer)), Err);
             }
@@ -128,7 +128,7 @@ impl WebDavClient {
     }
 }
 
-/// Tells whether a request was not carried out because of a lock or a rate limit.
+/// Whether a request was not carried out because of a lock or a rate limit.
 fn is_turned_away(status: StatusCode) -> bool {
     matches!(status, StatusCode::LOCKED | StatusCode::TOO_MANY_REQUESTS)
 }
@@ -206,7 +206,7 @@ impl SiteProtocol for WebDavClient {
     }
 
     async fn remove(&self, path: &str) -> Result<()> {
-        // DELETE would remove a folder with all that it contains.
+        // DELETE would remove a folder with all its contents.
         if self.is_file(path).await? {
             self.send(self.request("DELETE", path), path).await?;
         }
@@ -231,7 +231,7 @@ impl FileTree for WebDavClient {
             request = request.header("if-none-match", "*");
         }
         let response = self.site.http.upload(request, length, pieces).await?;
-        // Without its folder, a file is refused with 409.
+        // A file whose folder is missing is refused with 409.
         let is_unwritten = is_turned_away(response.status()) || response.status() == StatusCode::CONFLICT;
         match self.accepted(response, path).await {
             Err(SiteError::Failed(why)) if is_unwritten => Err(SiteError::NotOpened(why)),
