@@ -32,6 +32,7 @@ impl Session {
                 .map_or_else(|| listed.clone(), |seen| RemoteFile { length: seen.length.max(listed.length), ..seen }),
             offset: 0,
             expected,
+            is_resumed: false,
             incoming: None,
             announced_end: None,
             checksum: None,
@@ -54,6 +55,8 @@ struct WholeReader {
     is_seen: bool,
     offset: u64,
     expected: u64,
+    /// The download has continued at an offset that the server did not confirm.
+    is_resumed: bool,
     incoming: Option<Incoming>,
     /// More reliable than a listed size.
     announced_end: Option<u64>,
@@ -69,6 +72,17 @@ impl WholeReader {
                 // Without a modification time, nothing proves that the rest belongs to the same file.
                 Err(error) if self.offset > 0 && !self.can_resume() && !self.has_listed_size() => return Err(error),
                 Err(error) => self.retries.pause_or_give_up(error, self.offset).await?,
+                // A server without random access starts again from the first byte, whatever offset was requested.
+                Ok(None)
+                    if self.is_resumed
+                        && self.expected > 0
+                        && ![self.expected, self.file.length].contains(&self.offset) =>
+                {
+                    return Err(SiteError::Unexpected(format!(
+                        "the resumed download has {} bytes instead of {}, so it must start again",
+                        self.offset, self.expected
+                    )));
+                }
                 Ok(None) if self.offset < self.expected => return self.confirm_end().await.map(|()| None),
                 piece => return piece,
             }
@@ -156,6 +170,7 @@ impl WholeReader {
     async fn open(&mut self) -> Result<Incoming> {
         let incoming = self.session.link().await?.protocol().open_to_end(&self.file, self.offset).await?;
         self.announced_end = incoming.announced_end;
+        self.is_resumed |= self.offset > 0 && incoming.announced_end.is_none();
         if self.offset == 0 {
             self.checksum = incoming.sha256.map(|offered| (offered, Context::new(&SHA256)));
         }

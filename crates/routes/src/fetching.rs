@@ -51,7 +51,9 @@ pub(crate) fn check_fetch(step: &FetchStep) -> Result<(), SettingError> {
         return Err(SettingError::new("marker", why));
     }
     let Some(move_to) = step.move_to.as_deref().map(|pattern| pattern.trim_matches('/')) else { return Ok(()) };
-    let (folder, archive) = (step.folder.as_deref().unwrap_or_default().trim_matches('/'), archive_of(move_to));
+    // Many servers ignore case.
+    let folder = step.folder.as_deref().unwrap_or_default().trim_matches('/').to_lowercase();
+    let (archive, move_to) = (archive_of(move_to).to_lowercase(), move_to.to_lowercase());
     let why = if step.deletes {
         "choose either deletes or move_to"
     } else if move_to.is_empty() || move_to == folder {
@@ -87,6 +89,7 @@ mod tests {
         for step in [
             json!({"move_to": "done", "deletes": true}),
             json!({"move_to": "/out/", "folder": "out"}),
+            json!({"move_to": "OUT", "folder": "out"}),
             json!({"move_to": "{date}", "recursive": true}),
             json!({"move_to": "out/{date}", "folder": "out", "recursive": true}),
         ] {

@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use flotilla_client::api::{CHANGED_EVENTS_MAX, EventsChanged, RefusedEvent, Resolution, StepChange};
+use flotilla_client::api::{CHANGED_EVENTS_MAX, EventView, EventsChanged, RefusedEvent, Resolution, StepChange};
 use flotilla_client::{Client, ClientError};
 use indicatif::{ProgressBar, ProgressStyle};
 use serde::Serialize;
@@ -13,11 +13,13 @@ use serde::Serialize;
 use super::{call, select};
 use crate::commands::queue::arguments::SelectionArguments;
 use crate::exit::{CHECK_FAILED, coded, in_full};
-use crate::output::{Format, answer};
+use crate::output::{Format, answer, remark};
 use crate::standard_input::confirm;
 
 /// The number of refusals shown as text; `--json` prints all of them.
 const REFUSED_SHOWN: usize = 20;
+/// Up to this number, events are read one by one for a warning.
+const EXAMINED_MAX: usize = 100;
 
 pub(super) enum Operation {
     Retry { steps: Option<Vec<StepChange>> },
@@ -78,6 +80,7 @@ pub(super) async fn run(
     format: Format,
 ) -> Result<()> {
     if !selection.all {
+        warn_of_sent_files(client, &operation, &selection.ids).await;
         return change(client, &operation, &selection.ids, format).await;
     }
     let mut query = select::query(&selection.filter);
@@ -87,6 +90,7 @@ pub(super) async fn run(
     let found = select::ids(client, query, selection.limit.unwrap_or(usize::MAX), say).await;
     progress.finish_and_clear();
     let ids = found?;
+    warn_of_sent_files(client, &operation, &ids).await;
     if selection.dry_run {
         let changes = Changes { selected: ids.len() as u64, is_dry_run: true, ..Changes::default() };
         let text = |_: &Changes| format!("{} events would be {}", ids.len(), operation.in_words());
@@ -96,6 +100,28 @@ pub(super) async fn run(
         confirm(&format!("{} events would be {}. Continue?", ids.len(), operation.in_words()))?;
     }
     change(client, &operation, &ids, format).await
+}
+
+/// A schedule selects its files again in each run, including those that a discarded run has sent but not moved away.
+async fn warn_of_sent_files(client: &Client, operation: &Operation, ids: &[u64]) {
+    const ADVICE: &str = "move the sent files out of the schedule's folder, or its next run sends them again";
+    if !matches!(operation, Operation::Discard | Operation::Cancel) {
+        return;
+    }
+    if ids.len() > EXAMINED_MAX {
+        return remark(&format!("warning: if any of these events is a run of a schedule that sends files, {ADVICE}"));
+    }
+    for id in ids {
+        // The change itself reports an event that cannot be read.
+        if client.event(*id).await.is_ok_and(|event| may_have_sent(&event)) {
+            remark(&format!("warning: event {id} may have sent files: {ADVICE}"));
+        }
+    }
+}
+
+fn may_have_sent(event: &EventView) -> bool {
+    let is_send = |step| serde_json::to_value(step).is_ok_and(|step| step["type"] == "send");
+    event.kind.starts_with("file.scheduled.") && event.steps.iter().take(event.next_step as usize + 1).any(is_send)
 }
 
 /// Changes events in as many requests as needed and prints the results. Fails if any event was refused or not reached.
@@ -177,6 +203,21 @@ fn bar(count: usize) -> ProgressBar {
 mod tests {
     use super::*;
     use crate::exit::{UNAVAILABLE, code_of};
+
+    #[test]
+    fn a_scheduled_run_may_have_sent_files_once_it_has_reached_a_send_step() {
+        let event = |kind: &str, next_step: u32| {
+            let steps = serde_json::json!([{"type": "schedule", "every": "1m"}, {"type": "send", "site": "bank"}, {"type": "delete"}]);
+            let event = serde_json::json!({
+                "id": 6, "kind": kind, "account": "bob", "lane": "bob", "priority": 4, "origin": 1, "size_bytes": 0,
+                "attempt": 1, "failures": 1, "lost_leases": 0, "state": "dead", "next_step": next_step, "steps": steps,
+                "created_at": "2026-01-01T00:00:00Z", "state_at": "2026-01-01T00:00:00Z",
+            });
+            serde_json::from_value::<EventView>(event).unwrap()
+        };
+        assert!(may_have_sent(&event("file.scheduled.pay", 1)) && may_have_sent(&event("file.scheduled.pay", 2)));
+        assert!(!may_have_sent(&event("file.scheduled.pay", 0)) && !may_have_sent(&event("file.received", 2)));
+    }
 
     #[test]
     fn a_partial_run_does_not_report_that_nothing_changed() {

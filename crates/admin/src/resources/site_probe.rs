@@ -36,7 +36,7 @@ pub(crate) async fn probe(
     match admin.parts().nodes.ask(node, NodeRequest::ProbeSite { name, folder }).await {
         Ok(NodeAnswer::SiteProbed(Ok(habits))) => Ok(web::Json(habits)),
         Ok(NodeAnswer::SiteProbed(Err(reason))) => {
-            Err(ApiError::new(Code::WrongState, format!("the probe failed: {reason}")).mend("try another folder"))
+            Err(ApiError::new(Code::WrongState, format!("the probe failed: {reason}")))
         }
         Ok(other) => Err(ApiError::internal(format!("the node answered something else: {other:?}"))),
         Err(problem) => Err(ApiError::internal(problem.to_string())),

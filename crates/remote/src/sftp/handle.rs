@@ -126,21 +126,23 @@ impl Reading {
         let Some((block, awaited)) = self.open.pop_front() else { return Ok(None) };
         let answer = self.file.channel.receive(awaited).await?;
         if answer.is_end() {
-            return self.finish().await;
+            return self.finish(block.start).await;
         }
         let data = answer.require(kind::DATA, &self.file.path).and_then(|mut answer| answer.string());
         let is_at_expected_end = block.start == self.expected_end;
         let data = match data {
             // Some servers answer a read past the last byte with a failure or with no data, and mailboxes have dropped the file by then.
-            Err(SiteError::Missing(_)) if is_at_expected_end && block.start > 0 => return self.finish().await,
+            Err(SiteError::Missing(_)) if is_at_expected_end && block.start > 0 => {
+                return self.finish(block.start).await;
+            }
             Err(SiteError::Failed(_)) if is_at_expected_end && block.start > 0 => {
                 let behind = self.read_across(&block).await?;
                 if behind.is_empty() {
-                    return self.finish().await;
+                    return self.finish(block.start).await;
                 }
                 behind
             }
-            Ok(data) if data.is_empty() && is_at_expected_end => return self.finish().await,
+            Ok(data) if data.is_empty() && is_at_expected_end => return self.finish(block.start).await,
             data => data?,
         };
         let end = block.start.saturating_add(data.len() as u64);
@@ -160,8 +162,8 @@ impl Reading {
         Ok(data.slice(data.len().min(1)..))
     }
 
-    /// All bytes have arrived, so later failures are ignored.
-    async fn finish(&mut self) -> Result<Option<Bytes>> {
+    /// Failures after the end are ignored, unless the end has come early: gateways report a broken back end at the close.
+    async fn finish(&mut self, end: u64) -> Result<Option<Bytes>> {
         let Some(last_version) = &self.last_version else { return Ok(None) };
         let (channel, file) = (Arc::clone(&self.file.channel), &mut self.file);
         let examined = channel.call(file.request(kind::FSTAT), kind::ATTRS, &file.path).await;
@@ -169,7 +171,12 @@ impl Reading {
             last_version.get_or_init(|| version_of(&attributes));
         }
         file.is_open = false;
-        let _ = file.confirm(channel.send(file.request(kind::CLOSE))).await;
-        Ok(None)
+        match file.confirm(channel.send(file.request(kind::CLOSE))).await {
+            Err(SiteError::Failed(why)) if end < self.expected_end => Err(SiteError::Unexpected(format!(
+                "the download ended after {end} of {} bytes with an error: {why}",
+                self.expected_end
+            ))),
+            _ => Ok(None),
+        }
     }
 }

@@ -24,8 +24,12 @@ async fn session(server: &HabitServer, skip_checksum: bool, skip_temporary_name:
 
 /// Downloads a file of 1,000 bytes, and returns the length received.
 async fn download(kind: ServerKind, habits: &[Habit]) -> Result<usize> {
+    download_of(1000, kind, habits).await
+}
+
+async fn download_of(length: usize, kind: ServerKind, habits: &[Habit]) -> Result<usize> {
     let server = HabitServer::start(kind, habits).await?;
-    server.put("box/file", vec![1_u8; 1000]);
+    server.put("box/file", vec![1_u8; length]);
     let session = session(&server, false, false).await?;
     let (listed, seen) = (session.list("", false).await?.remove(0), session.stat("file").await?);
     Ok(session.download(&listed, seen).try_collect::<Vec<_>>().await?.concat().len())
@@ -112,4 +116,21 @@ async fn keys_that_fit_no_path_are_named() -> Result<()> {
         assert!(named.contains(&format!("{key:?}")), "{key}: {named}");
     }
     Ok(())
+}
+
+#[tokio::test]
+async fn a_server_without_random_access_gives_the_whole_file_or_an_error() -> Result<()> {
+    let download = async |habits: &[Habit]| download_of(100_000, ServerKind::Sftp, habits).await;
+    assert_eq!(download(&[Habit::IgnoresOffsets]).await?, 100_000);
+    let failure = fault(Operation::Read, 2, Error(0, ""));
+    fails(download(&[Habit::IgnoresOffsets, failure]).await, "must start again");
+    fails(download(&[Habit::IgnoresOffsets, Habit::ShortReads]).await, "the site has more");
+    Ok(())
+}
+
+#[tokio::test]
+async fn an_early_end_with_a_failed_close_is_a_failure_even_at_a_mailbox() {
+    // The first close is that of the listing.
+    let habits = [Habit::VanishesAtOpening, Habit::EndsEarly(0), fault(Operation::Close, 1, Error(0, ""))];
+    fails(download(ServerKind::Sftp, &habits).await, "with an error");
 }

@@ -75,6 +75,8 @@ pub enum Habit {
     ShortReads,
     /// SFTP: the first read behind this offset is answered with the end of the file.
     EndsEarly(usize),
+    /// SFTP: reads continue where the last one ended, whatever offset they name.
+    IgnoresOffsets,
     /// SFTP: a file gets a later time whenever a reader closes it.
     StampsDownloads,
     /// Deleting or renaming is confirmed, but not carried out.

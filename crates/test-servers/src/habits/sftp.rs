@@ -197,6 +197,7 @@ impl Turn<'_> {
         if flags & OPEN_WRITE == 0 {
             self.state.allow(Operation::Read, &path)?;
             let Entry::File(file) = self.state.entry(&path)? else { return Err(SftpStatus::Failure) };
+            self.state.files[file].position = 0;
             self.state.hand_out(file, Habit::VanishesAtOpening);
             return Ok(self.new_handle(Opened::Reading(file)));
         }
@@ -219,6 +220,8 @@ impl Turn<'_> {
             return Err(SftpStatus::EndOfFile);
         }
         let most = if self.state.has(Habit::ShortReads) { wanted.min(SHORT_READ_BYTES) } else { wanted };
+        let offset = if self.state.has(Habit::IgnoresOffsets) { self.state.files[file].position } else { offset };
+        self.state.files[file].position = offset + most;
         let rest = self.state.files[file].bytes.get(offset..).filter(|rest| !rest.is_empty());
         let rest = rest.ok_or(SftpStatus::EndOfFile)?;
         Ok(AnswerPacket::new(packet::DATA).string(&rest[..most.min(rest.len())]))

@@ -44,6 +44,8 @@ pub(super) struct StoredFile {
     pub metadata: Vec<(String, String)>,
     /// SFTP: how often a reader has closed it.
     pub downloads: u64,
+    /// SFTP: where the last read has ended since the file was opened.
+    pub position: usize,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -218,7 +220,7 @@ impl ServerState {
     }
 
     pub(super) fn create(&mut self, path: &[u8], bytes: Vec<u8>) -> usize {
-        self.files.push(StoredFile { bytes, metadata: Vec::new(), downloads: 0 });
+        self.files.push(StoredFile { bytes, metadata: Vec::new(), downloads: 0, position: 0 });
         self.entries.insert(path.to_vec(), Entry::File(self.files.len() - 1));
         self.files.len() - 1
     }

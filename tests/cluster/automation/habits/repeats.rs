@@ -54,3 +54,19 @@ async fn a_run_with_a_lost_file_fails_until_the_file_comes() -> Result<()> {
     assert_eq!(scene.paths("alice").await?, ["message"]);
     Ok(())
 }
+
+#[tokio::test]
+async fn moved_files_are_not_fetched_again_from_a_folder_in_another_case() -> Result<()> {
+    let scene = Scene::automated(1, &[]).await?;
+    let server = monitor(&scene, "new", &[]).await?;
+    server.put("box/Done/old", "old");
+    scene
+        .run("schedule set alice new --every 1m --paused --step 'fetch site=new recursive stable_for=0s move_to=done'")
+        .await?;
+    scene.run("schedule run alice new").await?;
+    scene.drained(0).await?;
+    assert_eq!(scene.paths("alice").await?, ["new"]);
+    let shown = scene.run("schedule show alice new").await?.to_string();
+    assert!(shown.contains("only in case"), "{shown}");
+    Ok(())
+}

@@ -72,7 +72,8 @@ impl Deed {
             }
             Self::DoItAgain => "Each unclear delivery is repeated. If it had arrived, the receiver gets it twice.",
             Self::Discard => {
-                "The remaining steps will never run. This cannot be undone, but you can run all steps again for a file that still exists."
+                "The remaining steps will never run. This cannot be undone, but you can run all steps again for a file that still exists. \
+                 A schedule sends files again if a discarded run has left them in its folder."
             }
             Self::Cancel => "Steps that have not run yet will never run. This cannot be undone.",
         }

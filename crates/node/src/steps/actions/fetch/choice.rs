@@ -1,6 +1,6 @@
 //! Chooses which files of a listing a run fetches, and in which order.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use flotilla_client::api::FetchStep;
 use flotilla_model::TemporaryNames;
@@ -32,8 +32,15 @@ fn split(path: &str) -> (&str, &str) {
 }
 
 impl Choice<'_> {
+    /// Returns the folder for moved files as `path` spells it, if `path` is in it. Many servers ignore case.
+    fn archive_of<'p>(&self, path: &'p str) -> Option<&'p str> {
+        let archive = self.archive?;
+        let end = path.match_indices('/').nth(archive.matches('/').count()).map_or(path.len(), |(end, _)| end);
+        Some(&path[..end]).filter(|folder| folder.to_lowercase() == archive.to_lowercase())
+    }
+
     fn is_wanted(&self, path: &str, is_folder: bool) -> bool {
-        let is_archived = self.archive.is_some_and(|archive| format!("{path}/").starts_with(&format!("{archive}/")));
+        let is_archived = self.archive_of(path).is_some();
         let name = readable(split(path).1);
         let is_marker = self.step.marker.as_deref().is_some_and(|pattern| Marker(pattern).matches(&name));
         !is_archived && (is_folder || (matches_any(&self.names, &name) && !is_marker))
@@ -49,6 +56,10 @@ impl Choice<'_> {
                 }
                 cause => tally.fail(&entry.path, cause, cause.is_retryable()),
             }
+        }
+        let spellings: BTreeSet<_> = listing.files.iter().filter_map(|file| self.archive_of(&file.path)).collect();
+        for folder in spellings.into_iter().filter(|folder| Some(*folder) != self.archive) {
+            tally.note(folder, "it differs from the folder in `move_to` only in case");
         }
         let (mut chosen, disposes) = (Vec::new(), self.step.deletes || self.step.move_to.is_some());
         for file in listing.files.iter().filter(|file| self.is_wanted(&file.path, false)) {

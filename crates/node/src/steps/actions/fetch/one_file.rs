@@ -210,13 +210,10 @@ impl Fetching<'_> {
                 tally.remark(&file.path, "changed after the download, so it stays at the site");
                 return Ok(());
             }
-            Presence::Unchanged(seen) => {
+            Presence::Unchanged(_) => {
                 self.clear_away(session, &file.path).await?;
-                // Counted as deleted, the file would come in again with each run.
-                if file.modified_ms.is_some()
-                    && seen.is_some()
-                    && session.stat(&file.path).await.is_ok_and(|now| now == seen)
-                {
+                // If it counted as deleted, the file would be fetched again in every run.
+                if matches!(session.presence(file).await, Ok(Presence::Unchanged(_))) {
                     return Err(SiteError::Failed("the site has confirmed its removal, but still has it".into()).into());
                 }
             }
