@@ -1,4 +1,4 @@
-//! HTTPS to the CA.
+//! The HTTPS client for requests to the CA.
 
 use std::future::Future;
 use std::pin::Pin;
@@ -14,12 +14,12 @@ use reqwest::redirect::Policy;
 
 use crate::failure::{OrderFailure, with_causes};
 
-/// Each request is a few kilobytes to a server that looks into its database.
+/// A request is only a few kilobytes, and the CA answers it from its database.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
-/// The longest answer is a chain of certificates.
+/// The largest expected response is a certificate chain.
 const ANSWER_MAX_BYTES: usize = 256 * 1024;
 
-/// For how long the CA has asked to be left alone, in its last refusal.
+/// The delay that the CA requested in its last error response.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct RequestedPause(Arc<Mutex<Option<Duration>>>);
 
@@ -34,9 +34,9 @@ pub(crate) struct Client {
     pause: RequestedPause,
 }
 
-/// A client for orders: who is trusted is the builder's to say.
+/// Builds the HTTP client for orders. The caller configures the trusted CAs on `builder`.
 pub fn http_client(builder: reqwest::ClientBuilder) -> Result<reqwest::Client, OrderFailure> {
-    // Requests are signed for the address that was asked.
+    // A request's signature covers its URL, so redirects cannot be followed.
     let builder = builder.redirect(Policy::none()).timeout(REQUEST_TIMEOUT).https_only(true);
     builder.build().map_err(|error| OrderFailure::new(with_causes(&error)))
 }
@@ -60,7 +60,7 @@ impl HttpClient for Client {
             let body = read(body).await?;
             if parts.status.is_client_error() || parts.status.is_server_error() {
                 *pause.0.lock() = requested_pause(&parts.headers);
-                // A proxy's or a load balancer's page says nothing that a program could read.
+                // An error page from a proxy or load balancer is not machine-readable.
                 let kind = parts.headers.get(CONTENT_TYPE).and_then(|kind| kind.to_str().ok()).unwrap_or_default();
                 if !kind.contains("json") {
                     return Err(Error::Other(format!("the server answered {}", parts.status).into()));
@@ -87,7 +87,7 @@ async fn read(body: reqwest::Body) -> Result<Bytes, Error> {
     Ok(read.freeze())
 }
 
-/// RFC 9110: seconds, or a date.
+/// Parses `Retry-After`, which is either a number of seconds or a date (RFC 9110).
 fn requested_pause(headers: &HeaderMap) -> Option<Duration> {
     let text = headers.get(RETRY_AFTER)?.to_str().ok()?.trim();
     if let Ok(seconds) = text.parse() {

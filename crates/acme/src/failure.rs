@@ -1,4 +1,4 @@
-//! Why there is no certificate, in the CA's words.
+//! The reason why an order failed, as reported by the CA.
 
 use std::time::Duration;
 
@@ -7,13 +7,13 @@ use instant_acme::{Error, Problem};
 /// Length limit for a failure reason. The CA's message is meant for people to read, and is stored in the replicated state.
 const REASON_MAX_BYTES: usize = 1000;
 
-/// An order that came to nothing.
+/// A failed order.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{reason}")]
 pub struct OrderFailure {
-    /// In the CA's words, as far as it said something.
+    /// The CA's own message, if it sent one.
     pub reason: String,
-    /// For how long the CA asks to be left alone.
+    /// The delay that the CA requests before the next attempt.
     pub retry_after: Option<Duration>,
 }
 
@@ -38,7 +38,7 @@ impl From<Error> for OrderFailure {
     }
 }
 
-/// The detail alone, if there is one: types are for programs.
+/// Describes a problem by its detail text if it has one, because the problem type is meant for programs.
 pub(crate) fn told(problem: &Problem) -> String {
     let kind = problem.r#type.as_deref().unwrap_or("an error without a type");
     let mut text = problem.detail.clone().unwrap_or_else(|| kind.to_owned());
@@ -54,7 +54,7 @@ pub(crate) fn with_causes(error: &dyn std::error::Error) -> String {
     let mut cause = error.source();
     while let Some(next) = cause {
         let next_text = next.to_string();
-        // Transparent errors repeat what is within them.
+        // A transparent error repeats the message of its source.
         if !text.ends_with(&next_text) {
             text.push_str(": ");
             text.push_str(&next_text);

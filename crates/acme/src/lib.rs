@@ -1,15 +1,15 @@
-//! Certificates from CAs that speak ACME (RFC 8555), such as Let's Encrypt: one order, from the account to the chain.
+//! Certificates from ACME CAs (RFC 8555) such as Let's Encrypt. This crate runs one order, from the account to the issued chain.
 //!
 //! | file | subject |
 //! |---|---|
 //! | `order` | the steps of an order |
-//! | `client` | HTTPS to the CA: bounds, deadlines, how long the CA asks to wait |
-//! | `failure` | why there is no certificate, in the CA's words |
-//! | `listener` | answers to HTTP-01 on port 80 |
+//! | `client` | the HTTPS client: size limits, timeouts, `Retry-After` |
+//! | `failure` | the reason why an order failed, as reported by the CA |
+//! | `listener` | HTTP-01 responses on port 80 |
 //!
-//! `instant-acme` speaks the protocol. Where the account and the answers to the CA's challenges are kept is a port
-//! ([`Keeping`]): in a cluster the CA asks whichever node the load balancer picks. When to order, and when again, is decided
-//! elsewhere. The answer to TLS-ALPN-01 (RFC 8737) is part of a TLS handshake: see `flotilla-pki`.
+//! `instant-acme` implements the protocol. The account and the challenge responses are stored through a port ([`Keeping`]), because in a
+//! cluster the CA reaches whichever node the load balancer picks. The caller decides when to order and when to retry. The TLS-ALPN-01
+//! response (RFC 8737) is part of a TLS handshake; see `flotilla-pki`.
 
 mod client;
 mod failure;

@@ -1,4 +1,4 @@
-//! Answers to HTTP-01: a few bytes over plain HTTP on port 80, and nothing else.
+//! A plain HTTP listener for port 80 that serves HTTP-01 challenge responses and nothing else.
 
 use std::net::{SocketAddr, TcpListener};
 use std::sync::Arc;
@@ -8,11 +8,11 @@ use actix_web::dev::ServerHandle;
 use actix_web::http::KeepAlive;
 use actix_web::{App, HttpResponse, HttpServer, web};
 
-/// CAs look from a handful of places; the rest of port 80 are scanners.
+/// CAs validate from only a few locations; all other traffic on port 80 comes from scanners.
 const CONNECTIONS_MAX: usize = 256;
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The key authorization that belongs to a token.
+/// Looks up the key authorization for a token.
 type Find = dyn Fn(&str) -> Option<String> + Send + Sync;
 
 /// The running listener; it runs until [`HttpAnswers::stop`].
@@ -22,7 +22,7 @@ pub struct HttpAnswers {
 }
 
 impl HttpAnswers {
-    /// Serves on a bound listener. Call it on a tokio runtime.
+    /// Starts serving on a bound listener. Must be called on a tokio runtime.
     pub fn start(
         listener: TcpListener,
         find: impl Fn(&str) -> Option<String> + Send + Sync + 'static,
@@ -35,14 +35,14 @@ impl HttpAnswers {
         .workers(1)
         .max_connections(CONNECTIONS_MAX)
         .client_request_timeout(REQUEST_TIMEOUT)
-        // Nobody has a second question.
+        // A CA sends only one request per connection.
         .keep_alive(KeepAlive::Disabled)
         .shutdown_timeout(0)
         .disable_signals()
         .listen(listener)?
         .run();
         let handle = server.handle();
-        // Ends with `stop`.
+        // The task ends when `stop` is called.
         tokio::spawn(async move {
             if let Err(error) = server.await {
                 tracing::error!(%error, "the listener for HTTP-01 ended");
@@ -51,7 +51,7 @@ impl HttpAnswers {
         Ok(Self { address, handle })
     }
 
-    /// Where it listens.
+    /// The address that the listener is bound to.
     pub fn address(&self) -> SocketAddr {
         self.address
     }

@@ -13,81 +13,78 @@ use zeroize::Zeroizing;
 use crate::client::{Client, RequestedPause};
 use crate::failure::{OrderFailure, told};
 
-/// The CA looks at the challenges from several places, and at most some minutes later.
+/// The CA validates the challenges from several locations, which can take a few minutes.
 const PATIENCE: RetryPolicy =
     RetryPolicy::new().initial_delay(Duration::from_millis(250)).backoff(1.5).timeout(Duration::from_secs(180));
-/// The CA does not know the account: its database is another one by now, or the account was closed.
+/// The error type for an account that no longer exists: the CA's database was replaced, or the account was closed.
 const NO_ACCOUNT: &str = "urn:ietf:params:acme:error:accountDoesNotExist";
 /// Let's Encrypt issues certificates for IP addresses only with this profile.
 const ADDRESS_PROFILE: &str = "shortlived";
 
-/// How the CA is shown that the names are ours.
+/// The method of proving control of the names to the CA.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ChallengeKind {
-    /// In a TLS handshake on port 443 (RFC 8737).
+    /// Respond in a TLS handshake on port 443 (RFC 8737).
     TlsAlpn01,
-    /// In a file on port 80.
+    /// Serve a file on port 80.
     Http01,
 }
 
-/// An account with the CA's operator to which the ACME account is bound, for CAs that ask for it.
+/// The account with the CA's operator that the ACME account is bound to. Only some CAs require one.
 #[derive(Clone, Copy)]
 pub struct ExternalAccount<'a> {
-    /// Identifier of the key.
     pub key_id: &'a str,
     /// The key itself, not its base64 form.
     pub key: &'a [u8],
 }
 
-/// Question that is asked.
+/// The parameters of an order.
 #[derive(Clone, Copy)]
 pub struct OrderRequest<'a> {
-    /// The CA's directory.
     pub directory_url: &'a str,
-    /// Addresses of mail that the CA may write to.
+    /// Email addresses that the CA may write to.
     pub contacts: &'a [String],
-    /// DNS names and addresses that the certificate is to stand for.
+    /// The DNS names and IP addresses that the certificate must cover.
     pub names: &'a [String],
-    /// How they are proven.
     pub challenge: ChallengeKind,
-    /// The kind of certificate, among those that the CA offers.
+    /// One of the certificate profiles that the CA offers.
     pub profile: Option<&'a str>,
-    /// The account of the order before, as [`Keeping::keep_account`] got it.
+    /// The account from the previous order, as passed to [`Keeping::keep_account`].
     pub account: Option<&'a str>,
-    /// For a new account.
+    /// Used only when a new account is created.
     pub external_account: Option<ExternalAccount<'a>>,
 }
 
 /// The response to the CA's challenge for one name.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Answer {
-    /// The name or address.
+    /// The DNS name or IP address.
     pub name: String,
-    /// By which HTTP-01 asks.
+    /// The token in the URL of an HTTP-01 request.
     pub token: String,
-    /// The answer; TLS-ALPN-01 shows its SHA-256.
+    /// The response itself. TLS-ALPN-01 presents its SHA-256.
     pub key_authorization: String,
 }
 
-/// Where an order keeps what has to outlast it, or must be known elsewhere.
+/// Storage for data that must outlive an order or be visible to other servers.
 #[async_trait]
 pub trait Keeping: Send + Sync {
-    /// Keeps the account, with its private key, for the next order.
+    /// Stores the account, including its private key, for the next order.
     async fn keep_account(&self, account: Zeroizing<String>) -> Result<(), String>;
 
-    /// Returns when each server that the CA may reach gives these answers.
+    /// Publishes the challenge responses. Returns once every server that the CA might reach is serving them.
     async fn publish(&self, answers: Vec<Answer>) -> Result<(), String>;
 }
 
-/// A new certificate.
+/// A newly issued certificate.
 pub struct Issued {
     /// The certificate, followed by its chain.
     pub chain_pem: String,
-    /// Its key (PKCS#8).
+    /// The private key (PKCS#8).
     pub key_pem: Zeroizing<String>,
 }
 
-/// Carries out one order, over a client from [`crate::http_client`].
+/// Runs one order, using a client from [`crate::http_client`].
 pub async fn order(
     http: &reqwest::Client,
     request: &OrderRequest<'_>,
@@ -99,7 +96,7 @@ pub async fn order(
     done.map_err(|failure| OrderFailure { retry_after: pause.get(), ..failure })
 }
 
-/// Makes the client of an account.
+/// Creates the HTTP client for an account.
 type MakeClient<'a> = dyn Fn() -> Box<Client> + Send + Sync + 'a;
 
 async fn carry_out(
@@ -138,7 +135,7 @@ async fn new_order(account: &Account, request: &OrderRequest<'_>) -> Result<Orde
     }
 }
 
-/// `None`: the CA's default. A CA without profiles would ignore a wanted one in silence.
+/// Returns `None` for the CA's default profile. A CA without profiles would silently ignore a requested one, so that is an error.
 fn choose_profile<'a>(
     wanted: Option<&'a str>,
     names: &[String],
@@ -178,7 +175,7 @@ async fn new_account(
     let (account, credentials) = builder.create(&wanted, request.directory_url.to_owned(), external.as_ref()).await?;
     let text = serde_json::to_string(&credentials).map(Zeroizing::new);
     let text = text.map_err(|error| OrderFailure::new(error.to_string()))?;
-    // Before it is used: CAs limit how many accounts are made.
+    // Store the account before using it, because CAs limit the number of new accounts.
     keeping.keep_account(text).await.map_err(OrderFailure::new)?;
     Ok(account)
 }
@@ -200,7 +197,9 @@ async fn answers(order: &mut Order, challenge: ChallengeKind) -> Result<Vec<Answ
         match authorization.status {
             AuthorizationStatus::Valid => continue,
             AuthorizationStatus::Pending => {}
-            status => return Err(OrderFailure::new(format!("the CA calls its check of {name} {status:?}"))),
+            status => {
+                return Err(OrderFailure::new(format!("the CA reports the authorization for {name} as {status:?}")));
+            }
         }
         let offered = authorization.challenge(kind(challenge));
         let offered = offered.ok_or_else(|| {
@@ -213,7 +212,7 @@ async fn answers(order: &mut Order, challenge: ChallengeKind) -> Result<Vec<Answ
     Ok(answers)
 }
 
-/// Lets the CA look, and waits for what it says.
+/// Asks the CA to validate the challenges and waits for the result.
 async fn prove(order: &mut Order, challenge: ChallengeKind) -> Result<(), OrderFailure> {
     let mut authorizations = order.authorizations();
     while let Some(authorization) = authorizations.next().await {
@@ -228,7 +227,7 @@ async fn prove(order: &mut Order, challenge: ChallengeKind) -> Result<(), OrderF
     if let Ok(OrderStatus::Ready) = outcome {
         return Ok(());
     }
-    // The order says that it failed; its challenges say why.
+    // The order only reports that it failed; the reason is in its challenges.
     match refusal(order).await {
         Some(reason) => Err(OrderFailure::new(reason)),
         None => Err(outcome.map_or_else(OrderFailure::from, |_| OrderFailure::new("the CA refused the order"))),
@@ -253,7 +252,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn addresses_get_the_short_lived_profile_unless_another_is_wanted() {
+    fn ip_addresses_use_the_short_lived_profile_unless_another_is_requested() {
         let offered = ["shortlived", "classic"];
         for (wanted, name, offered, expected) in [
             (None, "a.example.org", &offered[..], Ok(None)),

@@ -1,4 +1,4 @@
-//! Orders with Pebble, the test CA of Let's Encrypt, which refuses some nonces and closes its eyes to nothing. It runs on loopback.
+//! Orders against Pebble, the strict test CA of Let's Encrypt, running on loopback.
 
 #![allow(clippy::unwrap_used, reason = "test code")]
 
@@ -42,9 +42,9 @@ impl Keeping for Kept {
     }
 }
 
-/// Trusts Pebble, as a host's system would.
+/// Builds a client that trusts Pebble, as if its CA were in the system trust store.
 fn client(pebble: &Pebble) -> reqwest::Client {
-    // The one provider of cryptography; fails only when it is set already.
+    // Installing the crypto provider fails only if it is already installed.
     let _ = rustls::crypto::ring::default_provider().install_default();
     let certificate = std::fs::read(pebble.certificate_file()).unwrap();
     let certificate = reqwest::Certificate::from_pem(&certificate).unwrap();
@@ -70,7 +70,7 @@ fn check(issued: &Issued, names: &[String]) -> CertificateInfo {
     assert!(local.has_its_key() && local.chain.len() > 1);
     assert_eq!(read_certificates(issued.chain_pem.as_bytes()).unwrap(), local.chain);
     let info = local.info().unwrap();
-    // A CA may change their order.
+    // A CA may reorder the names.
     assert_eq!(info.names.iter().collect::<BTreeSet<_>>(), names.iter().collect());
     info
 }
@@ -86,7 +86,7 @@ fn answer_http(pebble: &Pebble, kept: &Arc<Kept>) -> HttpAnswers {
     .unwrap()
 }
 
-/// Answers TLS-ALPN-01 beside a certificate of its own, as the partners' port does.
+/// Answers TLS-ALPN-01 on a port that also has a regular certificate, like the partner port.
 async fn answer_tls(pebble: &Pebble, kept: &Arc<Kept>) {
     let kept = Arc::clone(kept);
     let usual = rcgen::generate_simple_self_signed(["usual.example".to_owned()]).unwrap();
@@ -104,14 +104,14 @@ async fn answer_tls(pebble: &Pebble, kept: &Arc<Kept>) {
     let listener = tokio::net::TcpListener::bind(("127.0.0.1", pebble.tls_port)).await.unwrap();
     tokio::spawn(async move {
         while let Ok((stream, _)) = listener.accept().await {
-            // A failure is the CA's to tell.
+            // The CA reports a failed handshake, so the error is ignored here.
             let _ = acceptor.accept(stream).await;
         }
     });
 }
 
 #[tokio::test]
-async fn a_certificate_is_ordered_by_each_challenge() {
+async fn a_certificate_can_be_ordered_with_each_challenge_type() {
     let pebble = Pebble::start(Options::default()).await.unwrap();
     let kept = Arc::new(Kept::default());
     let http_client = client(&pebble);
@@ -122,7 +122,7 @@ async fn a_certificate_is_ordered_by_each_challenge() {
         let issued = order(&http_client, &request(&pebble, &names, challenge), &*kept).await.unwrap();
         check(&issued, &names);
     }
-    // An address, whose name a CA gives in the reverse zone.
+    // For an IP address, the CA sends the reverse DNS name as the server name.
     let address = ["127.0.0.1".to_owned()];
     let issued = order(&http_client, &request(&pebble, &address, ChallengeKind::TlsAlpn01), &*kept).await.unwrap();
     check(&issued, &address);
@@ -131,7 +131,7 @@ async fn a_certificate_is_ordered_by_each_challenge() {
 }
 
 #[tokio::test]
-async fn an_account_serves_again_until_the_ca_has_forgotten_it() {
+async fn an_account_is_reused_until_the_ca_no_longer_has_it() {
     let pebble = Pebble::start(Options::default()).await.unwrap();
     let http_client = client(&pebble);
     let kept = Arc::new(Kept::default());
@@ -143,14 +143,14 @@ async fn an_account_serves_again_until_the_ca_has_forgotten_it() {
     let again = OrderRequest { account: Some(&account), ..request };
     order(&http_client, &again, &*kept).await.unwrap();
     assert_eq!(kept.accounts.lock().len(), 1);
-    // Its database is in memory.
+    // Pebble keeps its database in memory, so a restart loses the account.
     pebble.restart().await.unwrap();
     order(&http_client, &again, &*kept).await.unwrap();
     assert_eq!(kept.accounts.lock().len(), 2);
 }
 
 #[tokio::test]
-async fn refusals_are_told_in_the_cas_words() {
+async fn failures_carry_the_error_message_of_the_ca() {
     let pebble = Pebble::start(Options { external_account: true, ..Options::default() }).await.unwrap();
     let http_client = client(&pebble);
     let kept = Kept::default();

@@ -1,4 +1,4 @@
-//! Pebble, the test CA of Let's Encrypt, and the name server that it asks, on loopback. Every name leads to 127.0.0.1.
+//! Runs Pebble, the test CA of Let's Encrypt, and its DNS server on loopback. Every name resolves to 127.0.0.1.
 
 #![allow(dead_code, reason = "the tests of orders and those of clusters each use a part of it")]
 
@@ -12,27 +12,26 @@ use parking_lot::Mutex;
 use tempfile::TempDir;
 
 pub(crate) const EXTERNAL_KEY_ID: &str = "kid-1";
-/// In base64url, as CAs show it.
+/// Encoded in base64url, as CAs display it.
 pub(crate) const EXTERNAL_KEY: &str = "zWNDZM6eQGHWpSRTPal5eIUYFTu7EajVIoguysqZ9wG44nMEtx3MUAsUDkMTQ12W";
 
-/// Both start within a second; the machine may be busy.
+/// Both processes normally start within a second, but the machine may be busy.
 const START_TIMEOUT: Duration = Duration::from_secs(180);
 
-/// How it is to be.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Options {
     /// Whether Pebble requires an external account binding.
     pub(crate) external_account: bool,
-    /// Where it looks for answers to TLS-ALPN-01; without it somewhere free.
+    /// The port on which Pebble validates TLS-ALPN-01. Defaults to a free port.
     pub(crate) tls_port: Option<u16>,
-    /// How long its certificates live; without it for years.
+    /// The lifetime of issued certificates. Defaults to several years.
     pub(crate) lifetime_s: Option<u64>,
 }
 
-/// The running CA; it ends with this.
+/// The running CA, which stops when this value is dropped.
 pub(crate) struct Pebble {
     pub(crate) directory_url: String,
-    /// Where it looks for answers to HTTP-01.
+    /// The port on which Pebble validates HTTP-01.
     pub(crate) http_port: u16,
     pub(crate) tls_port: u16,
     port: u16,
@@ -72,7 +71,7 @@ impl Pebble {
         Ok(pebble)
     }
 
-    /// The certificate that it shows to its clients.
+    /// The certificate that Pebble presents to its clients.
     pub(crate) fn certificate_file(&self) -> PathBuf {
         self.path("certificate.pem")
     }
@@ -81,7 +80,7 @@ impl Pebble {
         self.folder.path().join(name)
     }
 
-    /// Starts it again, without anything that it knew.
+    /// Restarts Pebble, which loses all its state.
     pub(crate) async fn restart(&self) -> Result<()> {
         self.end();
         self.run().await
