@@ -1,4 +1,4 @@
-//! Prints a page of the book that this crate knows itself: `openapi` or `problems`. `cargo xtask docs` calls it.
+//! Prints a reference page that is generated from this crate: `openapi` or `problems`. Called by `cargo xtask docs`.
 #![expect(clippy::print_stdout, reason = "that is what it is for")]
 
 use std::process::ExitCode;

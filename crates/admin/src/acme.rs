@@ -1,4 +1,4 @@
-//! Certificates from public CAs: what is asked for, checked; how each stands, for people.
+//! Certificates from public CAs: validation of requests, and the status shown to administrators.
 
 use std::net::IpAddr;
 
@@ -13,19 +13,19 @@ use flotilla_pki::{Purpose, SecretSet};
 
 use crate::error::ApiError;
 
-/// As many as Let's Encrypt takes.
+/// The limit that Let's Encrypt imposes.
 const NAMES_MAX: usize = 100;
 const CONTACTS_MAX: usize = 8;
 const PROFILE_BYTES_MAX: usize = 64;
-/// The profile is stored as the fragment of the directory's address. So the row keeps its format, and a new profile starts a new order.
+/// The profile is stored as the fragment of the directory URL. This keeps the row's format unchanged, and a new profile starts a new order.
 const PROFILE_MARK: &str = "#profile=";
 
-/// The context under which the values of a certificate's row are sealed: moved to another row, they open no more.
+/// The context for sealing the values in a certificate's row. A value that is moved to another row can no longer be unsealed.
 pub fn acme_context(alias: &str) -> Vec<u8> {
     [b"flotilla v1 acme certificate ", alias.as_bytes()].concat()
 }
 
-/// Splits the stored address into that of the CA's directory and the profile.
+/// Splits the stored URL into the CA's directory URL and the profile.
 pub fn acme_directory_and_profile(settings: &AcmeSettings) -> (&str, Option<&str>) {
     let stored = settings.directory_url.as_str();
     stored.split_once(PROFILE_MARK).map_or((stored, None), |(url, profile)| (url, Some(profile)))
@@ -35,8 +35,8 @@ fn stored_address(mut directory_url: reqwest::Url, profile: Option<&str>) -> Res
     directory_url.set_fragment(None);
     let Some(profile) = profile else { return Ok(directory_url.to_string()) };
     if !(1..=PROFILE_BYTES_MAX).contains(&profile.len()) || !profile.bytes().all(|byte| byte.is_ascii_graphic()) {
-        return Err(ApiError::invalid("profile", format!("{profile:?} is not the name of a profile"))
-            .mend("write a name that the CA lists, such as shortlived"));
+        return Err(ApiError::invalid("profile", format!("{profile:?} is not a valid profile name"))
+            .mend("use a profile that the CA lists, such as shortlived"));
     }
     Ok(format!("{directory_url}{PROFILE_MARK}{profile}"))
 }
@@ -51,23 +51,23 @@ pub(crate) fn settings(
     let directory_url = directory_url.filter(|url| url.scheme() == "https" && url.username().is_empty());
     let directory_url = directory_url.ok_or_else(|| {
         ApiError::invalid("directory_url", format!("{:?} is not an https:// address", request.directory_url))
-            .mend("write the address of the CA's directory, such as https://acme-v02.api.letsencrypt.org/directory")
+            .mend("use the URL of the CA's directory, such as https://acme-v02.api.letsencrypt.org/directory")
     })?;
     let mut names = request.names.iter().map(|name| checked_name(name)).collect::<Result<Vec<_>, _>>()?;
     names.sort();
     names.dedup();
     if names.is_empty() || names.len() > NAMES_MAX {
-        return Err(ApiError::invalid("names", format!("a certificate has 1 to {NAMES_MAX} names")));
+        return Err(ApiError::invalid("names", format!("a certificate must have 1 to {NAMES_MAX} names")));
     }
     let is_address = |text: &String| {
         text.split_once('@').is_some_and(|(who, host)| !who.is_empty() && host.contains('.'))
             && !text.contains(|character: char| character.is_whitespace() || character.is_control() || character == ',')
     };
     if let Some(wrong) = request.contacts.iter().find(|text| !is_address(text)) {
-        return Err(ApiError::invalid("contacts", format!("{wrong:?} is not a mail address")));
+        return Err(ApiError::invalid("contacts", format!("{wrong:?} is not an email address")));
     }
     if request.contacts.len() > CONTACTS_MAX {
-        return Err(ApiError::invalid("contacts", format!("the CA is given at most {CONTACTS_MAX} addresses")));
+        return Err(ApiError::invalid("contacts", format!("at most {CONTACTS_MAX} contact addresses are allowed")));
     }
     let external = request.external_account.as_ref();
     Ok(AcmeSettings {
@@ -85,8 +85,11 @@ pub(crate) fn settings(
 fn checked_name(text: &str) -> Result<String, ApiError> {
     let name = text.trim().trim_end_matches('.').to_ascii_lowercase();
     if name.starts_with("*.") {
-        return Err(ApiError::invalid("names", format!("{name}: no CA issues a wildcard without a change in DNS"))
-            .mend("name each host, or import a certificate that was ordered elsewhere: flotilla cert import"));
+        return Err(ApiError::invalid(
+            "names",
+            format!("{name}: a wildcard certificate requires a DNS challenge, which is not supported"),
+        )
+        .mend("list each host, or import a certificate that was ordered elsewhere: flotilla cert import"));
     }
     if let Ok(address) = name.parse::<IpAddr>() {
         return Ok(address.to_string());
@@ -99,7 +102,7 @@ fn checked_name(text: &str) -> Result<String, ApiError> {
     };
     if name.len() > 253 || !name.split('.').all(is_label) {
         return Err(ApiError::invalid("names", format!("{text:?} is neither a DNS name nor an address"))
-            .mend("write a name as partners call it, such as files.example.org; with other letters than a to z, its xn-- form"));
+            .mend("use the name that partners connect to, such as files.example.org; give international names in their xn-- form"));
     }
     Ok(name)
 }
@@ -109,9 +112,11 @@ fn sealed(
     external: &AcmeExternalAccountRequest,
     secrets: &SecretSet,
 ) -> Result<AcmeExternalAccount, ApiError> {
-    let invalid =
-        || ApiError::invalid("external_account", "the key is not in base64url").mend("copy it as the CA shows it");
-    // Some show the other alphabet, or padding.
+    let invalid = || {
+        ApiError::invalid("external_account", "the key is not in base64url")
+            .mend("copy the key exactly as the CA shows it")
+    };
+    // Some CAs show the key in the standard base64 alphabet, or with padding.
     let text = external.key.as_str().trim().trim_end_matches('=').replace('+', "-").replace('/', "_");
     let key = URL_SAFE_NO_PAD.decode(text).ok().filter(|key| !key.is_empty()).ok_or_else(invalid)?;
     let sealing = secrets.current().derive(Purpose::SealedValues);
@@ -119,7 +124,7 @@ fn sealed(
     Ok(AcmeExternalAccount { key_id: external.key_id.trim().to_owned(), key: Sealed(key) })
 }
 
-/// When two thirds of a certificate's life are over: a third is left for whatever may be in the way.
+/// Renewal is due after two thirds of the certificate's lifetime, which leaves a third for resolving problems.
 fn renewal_ms(not_before_ms: u64, not_after_ms: u64) -> u64 {
     not_before_ms.saturating_add(not_after_ms.saturating_sub(not_before_ms) / 3 * 2)
 }

@@ -1,4 +1,4 @@
-//! Errors of the REST interface: each has a status, a stable code, and says what to do.
+//! Errors of the REST API. Each has a status, a stable code and a remedy.
 
 use actix_web::http::StatusCode;
 use actix_web::http::header::{self, HeaderValue};
@@ -11,7 +11,7 @@ use flotilla_model::Rejection;
 
 use crate::problems::Code;
 
-/// A refused or failed request; answered as a problem document.
+/// A refused or failed request, which is returned as a problem document.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct ApiError {
     pub(crate) status: StatusCode,
@@ -22,18 +22,18 @@ pub(crate) struct ApiError {
 }
 
 impl ApiError {
-    /// With the usual status of the code.
+    /// Creates an error with the code's default status.
     pub(crate) fn new(code: Code, detail: impl Into<String>) -> Self {
         Self { status: code.status(), code, detail: detail.into(), field: None, mend: None }
     }
 
-    /// With another status, one of those that the code may have.
+    /// Overrides the status with another one that the code allows.
     pub(crate) fn with_status(self, status: StatusCode) -> Self {
-        debug_assert!(self.code.statuses().contains(&status), "{:?} does not come with {status}", self.code);
+        debug_assert!(self.code.statuses().contains(&status), "{:?} does not allow the status {status}", self.code);
         Self { status, ..self }
     }
 
-    /// A value of the request is not acceptable.
+    /// Creates an error for an invalid value in the request.
     pub(crate) fn invalid(field: impl Into<String>, detail: impl Into<String>) -> Self {
         Self::new(Code::InvalidValue, detail).at(field)
     }
@@ -43,7 +43,7 @@ impl ApiError {
     }
 
     pub(crate) fn internal(detail: impl Into<String>) -> Self {
-        Self::new(Code::Internal, detail).mend("nothing is known to be changed; see the log of this node")
+        Self::new(Code::Internal, detail).mend("no change is known to have been made; see this node's log")
     }
 
     pub(crate) fn at(mut self, field: impl Into<String>) -> Self {
@@ -103,7 +103,7 @@ impl From<ProposalError> for ApiError {
         match error {
             ProposalError::Rejected(rejection) => rejection.into(),
             ProposalError::NotDone { .. } => Self::new(Code::Unavailable, error.to_string())
-                .mend("nothing was changed; try again, or ask another node"),
+                .mend("nothing was changed; try again, or use another node"),
             ProposalError::Unknown { .. } => Self::new(Code::OutcomeUnknown, error.to_string())
                 .mend("read the resource to see whether the change was made before repeating it"),
         }
@@ -177,7 +177,7 @@ impl From<Rejection> for ApiError {
         let error = Self::new(code_of(&rejection), rejection.to_string());
         match rejection {
             R::OnlyHolder { .. } => {
-                error.mend("if it does not come back: 'flotilla files list --unavailable' shows what it took with it")
+                error.mend("if the node does not come back, 'flotilla files list --unavailable' shows which files were lost with it")
             }
             R::NoSuchScanner { .. } => error.at("hold_until_scanned"),
             R::PasswordMissing => error.at("password"),
@@ -185,7 +185,7 @@ impl From<Rejection> for ApiError {
             R::TooManySteps { .. } => error.at("steps"),
             R::TooManyLanes { .. } => error.at("lane").mend("use an existing lane: see lanes"),
             R::LaneWeight { .. } => error.at("weight"),
-            R::TooManyRoutes { .. } => error.at("kind").mend("one route may stand for many kinds: order.*"),
+            R::TooManyRoutes { .. } => error.at("kind").mend("one route can match many kinds: order.*"),
             R::TooManyEvents { .. } => error.at("ids"),
             R::StepPath { step, .. } => error.at(format!("steps[{step}].folder")),
             R::StepAccount { step, .. } => error.at(format!("steps[{step}].account")),
@@ -193,9 +193,9 @@ impl From<Rejection> for ApiError {
             R::TooManyDelegatedAccounts { .. } => error.at("accounts"),
             R::CertificateRegistered { .. } => error.at("certificate_pem"),
             R::ApiTokenRole { .. } => error.at("role").mend("give it a lower role"),
-            R::VersionConflict { expected: 0, .. } => Self { detail: "it exists already".to_owned(), ..error }
+            R::VersionConflict { expected: 0, .. } => Self { detail: "it already exists".to_owned(), ..error }
                 .at("If-None-Match")
-                .mend("leave the condition out to change what is there"),
+                .mend("omit the precondition to change the existing resource"),
             R::VersionConflict { expected, actual } => {
                 Self { detail: format!("the version is {actual}, not {expected}"), ..error }
                     .at("If-Match")
@@ -213,7 +213,7 @@ impl From<CredentialError> for ApiError {
                 Self::invalid("password", error.to_string()).mend("choose another one")
             }
             CredentialError::HashNotTaken(_) => Self::invalid("password_hash", error.to_string())
-                .mend("bring an Argon2 hash in PHC text form ('$argon2id$v=19$m=…'), or set a password"),
+                .mend("provide an Argon2 hash in PHC string format ('$argon2id$v=19$m=…'), or set a password"),
             error if error.is_retryable() => Self::new(Code::Unavailable, error.to_string()).mend("try again"),
             error => Self::internal(error.to_string()),
         }
@@ -258,7 +258,7 @@ mod tests {
     }
 
     #[test]
-    fn unknown_is_not_failed() {
+    fn an_unknown_outcome_is_distinct_from_a_failure() {
         let error = ApiError::from(ProposalError::Unknown { reason: "the primary is gone".to_owned() });
         assert_eq!((error.status.as_u16(), error.code.name()), (504, "outcome-unknown"));
     }

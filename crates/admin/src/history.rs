@@ -1,4 +1,4 @@
-//! The samples of all nodes, each asked for its own at once.
+//! Collects performance samples from all nodes concurrently.
 
 use flotilla_client::api::{History, NodeHistory, SAMPLE_EVERY_MS, Sample, to_ms};
 use flotilla_model::NodeId;
@@ -7,20 +7,20 @@ use futures::future::join_all;
 use crate::Admin;
 use crate::nodes::{NodeAnswer, NodeRequest};
 
-/// Most means of one answer of a node: some 400 kB.
+/// The maximum number of averages in one node's response, about 400 kB.
 const MEANS_MAX: u64 = 1000;
 
-/// Which samples.
+/// Selects the samples to return.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Wanted {
-    /// Those of the last hour behind this time.
+    /// Individual samples from the last hour, after the given time.
     Samples { since_ms: Option<u64> },
-    /// Means over longer times.
+    /// Averages over longer intervals.
     Means { since_ms: u64, every_ms: u64 },
 }
 
 impl Wanted {
-    /// Means since a time, as close together as an answer has place for.
+    /// Requests averages since a given time, at the finest resolution that fits in a response.
     pub(crate) fn means(since_ms: u64, every_ms: u64, now_ms: u64) -> Self {
         Self::Means { since_ms, every_ms: every_ms.max(now_ms.saturating_sub(since_ms) / MEANS_MAX) }
     }
@@ -40,12 +40,12 @@ impl Wanted {
     }
 }
 
-/// History of these nodes. A node that does not answer has its failure.
+/// The history of the given nodes. For a node that does not respond, the entry holds the error.
 pub(crate) async fn of_nodes(admin: &Admin, nodes: Vec<(NodeId, String)>, wanted: Wanted) -> History {
     let ask = |(node, name): (NodeId, String)| async move {
         let (samples, failure) = match admin.ask_patiently(node, wanted.request()).await {
             Ok(NodeAnswer::History(samples)) => (samples, None),
-            Ok(_) => (Vec::new(), Some("it answered something else".to_owned())),
+            Ok(_) => (Vec::new(), Some("unexpected response".to_owned())),
             Err(failure) => (Vec::new(), Some(failure)),
         };
         NodeHistory { node, name, samples, failure }
@@ -62,7 +62,7 @@ pub(crate) async fn longest(admin: &Admin) -> Vec<Sample> {
     if seen.len() as u64 * SAMPLE_EVERY_MS >= HOUR_MS {
         return seen;
     }
-    // Only nodes that can be reached: an answer does not wait for a dead one.
+    // Query only reachable nodes, so that a dead node does not delay the response.
     let heard: Vec<NodeId> =
         admin.parts().facts.peers().into_iter().filter(|peer| peer.link.is_connected).map(|peer| peer.node).collect();
     let others = admin.named_nodes(None).into_iter().filter(|(node, _)| heard.contains(node)).collect();

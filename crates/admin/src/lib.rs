@@ -1,19 +1,19 @@
 //! Administration: REST over HTTPS on the admin port, the web console, health and metrics.
 //!
-//! The server knows the replicated log and what the node publishes about itself ([`NodeFacts`]); it knows no actors. The JSON types and the
-//! client are in `flotilla_client`. Any node answers; a change is a command in the log.
+//! The server depends on the replicated log and on the status that the node publishes ([`NodeFacts`]), but not on the actors. The JSON
+//! types and the client are in `flotilla_client`. Any node can serve a request; each change is a command in the log.
 //!
 //! | file | subject |
 //! |---|---|
-//! | `server`, `problems` | the port, what all requests share, and errors |
+//! | `server`, `problems` | the listener, common request handling, and errors |
 //! | `session`, `login_guard`, `second_factor`, `api_token`, `join` | logins, and tokens for programs and new members |
-//! | `resources`, `listing` | REST |
-//! | `interface`, `reader` | its description, and the pages made of that |
+//! | `resources`, `listing` | the REST API |
+//! | `interface`, `reader` | the API description, and the pages generated from it |
 //! | `console` | the web console |
-//! | `nodes`, `statuses`, `history`, `server_log`, `doctor` | requests to single nodes, and what is made of their answers |
+//! | `nodes`, `statuses`, `history`, `server_log`, `doctor` | requests to individual nodes, and the evaluation of their responses |
 //! | `certificates`, `acme` | checks of certificates and of orders from public CAs |
-//! | `backup`, `changes`, `statistics`, `webhook` | contents of backups, live changes, figures and webhooks |
-//! | `ports` | what the server needs from the node |
+//! | `backup`, `changes`, `statistics`, `webhook` | backup contents, live changes, statistics and webhooks |
+//! | `ports` | the interfaces that the server needs from the node |
 
 mod acme;
 mod api_token;
@@ -48,7 +48,7 @@ pub use second_factor::second_factor_context;
 pub use server::{Admin, AdminParts, AdminServer, StartError};
 pub use webhook::{WEBHOOK_KEY_CONTEXT, webhook_notice};
 
-/// The OpenAPI document of this interface, as `GET openapi.json` answers it.
+/// The OpenAPI document of this API, as returned by `GET openapi.json`.
 pub fn openapi_json() -> String {
     String::from_utf8_lossy(&interface::document().json).into_owned()
 }

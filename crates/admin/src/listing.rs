@@ -1,18 +1,18 @@
-//! Lists as people read them: counted, sorted by a column, in numbered pages, and as tables for spreadsheets.
+//! Lists for display: counting, sorting by a column, pagination and CSV export.
 
 use actix_web::HttpResponse;
 
 use crate::error::ApiError;
 
-/// Rows of one table for spreadsheets: some 15 MB.
+/// The maximum number of rows in a CSV export, about 15 MB.
 pub(crate) const TABLE_ROWS_MAX: usize = 100_000;
 
-/// Which rows of a list.
+/// Selects a range of rows from a list.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Part {
     pub(crate) skip: usize,
     pub(crate) take: usize,
-    /// The name of a column, with `-` before it for descending order. Empty: rows stay in the order in which they come.
+    /// The name of a column, prefixed with `-` for descending order. If empty, the rows keep their original order.
     pub(crate) sort: String,
 }
 
@@ -22,7 +22,7 @@ impl Part {
     }
 }
 
-/// A part of a list, and how long the whole list is.
+/// A range of rows, and the length of the whole list.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Found<T> {
     pub(crate) items: Vec<T>,
@@ -42,7 +42,7 @@ pub(crate) enum SortKey<'a> {
     Text(&'a str),
 }
 
-/// Counts all rows, and keeps a part of them. `key` gives the value of a row in a column.
+/// Counts all rows and returns the selected range. `key` gives the value of a row in a column.
 pub(crate) fn select<R>(
     rows: impl Iterator<Item = R>,
     part: &Part,
@@ -71,10 +71,10 @@ fn sorted_places(mut keys: Vec<(SortKey<'_>, usize)>, part: &Part) -> Vec<usize>
     keys.into_iter().skip(part.skip).take(part.take).map(|(_, place)| place).collect()
 }
 
-/// By which Excel knows that a file is UTF-8.
+/// Excel needs this to recognise a file as UTF-8.
 const BYTE_ORDER_MARK: &str = "\u{feff}";
 
-/// A line of names, and one for each row.
+/// Writes CSV: a header line followed by one line per row.
 pub(crate) fn table<const N: usize>(
     names: [&str; N],
     rows: impl Iterator<Item = [String; N]>,
@@ -102,7 +102,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_part_is_taken_and_all_are_counted() {
+    fn a_range_is_selected_and_all_rows_are_counted() {
         let found = |skip, sort: &str| {
             let part = Part { skip, take: 2, sort: sort.to_owned() };
             select([3, 1, 2, 5, 4].into_iter(), &part, |row, column| match column {
@@ -118,7 +118,7 @@ mod tests {
     }
 
     #[test]
-    fn a_name_is_never_a_formula() {
+    fn names_are_never_exported_as_formulas() {
         let rows = [["=1+1,\"x\"", "7"], ["a;b", "-"]].map(|row| row.map(str::to_owned));
         let text = String::from_utf8(table(["name", "size"], rows.into_iter()).unwrap()).unwrap();
         let lines: Vec<_> = text.trim_start_matches(BYTE_ORDER_MARK).lines().collect();

@@ -29,7 +29,7 @@ pub struct SyncFacts {
     pub pending_parameters: Vec<String>,
     /// The last index at which a node's state was found equal, and when, in milliseconds since the Unix epoch.
     pub agreed: BTreeMap<NodeId, (u64, u64)>,
-    /// Nodes with another state, and the index at which that was seen.
+    /// The nodes whose state differs, each with the index at which the difference was seen.
     pub differs: BTreeMap<NodeId, u64>,
 }
 
@@ -42,28 +42,28 @@ pub trait NodeFacts: Send + Sync + 'static {
 
     fn sync(&self) -> SyncFacts;
 
-    /// Registers what the node's parts measure over time; the rest of `/metrics` is made from the other answers.
+    /// Registers the metrics that the node's components collect. The rest of `/metrics` is derived from the other methods.
     fn register(&self, registry: &mut Registry);
 
     /// Whether the node can serve partners now.
     fn ready(&self) -> ReadyStatus;
 }
 
-/// A content that a backup needs, from a byte on.
+/// File content that a backup needs, starting at a byte offset.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct WantedContent {
     pub id: BlobId,
     pub sha256: Sha256,
     pub length: u64,
     pub from: u64,
-    /// Nodes that have it, or had it when it was deleted.
+    /// The nodes that hold the content, or held it when it was deleted.
     pub holders: Vec<NodeId>,
 }
 
-/// Bytes in order. An error means that the rest does not come.
+/// The bytes of a file's content, in order. An error ends the stream early.
 pub type ContentStream = Pin<Box<dyn Stream<Item = io::Result<Bytes>> + Send>>;
 
-/// The contents of files, from whichever node has them.
+/// Reads file contents from whichever node holds them.
 #[async_trait]
 pub trait ContentSource: Send + Sync + 'static {
     async fn open(&self, content: &WantedContent) -> Result<ContentStream, String>;

@@ -1,4 +1,4 @@
-//! Sessions of administrators in browsers: a sealed cookie, and a row of the state that it belongs to.
+//! Administrators' browser sessions. Each consists of a sealed cookie and a matching row in the state.
 
 use flotilla_sessions::CookieKind;
 pub(crate) use flotilla_sessions::{Opened, SessionCookie, draw_id};

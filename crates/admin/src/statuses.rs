@@ -1,4 +1,4 @@
-//! The full status of all nodes, for alerts and figures: asked for every few seconds, however many pages are open.
+//! A cache of the full status of all nodes, for alerts and figures. Nodes are queried every few seconds, however many pages are open.
 
 use std::time::{Duration, Instant};
 
@@ -12,10 +12,10 @@ use crate::Admin;
 use crate::nodes::{NodeAnswer, NodeRequest};
 
 const ASK_EVERY: Duration = Duration::from_secs(3);
-/// The first page that wants them waits so long.
+/// The time that the first page waits for the statuses.
 const FIRST_PATIENCE: Duration = Duration::from_secs(1);
 
-/// Latest answers of the other nodes.
+/// The latest responses from the other nodes.
 #[derive(Default)]
 pub(crate) struct Statuses(Mutex<Known>);
 
@@ -25,7 +25,7 @@ struct Known {
     others: Vec<NodeStatus>,
 }
 
-/// This node first, then those others that are heard and have answered. Asks them again if the answers are old.
+/// This node's status, followed by those of the reachable nodes that have responded. Refreshes them if they are stale.
 pub(crate) async fn all(admin: &Admin) -> Vec<NodeStatus> {
     let now = Instant::now();
     let before = {
@@ -36,14 +36,14 @@ pub(crate) async fn all(admin: &Admin) -> Vec<NodeStatus> {
     if let Some(before) = before {
         let asking = actix_web::rt::spawn(ask(admin.clone()));
         if before.is_none() {
-            // Without them the page has less to tell, and tells it all the same.
+            // After a timeout, the page is rendered without the missing statuses.
             let _ = timeout(FIRST_PATIENCE, asking).await;
         }
     }
     known(admin)
 }
 
-/// The same without asking.
+/// The cached statuses, without refreshing them.
 pub(crate) fn known(admin: &Admin) -> Vec<NodeStatus> {
     let heard = heard(admin);
     let mut all = vec![admin.parts().facts.status()];

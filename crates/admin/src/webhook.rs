@@ -3,8 +3,8 @@
 use flotilla_model::{AccountName, EventKind, FileSubject};
 use serde::Serialize;
 
-/// The context under which the key of a webhook is sealed ([`flotilla_pki::Key::open`] with
-/// [`flotilla_pki::Purpose::SealedValues`]); whoever runs the step opens it with the same.
+/// The context for sealing a webhook's key. The node that runs the step passes the same context to [`flotilla_pki::Key::open`], with
+/// [`flotilla_pki::Purpose::SealedValues`].
 pub const WEBHOOK_KEY_CONTEXT: &[u8] = b"flotilla v1 webhook key";
 
 /// The body that receivers get.
@@ -20,7 +20,7 @@ struct Notice<'a> {
     received_ms: u64,
 }
 
-/// The notice of a file that came in, in JSON.
+/// The JSON notice for a received file.
 pub fn webhook_notice(
     event: u64,
     account: &AccountName,

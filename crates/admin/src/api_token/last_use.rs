@@ -1,17 +1,17 @@
-//! When a token was used last, as far as this node has seen. In memory only: a log entry for each request would be a high price
-//! for a date, and a restart loses no more than that.
+//! The time at which each token was last used on this node. The times are kept in memory only: a log entry per request would be too
+//! expensive, and losing them in a restart does no harm.
 
 use std::collections::HashMap;
 
 use flotilla_model::{ApiToken, Sha256, Table};
 use parking_lot::Mutex;
 
-/// No larger than twice the number of tokens that there are.
+/// Holds at most twice as many entries as there are tokens.
 #[derive(Default)]
 pub(crate) struct LastUse(Mutex<HashMap<Sha256, u64>>);
 
 impl LastUse {
-    /// `tokens`: those that there are; what is noted of others is forgotten when it takes up room.
+    /// Records a use of `token`. When the map grows too large, entries that are not in `tokens` are dropped.
     pub(crate) fn note(&self, token: Sha256, now_ms: u64, tokens: &Table<Sha256, ApiToken>) {
         let mut uses = self.0.lock();
         if uses.len() >= 2 * tokens.len() {
@@ -31,7 +31,7 @@ mod tests {
 
     use super::*;
 
-    /// A state with one token, of the hash of ones.
+    /// A state with one token, whose hash consists of ones.
     fn state() -> State {
         let name = |text: &str| AccountName::parse(text).unwrap();
         let role = AdministratorRole::Auditor;
@@ -62,7 +62,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_noted_of_tokens_that_are_gone_does_not_pile_up() {
+    fn entries_of_removed_tokens_do_not_accumulate() {
         let (state, uses) = (state(), LastUse::default());
         uses.note(Sha256([1; 32]), 5, &state.api_tokens);
         for number in 2..50 {

@@ -1,4 +1,4 @@
-//! API tokens on this side of the log: the text that a program presents, and when each was used last.
+//! The parts of API tokens that are not in the replicated log: the secret that a program presents, and the time of last use.
 
 mod last_use;
 mod secret;

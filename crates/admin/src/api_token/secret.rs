@@ -1,5 +1,5 @@
-//! The text of an API token: `flt_` and 32 random bytes in base64 (URL alphabet, no padding). Its beginning lets scanners of
-//! repositories and logs find tokens that were left there.
+//! The text of an API token: `flt_` and 32 random bytes in base64 (URL alphabet, no padding). The prefix lets secret scanners find tokens
+//! that have leaked into repositories and logs.
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -19,7 +19,7 @@ impl ApiTokenSecret {
         Ok(Self(Zeroizing::new(random_bytes()?)))
     }
 
-    /// `None`: this is no API token, of whatever kind it is.
+    /// Returns `None` if the text does not have the format of an API token.
     pub(crate) fn from_text(text: &str) -> Option<Self> {
         let encoded = text.strip_prefix(PREFIX)?;
         let mut bytes = Zeroizing::new([0; LENGTH]);
@@ -27,7 +27,7 @@ impl ApiTokenSecret {
         (length == LENGTH).then_some(Self(bytes))
     }
 
-    /// As it is handed over, once.
+    /// The text that is shown once to the token's owner.
     pub(crate) fn to_text(&self) -> String {
         format!("{PREFIX}{}", URL_SAFE_NO_PAD.encode(self.0.as_ref()))
     }
@@ -45,7 +45,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_text_is_read_back_and_nothing_else_is() {
+    fn a_token_round_trips_and_other_text_is_rejected() {
         let secret = ApiTokenSecret::generate().unwrap();
         let text = secret.to_text();
         assert_eq!(text.len(), 47);

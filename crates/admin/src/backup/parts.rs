@@ -1,4 +1,4 @@
-//! Contents as parts of an archive, in the order in which they were asked for. Those that no node can give are left out.
+//! Streams file contents as archive parts, in the requested order. Contents that no node can supply are omitted.
 
 use std::io;
 use std::sync::Arc;
@@ -10,7 +10,7 @@ use futures::{Stream, StreamExt, TryStreamExt};
 
 use crate::ports::{ContentSource, ContentStream, WantedContent};
 
-/// Opened ahead: small ones cost the way to the node that has them, and little else.
+/// The number of contents opened in advance. For small files, most of the cost is the round trip to the node that holds them.
 const OPENED_MAX: usize = 8;
 
 pub(crate) fn parts(
@@ -23,7 +23,7 @@ pub(crate) fn parts(
             match source.open(&content).await {
                 Ok(bytes) => part(&content, bytes),
                 Err(error) => {
-                    tracing::warn!(content = %content.id, error, "a content is missing in a backup");
+                    tracing::warn!(content = %content.id, error, "file content is missing from a backup");
                     empty().boxed()
                 }
             }

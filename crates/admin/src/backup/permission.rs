@@ -1,12 +1,12 @@
-//! The permission to read contents: the name of who got it and its end, sealed under a key of the cluster secret.
+//! The permission to read file contents: the holder's name and an expiry time, sealed under a key derived from the cluster secret.
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use flotilla_pki::{KeyError, Purpose, SecretSet};
 
-/// A week: tens of terabytes over a line of a gigabit.
+/// One week, which is enough for tens of terabytes over a gigabit link.
 pub(crate) const LIFETIME_MS: u64 = 7 * 86_400_000;
-/// Sets these seals apart from all others of the same key.
+/// Separates these sealed values from all others that use the same key.
 const CONTEXT: &[u8] = b"flotilla v1 backup permission";
 
 pub(crate) fn permit(secrets: &SecretSet, name: &str, expires_ms: u64) -> Result<String, KeyError> {
@@ -15,7 +15,7 @@ pub(crate) fn permit(secrets: &SecretSet, name: &str, expires_ms: u64) -> Result
     Ok(URL_SAFE_NO_PAD.encode(sealed))
 }
 
-/// Whether this is a permission of this administrator that has not ended.
+/// Whether `text` is an unexpired permission for this administrator.
 pub(crate) fn check(secrets: &SecretSet, text: &str, name: &str, now_ms: u64) -> bool {
     let Ok(sealed) = URL_SAFE_NO_PAD.decode(text) else { return false };
     let opened = secrets.keys(Purpose::SealedValues).iter().find_map(|key| key.open(CONTEXT, &sealed).ok());
@@ -31,7 +31,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_permission_is_good_for_its_owner_until_its_end() {
+    fn a_permission_is_valid_only_for_its_owner_until_it_expires() {
         let secrets = SecretSet::new(ClusterSecret::generate().unwrap());
         let permission = permit(&secrets, "ada", 1_000).unwrap();
         assert!(check(&secrets, &permission, "ada", 999));

@@ -1,4 +1,4 @@
-//! The state as a stream: it is encoded on a thread of its own while it is sent.
+//! Streams the state, encoding it on a separate thread while it is being sent.
 
 use std::io::{self, Write};
 use std::sync::Arc;
@@ -10,7 +10,7 @@ use futures::stream::unfold;
 use tokio::sync::mpsc::{Sender, channel};
 
 const PIECE_BYTES: usize = 256 << 10;
-/// Between the thread that encodes and the stream that sends; it waits when they are full.
+/// Capacity of the channel from the encoding thread to the response stream. The thread blocks when the channel is full.
 const PIECES_MAX: usize = 8;
 
 type Piece = io::Result<Bytes>;
@@ -31,15 +31,15 @@ impl Write for Pipe {
 
     fn flush(&mut self) -> io::Result<()> {
         let piece = Bytes::from(std::mem::take(&mut self.buffer));
-        // The client has gone.
+        // Sending fails if the client has disconnected.
         self.pieces.blocking_send(Ok(piece)).map_err(|_| io::ErrorKind::BrokenPipe.into())
     }
 }
 
-/// Ends with an error if the state cannot be encoded: what was sent is not the whole.
+/// If the state cannot be encoded, the stream ends with an error to show that the data is incomplete.
 pub(crate) fn encoded(state: Arc<State>) -> impl Stream<Item = Piece> {
     let (pieces, received) = channel(PIECES_MAX);
-    // Ends with the state, or when nobody reads any more.
+    // The task ends when the whole state is encoded or the reader is dropped.
     tokio::task::spawn_blocking(move || {
         let mut pipe = Pipe { pieces: pieces.clone(), buffer: Vec::with_capacity(PIECE_BYTES) };
         let encoded = state.encode_snapshot(&mut pipe).map_err(io::Error::other).and_then(|()| pipe.flush());

@@ -1,4 +1,4 @@
-//! The removal of a member, checked before it begins: with the member its CAs go, and whoever shows a certificate of theirs would be cut off.
+//! The check before a member is removed. Its CAs are removed with it, which would cut off any node that presents a certificate from them.
 
 use flotilla_config::parameters::TlsPort;
 use flotilla_model::{NodeId, State};
@@ -7,7 +7,7 @@ use super::verdict::alias_of;
 use crate::error::ApiError;
 use crate::problems::Code;
 
-/// Refuses a removal after which another member would show a certificate that nobody accepts. All such members are named.
+/// Refuses a removal that would leave another member with an untrusted certificate. The error lists all such members.
 pub(crate) fn check_departure(state: &State, node: NodeId) -> Result<(), ApiError> {
     let Some(member) = state.members.get(&node) else { return Ok(()) };
     let gone = state.authorities_gone_with(member);
@@ -25,7 +25,8 @@ pub(crate) fn check_departure(state: &State, node: NodeId) -> Result<(), ApiErro
     let shown = list(|(other, alias)| format!("{alias} of node {other}"), ", ");
     // Each node renews with its own CA, which the other nodes already trust.
     let renewals = list(|(other, alias)| format!("flotilla cert renew --node {other} --alias {alias}"), "; ");
-    let detail = format!("a CA of node {node} has signed certificates in force, and goes with it: {shown}");
+    let detail =
+        format!("a CA of node {node} would be removed with it, but has signed certificates that are in use: {shown}");
     Err(ApiError::new(Code::CertificateInUse, detail)
         .mend(format!("renew the certificate of each node with its own CA: {renewals}")))
 }

@@ -1,6 +1,6 @@
-//! A switch of an alias, checked before it is made. With the new one every node must have a certificate that its port can show, and on the
-//! port of the cluster one that all others accept: otherwise the switch would cut the node off, and an order to switch back would not reach
-//! it any more. People who reach a port now must reach it afterwards: by the name that they call, with the browser that they have.
+//! The check before a certificate alias is switched. Every node must have a usable certificate under the new alias, and on the cluster port
+//! all other nodes must accept it. Otherwise the switch would cut the node off, and the command to switch back could not reach it. Users
+//! who can reach a port now must still be able to reach it afterwards, with the same host name and browser.
 
 use flotilla_config::parameters::TlsPort;
 use flotilla_model::{Member, NodeId, ParameterChange, State};
@@ -20,22 +20,21 @@ struct Fault {
 
 const GIVE: &str =
     "give each of these nodes a certificate with that alias: flotilla cert import --node ID, or cert generate";
-const NAME: &str =
-    "get one that names these hosts too (--san), or keep the admin port at another certificate with Admin.Crypto.Alias";
-const KEY: &str = "take a key of another kind, or keep the ports for people at another certificate with Admin.Crypto.Alias and \
+const NAME: &str = "use a certificate that also covers these hosts (--san), or select another certificate for the admin port with Admin.Crypto.Alias";
+const KEY: &str = "use another key type, or select another certificate for the admin and partner ports with Admin.Crypto.Alias and \
                    Gateway.Crypto.Alias";
 
-/// Whether a change may be a switch.
+/// Whether a parameter change might switch an alias.
 pub(crate) fn is_switch(change: &ParameterChange) -> bool {
     TlsPort::ALL.iter().any(|port| port.parameter() == change.name)
 }
 
-/// Refuses changes after which a port of a node would show no certificate, or one that is refused. All such nodes are named.
+/// Refuses changes that would leave a node's port with no certificate or an unacceptable one. The error lists all such nodes.
 pub(crate) fn check_switch(state: &State, changes: &[ParameterChange], now_ms: u64) -> Result<(), ApiError> {
     let verdicts = Verdicts::new(state, now_ms);
     let mut faults: Vec<Fault> = Vec::new();
     for (node, member) in state.members.iter() {
-        // A certificate that lacks everything is told of once, and not for each port.
+        // Report only the first fault of each node, not one per port.
         let of_node = TlsPort::ALL.into_iter().find_map(|port| {
             let alias = alias_by(state, *node, port, |name| after(state, changes, *node, name));
             let former = alias_of(state, *node, port);
@@ -75,18 +74,18 @@ fn fault(
     let (next, now) = (chain(alias)?, chain(former)?);
     let (next, now) = (HttpsChain(&next), HttpsChain(&now));
     if now.is_for_browsers() && !next.is_for_browsers() {
-        let text =
-            format!("has a certificate {alias} with a key or a signature of Ed25519, which browsers do not support");
+        let text = format!("has a certificate {alias} with an Ed25519 key or signature, which browsers do not support");
         return Some(Fault { text, mend: KEY });
     }
     let url = Url::parse(&member.admin_url).ok().filter(|_| port == TlsPort::Administration)?;
     let host = url.host_str()?;
     let is_lost = now.is_for_host(host) && !next.is_for_host(host);
-    let text = || format!("has a certificate {alias} that does not name {host}, by which operators reach it");
+    let text =
+        || format!("has a certificate {alias} that does not cover {host}, which operators use to reach the node");
     is_lost.then(|| Fault { text: text(), mend: NAME })
 }
 
-/// The value of a parameter on a node after the changes: its own goes before the cluster's, and that before the default.
+/// The value of a parameter on a node after the changes. A node's own value overrides the cluster's, which overrides the default.
 fn after(state: &State, changes: &[ParameterChange], node: NodeId, name: &str) -> Option<String> {
     let value = |place: Option<NodeId>| {
         // If a row is changed several times, the last change wins.

@@ -1,4 +1,4 @@
-//! Judges reported certificates as the nodes' TLS would.
+//! Validates reported certificates in the same way as the nodes' TLS handshakes.
 
 use std::time::Duration;
 
@@ -7,7 +7,7 @@ use flotilla_config::parameters::{Parameters, TlsPort};
 use flotilla_model::{CertificateRecord, NodeId, State};
 use flotilla_pki::{CertificateInfo, HttpsChain, TrustStore, parse_chain_pem};
 
-/// The trust of the cluster at one moment.
+/// A snapshot of the cluster's trust settings.
 pub(crate) struct Verdicts<'a> {
     state: &'a State,
     trust: TrustStore,
@@ -20,14 +20,18 @@ impl<'a> Verdicts<'a> {
         for authority in state.authorities.values() {
             // No node trusts a CA whose certificate cannot be parsed.
             if trust.add_pem(authority.certificate_pem.as_bytes()).is_err() {
-                tracing::warn!(fingerprint = authority.fingerprint, "a CA of the log cannot be read");
+                tracing::warn!(
+                    fingerprint = authority.fingerprint,
+                    "cannot parse a CA certificate from the replicated log"
+                );
             }
         }
         Self { state, trust, now_ms }
     }
 
-    /// Why a node cannot show a certificate on a port; `None` if it can. On that of the cluster the other nodes judge it. Clients of HTTPS
-    /// decide for themselves whom they trust, and need no certificate that is for clients.
+    /// Returns the reason why a node cannot present a certificate on a port, or `None` if it can. On the cluster port, the other nodes
+    /// validate the certificate. HTTPS clients have their own trust stores, and do not require the certificate to allow client
+    /// authentication.
     pub(crate) fn refusal(&self, node: NodeId, record: &CertificateRecord, port: TlsPort) -> Option<String> {
         let Ok(chain) = parse_chain_pem(record.chain_pem.as_bytes()) else {
             return Some("cannot be read".to_owned());
@@ -58,14 +62,14 @@ impl<'a> Verdicts<'a> {
             return Some(format!("comes from a CA that the cluster does not trust ({})", record.issuer));
         }
         let is_sound = HttpsChain(&chain).is_sound(self.now_ms);
-        (!is_sound).then(|| "comes with CA certificates that have not issued it or have expired".to_owned())
+        (!is_sound).then(|| "comes with CA certificates that did not issue it or have expired".to_owned())
     }
 
     pub(crate) fn is_revoked(&self, serial: &str) -> bool {
         self.state.revocations.contains(&serial.to_owned())
     }
 
-    /// The ports on which its node is to show it.
+    /// The ports on which the node is configured to present this certificate.
     pub(crate) fn uses(&self, node: NodeId, alias: &str) -> Vec<TlsPort> {
         if !self.state.members.contains(&node) {
             return Vec::new();
@@ -110,16 +114,16 @@ impl<'a> Verdicts<'a> {
     }
 }
 
-/// The alias of the certificate that a node is to show on a port.
+/// The alias of the certificate that a node is configured to present on a port.
 pub(super) fn alias_of(state: &State, node: NodeId, port: TlsPort) -> String {
     alias_by(state, node, port, |name| state.parameter(name, Some(node)).map(|row| row.value.clone()))
 }
 
-/// The same, by values of parameters that need not be those in force.
+/// Like [`alias_of`], but takes the parameter values from `value` instead of using the current ones.
 pub(super) fn alias_by(state: &State, node: NodeId, port: TlsPort, value: impl Fn(&str) -> Option<String>) -> String {
     let is_witness = state.members.get(&node).is_some_and(|member| !member.is_full());
     Parameters(value).crypto_alias(port, is_witness)
 }
 
-/// How long a revocation is kept of which nobody knows when its certificate ends: longer than any that we issue.
+/// The time to keep a revocation if the certificate's expiry is unknown. This exceeds the lifetime of any certificate that we issue.
 pub(crate) const UNKNOWN_END: Duration = Duration::from_secs(10 * 366 * 86_400);

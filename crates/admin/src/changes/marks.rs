@@ -1,11 +1,11 @@
-//! Two moments, compared by the digests of the tables: a number each, whatever the size of the cluster.
+//! Detects changes by comparing table digests. Each digest is a single number, regardless of the size of the cluster.
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 use flotilla_client::api::ChangeKind;
 use flotilla_model::State;
 
-/// A number for each kind; another one when something of the kind is different.
+/// One number per kind of resource, which changes whenever a resource of that kind changes.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Marks([u64; ChangeKind::ALL.len()]);
 
@@ -14,7 +14,7 @@ impl Marks {
         Self(ChangeKind::ALL.map(|kind| mark(kind, state)))
     }
 
-    /// The kinds that are different from before, in their order.
+    /// The kinds that have changed since `before`, in the order of [`ChangeKind::ALL`].
     pub(super) fn since(&self, before: &Self) -> Vec<ChangeKind> {
         let pairs = self.0.iter().zip(&before.0).zip(ChangeKind::ALL);
         pairs.filter(|((now, before), _)| now != before).map(|(_, kind)| kind).collect()

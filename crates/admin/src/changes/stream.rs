@@ -1,4 +1,4 @@
-//! The stream of one client, as server-sent events.
+//! One client's stream of changes, sent as server-sent events.
 
 use std::convert::Infallible;
 use std::fmt::Write;
@@ -17,15 +17,15 @@ use crate::Admin;
 use crate::resources::standings;
 use crate::server::{Caller, now_ms};
 
-/// Streams of one node. Beyond it a client is told to ask again later, or another node.
+/// The maximum number of streams per node. Further clients are told to retry later or to use another node.
 pub(crate) const STREAMS_MAX: usize = 32;
-/// Changes that follow each other faster are told of together.
+/// Changes within this interval are combined into one event.
 const AT_MOST_EVERY: Duration = Duration::from_millis(250);
-/// The standing of nodes is in no log: it is looked at.
+/// Node status is not in the replicated log, so it is polled.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
-/// A line without meaning, so that both sides notice when the other has gone.
+/// The interval of keep-alive lines, which let each side detect that the other has disconnected.
 const SIGN_OF_LIFE_EVERY: Duration = Duration::from_secs(15);
-/// Then the client comes again by itself, and shows again who it is.
+/// The maximum duration of a stream. The client then reconnects automatically and authenticates again.
 const LIFE: Duration = Duration::from_secs(300);
 
 struct Watched {
@@ -40,9 +40,9 @@ struct Watched {
     _place: OwnedSemaphorePermit,
 }
 
-/// The events of a client that has seen everything up to `seen`, if it says so.
+/// Streams events to a client. `seen` is the last log index that the client reports having seen.
 ///
-/// It ends when the server stops, when the caller may not look any more, and after [`LIFE`].
+/// The stream ends when the server stops, when the caller loses read access, or after [`LIFE`].
 pub(crate) fn stream(
     admin: Admin,
     caller: Caller,
@@ -85,7 +85,7 @@ fn queue(view: &View) -> QueueStatus {
     view.state.queue_statistics().into()
 }
 
-/// Waits for the next change; `None`: it is over.
+/// Waits for the next change. Returns `None` when the stream must end.
 async fn next(watched: &mut Watched) -> Option<String> {
     let mut stopping = watched.admin.stopping();
     loop {
@@ -109,7 +109,7 @@ async fn next(watched: &mut Watched) -> Option<String> {
     }
 }
 
-/// Until the state has gone on, and not earlier than that.
+/// Waits until the state has advanced, but at least until `earliest`.
 async fn later(watched: &Watched, earliest: Instant) {
     watched.admin.parts().log.later_than(watched.index).await;
     sleep_until(earliest).await;
@@ -134,7 +134,7 @@ fn compared(watched: &mut Watched, view: &View) -> Option<String> {
 
 fn event(name: &str, change: &Change) -> String {
     let mut text = format!("event: {name}\nid: {}\n", change.log_index);
-    // JSON of one line: it needs no splitting.
+    // The JSON is a single line, so one `data` field is enough.
     let _ = write!(text, "data: {}\n\n", serde_json::to_string(change).unwrap_or_default());
     text
 }

@@ -1,11 +1,11 @@
-//! Style sheet, script and icon. Their address has a hash of their contents, so browsers keep them for ever.
+//! The style sheet, script and icon. Their URLs include a hash of their contents, so browsers can cache them indefinitely.
 
 use std::sync::LazyLock;
 
 use actix_web::{HttpResponse, web};
 use ring::digest::{SHA256, digest};
 
-/// Beginning of the hash, in hexadecimal.
+/// The length of the hash prefix that appears in the URL, hex-encoded.
 const HASH_BYTES: usize = 8;
 
 pub(super) struct Assets {
@@ -15,7 +15,7 @@ pub(super) struct Assets {
 }
 
 pub(super) struct Asset {
-    /// Where it is served.
+    /// The URL path of the asset.
     pub(super) path: String,
     media_type: &'static str,
     contents: &'static str,

@@ -1,8 +1,8 @@
-//! Rows of the audit log as sentences: who did what.
+//! Turns rows of the audit log into sentences.
 
 use flotilla_client::api::AuditView;
 
-/// Operations, and how they are told; `{}` stands for the subject.
+/// The sentence for each operation; `{}` is replaced by the subject.
 const DEEDS: &[(&str, &str)] = &[
     ("account.put", "changed the partner {}"),
     ("account.put-with-password", "set the password of the partner {}"),
@@ -39,7 +39,7 @@ const DEEDS: &[(&str, &str)] = &[
     ("cluster.restore", "restored the cluster from a backup"),
     ("event.cancel", "cancelled {}"),
     ("event.discard", "discarded {}"),
-    ("event.resolve", "answered for {} with an unknown outcome"),
+    ("event.resolve", "resolved the unknown outcome of {}"),
     ("event.retry", "retried {}"),
     ("file.delete", "deleted the file {}"),
     ("group.put", "changed the group of partners {}"),
@@ -50,7 +50,7 @@ const DEEDS: &[(&str, &str)] = &[
     ("lane.set", "changed the lane {}"),
     ("member.admit", "added the node {}"),
     ("member.keep", "kept {} in the cluster"),
-    ("member.leave", "drains {} to remove it"),
+    ("member.leave", "started draining {} for removal"),
     ("member.move", "moved {} in the order of promotion"),
     ("member.remove", "removed {}"),
     ("parameter.import", "imported {}"),
@@ -67,8 +67,8 @@ const DEEDS: &[(&str, &str)] = &[
     ("second-factor.enrol", "set up a second factor for {}"),
     ("second-factor.reset", "reset the second factor of {}"),
     ("secret.export", "exported the cluster secret"),
-    ("secret.finish-rotation", "finished the change of the cluster secret"),
-    ("secret.rotate", "changes the cluster secret"),
+    ("secret.finish-rotation", "finished rotating the cluster secret"),
+    ("secret.rotate", "started rotating the cluster secret"),
     ("session.end", "ended a session"),
     ("session.open", "logged in"),
     ("ssh-host-key.put", "imported the SSH host key {}"),
@@ -83,9 +83,9 @@ const DEEDS: &[(&str, &str)] = &[
     ("upload.cancel", "cancelled the upload {}"),
 ];
 
-/// Sentence behind the name of the person.
+/// The part of the sentence that follows the person's name.
 pub(super) fn deed(row: &AuditView) -> String {
-    // The usual route is that for files.
+    // Most routes are for files, so that kind is omitted.
     let subject = row.subject.strip_prefix("file.received of ").unwrap_or(&row.subject);
     let (before, after) = (row.before.as_deref(), row.after.as_deref());
     match (row.operation.as_str(), before, after) {
@@ -104,7 +104,7 @@ pub(super) fn deed(row: &AuditView) -> String {
     }
 }
 
-/// Operations for a choice, by their names in the log.
+/// The names of all operations in the audit log, for a drop-down list.
 pub(super) fn operations() -> impl Iterator<Item = &'static str> {
     DEEDS.iter().map(|(operation, _)| *operation).chain(["parameter.set"])
 }
@@ -132,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn rows_are_sentences() {
+    fn audit_rows_are_rendered_as_sentences() {
         assert_eq!(told("parameter.set", Some("6"), Some("8")), "changed x from 6 to 8");
         assert_eq!(told("parameter.set", Some("6"), None), "reset x to its default");
         assert_eq!(told("account.put-with-password", None, Some("enabled")), "added the partner x");
@@ -140,7 +140,7 @@ mod tests {
         assert_eq!(told("new.thing", None, None), "new.thing x");
     }
 
-    /// Operations are named where they are recorded.
+    /// There is no central list of operations: each name appears where the operation is recorded.
     #[test]
     fn every_operation_has_a_sentence() {
         let sources = [

@@ -1,4 +1,5 @@
-//! How values are shown. Settings appear in the largest unit that loses nothing (`12 h`, `1 TiB`), and forms accept them in that way.
+//! Template filters that format values. Settings appear in the largest unit that is exact (`12 h`, `1 TiB`), and forms accept the same
+//! notation.
 
 #![expect(unreachable_pub, reason = "the filter macro makes parts public that this module does not")]
 
@@ -6,7 +7,7 @@ use askama::Values;
 use askama::filters::Safe;
 use jiff::Timestamp;
 
-/// A number, however many references templates put before it.
+/// A number behind any number of references, which templates add implicitly.
 pub(super) trait Number {
     fn number(&self) -> u64;
 }
@@ -23,7 +24,7 @@ impl<T: Number> Number for &T {
     }
 }
 
-/// A point in time: UTC as text; the script shows it in the browser's zone.
+/// Formats a timestamp in UTC; the script converts it to the browser's time zone.
 #[askama::filter_fn]
 pub(super) fn time(at: &Timestamp, _: &dyn Values) -> askama::Result<Safe<String>> {
     let at = at.round(jiff::Unit::Second).unwrap_or(*at);
@@ -31,7 +32,7 @@ pub(super) fn time(at: &Timestamp, _: &dyn Values) -> askama::Result<Safe<String
     Ok(Safe(format!("<time datetime=\"{at}\">{date} {clock} UTC</time>")))
 }
 
-/// `-` for nothing.
+/// Shows `-` for `None`.
 #[askama::filter_fn]
 pub(super) fn or_dash<T: std::fmt::Display>(value: &Option<T>, _: &dyn Values) -> askama::Result<String> {
     Ok(value.as_ref().map_or_else(|| "–".to_owned(), ToString::to_string))
@@ -55,7 +56,7 @@ pub(super) fn span<T: Number>(ms: T, _: &dyn Values) -> askama::Result<String> {
     })
 }
 
-/// A clause as a sentence: `try again` is `Try again.`
+/// Turns a clause into a sentence: `try again` becomes `Try again.`
 #[askama::filter_fn]
 pub(super) fn sentence(text: &str, _: &dyn Values) -> askama::Result<String> {
     let mut letters = text.trim_end_matches('.').chars();
@@ -63,7 +64,7 @@ pub(super) fn sentence(text: &str, _: &dyn Values) -> askama::Result<String> {
     Ok(first.into_iter().flatten().chain(letters).chain(['.']).collect())
 }
 
-/// The states of events, as REST and as people name them.
+/// Event states: the REST name and the display name.
 pub(super) const EVENT_STATES: [(&str, &str); 6] = [
     ("ready", "ready"),
     ("waiting", "waiting"),
@@ -77,7 +78,7 @@ pub(super) fn state_name(state: &str) -> &str {
     EVENT_STATES.iter().find(|(known, _)| *known == state).map_or(state, |(_, name)| name)
 }
 
-/// The state of an event.
+/// The display name of an event state.
 #[askama::filter_fn]
 pub(super) fn event_state(state: &str, _: &dyn Values) -> askama::Result<String> {
     Ok(state_name(state).to_owned())
@@ -118,7 +119,7 @@ const SIZES: [(&str, u64); 9] = [
     ("bytes", 1),
 ];
 
-/// `unit`: the symbol of the setting's unit.
+/// `unit` is the symbol of the setting's unit.
 pub(super) fn shown(value: &str, unit: &str) -> String {
     let plain = || format!("{value} {unit}").trim_end().to_owned();
     let Ok(number) = value.parse::<u64>() else { return value.to_owned() };
@@ -168,7 +169,7 @@ mod tests {
     }
 
     #[test]
-    fn values_are_shown_as_people_read_them() {
+    fn values_are_shown_in_readable_units() {
         let at = Timestamp::from_millisecond(1_795_824_000_400).unwrap();
         let sample = Sample { at, none: None, size: 12_345_678, ms: 4_200, us: 420 };
         let time = "<time datetime=\"2026-11-28T00:00:00Z\">2026-11-28 00:00:00 UTC</time>";
@@ -183,14 +184,14 @@ mod tests {
     }
 
     #[test]
-    fn a_range_is_told_in_the_same_units() {
+    fn ranges_use_the_same_units_as_values() {
         assert_eq!(range("0 to 86400 s", "s"), "0 s to 1 d");
         assert_eq!(range("1 to 1000", ""), "1 to 1000");
         assert_eq!(range("active, passive or disabled", ""), "active, passive or disabled");
     }
 
     #[test]
-    fn what_is_shown_is_accepted_and_loses_nothing() {
+    fn displayed_values_parse_back_without_loss() {
         for (value, unit, text) in [
             ("43200", "s", "12 h"),
             ("90", "s", "90 s"),

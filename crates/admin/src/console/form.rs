@@ -1,4 +1,4 @@
-//! Forms: who sent them and what is in them, also with a file (RFC 7578), and the fields for the settings of an action or a service.
+//! Form handling: authenticating the sender, reading fields and file uploads (RFC 7578), and the settings fields of actions and services.
 
 use std::convert::Infallible;
 use std::future::Future;
@@ -24,7 +24,7 @@ use crate::error::ApiError;
 use crate::problems::Code;
 use crate::server::{Credential, Precondition, identify_with, read_body};
 
-/// The fields of a form whose hidden field `csrf` is right.
+/// The fields of a form with a valid CSRF token.
 pub(super) struct Form<T> {
     pub(super) visitor: Visitor,
     pub(super) fields: T,
@@ -56,14 +56,14 @@ pub(super) async fn visitor_of(request: &HttpRequest, fields: &str) -> Result<Vi
     let Signature { csrf } = read(fields)?;
     let caller = identify_with(request, csrf.as_bytes()).await;
     let caller = caller.map_err(|error| Refusal::of_page(request, error))?;
-    // A browser adds a name and password by itself, to a form of whatever site; only a session has a token that is checked.
+    // A browser adds Basic credentials automatically, even to a form from another site. Only sessions have a CSRF token.
     if !matches!(caller.credential, Credential::Session(_)) {
-        return Err(ApiError::new(Code::CsrfTokenWrong, "forms of the console are for sessions").into());
+        return Err(ApiError::new(Code::CsrfTokenWrong, "console forms require a login session").into());
     }
     Ok(Visitor::new(request, caller)?)
 }
 
-/// The body as text; bounded in size and time as any other.
+/// Reads the body as text, with the usual size and time limits.
 pub(super) fn fields_of(
     request: &HttpRequest,
     payload: &mut Payload,
@@ -72,7 +72,7 @@ pub(super) fn fields_of(
     async move { String::from_utf8(body.await?.into()).map_err(|error| invalid(&error).into()) }
 }
 
-/// Fields that are not asked for are left out: each reader takes its own.
+/// Ignores unknown fields, so that several types can each read their own from the same form.
 pub(super) fn read<T: DeserializeOwned>(text: &str) -> Result<T, ApiError> {
     web::Query::<T>::from_query(text).map(web::Query::into_inner).map_err(|error| invalid(&error))
 }
@@ -86,7 +86,7 @@ pub(super) fn invalid(error: &dyn std::fmt::Display) -> ApiError {
 pub(super) struct Checks(Vec<ApiError>);
 
 impl Checks {
-    /// Nothing, if the field is wrong; then [`Checks::end`] fails.
+    /// Returns `None` if the field is invalid; [`Checks::end`] then fails.
     pub(super) fn take<T>(&mut self, field: Result<T, ApiError>) -> Option<T> {
         field.map_err(|error| self.0.push(error)).ok()
     }
@@ -96,7 +96,7 @@ impl Checks {
     }
 }
 
-/// A key for a form that must not do its thing twice.
+/// Generates an idempotency key for a form that must not take effect twice.
 pub(super) fn draw_key() -> Result<String, ApiError> {
     let drawn = random_bytes::<16>().map_err(|error| ApiError::internal(error.to_string()))?;
     Ok(hex::encode(drawn))
@@ -105,21 +105,21 @@ pub(super) fn draw_key() -> Result<String, ApiError> {
 /// The precondition of a form that creates a resource: version 0, so that an existing resource is not changed by mistake.
 pub(super) const ONLY_NEW: Precondition = Precondition(Some(0));
 
-/// The refusal of [`ONLY_NEW`] in the words of a form, which has no conditions to be left out.
+/// Rewords a failed [`ONLY_NEW`] precondition for a form, whose user never set a precondition.
 pub(super) fn name_taken(error: ApiError) -> ApiError {
     if error.code != Code::VersionConflict {
         return error;
     }
-    let taken = ApiError::new(Code::NameTaken, "this name exists already");
+    let taken = ApiError::new(Code::NameTaken, "this name already exists");
     taken.at("name").mend("choose another name, or open the existing entry from its list")
 }
 
-/// A file that somebody chose, as text.
+/// Decodes an uploaded file as text.
 pub(super) fn text_of(file: &[u8]) -> Result<String, ApiError> {
     text::decode(file).map_err(|error| ApiError::invalid("file", error.to_string()))
 }
 
-/// A password that is given to somebody. They type it as they see it.
+/// Validates a password that is set for someone else, who will type it exactly as shown.
 pub(super) fn new_password(text: String) -> Result<String, ApiError> {
     match text::new_secret(text.as_bytes()) {
         Err(error @ SecretTextError::Blank) => Err(ApiError::invalid("password", error.to_string())),
@@ -128,29 +128,29 @@ pub(super) fn new_password(text: String) -> Result<String, ApiError> {
     }
 }
 
-/// A time in seconds. A number alone counts the unit that the form names.
+/// Parses a duration into seconds. A number without a unit is in the unit that the form shows.
 pub(super) fn seconds(field: &str, text: &str, unit_s: u64) -> Result<u64, ApiError> {
     let wrong = |error: Mismatch| ApiError::invalid(field, error.message).mend(error.mend);
     let count = parse_seconds(text).map_err(wrong)?;
     if !text.trim().bytes().all(|byte| byte.is_ascii_digit()) {
         return Ok(count);
     }
-    count.checked_mul(unit_s).ok_or_else(|| ApiError::invalid(field, format!("'{text}' is too long a time")))
+    count.checked_mul(unit_s).ok_or_else(|| ApiError::invalid(field, format!("the duration '{text}' is too long")))
 }
 
-/// A field that was left empty is absent.
+/// Returns `None` for an empty field.
 pub(super) fn filled(text: &str) -> Option<String> {
     Some(text.trim()).filter(|text| !text.is_empty()).map(ToOwned::to_owned)
 }
 
-/// The name that the one file of a form has.
+/// The name of a form's only file field.
 const FILE_FIELD: &str = "file";
 
-/// The fields of a form whose hidden field `csrf` is right, and its file.
+/// The fields and the file of a form with a valid CSRF token.
 pub(super) struct Upload<T> {
     pub(super) visitor: Visitor,
     pub(super) fields: T,
-    /// Empty if none was chosen.
+    /// Empty if no file was chosen.
     pub(super) file: Bytes,
 }
 
@@ -168,7 +168,7 @@ impl<T: DeserializeOwned + 'static> FromRequest for Upload<T> {
     }
 }
 
-/// The text fields as those of a form without a file, and the file.
+/// Splits a multipart body into the text fields, encoded as for a plain form, and the file.
 async fn parts_of(content_type: &str, body: Bytes) -> Result<(String, Bytes), ApiError> {
     let boundary = parse_boundary(content_type).map_err(|error| invalid(&error))?;
     let whole = futures::stream::once(async move { Ok::<_, Infallible>(body) });
@@ -192,7 +192,7 @@ async fn parts_of(content_type: &str, body: Bytes) -> Result<(String, Bytes), Ap
 pub(super) struct SettingsForm<'a> {
     settings: Option<Settings>,
     values: &'a [(String, String)],
-    /// Behind the name of each field.
+    /// Appended to the name of each field.
     suffix: String,
 }
 
@@ -223,7 +223,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn fields_and_file_are_told_apart() {
+    async fn multipart_body_is_split_into_fields_and_file() {
         let body = "--x\r\nContent-Disposition: form-data; name=\"alias\"\r\n\r\na&b=ü\r\n\
             --x\r\nContent-Disposition: form-data; name=\"file\"; filename=\"a.p12\"\r\n\
             Content-Type: application/octet-stream\r\n\r\n0\r\n--y\r\n--x--\r\n";
@@ -232,7 +232,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_is_broken_is_refused() {
+    async fn malformed_multipart_bodies_are_rejected() {
         for (content_type, body) in [
             ("multipart/form-data", "--x--\r\n"),
             ("multipart/form-data; boundary=x", ""),

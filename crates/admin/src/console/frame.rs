@@ -9,7 +9,7 @@ use super::health::Health;
 use super::refusal::html;
 use super::{DELEGATES_QUEUE_PATH, DELEGATES_START_PATH, QUEUE_PATH, START_PATH};
 
-/// The entry of the menu to which a page belongs.
+/// The menu entry that a page belongs to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Section {
     Overview,
@@ -32,11 +32,11 @@ pub(super) enum Section {
     Doctor,
     Administrators,
     Api,
-    /// Pages that the menu does not have.
+    /// Pages that are not in the menu.
     Own,
 }
 
-/// In the order of the menu, by group.
+/// The menu entries in display order, by group.
 pub(super) const MENU: [(&str, &[Entry]); 6] = [
     ("", &[Entry(Section::Overview, START_PATH, "Overview")]),
     (
@@ -114,11 +114,11 @@ pub(super) struct Frame {
     pub(super) title: String,
     pub(super) section: Section,
     pub(super) cluster: String,
-    /// The node that answers.
+    /// The node that serves the page.
     pub(super) node: String,
-    /// Delegates see nothing of the cluster.
+    /// `None` for delegates, who may not see the cluster's health.
     pub(super) health: Option<Health>,
-    /// Events that wait for an operator.
+    /// The number of events that are waiting for an operator.
     pub(super) attention: u64,
     pub(super) who: String,
     pub(super) role: &'static str,
@@ -151,7 +151,7 @@ impl Frame {
         }
     }
 
-    /// Where the name of the product leads.
+    /// The link target of the product name.
     pub(super) fn start(&self) -> &'static str {
         if self.is_delegate { DELEGATES_START_PATH } else { START_PATH }
     }

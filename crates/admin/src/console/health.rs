@@ -1,4 +1,4 @@
-//! How the cluster is, on every page: one line, and the alerts behind it.
+//! The cluster's health as shown on every page: a one-line summary and the alerts.
 
 use actix_web::web;
 use askama::Template;
@@ -29,7 +29,7 @@ impl Health {
         Self { headline: headline(cluster, &alerts), attention: attention(cluster), alerts }
     }
 
-    /// As it was heard last.
+    /// The last known health.
     pub(super) fn known(admin: &Admin, cluster: &ClusterStatus) -> Self {
         Self::new(cluster, &statuses::known(admin))
     }
@@ -39,7 +39,7 @@ impl Health {
     }
 }
 
-/// Events that wait for an operator.
+/// The number of events that are waiting for an operator.
 pub(super) fn attention(cluster: &ClusterStatus) -> u64 {
     cluster.queue.dead + cluster.queue.outcome_unknown
 }

@@ -1,4 +1,4 @@
-//! Lists in numbered pages. The address says which page is shown, in which order, or that the list is wanted as a table for spreadsheets.
+//! Paginated lists. The URL selects the page and the sort order, or requests a CSV export.
 
 use std::future::{Ready, ready};
 
@@ -13,7 +13,7 @@ use crate::listing::{self, Part, TABLE_ROWS_MAX};
 
 const ROWS_SHOWN: usize = 50;
 
-/// Page, order and form of a list, as its address has them.
+/// The page, sort order and format of a list, taken from the URL.
 #[derive(Default, Deserialize)]
 #[serde(default)]
 pub(super) struct ListRequest {
@@ -21,7 +21,7 @@ pub(super) struct ListRequest {
     page: Option<usize>,
     /// As in [`Part`].
     sort: String,
-    /// `csv`: as a table.
+    /// `csv` requests a CSV export.
     #[serde(rename = "as")]
     form: String,
     #[serde(skip)]
@@ -56,7 +56,7 @@ impl ListRequest {
         Part { skip, take, sort: self.sort.clone() }
     }
 
-    /// `usual`: the order that the rows have if the address names none.
+    /// `usual` is the default sort order, used if the URL specifies none.
     pub(super) fn pager(&self, path: &str, usual: &'static str, total: usize) -> Pager {
         let is_filter = |pair: &&str| {
             let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
@@ -68,23 +68,23 @@ impl ListRequest {
     }
 }
 
-/// A list as a file for spreadsheets.
+/// Exports a list as a CSV file.
 pub(super) fn table<const N: usize>(name: &str, names: [&str; N], rows: impl Iterator<Item = [String; N]>) -> Answer {
     Ok(download(&format!("{name}.csv"), "text/csv; charset=utf-8", listing::table(names, rows)?))
 }
 
-/// Where a page stands in its list.
+/// The position of a page within its list.
 pub(super) struct Pager {
     pub(super) total: usize,
     page: usize,
     path: String,
-    /// Each ends with `&`.
+    /// The filters of the query, each followed by `&`.
     filters: String,
     pub(super) sort: String,
     usual: &'static str,
 }
 
-/// The head of a column, which sorts by it.
+/// A column heading that sorts the list when clicked.
 #[derive(Template)]
 #[template(
     source = r#"<a href="{{ link }}">{{ name }}{% if let Some((arrow, order)) = order %}<span aria-hidden="true"> {{ arrow }}</span><span class="hidden">, {{ order }}</span>{% endif %}</a>"#,
@@ -115,12 +115,12 @@ impl Pager {
         self.pages() > 1 || self.page > 1
     }
 
-    /// Filters and order, to which another field can be added.
+    /// The query string with the filters and sort order, ready for another field to be appended.
     fn kept(&self) -> String {
         if self.sort.is_empty() { self.filters.clone() } else { format!("{}sort={}&", self.filters, self.sort) }
     }
 
-    /// For the live part that shows this page.
+    /// The query string for live updates of this page.
     pub(super) fn query(&self) -> String {
         format!("{}page={}", self.kept(), self.page)
     }
@@ -148,7 +148,7 @@ impl Pager {
         format!("{} {}", filters::grouped(self.total as u64), if self.total == 1 { one } else { many })
     }
 
-    /// `first`: the order after the first click. The next click reverses it.
+    /// `first` is the sort order after the first click. The next click reverses it.
     pub(super) fn heading(&self, name: &'static str, first: &str) -> Heading {
         let (now, column) = (if self.sort.is_empty() { self.usual } else { &self.sort }, first.trim_start_matches('-'));
         let (next, order) = match now.strip_prefix('-') {
@@ -174,7 +174,7 @@ mod tests {
     }
 
     #[test]
-    fn a_page_knows_its_neighbours_and_keeps_filters_and_order() {
+    fn page_links_keep_the_filters_and_sort_order() {
         let first = pager("state=dead&name=&sort=size&done=x", 120);
         assert_eq!((first.previous(), first.next().as_deref()), (None, Some("/a?state=dead&sort=size&page=2")));
         let last = pager("page=3", 120);
@@ -201,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn an_export_that_leaves_rows_out_says_so() {
+    fn a_truncated_export_is_marked_as_truncated() {
         assert!(pager("", TABLE_ROWS_MAX).export().to_string().contains(">Export CSV<"));
         assert!(pager("", TABLE_ROWS_MAX + 1).export().to_string().contains(">Export the first 100,000 as CSV<"));
     }

@@ -1,15 +1,15 @@
-//! The web console: what the REST interface can do, as pages for people.
+//! The web console, which offers the functions of the REST API as web pages.
 //!
-//! Pages are rendered here and work without scripts; a script of ours keeps figures fresh. Each page calls the function that answers
-//! the REST resource of the same name, under the same guard, so both show the same and allow the same.
+//! Pages are rendered on the server and work without scripts; a small script keeps the figures up to date. Each page calls the handler of
+//! the corresponding REST resource with the same guard, so both show the same data and enforce the same permissions.
 //!
 //! | file | subject |
 //! |---|---|
-//! | `pages` | a file for each page |
-//! | `frame`, `health`, `visitor`, `assets` | what all pages have around them |
-//! | `form`, `refusal`, `notice`, `shown_once` | forms and their answers |
-//! | `listed`, `download` | lists, and files to save |
-//! | `filters`, `tone`, `deeds`, `chart` | how values, states, rows of the audit log and series are shown |
+//! | `pages` | one file per page |
+//! | `frame`, `health`, `visitor`, `assets` | the parts that all pages share |
+//! | `form`, `refusal`, `notice`, `shown_once` | forms and their responses |
+//! | `listed`, `download` | lists and downloads |
+//! | `filters`, `tone`, `deeds`, `chart` | the display of values, states, audit log rows and time series |
 
 mod assets;
 mod chart;
@@ -37,17 +37,17 @@ use refusal::Refusal;
 use tone::Tone;
 use visitor::Visitor;
 
-/// Where an administrator sets a new password: all that one with a given-out password may do, but to log out.
+/// The page for setting a new password. An administrator with a temporary password can only use this page or log out.
 pub(crate) const PASSWORD_PATH: &str = "/console/password";
 pub(crate) const LOGOUT_PATH: &str = "/console/logout";
 const START_PATH: &str = "/console/overview";
 const DELEGATES_START_PATH: &str = "/console/files";
 const QUEUE_PATH: &str = "/console/queue";
-/// The queue as a whole is none of their business.
+/// Delegates may not see the queue as a whole.
 const DELEGATES_QUEUE_PATH: &str = "/console/queue/events";
 const LOGIN_PATH: &str = "/console/login";
 
-/// Nothing from elsewhere, nothing inline, no frame around it, forms to this server only.
+/// Forbids external resources, inline code and framing, and allows forms to be submitted only to this server.
 const CONTENT_SECURITY_POLICY: &str = "default-src 'none'; style-src 'self'; script-src 'self'; img-src 'self'; connect-src 'self'; \
      form-action 'self'; base-uri 'none'; frame-ancestors 'none'";
 
@@ -77,7 +77,7 @@ async fn nothing_here(_: Visitor) -> Answer {
     Err(ApiError::not_found("The console has no such page").into())
 }
 
-/// After a form: the browser fetches the page anew, and a reload does not send the form again.
+/// Redirects after a form submission, so that reloading the page does not submit the form again.
 fn see_other(path: &str) -> HttpResponse {
     HttpResponse::SeeOther().insert_header(("Location", path)).finish()
 }

@@ -1,9 +1,9 @@
-//! Notices after a form was carried out. The address has the notice's name, not its text, so a link cannot put text on the page.
+//! Notices shown after a successful form submission. The URL holds only the notice's name, so a link cannot inject text into the page.
 
 use flotilla_client::api::ClusterStatus;
 use flotilla_model::{LaneName, NodeId, State};
 
-/// Behind `?done=`.
+/// The notices, keyed by the value of `?done=`.
 const NOTICES: &[(&str, &str)] = &[
     ("account-removed", "The account was removed."),
     ("account-saved", "The account was saved."),
@@ -32,9 +32,9 @@ const NOTICES: &[(&str, &str)] = &[
     ("key-added", "The SSH key was added."),
     ("key-removed", "The SSH key was removed."),
     ("manager-started", "The Transaction Manager processes events again."),
-    ("manager-stopped", "The Transaction Manager takes no new events. Steps in progress can finish."),
+    ("manager-stopped", "The Transaction Manager accepts no new events. Steps in progress can finish."),
     ("moved", "The order of promotion was changed."),
-    ("parameter-reset", "The setting has its default value again, on all nodes."),
+    ("parameter-reset", "The setting was reset to its default on all nodes."),
     ("parameter-set", "The setting was changed on all nodes."),
     ("parameters-imported", "The settings were changed on all nodes."),
     ("password-reset", "The password was reset."),
@@ -48,7 +48,7 @@ const NOTICES: &[(&str, &str)] = &[
     ("secret-changes", "The nodes are switching to the new secret."),
     ("secret-finished", "The change is complete. The old secret is refused."),
     ("server-leaves", "The node is being drained. Remove it when nothing is left."),
-    ("server-removed", "The node was removed. Its process ends by itself."),
+    ("server-removed", "The node was removed. Its process will exit automatically."),
     ("server-stays", "The node stays in the cluster."),
     ("session-ended", "The session was ended."),
     ("sessions-ended", "All sessions were ended."),
@@ -56,7 +56,7 @@ const NOTICES: &[(&str, &str)] = &[
     ("upload-cancelled", "The upload was cancelled, and the received part was deleted."),
 ];
 
-/// The name of the notice in an address.
+/// Extracts the name of the notice from a query string.
 pub(super) fn name(query: &str) -> Option<String> {
     query.split('&').find_map(|pair| pair.strip_prefix("done=")).map(str::to_owned)
 }
@@ -85,7 +85,7 @@ mod tests {
     use super::{fixed, name};
 
     #[test]
-    fn only_texts_of_ours_are_shown() {
+    fn only_predefined_notices_are_shown() {
         let of = |query| fixed(&name(query)?);
         assert_eq!(of("state=dead&done=file-deleted"), Some("The file was deleted."));
         for query in ["", "done=", "done=<script>", "undone=file-deleted"] {

@@ -1,7 +1,7 @@
-//! Answers in place of a page. An administrator who is logged in keeps the menu and the input of the form.
+//! Responses that replace the requested page. A logged-in administrator keeps the menu and the form's input.
 //!
-//! The script puts the reasons of this page at the fields of the original form. Without scripts, the page shows the wrong fields again, and
-//! sends the others unseen.
+//! The script moves the error messages from this page to the fields of the original form. Without scripts, the page shows the invalid
+//! fields again and carries the others as hidden fields.
 
 use actix_web::body::{BoxBody, MessageBody};
 use actix_web::dev::{ServiceRequest, ServiceResponse};
@@ -17,16 +17,16 @@ use crate::problems::Code;
 
 #[derive(Debug)]
 pub(super) enum Refusal {
-    /// To the login, and back to this path afterwards.
+    /// Redirect to the login page, and return to this path afterwards.
     LogIn {
         then: String,
     },
-    /// A password that was given out has to be changed first.
+    /// A temporary password must be changed first.
     SetPassword,
-    /// A link on another site's page led here: the browser sends the session's cookie when our own page asks again.
+    /// The request followed a link from another site. The browser sends the session cookie only when our own page repeats the request.
     AskAgain,
     Problem(ApiError),
-    /// Errors of the fields of a form; at least one.
+    /// One or more errors in the fields of a form.
     Fields(Vec<ApiError>),
 }
 
@@ -45,13 +45,13 @@ impl Refusal {
         }
     }
 
-    /// For a page that somebody wanted to see.
+    /// Converts an error that occurred while serving a page.
     pub(super) fn of_page(request: &HttpRequest, error: ApiError) -> Self {
         let is_get = request.method() == Method::GET;
         match error.code {
             Code::NoCredentials | Code::SessionOver => {
-                // A form is lost then; what it would have done has not happened.
-                // Over HTTP/2 the request's URI names scheme and host besides.
+                // A submitted form is discarded in this case and has no effect. Over HTTP/2, the request URI also includes the scheme and
+                // host.
                 let path = request.uri().path_and_query().map(ToString::to_string);
                 let then = path.filter(|_| is_get).unwrap_or_default();
                 Self::LogIn { then }
@@ -70,7 +70,7 @@ impl std::fmt::Display for Refusal {
             Self::SetPassword => formatter.write_str("set a password first"),
             Self::AskAgain => formatter.write_str("ask again"),
             Self::Problem(error) => error.fmt(formatter),
-            Self::Fields(errors) => write!(formatter, "{} fields are wrong", errors.len()),
+            Self::Fields(errors) => write!(formatter, "{} fields are invalid", errors.len()),
         }
     }
 }
@@ -80,7 +80,7 @@ impl std::fmt::Display for Refusal {
 struct ProblemPage<'a> {
     assets: &'static Assets,
     title: &'a str,
-    /// The first one names the kind of all.
+    /// The first error determines the status and title of the page.
     errors: &'a [ApiError],
 }
 
@@ -118,7 +118,7 @@ impl ResponseError for Refusal {
     }
 }
 
-/// In the words of a form, which has no conditions and no resources.
+/// Rewords an API error for a form, whose user does not deal with preconditions or resources.
 pub(super) fn in_words(error: &ApiError) -> ApiError {
     match error.code {
         Code::VersionConflict => {
@@ -137,7 +137,7 @@ fn problem(errors: &[ApiError]) -> HttpResponse {
     html(status, &ProblemPage { assets: &ASSETS, title, errors: &errors })
 }
 
-/// A page, or in the worst case a line of text.
+/// Renders a page, falling back to a line of plain text if rendering fails.
 pub(super) fn html(status: StatusCode, template: &impl Template) -> HttpResponse {
     match template.render() {
         Ok(body) => HttpResponse::build(status).content_type("text/html; charset=utf-8").body(body),
@@ -148,11 +148,11 @@ pub(super) fn html(status: StatusCode, template: &impl Template) -> HttpResponse
     }
 }
 
-/// The fields of the form that a request has brought.
+/// The form fields that were submitted with the request.
 #[derive(Clone, Default)]
 pub(super) struct SentFields(pub(super) Vec<(String, String)>);
 
-/// Fields of REST, and their names in forms that call them otherwise.
+/// REST field names and their form equivalents, where the two differ.
 const NAMES_IN_FORMS: [(&str, &str); 8] = [
     ("urls", "address"),
     ("urls", "issuer"),
@@ -184,7 +184,7 @@ impl SentFields {
         self.0.iter().any(|(sent, _)| sent == name)
     }
 
-    /// The field of the form that an error of REST is about: `rights[2].folder` is `rights`, and `directory.base_dn` is `base_dn`.
+    /// The form field that a REST error refers to: `rights[2].folder` maps to `rights`, and `directory.base_dn` to `base_dn`.
     fn field_of(&self, error: &ApiError) -> Option<String> {
         let field = error.field.as_deref()?;
         let words = std::iter::once(field).chain(field.rsplit(['.', '[']));
@@ -252,7 +252,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_error_of_rest_finds_its_field_in_the_form() {
+    fn rest_errors_are_mapped_to_form_fields() {
         let sent = SentFields(["issuer", "rights", "base_dn", "hours"].map(|name| (name.into(), String::new())).into());
         for (field, expected) in [
             ("rights[2].folder", "rights"),

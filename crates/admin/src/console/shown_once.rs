@@ -1,4 +1,4 @@
-//! A secret that is shown this once.
+//! The page for a secret that is shown only once.
 
 use askama::Template;
 
@@ -8,7 +8,7 @@ use super::Frame;
 #[template(path = "shown_once.html")]
 pub(super) struct ShownOnce {
     pub(super) frame: Frame,
-    /// Where one came from.
+    /// The path of the page to return to.
     pub(super) back: &'static str,
     pub(super) back_name: &'static str,
     /// The label that names the kind of secret.

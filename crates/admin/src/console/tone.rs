@@ -1,10 +1,10 @@
-//! The colour of a state on a page, as a class of the style sheet: `ok`, `busy`, `warn`, `bad` or none.
+//! The colour of a state on a page, as a CSS class: `ok`, `busy`, `warn`, `bad` or none.
 
 use flotilla_client::api::{
     ClusterNode, Finding, FindingLevel, LogLevel, ManagerState, ManagerView, NodeRole, TransferView,
 };
 
-/// A node behind by more entries than this is shown in the colour of a warning.
+/// A node that lags by more than this many entries is shown in the warning colour.
 const LAG_ENTRIES_MAX: u64 = 10_000;
 
 pub(super) trait Tone {

@@ -17,7 +17,7 @@ use crate::server::{
     Administer, AdministerOf, Anybody, Caller, Operate, OperateOf, Read, ReadOf, identify, session_of,
 };
 
-/// An administrator who is logged in. Anybody else is led to the login.
+/// A logged-in administrator. Anyone else is redirected to the login page.
 #[derive(Clone)]
 pub(super) struct Visitor {
     pub(super) admin: web::Data<Admin>,
@@ -32,7 +32,7 @@ impl Visitor {
         let admin = admin.ok_or_else(|| ApiError::internal("the server has no context"))?.clone();
         let csrf = session_of(&admin, request).map(|opened| opened.cookie.csrf_text()).unwrap_or_default();
         let visitor = Self { admin, caller, csrf, notice: notice::name(request.query_string()) };
-        // A refusal gets the menu of this visitor.
+        // Error pages use this to show the visitor's menu.
         request.extensions_mut().insert(visitor.clone());
         Ok(visitor)
     }

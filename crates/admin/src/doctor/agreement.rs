@@ -1,4 +1,4 @@
-//! Whether all nodes have the same: the cluster secret, the alias, the `servers` list, the version.
+//! Checks that all nodes agree on the cluster secret, the alias, the `servers` list and the version.
 
 use std::collections::BTreeMap;
 
@@ -20,7 +20,7 @@ pub(super) fn judge(nodes: &[Examined], findings: &mut Vec<Finding>) {
         &known,
         |found| found.secret_fingerprint.clone(),
         |node, own, common| {
-            let detail = format!("has the cluster secret {own}, most have {common}");
+            let detail = format!("has the cluster secret {own}, but most nodes have {common}");
             findings.push(failed(
                 node,
                 "agreement",
@@ -33,20 +33,20 @@ pub(super) fn judge(nodes: &[Examined], findings: &mut Vec<Finding>) {
         &known,
         |found| found.alias.clone(),
         |node, own, common| {
-            let detail = format!("has the alias {own}, most have {common}");
+            let detail = format!("has the alias {own}, but most nodes have {common}");
             findings.push(failed(node, "agreement", detail, Some("flotilla sync verify")));
         },
     );
     odd_ones(&known, servers, |node, own, common| {
-        let detail = format!("has the servers list {own}, most have {common}");
-        findings.push(warning(node, "agreement", detail, Some("if this does not go away: flotilla sync verify")));
+        let detail = format!("has the servers list {own}, but most nodes have {common}");
+        findings.push(warning(node, "agreement", detail, Some("if this persists: flotilla sync verify")));
     });
     odd_ones(
         &known,
         |found| found.version.clone(),
         |node, own, common| {
-            let detail = format!("runs version {own}, most run {common}");
-            findings.push(warning(node, "versions", detail, Some("finish the upgrade, one node after the other")));
+            let detail = format!("runs version {own}, but most nodes run {common}");
+            findings.push(warning(node, "versions", detail, Some("finish the upgrade, one node at a time")));
         },
     );
     if findings.len() == before {
@@ -57,7 +57,7 @@ pub(super) fn judge(nodes: &[Examined], findings: &mut Vec<Finding>) {
     }
 }
 
-/// Tells of each node whose value is not the one that most have.
+/// Reports each node whose value differs from the most common one.
 fn odd_ones(
     known: &[(NodeId, &Examination)],
     value: impl Fn(&Examination) -> String,

@@ -1,4 +1,4 @@
-//! Whether the nodes accept each other's certificates: a link that is up says nothing of the next handshake.
+//! Checks that the nodes accept each other's certificates. An established link does not prove that the next handshake will succeed.
 
 use std::collections::BTreeMap;
 
@@ -28,13 +28,14 @@ pub(super) fn judge(nodes: &[Examined], findings: &mut Vec<Finding>) {
         }
     }
     for (node, Seen { accepting, refusing }) in members {
-        // That it has ended is told by the node itself already.
+        // The node already reports the expiry of its own certificate.
         let has_ended =
             seers.iter().any(|(one, found)| one.node == node && found.certificate.not_after_ms <= one.asked_ms);
         let Some((_, first, reason)) = refusing.first().filter(|_| !has_ended) else { continue };
         if accepting == 0 {
             let alias = &first.alias;
-            let detail = format!("shows the certificate {alias}, which no node that was asked accepts: {reason}");
+            let detail =
+                format!("presents the certificate {alias}, which none of the examined nodes accepts: {reason}");
             let mend = format!("flotilla cert renew --node {node} --alias {alias}");
             findings.push(failed(node, "certificates", detail, Some(&mend)));
             continue;
@@ -45,7 +46,7 @@ pub(super) fn judge(nodes: &[Examined], findings: &mut Vec<Finding>) {
                 seer,
                 "certificates",
                 detail,
-                Some("flotilla ca list; the log of the node says why its trust differs"),
+                Some("flotilla ca list; the node's log shows why it trusts different CAs"),
             ));
         }
     }

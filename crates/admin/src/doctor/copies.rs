@@ -11,7 +11,7 @@ pub(crate) fn isolation(state: &State, node: NodeId) -> Option<Finding> {
     state.is_isolated().then(|| warning(node, "isolation", detail.to_owned(), Some(remedy)))
 }
 
-/// The port of an Edge answers even if the Edge refuses this cluster, or another one.
+/// A port check cannot find these problems: an Edge accepts connections even if it then refuses this cluster or another one.
 pub(crate) fn edge_problems(node: NodeId, problems: &[IntegrationProblem]) -> Vec<Finding> {
     let of_edges = problems.iter().filter(|row| row.kind == flotilla_edge::KIND);
     of_edges.map(|row| warning(node, "edge", format!("{}: {}", row.name, row.problem), None)).collect()

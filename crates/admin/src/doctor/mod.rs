@@ -1,13 +1,13 @@
-//! The facts that nodes found, judged: what is wrong, and what mends it. Pure; tables of cases test it.
+//! Evaluates the facts that the nodes collected, and reports problems with their remedies. The code is pure and has table-driven tests.
 //!
 //! | file | subject |
 //! |---|---|
-//! | `own`, `targets` | findings of one node: clock, disk, certificates, names and ports |
-//! | `storage` | findings of one node: memory, snapshots, files without contents |
-//! | `agreement`, `states`, `chains` | findings between nodes |
+//! | `own`, `targets` | findings about one node: clock, disk, certificates, names and ports |
+//! | `storage` | findings about one node: memory, snapshots, files without contents |
+//! | `agreement`, `states`, `chains` | comparisons between nodes |
 //! | `public_certificates` | orders from public CAs |
 //! | `copies` | the isolation of a restored copy, and Edges that two clusters dial |
-//! | `rules` | stored rules on folders that limit nothing |
+//! | `rules` | stored folder rules that have no effect |
 //! | `schedules` | stored cron lines that are ambiguous |
 
 mod agreement;
@@ -31,18 +31,18 @@ pub(crate) use schedules::ambiguous_schedules;
 
 use crate::nodes::Examination;
 
-/// One node's facts, or why there are none.
+/// One node's facts, or the reason why they are missing.
 pub(crate) struct Examined {
     pub(crate) node: NodeId,
     pub(crate) found: Result<Examination, String>,
-    /// This node's clock in the middle of the question, and how long that took: the answer's time is known to half of it.
+    /// This node's clock at the midpoint of the request. The time of the response is accurate to half the round trip.
     pub(crate) asked_ms: u64,
     pub(crate) round_trip_ms: u64,
-    /// Aliases of the certificates that the cluster renews at a public CA. Some of those live only for days.
+    /// Aliases of the certificates that the cluster renews through a public CA. Some of them are valid for only a few days.
     pub(crate) renewed_aliases: Vec<String>,
 }
 
-/// Judges everything. `nodes` are all members, each as it was examined.
+/// Runs all checks. `nodes` holds the examination of every member.
 pub(crate) fn diagnose(nodes: &[Examined]) -> Vec<Finding> {
     let mut findings = Vec::new();
     for one in nodes {
@@ -55,8 +55,8 @@ pub(crate) fn diagnose(nodes: &[Examined]) -> Vec<Finding> {
             Err(reason) => findings.push(failed(
                 one.node,
                 "reach",
-                format!("gives no answer: {reason}"),
-                Some("start the node, or check the network to it"),
+                format!("does not respond: {reason}"),
+                Some("start the node, or check the network connection to it"),
             )),
         }
     }

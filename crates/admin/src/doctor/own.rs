@@ -7,7 +7,7 @@ use super::{Examined, failed, fine, warning};
 use crate::nodes::{CertificateFacts, DiskFacts, Examination, PortFacts};
 
 const DAY_MS: u64 = 86_400_000;
-/// Retry times, expiry and leases are told by the primary's clock: seconds do no harm, minutes confuse people.
+/// Retries, expiry and leases use the primary's clock. A skew of seconds is harmless, but minutes confuse people.
 const SKEW_WARNING_MS: u64 = 2_000;
 const SKEW_FAILED_MS: u64 = 60_000;
 /// Each acknowledged change waits for a sync.
@@ -21,7 +21,7 @@ pub(super) fn judge(one: &Examined, found: &Examination, findings: &mut Vec<Find
     findings.push(clock(one, found));
     findings.push(disk(one.node, &found.disk));
     if found.is_restored {
-        let detail = "it started from a copy of its data and has no vote before it has caught up with a primary";
+        let detail = "the node started from a copy of its data and has no vote until it has caught up with a primary";
         findings.push(warning(one.node, "vote", detail.to_owned(), Some("start the other nodes; see flotilla status")));
     }
     // Another check reports certificates that the node's own TLS refuses. Calling them unexpired here would mislead.
@@ -46,21 +46,16 @@ fn clock(one: &Examined, found: &Examination) -> Finding {
 fn disk(node: NodeId, disk: &DiskFacts) -> Finding {
     let free = disk.free_bytes;
     let Some(sync_us) = disk.sync_us else {
-        let reason = disk.failure.as_deref().unwrap_or("no reason is known");
-        return failed(
-            node,
-            "disk",
-            format!("the disk takes no writes: {reason}"),
-            Some("see the kernel's log of the host"),
-        );
+        let reason = disk.failure.as_deref().unwrap_or("reason unknown");
+        return failed(node, "disk", format!("the disk is not writable: {reason}"), Some("see the host's kernel log"));
     };
     let detail = format!("{} MiB free, a sync takes {:.1} ms", free >> 20, sync_us as f64 / 1000.0);
     if free < FREE_FAILED_BYTES {
-        failed(node, "disk", detail, Some("free space: uploads through this node are refused"))
+        failed(node, "disk", detail, Some("free up space: uploads through this node are refused"))
     } else if free < FREE_WARNING_BYTES {
-        warning(node, "disk", detail, Some("free space, or add a disk"))
+        warning(node, "disk", detail, Some("free up space, or add a disk"))
     } else if sync_us >= SYNC_WARNING_US {
-        warning(node, "disk", detail, Some("see what else writes to the disk; each change waits for a sync"))
+        warning(node, "disk", detail, Some("check what else writes to the disk; each change waits for a sync"))
     } else {
         fine(node, "disk", detail)
     }
@@ -70,7 +65,7 @@ fn certificate(one: &Examined, found: &Examination) -> Finding {
     let certificate = &found.certificate;
     if certificate.alias != found.alias {
         let detail =
-            format!("shows the certificate {:?}, and Cluster.Crypto.Alias is {:?}", certificate.alias, found.alias);
+            format!("presents the certificate {:?}, but Cluster.Crypto.Alias is {:?}", certificate.alias, found.alias);
         return failed(
             one.node,
             "certificates",
@@ -80,26 +75,27 @@ fn certificate(one: &Examined, found: &Examination) -> Finding {
     }
     expiring(one, "certificate", certificate).unwrap_or_else(|| {
         let until = from_ms(certificate.not_after_ms);
-        fine(one.node, "certificates", format!("{} is good until {until}", certificate.alias))
+        fine(one.node, "certificates", format!("{} is valid until {until}", certificate.alias))
     })
 }
 
-/// The problem, if any, with the certificate of a port for people. If the cluster port uses it too, its expiry is reported elsewhere.
+/// Checks the certificate of the admin or partner port. If the cluster port uses it too, its expiry is reported elsewhere.
 fn port_certificate(one: &Examined, found: &Examination, port: &PortFacts) -> Option<Finding> {
     let (name, shown) = (&port.port, &port.certificate.alias);
     if *shown != port.alias && port.alias != found.alias {
-        let detail = format!("the port for {name} shows the certificate {shown:?}, and {:?} is asked for", port.alias);
+        let detail =
+            format!("the port for {name} presents the certificate {shown:?}, but {:?} is configured", port.alias);
         let mend = Some("flotilla cert list; import or generate one under that alias");
         return Some(failed(one.node, "certificates", detail, mend));
     }
     if !port.is_for_browsers {
         let detail = format!(
-            "browsers do not support the key or a signature (Ed25519) of {shown}, which the port for {name} shows"
+            "browsers do not support the key or a signature (Ed25519) of {shown}, which the port for {name} presents"
         );
-        let mend = Some("flotilla cert generate with a key of another kind, and switch the alias");
+        let mend = Some("run flotilla cert generate with another key type, and switch the alias");
         return Some(warning(one.node, "certificates", detail, mend));
     }
-    // Another check reports an order that fails.
+    // Another check reports failed orders.
     let is_renewed = one.renewed_aliases.contains(shown) && port.certificate.not_after_ms > one.asked_ms;
     if port.alias == found.alias || is_renewed {
         None
@@ -114,14 +110,14 @@ fn expiring(one: &Examined, what: &str, certificate: &CertificateFacts) -> Optio
     let mend = Some(match what {
         "CA" => "flotilla ca renew",
         "certificate" => "flotilla cert renew",
-        _ => "flotilla cert renew; one of another CA: flotilla cert csr, or cert import --replace",
+        _ => "flotilla cert renew; for an external CA: flotilla cert csr, or cert import --replace",
     });
     if left_ms == 0 {
-        let detail = format!("the {what} {subject} has ended at {until}");
+        let detail = format!("the {what} {subject} expired at {until}");
         return Some(failed(one.node, "certificates", detail, mend));
     }
     let days = left_ms / DAY_MS;
     (days < EXPIRY_WARNING_DAYS).then(|| {
-        warning(one.node, "certificates", format!("the {what} {subject} ends in {days} days, at {until}"), mend)
+        warning(one.node, "certificates", format!("the {what} {subject} expires in {days} days, at {until}"), mend)
     })
 }

@@ -7,7 +7,7 @@ use super::{failed, fine, warning};
 
 const CHECK: &str = "certificates";
 
-/// One finding for each; they are the cluster's, and told by the node that answers.
+/// Returns one finding per certificate. The certificates belong to the whole cluster, so the responding node reports them.
 pub(crate) fn public_certificates(state: &State, node: NodeId, now_ms: u64) -> Vec<Finding> {
     state.acme_certificates.iter().map(|(alias, row)| judge(alias, row, node, now_ms)).collect()
 }
@@ -16,16 +16,18 @@ fn judge(alias: &str, row: &AcmeCertificate, node: NodeId, now_ms: u64) -> Findi
     let until_ms = row.issue.as_ref().map(|issue| issue.not_after_ms).filter(|until_ms| *until_ms > now_ms);
     let until = until_ms.map(from_ms);
     match (&row.failure, until) {
-        (None, Some(until)) => fine(node, CHECK, format!("{alias}, of a public CA, is good until {until}")),
+        (None, Some(until)) => fine(node, CHECK, format!("{alias}, from a public CA, is valid until {until}")),
         (None, None) => warning(node, CHECK, format!("{alias} is being ordered from a public CA"), None),
         (Some(failure), until) => {
-            let detail = format!("the CA issues no certificate {alias}: {}", failure.reason);
+            let detail = format!("the CA did not issue the certificate {alias}: {}", failure.reason);
             let mend = format!(
-                "correct what the CA names, then order it again; the next try is at {}",
+                "fix the problem that the CA reports, then order it again; the next attempt is at {}",
                 from_ms(failure.next_ms)
             );
             match until {
-                Some(until) => warning(node, CHECK, format!("{detail} (the former one ends at {until})"), Some(&mend)),
+                Some(until) => {
+                    warning(node, CHECK, format!("{detail} (the previous one expires at {until})"), Some(&mend))
+                }
                 None => failed(node, CHECK, detail, Some(&mend)),
             }
         }
@@ -40,7 +42,7 @@ mod tests {
     use flotilla_client::api::FindingLevel;
 
     #[test]
-    fn a_refusal_is_as_bad_as_what_is_left() {
+    fn severity_of_a_refusal_depends_on_the_remaining_validity() {
         let issue = |until_ms| AcmeIssue {
             directory_url: String::new(),
             names: Vec::new(),

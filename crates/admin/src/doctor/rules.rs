@@ -1,4 +1,4 @@
-//! Rules on folders that an earlier release stored, although they limit nothing.
+//! Finds folder rules that an earlier release stored but that have no effect.
 
 use flotilla_client::api::{Finding, check_rule_folder};
 use flotilla_model::{NodeId, State};

@@ -1,4 +1,4 @@
-//! Schedules whose cron lines an earlier release stored, although schedulers read them in different ways.
+//! Finds ambiguous cron lines that an earlier release stored. Different schedulers interpret such lines differently.
 
 use flotilla_client::api::Finding;
 use flotilla_model::{NodeId, State};
@@ -8,7 +8,7 @@ use super::warning;
 pub(crate) fn ambiguous_schedules(state: &State, node: NodeId) -> Vec<Finding> {
     let findings = state.kind_routes.iter().filter_map(|((account, kind), route)| {
         let (name, problem) = (kind.schedule_name()?, flotilla_routes::cron_warning(&route.steps)?);
-        let remedy = "save the schedule with the line that you mean";
+        let remedy = "save the schedule with an unambiguous cron line";
         Some(warning(node, "schedules", format!("schedule {name} of {account}: {problem}"), Some(remedy)))
     });
     findings.collect()

@@ -1,4 +1,4 @@
-//! Whether all nodes have the same state at the same index of the log.
+//! Checks that all nodes have the same state at the same log index.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +7,7 @@ use flotilla_model::NodeId;
 
 use super::{Examined, failed};
 
-/// Names the nodes that differ from most others: of two nodes, both.
+/// Reports the nodes that differ from most others. With only two nodes, both are reported.
 pub(super) fn judge(nodes: &[Examined], findings: &mut Vec<Finding>) {
     let mut differing: BTreeMap<NodeId, BTreeMap<NodeId, u64>> = BTreeMap::new();
     for one in nodes {
@@ -20,7 +20,7 @@ pub(super) fn judge(nodes: &[Examined], findings: &mut Vec<Finding>) {
     for (node, others) in differing.iter().filter(|(_, others)| others.len() == most) {
         let names: Vec<_> = others.keys().map(ToString::to_string).collect();
         let index = others.values().max().copied().unwrap_or_default();
-        let detail = format!("at index {index} of the log its state differs from that of node {}", names.join(", "));
+        let detail = format!("at log index {index}, its state differs from that of node {}", names.join(", "));
         let mend = format!("flotilla sync verify; flotilla sync repair {node}");
         findings.push(failed(*node, "state", detail, Some(&mend)));
     }

@@ -13,14 +13,14 @@ pub(super) fn judge(node: NodeId, found: &Examination, findings: &mut Vec<Findin
         findings.push(finding(node, "memory", level, format!("uses {used}"), remedy));
     }
     if let Some(reason) = &found.snapshot_failure {
-        let detail = format!("keeps its former snapshot and a growing log: {reason}");
+        let detail = format!("is keeping its previous snapshot while its log grows: {reason}");
         findings.push(failed(node, "snapshot", detail, Some("see the runbook FlotillaSnapshotFailing")));
     }
     match &found.contents {
         None => {}
         Some(Ok(contents)) => judge_contents(node, contents, findings),
         Some(Err(reason)) => {
-            let detail = format!("the contents of files were not checked: {reason}");
+            let detail = format!("file contents were not checked: {reason}");
             findings.push(warning(node, "contents", detail, Some("repeat the command when the node is less busy")));
         }
     }
@@ -28,7 +28,7 @@ pub(super) fn judge(node: NodeId, found: &Examination, findings: &mut Vec<Findin
 
 fn judge_contents(node: NodeId, contents: &ContentFacts, findings: &mut Vec<Finding>) {
     if *contents == ContentFacts::default() {
-        findings.push(fine(node, "contents", "no contents of files are missing".to_owned()));
+        findings.push(fine(node, "contents", "no file contents are missing".to_owned()));
     }
     if let Some(files) = &contents.nowhere {
         let remedy = "flotilla files list --unavailable; have the files sent again, or delete them";
@@ -36,7 +36,12 @@ fn judge_contents(node: NodeId, contents: &ContentFacts, findings: &mut Vec<Find
     }
     if let Some(files) = &contents.only_copy_lost {
         let detail = format!("the only copy is missing or damaged for {files}");
-        findings.push(failed(node, "contents", detail, Some("have the files sent again, or take them from a backup")));
+        findings.push(failed(
+            node,
+            "contents",
+            detail,
+            Some("have the files sent again, or restore them from a backup"),
+        ));
     }
     if let Some(files) = &contents.copy_lost {
         let detail = format!("this node's copy is missing or damaged for {files}");

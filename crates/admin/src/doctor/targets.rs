@@ -1,4 +1,4 @@
-//! Names and ports, as a node sees them.
+//! Checks of host names and ports, from one node's point of view.
 
 use std::net::IpAddr;
 
@@ -11,7 +11,7 @@ use crate::nodes::{TargetFacts, TargetKind};
 pub(super) fn judge(node: NodeId, targets: &[TargetFacts], findings: &mut Vec<Finding>) {
     let (mut names, mut ports) = (0, 0);
     let before = findings.len();
-    // A node that does not run has no open port: one finding says so.
+    // All ports of a stopped node are closed, so one finding is enough.
     let is_away = |target: &&TargetFacts| target.kind == TargetKind::Cluster && target.connected.is_err();
     let away: Vec<NodeId> = targets.iter().filter(is_away).filter_map(|target| target.node).collect();
     for target in targets {
@@ -28,7 +28,7 @@ pub(super) fn judge(node: NodeId, targets: &[TargetFacts], findings: &mut Vec<Fi
                     (None, None) => format!("the name of {name} does not resolve: {reason}"),
                 };
                 let mend = Some("add the name to DNS, or to /etc/hosts of this node");
-                // Nobody needs the name that a node has for itself; but what is wrong here may be wrong elsewhere soon.
+                // A node does not need to resolve its own name, but the same fault may soon affect other nodes.
                 let judged = if target.node == Some(node) { warning } else { failed };
                 findings.push(judged(node, "names", detail, mend));
                 continue;
@@ -48,7 +48,7 @@ pub(super) fn judge(node: NodeId, targets: &[TargetFacts], findings: &mut Vec<Fi
     findings.extend(targets.iter().filter_map(|target| back_of_integration(node, target)));
 }
 
-/// No warning: services behind aliases and load balancers rarely resolve back to their own names.
+/// This is never a warning, because services behind aliases and load balancers rarely resolve back to their own names.
 fn back_of_integration(node: NodeId, target: &TargetFacts) -> Option<Finding> {
     let is_named =
         target.kind == TargetKind::Integration && target.proxy.is_none() && target.host.parse::<IpAddr>().is_err();
@@ -65,7 +65,8 @@ fn name_of(target: &TargetFacts) -> String {
     }
 }
 
-/// An address given as such needs no name; of a member a name that leads elsewhere is a slip in DNS.
+/// Checks the reverse lookup. A literal IP address needs no name, but a member's address that resolves to another name indicates a DNS
+/// error.
 fn back(node: NodeId, target: &TargetFacts) -> Option<Finding> {
     if target.host.parse::<IpAddr>().is_ok() || target.kind != TargetKind::Cluster {
         return None;
@@ -78,7 +79,7 @@ fn back(node: NodeId, target: &TargetFacts) -> Option<Finding> {
     }
 }
 
-/// `ft1` and `ft1.example.org` are one host to people.
+/// Treats `ft1` and `ft1.example.org` as the same host.
 fn same_host(left: &str, right: &str) -> bool {
     let (left, right) = (left.trim_end_matches('.').to_lowercase(), right.trim_end_matches('.').to_lowercase());
     let short = |name: &str| name.split('.').next().unwrap_or_default().to_owned();
@@ -95,17 +96,17 @@ fn unreached(node: NodeId, target: &TargetFacts, name: &str, reason: &str) -> Fi
         (kind, _) => format!("the {} {}:{} of {name} does not answer: {reason}", kind.name(), target.host, target.port),
     };
     match target.kind {
-        // Some networks do not lead a host's own public address back to it.
+        // Some networks do not route a host's own public address back to it.
         _ if target.node == Some(node) => warning(
             node,
             "ports",
             detail,
-            Some("see the address in its node file; nothing is wrong if the other nodes reach it"),
+            Some("check the address in its node file; this is harmless if the other nodes can reach it"),
         ),
         TargetKind::Cluster => {
             failed(node, "ports", detail, Some("start the node, or open the port between the nodes in the firewall"))
         }
-        // The cluster works without it; people and other nodes' commands may not.
+        // The cluster works without these ports, but users and commands run on other nodes may need them.
         TargetKind::Administration | TargetKind::Partners => {
             warning(node, "ports", detail, Some("start the node, or open the port in the firewall"))
         }
@@ -115,7 +116,7 @@ fn unreached(node: NodeId, target: &TargetFacts, name: &str, reason: &str) -> Fi
         }
         TargetKind::Integration if target.proxy.is_some() => {
             let mend =
-                "start the receiver, let the proxy pass it on, or name its host in NO_PROXY of the node's environment";
+                "start the receiver, allow it in the proxy, or add its host to NO_PROXY in the node's environment";
             failed(node, "ports", detail, Some(mend))
         }
         TargetKind::Integration => failed(

@@ -1,4 +1,4 @@
-//! Cases: facts go in, findings come out.
+//! Table-driven tests that map facts to findings.
 
 use flotilla_client::api::FindingLevel::{Failed, Warning};
 use flotilla_client::api::{Finding, FindingLevel, ProcessStatus};
@@ -74,7 +74,7 @@ fn accepted(node: u64, refusal: Option<&str>) -> MemberCertificate {
     MemberCertificate { node: NodeId(node), alias: "mesh".to_owned(), refusal: refusal.map(str::to_owned) }
 }
 
-/// The port of node 1 for the other nodes, as node 1 itself sees it.
+/// The cluster port of node 1, as seen by node 1 itself.
 fn own_target(resolves: Result<(), &str>, connects: Result<(), &str>) -> TargetFacts {
     let well = target(TargetKind::Cluster, "ft1.example.org");
     TargetFacts {
@@ -95,7 +95,7 @@ fn examined(node: u64, found: Result<Examination, String>) -> Examined {
     Examined { node: NodeId(node), found, asked_ms: NOW_MS, round_trip_ms: 10, renewed_aliases: Vec::new() }
 }
 
-/// The findings when node 1 is changed so, and nodes 2 and 3 are well.
+/// The findings when `change` is applied to node 1, and nodes 2 and 3 are healthy.
 fn with(change: impl FnOnce(&mut Examination)) -> Vec<Finding> {
     let mut first = well();
     change(&mut first);
@@ -104,7 +104,7 @@ fn with(change: impl FnOnce(&mut Examination)) -> Vec<Finding> {
 }
 
 #[test]
-fn a_cluster_that_is_well_is_told_so() {
+fn a_healthy_cluster_is_reported_as_healthy() {
     assert_eq!(with(|_| {}), []);
     let all = diagnose(&[examined(1, Ok(well()))]);
     let checks: Vec<_> = all.iter().map(|finding| finding.check.as_str()).collect();
@@ -197,7 +197,7 @@ const FAULTS: &[(Change, &str, FindingLevel, &str)] = &[
 ];
 
 #[test]
-fn each_fault_is_found_with_its_mend() {
+fn each_fault_is_reported_with_its_remedy() {
     for (change, check, level, part) in FAULTS {
         let found = with(change);
         let [finding] = found.as_slice() else { panic!("{part}: {found:?}") };
@@ -207,7 +207,7 @@ fn each_fault_is_found_with_its_mend() {
 }
 
 #[test]
-fn what_does_no_harm_is_no_fault() {
+fn harmless_conditions_are_not_faults() {
     assert_eq!(with(|found| found.targets[0].reverse = Ok("FT2".to_owned())), [], "the short name");
     assert_eq!(with(|found| found.targets[1].reverse = Err("none".to_owned())), [], "of an integration");
     let by_address = |found: &mut Examination| {
@@ -218,14 +218,14 @@ fn what_does_no_harm_is_no_fault() {
 }
 
 #[test]
-fn a_node_that_gives_no_answer_is_named() {
+fn an_unresponsive_node_is_reported() {
     let found = diagnose(&[examined(1, Ok(well())), examined(2, Err("not connected".to_owned()))]);
     let reach = found.iter().find(|finding| finding.check == "reach").unwrap();
     assert_eq!((reach.node, reach.level), (NodeId(2), FindingLevel::Failed));
 }
 
 #[test]
-fn a_certificate_that_nobody_accepts_is_told_once() {
+fn a_certificate_that_no_node_accepts_is_reported_once() {
     let refused = |reason: &str| {
         let mut found = well();
         found.members[1] = accepted(2, Some(reason));
@@ -246,7 +246,7 @@ fn a_certificate_that_nobody_accepts_is_told_once() {
     let mend = "flotilla cert renew --node 2 --alias mesh";
     assert_eq!(of_node_2, [(FindingLevel::Failed, Some(mend))], "nothing else is said of it");
 
-    // Node 2 says itself that it has ended.
+    // Node 2 itself reports that the certificate has expired.
     let mut ended = well();
     ended.members[1] = accepted(2, Some("expired"));
     ended.certificate.not_after_ms = NOW_MS - 1;
@@ -256,7 +256,7 @@ fn a_certificate_that_nobody_accepts_is_told_once() {
 }
 
 #[test]
-fn an_older_node_tells_less() {
+fn facts_that_an_older_node_omits_are_tolerated() {
     let mut sent = serde_json::to_value(well()).unwrap();
     sent.as_object_mut().unwrap().remove("members");
     let read: Examination = serde_json::from_value(sent).unwrap();
@@ -264,7 +264,7 @@ fn an_older_node_tells_less() {
 }
 
 #[test]
-fn the_node_whose_state_differs_from_the_others_is_named() {
+fn the_node_whose_state_differs_is_reported() {
     let examined = |node: u64, differing: &[u64]| Examined {
         node: NodeId(node),
         found: Ok(Examination { differing: differing.iter().map(|other| (NodeId(*other), 37)).collect(), ..well() }),
@@ -284,14 +284,14 @@ fn the_node_whose_state_differs_from_the_others_is_named() {
 }
 
 #[test]
-fn a_restored_node_without_a_vote_is_told_of() {
+fn a_restored_node_without_a_vote_is_reported() {
     let found = Ok(Examination { is_restored: true, ..well() });
     let found = diagnose(&[Examined { round_trip_ms: 0, ..examined(2, found) }]);
     assert!(found.iter().any(|finding| finding.check == "vote" && finding.level == FindingLevel::Warning), "{found:?}");
 }
 
 #[test]
-fn a_short_lived_certificate_that_the_cluster_renews_is_reported_only_when_it_has_ended() {
+fn an_auto_renewed_short_lived_certificate_is_reported_only_once_expired() {
     for (not_after_ms, levels) in [(NOW_MS + 3 * DAY_MS, &[][..]), (NOW_MS, &[Failed])] {
         let mut found = well();
         found.ports[0].certificate.not_after_ms = not_after_ms;

@@ -23,10 +23,10 @@ use crate::problems::Code;
 use crate::resources;
 use crate::session::COOKIE;
 
-const DESCRIPTION: &str = "Administration of a Flotilla cluster. Any node answers; a change is committed in the replicated log before \
-    it is answered. Errors are problem documents (RFC 9457). `x-role` names the role that an operation takes: an `auditor` reads, an \
-    `operator` steers work, an `administrator` may do all; `any` of them does what is their own. With `x-delegate` a `delegate` may, too, for \
-    what belongs to their accounts.";
+const DESCRIPTION: &str = "Administration of a Flotilla cluster. Any node can serve a request; a change is committed to the replicated log before \
+    the response is sent. Errors are problem documents (RFC 9457). `x-role` is the role that an operation requires: an `auditor` can read, an \
+    `operator` can also control processing, and an `administrator` can do everything; `any` means that every role can use the operation on \
+    its own resources. `x-delegate` means that a `delegate` can also use the operation, for their own accounts.";
 
 /// Names of the security schemes.
 const BASIC: &str = "basic";
@@ -35,17 +35,17 @@ const SESSION: &str = "session";
 const CSRF: &str = "csrf";
 const CERTIFICATE: &str = "certificate";
 
-/// The description of the interface, made once.
+/// The API description, which is generated once.
 pub(crate) struct Document {
     pub(crate) tree: Value,
-    /// As it is served.
+    /// The serialised document that the server returns.
     pub(crate) json: Bytes,
 }
 
 pub(crate) fn document() -> &'static Document {
     static DOCUMENT: OnceLock<Document> = OnceLock::new();
     DOCUMENT.get_or_init(|| {
-        // By way of a tree, whose keys are in order: the same program writes the same text.
+        // Convert to a JSON tree with sorted keys first, so that the output is deterministic.
         let mut tree = serde_json::to_value(describe(operations())).unwrap_or_default();
         add_actions(&mut tree);
         tell_unsigned(&mut tree);
@@ -60,7 +60,7 @@ fn operations() -> Vec<Operation> {
     routes.into_operations()
 }
 
-/// Actions are further alternatives of a step; the derived schemas do not know them.
+/// Adds the actions as further variants of a step, because the derived schemas omit them.
 fn add_actions(tree: &mut Value) {
     use flotilla_client::api::Action;
     for kind in Action::KINDS {
@@ -75,7 +75,7 @@ fn add_actions(tree: &mut Value) {
     }
 }
 
-/// The formats that are given to numbers without a sign have one; by them the upper half would be refused.
+/// Corrects the schemas of unsigned numbers. The generated formats are signed, so they would reject the upper half of the range.
 fn tell_unsigned(tree: &mut Value) {
     match tree {
         Value::Object(fields) => {
@@ -109,7 +109,7 @@ fn describe(operations: Vec<Operation>) -> OpenApi {
         Tag::ALL.iter().map(|tag| TagBuilder::new().name(tag.name()).description(Some(tag.description())).build());
     let info = InfoBuilder::new()
         .title("Flotilla")
-        // The API's version. Only logged-in clients are told the program's version.
+        // The API's version. The program's version is disclosed only to logged-in clients.
         .version("2.0")
         .description(Some(DESCRIPTION))
         .build();
@@ -172,7 +172,7 @@ fn refusal(status: StatusCode, codes: &BTreeSet<Code>) -> Response {
     let mut response = ResponseBuilder::new().description(words.join(" ")).content(Problem::CONTENT_TYPE, content);
     match status {
         StatusCode::UNAUTHORIZED => {
-            response = response.header("WWW-Authenticate", header("How to show who you are"));
+            response = response.header("WWW-Authenticate", header("The accepted authentication schemes"));
         }
         StatusCode::SERVICE_UNAVAILABLE | StatusCode::TOO_MANY_REQUESTS => {
             response = response.header("Retry-After", header("Seconds to wait"));
@@ -182,7 +182,7 @@ fn refusal(status: StatusCode, codes: &BTreeSet<Code>) -> Response {
     response.build()
 }
 
-/// One of them is enough; none for what is open to all.
+/// The alternative security schemes, any one of which is sufficient. Empty for a public operation.
 fn security(operation: &Operation) -> Vec<SecurityRequirement> {
     let none: [&str; 0] = [];
     match operation.access {
@@ -202,10 +202,11 @@ fn security_schemes() -> [(&'static str, SecurityScheme); 5] {
         .description(Some("Name and password of an administrator without a second factor."));
     let bearer = HttpBuilder::new()
         .scheme(HttpAuthScheme::Bearer)
-        .description(Some("An API token, or the token in a node's own folder, which is good for that node only."));
-    let session = ApiKeyValue::with_description(COOKIE.name(), "The cookie of `POST sessions`; good on every node.");
+        .description(Some("An API token, or the token in a node's own folder, which is valid for that node only."));
+    let session = ApiKeyValue::with_description(COOKIE.name(), "The cookie from `POST sessions`; valid on every node.");
     let certificate = "A client certificate that is registered for an administrator.";
-    let csrf = ApiKeyValue::with_description("X-CSRF-Token", "`csrf_token` of the session, beside its cookie.");
+    let csrf =
+        ApiKeyValue::with_description("X-CSRF-Token", "The session's `csrf_token`, sent in addition to its cookie.");
     [
         (BASIC, SecurityScheme::Http(basic.build())),
         (BEARER, SecurityScheme::Http(bearer.build())),

@@ -1,13 +1,13 @@
-//! The interface as a whole: which operations there are, how they are reached, and how they are described.
+//! The API as a whole: its operations, their routes and their descriptions.
 //!
-//! A resource adds its operations to [`Routes`]. What an operation takes and answers is read off the types of its handler
-//! ([`signature`]), so that the description cannot say anything else than what is served; what types do not tell (a name, a line of
-//! explanation, refusals of its own) stands beside the route. [`document`] makes an OpenAPI document of it all.
+//! Each resource adds its operations to [`Routes`]. An operation's inputs and responses are derived from the types of its handler
+//! ([`signature`]), so the description always matches the implementation. Anything that the types cannot express (a name, a summary,
+//! additional error codes) is declared next to the route. [`document`] builds the OpenAPI document from all of this.
 //!
 //! | file | subject |
 //! |---|---|
-//! | `routes` | the table of routes |
-//! | `operation`, `signature` | the description of an operation, by hand and from its handler's types |
+//! | `routes` | the route table |
+//! | `operation`, `signature` | the description of an operation, both declared and derived from its handler's types |
 //! | `document` | the OpenAPI document |
 
 mod document;

@@ -1,4 +1,4 @@
-//! One operation as it is described, who may call it, and its chapter.
+//! The description of an operation, its access rule and its chapter.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -22,15 +22,15 @@ pub(crate) struct Operation {
     pub(super) summary: &'static str,
     pub(super) description: Option<&'static str>,
     pub(super) access: Access,
-    /// Its answer has no end.
+    /// Whether the response is an endless stream.
     pub(super) is_stream: bool,
     pub(super) parameters: Vec<Parameter>,
     pub(super) body: Option<RequestBody>,
     pub(super) answers: BTreeMap<StatusCode, Response>,
     pub(super) refusals: BTreeSet<(StatusCode, Code)>,
-    /// Whether `schemas` are made.
+    /// Whether `schemas` is populated.
     is_described: bool,
-    /// The schemas to which the others refer, by name.
+    /// The referenced schemas, by name.
     pub(super) schemas: BTreeMap<String, RefOr<Schema>>,
 }
 
@@ -59,12 +59,12 @@ impl Operation {
         operation
     }
 
-    /// Whether it changes something, which more than looking can prevent.
+    /// Whether the operation changes anything, and so can fail in more ways than a read.
     pub(crate) fn changes(&self) -> bool {
         !self.method.is_safe()
     }
 
-    /// Its name for programs, and what it does in a line.
+    /// Sets the operation id and the one-line summary.
     pub(crate) fn named(&mut self, id: &'static str, summary: &'static str) -> &mut Self {
         (self.id, self.summary) = (id, summary);
         self
@@ -76,7 +76,7 @@ impl Operation {
         self
     }
 
-    /// Refusals besides those that follow from what it takes.
+    /// Adds error codes beyond those implied by the handler's arguments.
     pub(crate) fn refuses(&mut self, codes: &[Code]) -> &mut Self {
         let pairs = codes.iter().flat_map(|code| code.statuses().iter().map(|status| (*status, *code)));
         self.refusals.extend(pairs);
@@ -88,7 +88,7 @@ impl Operation {
         self
     }
 
-    /// A header that may be left out.
+    /// Adds an optional request header.
     pub(crate) fn takes_header(&mut self, name: &str, description: &str) -> &mut Self {
         let text = ObjectBuilder::new().schema_type(Type::String).build();
         let header = ParameterBuilder::new()
@@ -113,19 +113,19 @@ impl Operation {
         self
     }
 
-    /// An answer of another kind than JSON, beside what is known already for this status.
+    /// Adds a non-JSON content type to the response with this status.
     pub(crate) fn answers_as(&mut self, status: StatusCode, content_type: &str, description: &str) -> &mut Self {
         let text = Schema::from(ObjectBuilder::new().schema_type(Type::String).build());
         self.answers_with(status, content_type, description, ContentBuilder::new().schema(Some(RefOr::T(text))).build())
     }
 
-    /// An answer that goes on and on, which no schema describes as a whole.
+    /// Adds a streaming response, which has no schema as a whole.
     pub(crate) fn answers_stream(&mut self, content_type: &str, description: &str) -> &mut Self {
         self.is_stream = true;
         self.answers_with(StatusCode::OK, content_type, description, ContentBuilder::new().build())
     }
 
-    /// An answer without a body.
+    /// Adds a response without a body.
     pub(crate) fn answers_nothing(&mut self, status: StatusCode, description: &str) -> &mut Self {
         self.answers.insert(status, ResponseBuilder::new().description(description).build());
         self
@@ -150,7 +150,7 @@ impl Operation {
         self
     }
 
-    /// A header of the answer with this status.
+    /// Adds a header to the response with this status.
     pub(crate) fn answers_header(&mut self, status: StatusCode, name: &str, description: &str) -> &mut Self {
         let answer = self.answers.entry(status).or_insert_with(|| ResponseBuilder::new().build());
         answer.headers.insert(name.to_owned(), RefOr::T(header(description)));
@@ -181,16 +181,16 @@ pub(crate) enum Access {
     Public,
     /// Any client that presents a join token in the body.
     JoinToken,
-    /// An administrator of this role, or of a higher one.
+    /// An administrator with this role or a higher one.
     Role(AdministratorRole),
-    /// The same; and a delegate for what belongs to their accounts.
+    /// Like `Role`, but also admits delegates for their own accounts.
     RoleOrDelegate(AdministratorRole),
-    /// Any administrator, for what is their own; more may take a role.
+    /// Any administrator, for their own resources. Access to those of others may require a role.
     Anybody,
 }
 
 impl Access {
-    /// `x-role` of the description.
+    /// The value of `x-role` in the OpenAPI document.
     pub(crate) fn name(self) -> &'static str {
         match self {
             Self::Public => "none",
@@ -200,7 +200,7 @@ impl Access {
         }
     }
 
-    /// `x-delegate` of the description: whether delegates get in.
+    /// The value of `x-delegate` in the OpenAPI document: whether delegates are admitted.
     pub(crate) fn admits_delegates(self) -> bool {
         matches!(self, Self::RoleOrDelegate(_) | Self::Anybody)
     }
@@ -214,7 +214,7 @@ macro_rules! tags {
         }
 
         impl Tag {
-            /// In the order in which they are shown.
+            /// All chapters, in display order.
             pub(crate) const ALL: &[Self] = &[$(Self::$tag,)*];
 
             pub(crate) const fn name(self) -> &'static str {
@@ -234,19 +234,19 @@ macro_rules! tags {
 
 tags! {
     Cluster "cluster" "The nodes, the primary, and whether their states are equal.";
-    Servers "servers" "The members in order of promotion; how members come and go.";
-    Work "transaction manager" "Which nodes work on events.";
+    Servers "servers" "The members in order of promotion; adding and removing members.";
+    Work "transaction manager" "Starting and stopping event processing on the nodes.";
     Parameters "parameters" "Settings that can be changed while the cluster runs.";
     Accounts "accounts" "The partners.";
-    Integrations "integrations" "Services of the company that the cluster works with.";
-    Routes "routes" "What is done with the files that an account sends, and with its applications' events.";
-    Events "events" "The event queue: what waits, what is worked on, what needs attention.";
-    Lanes "lanes" "The shares of the queue.";
-    Logs "logs" "What came in and what was done with it; who changed what.";
-    Certificates "certificates" "The certificates of the nodes, and what is refused.";
+    Integrations "integrations" "External services that the cluster works with.";
+    Routes "routes" "The processing steps for an account's files and application events.";
+    Events "events" "The event queue: events that are waiting, in progress or in need of attention.";
+    Lanes "lanes" "The lanes that share the queue's capacity.";
+    Logs "logs" "Records of transfers, their processing, and administrative changes.";
+    Certificates "certificates" "The certificates of the nodes, and revocations.";
     Authorities "certificate authorities" "The CAs that the cluster trusts, and those of the nodes.";
-    Secret "cluster secret" "What the nodes share to authenticate each other and to seal what is stored.";
-    Administrators "administrators" "Who may use this interface, their second factors, their sessions and the tokens of their programs.";
+    Secret "cluster secret" "The secret that the nodes share to authenticate each other and to encrypt stored secrets.";
+    Administrators "administrators" "The users of this API, with their second factors, sessions and API tokens.";
     Health "health" "For load balancers, supervisors and monitoring.";
     Description "description" "The description of this interface.";
 }

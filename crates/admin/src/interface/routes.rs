@@ -1,4 +1,4 @@
-//! The table of routes. An operation gets in with its description or not at all.
+//! The route table. An operation cannot be registered without a description.
 
 use std::collections::BTreeMap;
 
@@ -11,9 +11,9 @@ use super::{Answer, Input, Operation, Tag};
 use crate::error::ApiError;
 use crate::problems::Code;
 
-/// All operations, in the order in which requests are compared with them.
+/// All operations, in the order in which requests are matched against them.
 pub(crate) struct Routes {
-    /// Whether operations tell what their types say. Their schemas are megabytes of small pieces, which each thread that serves would hold.
+    /// Whether schemas are generated. They amount to megabytes of small allocations, which every server thread would otherwise hold.
     is_described: bool,
     prefix: &'static str,
     tag: Tag,
@@ -27,12 +27,12 @@ struct Resource {
 }
 
 impl Routes {
-    /// For [`Routes::register`]: without the schemas.
+    /// A table without schemas, for [`Routes::register`].
     pub(crate) fn to_serve() -> Self {
         Self::new(false)
     }
 
-    /// For the document.
+    /// A table with schemas, for the OpenAPI document.
     pub(super) fn to_describe() -> Self {
         Self::new(true)
     }
@@ -125,9 +125,9 @@ impl Routes {
         self.operations
     }
 
-    /// Serves them. Each collection is a scope, so that a path is compared with the patterns of its own collection only.
+    /// Registers the routes. Each collection is a scope, so that a path is matched only against the patterns of its own collection.
     pub(crate) fn register(self, config: &mut web::ServiceConfig) {
-        // A stream would begin for nobody.
+        // Streams do not support HEAD, which would start a stream that nobody reads.
         let streams: Vec<String> =
             self.operations.into_iter().filter(|one| one.is_stream).map(|one| one.path).collect();
         let mut collections = BTreeMap::<String, Vec<actix_web::Resource>>::new();
@@ -143,7 +143,7 @@ impl Routes {
             };
             collections.entry(collection.to_owned()).or_default().push(resource.default_service(web::to(other)));
         }
-        // A scope without a prefix would take every request.
+        // A scope without a prefix would match every request.
         config.service(collections.remove("").unwrap_or_default());
         for (collection, resources) in collections {
             config.service(web::scope(&collection).service(resources));
@@ -151,14 +151,14 @@ impl Routes {
     }
 }
 
-/// Splits a path behind its first segment below [`BASE_PATH`]. Other paths belong to no collection.
+/// Splits a path after its first segment below [`BASE_PATH`]. Other paths belong to no collection.
 fn split_off_collection(path: &str) -> (&str, &str) {
     let name = path.strip_prefix(BASE_PATH).and_then(|rest| rest.strip_prefix('/')?.split('/').next());
     path.split_at(name.filter(|name| !name.is_empty()).map_or(0, |name| BASE_PATH.len() + 1 + name.len()))
 }
 
 fn method_not_allowed(request: &HttpRequest, allowed: &str) -> HttpResponse {
-    let detail = format!("{} is not understood here", request.method());
+    let detail = format!("{} is not supported here", request.method());
     let error = ApiError::new(Code::MethodNotAllowed, detail).mend(format!("send {allowed}"));
     let mut response = error.error_response();
     if let Ok(allowed) = HeaderValue::from_str(allowed) {

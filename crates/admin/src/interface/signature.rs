@@ -56,7 +56,7 @@ impl<T: PathParts> Input for web::Path<T> {
     }
 }
 
-/// `name` of `/accounts/{name}`.
+/// The parameter names in a path, such as `name` in `/accounts/{name}`.
 fn names_in(path: &str) -> impl Iterator<Item = &str> {
     path.split('{').skip(1).filter_map(|rest| rest.split_once('}')).map(|(name, _)| name)
 }
@@ -73,7 +73,7 @@ fn meaning(name: &str) -> &'static str {
     }
 }
 
-/// The types of what stands in a path, in their order.
+/// The types of a path's parameters, in order.
 pub(crate) trait PathParts {
     fn parts() -> Vec<Schema>;
 }
@@ -105,7 +105,7 @@ impl<A: PathParts, B: PathParts> PathParts for (A, B) {
 
 impl<T: ToSchema> Answer for web::Json<T> {
     fn describe(operation: &mut Operation) {
-        operation.answers_json::<T>(StatusCode::OK, "What was asked for, or what was done");
+        operation.answers_json::<T>(StatusCode::OK, "The requested resource, or the result of the operation");
     }
 }
 
@@ -115,7 +115,7 @@ impl<T: Answer> Answer for Result<T, ApiError> {
     }
 }
 
-/// Says nothing: what it holds is told where it is routed.
+/// Adds nothing to the OpenAPI document; the route describes this response.
 impl Answer for HttpResponse {
     fn describe(_: &mut Operation) {}
 }

@@ -1,5 +1,5 @@
-//! The cluster secret inside a join answer, sealed under a key of the token besides TLS: an answer that ends up in a
-//! recording or a proxy's log is of no use without the token.
+//! Seals the cluster secret in a join response under a key derived from the token, in addition to TLS. A response that ends up in a traffic
+//! capture or a proxy's log is useless without the token.
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -9,15 +9,15 @@ use zeroize::Zeroizing;
 
 use super::TokenSecret;
 
-/// Sets these seals apart from all others of the same key.
+/// Separates these sealed values from all others that use the same key.
 const CONTEXT: &[u8] = b"flotilla v1 join answer";
 
-/// Why the secret of a join answer could not be taken.
+/// The reason why the secret in a join response could not be unsealed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
 pub enum OpenError {
-    #[error("the answer of the cluster is not sealed for this token; ask for a new token and join again")]
+    #[error("the cluster's response is not sealed for this token; request a new token and join again")]
     Sealed,
-    #[error("the answer of the cluster holds no cluster secret; update this node to the cluster's version")]
+    #[error("the cluster's response contains no cluster secret; update this node to the cluster's version")]
     Content,
 }
 
@@ -27,7 +27,7 @@ pub(crate) fn seal_secret(token: &TokenSecret, secret: &ClusterSecret) -> Result
     Ok(STANDARD.encode(key.seal(CONTEXT, text.as_bytes())?))
 }
 
-/// Takes the cluster secret out of [`flotilla_client::api::JoinAnswer::sealed_secret`].
+/// Unseals the cluster secret in [`flotilla_client::api::JoinAnswer::sealed_secret`].
 pub fn open_secret(token: &TokenSecret, sealed: &str) -> Result<ClusterSecret, OpenError> {
     let sealed = STANDARD.decode(sealed).map_err(|_| OpenError::Sealed)?;
     let key = key(token).map_err(|_| OpenError::Sealed)?;
@@ -51,7 +51,7 @@ mod tests {
     use flotilla_client::api::from_ms;
 
     #[test]
-    fn a_secret_opens_with_its_token_only() {
+    fn a_secret_can_be_unsealed_only_with_its_token() {
         let token = || JoinToken::generate(from_ms(0), Fingerprint::of(b"")).unwrap().secret;
         let (right, wrong) = (token(), token());
         let secret = ClusterSecret::generate().unwrap();

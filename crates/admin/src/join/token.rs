@@ -1,7 +1,7 @@
-//! The text of a join token: `flotilla1_` and base64 (URL alphabet, no padding) of
-//! secret (32 bytes), end of validity (8, milliseconds since 1970), CA fingerprint (32), checksum (4).
+//! The text of a join token: `flotilla1_` followed by base64 (URL alphabet, no padding) of the secret (32 bytes), the expiry time (8,
+//! milliseconds since 1970), the CA fingerprint (32) and a checksum (4).
 //!
-//! The checksum (the start of a SHA-256) is for slips of the hand, not for attackers.
+//! The checksum (a truncated SHA-256) detects copying mistakes; it is no protection against attackers.
 
 use std::fmt;
 use std::str::FromStr;
@@ -23,16 +23,18 @@ const SECRET_LENGTH: usize = 32;
 const CHECKED_LENGTH: usize = SECRET_LENGTH + 8 + 32;
 const LENGTH: usize = CHECKED_LENGTH + 4;
 
-/// Why a text is no join token.
+/// The reason why a text is not a valid join token.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
 pub enum TokenError {
-    #[error("this is not a join token: it starts with {PREFIX:?}; copy the line that `flotilla token create` printed")]
+    #[error(
+        "this is not a join token, which would start with {PREFIX:?}; copy the line that `flotilla token create` printed"
+    )]
     NotAToken,
-    #[error("the join token is of another version; create it with the version that you join with")]
+    #[error("the join token is from another version; create it with the same version as the joining node")]
     Version,
-    #[error("the join token is incomplete or mistyped; copy it again as a whole")]
+    #[error("the join token is incomplete or mistyped; copy the whole token again")]
     Damaged,
-    #[error("the system gives no random bytes")]
+    #[error("the system's random number generator failed")]
     NoRandomness,
 }
 
@@ -55,12 +57,12 @@ impl TokenSecret {
         Sha256(sha256(self.0.as_ref()))
     }
 
-    /// Names it in logs: the start of its hash.
+    /// The token's id in logs: a prefix of its hash.
     pub fn id(&self) -> String {
         self.hash().to_string().chars().take(12).collect()
     }
 
-    /// As a join request carries it.
+    /// The form in which a join request carries the secret.
     pub fn to_text(&self) -> String {
         URL_SAFE_NO_PAD.encode(self.0.as_ref())
     }
@@ -82,17 +84,17 @@ impl fmt::Debug for TokenSecret {
     }
 }
 
-/// A permission to join, for one node, for a time.
+/// A time-limited permission for one node to join.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct JoinToken {
     pub secret: TokenSecret,
     pub expires_at: Timestamp,
-    /// The CA of the node that made it.
+    /// The CA of the node that created the token.
     pub authority: Fingerprint,
 }
 
 impl JoinToken {
-    /// A token with a new secret.
+    /// Creates a token with a new secret.
     pub fn generate(expires_at: Timestamp, authority: Fingerprint) -> Result<Self, TokenError> {
         // The text holds whole milliseconds.
         let expires_at = from_ms(to_ms(expires_at));
@@ -108,7 +110,7 @@ impl JoinToken {
     }
 }
 
-/// The token as it is handed over; it gives the secret away.
+/// Formats the token for the user. The output includes the secret.
 impl fmt::Display for JoinToken {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut bytes = self.checked_bytes();
@@ -164,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn the_text_is_read_back() {
+    fn a_token_round_trips_through_its_text() {
         let token = token();
         let text = token.to_string();
         assert_eq!(text.parse(), Ok(token.clone()));
@@ -175,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn version_one_is_still_read() {
+    fn version_one_tokens_are_still_parsed() {
         let token: JoinToken = GOLDEN.parse().unwrap();
         assert_eq!(token.secret.bytes(), [7; 32]);
         assert_eq!(token.expires_at, from_ms(1_900_000_000_000));
@@ -186,7 +188,7 @@ mod tests {
     const GOLDEN: &str = "flotilla1_BwcHBwcHBwcHBwcHBwcHBwcHBwcHBwcHBwcHBwcHBwcAAAG6YNM4AOOwxEKY_BwUmvv0yJlvuSQnrkHkZJuTTKSVmRt4UrhVdWxYfQ";
 
     #[test]
-    fn slips_of_the_hand_are_found() {
+    fn copying_mistakes_are_detected() {
         let text = token().to_string();
         for position in PREFIX.len()..text.len() {
             let mut altered: Vec<u8> = text.clone().into_bytes();

@@ -52,11 +52,11 @@ impl LoginGuard {
         }
     }
 
-    /// Before anything is looked at. The answer is the same for names that nobody has.
+    /// Applies the rate limits before any credential is checked. The result does not depend on whether the name exists.
     pub(crate) fn admit(&self, name: &str, remote: &str, now: Instant) -> Result<(), ApiError> {
         let has_room = {
             let failures = self.failures.lock();
-            // A bucket is full when it has no room at all, not even for a part of one more.
+            // A bucket counts as full only if not even a fraction of another failure fits.
             failures.names.excess(&name, now) < 1.0 && failures.addresses.excess(&remote, now) < 1.0
         };
         if has_room {
@@ -64,12 +64,12 @@ impl LoginGuard {
         }
         self.limited_total.fetch_add(1, Ordering::Relaxed);
         self.record(Some(name), remote, "too many failed logins under this name or from this address", None);
-        let detail = "too many logins under this name, or from this address, have failed on this node";
+        let detail = "too many logins under this name or from this address have failed on this node";
         let error = ApiError::new(Code::TooManyRequests, detail);
-        Err(error.mend("nothing was checked; wait a minute"))
+        Err(error.mend("the credentials were not checked; wait a minute"))
     }
 
-    /// A password or a code was wrong. `counted`: the administrator for whom it counts; `None` for a name that nobody has or that is locked.
+    /// Records a wrong password or code. `counted` is the administrator to count it against, or `None` for an unknown or locked name.
     pub(crate) fn refused(&self, tried: &str, counted: Option<&AccountName>, remote: &str, reason: &str) {
         let now = Instant::now();
         self.record(Some(tried), remote, reason, None);
@@ -85,7 +85,7 @@ impl LoginGuard {
         }
     }
 
-    /// Records a refused login without counting it against the limits. `credential`: the token or certificate.
+    /// Records a refused login without counting it against the limits. `credential` identifies the token or certificate.
     pub(crate) fn record(&self, name: Option<&str>, remote: &str, reason: &str, credential: Option<&str>) {
         self.refusals.record(RefusedAttempt { detail: credential, ..attempt(name, remote, reason) });
     }
@@ -102,7 +102,7 @@ impl LoginGuard {
         self.refusals.record(RefusedAttempt { kind, detail, ..attempt(Some(name), remote, reason) });
     }
 
-    /// Writes the waiting refusals, before a stop.
+    /// Writes the pending refusals before shutdown.
     pub(crate) async fn flush(&self) {
         self.refusals.flush().await;
     }

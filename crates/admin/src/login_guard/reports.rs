@@ -1,4 +1,5 @@
-//! Failures of this node on their way into the log: gathered by name, one entry under way at a time, at most one a second.
+//! Reports this node's failed logins to the replicated log. Failures are batched by name, with one entry in flight at a time and at most
+//! one per second.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -10,9 +11,9 @@ use parking_lot::Mutex;
 
 use crate::server::now_ms;
 
-/// The first failure goes at once; those that follow wait for each other.
+/// The first failure is reported immediately; later ones are batched at this interval.
 const REPORT_EVERY: Duration = Duration::from_secs(1);
-/// Names of one command; the others follow with the next report.
+/// The maximum number of names per command; the rest go into the next report.
 const NAMES_MAX: usize = 1000;
 
 pub(super) struct Reports {
@@ -22,7 +23,7 @@ pub(super) struct Reports {
 
 #[derive(Default)]
 struct Pending {
-    /// By administrator, so there are no more than these.
+    /// Keyed by administrator, which bounds the size of the map.
     failed: BTreeMap<AccountName, (u32, String)>,
     is_reporting: bool,
 }
@@ -38,7 +39,7 @@ impl Reports {
         *count = count.saturating_add(1);
         remote.clone_into(last);
         if !std::mem::replace(&mut pending.is_reporting, true) {
-            // Ends when nothing is left to report.
+            // The task ends when nothing is left to report.
             tokio::spawn(Arc::clone(self).report());
         }
     }
@@ -48,14 +49,15 @@ impl Reports {
         while let Some(failed) = self.take() {
             let command = Command::RecordFailedLogins { failed, now_ms: now_ms() };
             if let Err(error) = self.log.propose(command).await {
-                // Without a majority nobody counts together; this node's own limits hold, and no session is opened.
+                // Without a majority, failures cannot be counted cluster-wide. This node's own limits still apply, and no session can be
+                // opened.
                 tracing::warn!(%error, "refused logins could not be counted cluster-wide");
             }
             tokio::time::sleep(REPORT_EVERY).await;
         }
     }
 
-    /// The next failure begins a report again.
+    /// Abandons the current report, so that the next failure starts a new one.
     fn give_up(&self) {
         self.pending.lock().is_reporting = false;
     }
@@ -69,7 +71,7 @@ impl Reports {
     }
 }
 
-/// A report that is under way. One that panics must not keep all later failures to itself.
+/// Guards a report in progress, so that a panic does not block all later reports.
 struct Reporting<'a>(&'a Reports);
 
 impl Drop for Reporting<'_> {

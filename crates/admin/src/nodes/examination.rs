@@ -4,36 +4,35 @@ use flotilla_client::api::ProcessStatus;
 use flotilla_model::NodeId;
 use serde::{Deserialize, Serialize};
 
-/// The facts of one node.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Examination {
     pub version: String,
-    /// Its clock when it answered, in milliseconds since the Unix epoch.
+    /// The node's clock when it responded, in milliseconds since the Unix epoch.
     pub now_ms: u64,
     pub secret_fingerprint: String,
-    /// `Cluster.Crypto.Alias` as it knows it, and the certificate in force.
+    /// The node's value of `Cluster.Crypto.Alias`. The next field is the certificate in use.
     pub alias: String,
     pub certificate: CertificateFacts,
-    /// The CAs that it trusts.
+    /// The CAs that the node trusts.
     pub authorities: Vec<CertificateFacts>,
-    /// The `servers` list as it knows it.
+    /// The node's copy of the `servers` list.
     pub servers: Vec<NodeId>,
     pub disk: DiskFacts,
-    /// Every server, this node too, and every integration that the cluster talks to.
+    /// Every server, including this node, and every integration that the cluster connects to.
     pub targets: Vec<TargetFacts>,
-    /// The certificates that the members show, its own too, as its TLS judges them. Older versions do not tell.
+    /// The certificates of all members, including its own, as validated by this node's TLS. Older versions do not report them.
     #[serde(default)]
     pub members: Vec<MemberCertificate>,
     /// The certificates that the administration and partner ports present. Older versions do not report them.
     #[serde(default)]
     pub ports: Vec<PortFacts>,
-    /// Nodes whose state differs from its own, and the index of the log where that was seen. Older versions do not tell.
+    /// The nodes whose state differs from this node's, each with the log index at which it differed. Older versions do not report them.
     #[serde(default)]
     pub differing: Vec<(NodeId, u64)>,
     /// Whether the node started from a copy of its data and has no vote yet. Older versions do not report this.
     #[serde(default)]
     pub is_restored: bool,
-    /// Why its last snapshot failed. Older versions report neither this nor the next two.
+    /// The reason why the last snapshot failed. Older versions report neither this field nor the next two.
     #[serde(default)]
     pub snapshot_failure: Option<String>,
     #[serde(default)]
@@ -46,32 +45,32 @@ pub struct Examination {
 /// Files that lack contents, each group as a count with the first names.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ContentFacts {
-    /// The state knows no place that has their contents.
+    /// Files for which the state records no holder.
     pub nowhere: Option<String>,
-    /// The node should have the only copy, and has none or a damaged one.
+    /// Files whose only copy should be on this node, but is missing or damaged.
     pub only_copy_lost: Option<String>,
-    /// The same, but another node or an object store has a copy too.
+    /// Files whose copy on this node is missing or damaged, but which another node or an object store also holds.
     pub copy_lost: Option<String>,
 }
 
-/// The certificate that a port shows to people.
+/// The certificate that the admin or partner port presents.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PortFacts {
     /// `administration` or `partners`.
     pub port: String,
-    /// The alias that the parameters ask for, and the certificate in force.
+    /// The alias that the parameters select. The next field is the certificate in use.
     pub alias: String,
     pub certificate: CertificateFacts,
-    /// Whether browsers know the algorithms of its keys and signatures.
+    /// Whether browsers support the certificate's key and signature algorithms.
     pub is_for_browsers: bool,
 }
 
-/// The certificate of a member, seen from the node.
+/// A member's certificate, as seen from this node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MemberCertificate {
     pub node: NodeId,
     pub alias: String,
-    /// Why the node would refuse it in a handshake; absent when it would not.
+    /// The reason why the node would refuse the certificate in a handshake, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub refusal: Option<String>,
 }
@@ -100,7 +99,7 @@ pub enum TargetKind {
     Cluster,
     Administration,
     Partners,
-    /// Something outside: the receiver of a webhook.
+    /// An external system, such as the receiver of a webhook.
     Integration,
 }
 
@@ -119,7 +118,7 @@ impl TargetKind {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TargetFacts {
     pub kind: TargetKind,
-    /// The member, if it is one.
+    /// The node id, if the target is a member.
     pub node: Option<NodeId>,
     pub host: String,
     pub port: u16,
@@ -127,10 +126,10 @@ pub struct TargetFacts {
     pub addresses: Result<Vec<String>, String>,
     /// The result of a reverse lookup of the first address.
     pub reverse: Result<String, String>,
-    /// How long a connection took, in microseconds; or why there was none. To an integration over HTTPS it includes the handshake.
+    /// The time to connect, in microseconds, or the error. For an HTTPS integration, this includes the handshake.
     pub connected: Result<u64, String>,
-    /// The proxy that leads to an integration, as host and port. Then `addresses` are those of the proxy, and of an integration without
-    /// TLS only the proxy is known to answer.
+    /// The host and port of the proxy for an integration. If set, `addresses` are those of the proxy, and for an integration without TLS
+    /// the check proves only that the proxy responds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub proxy: Option<String>,
     /// The target responds, but its certificate is refused.

@@ -5,22 +5,22 @@ use std::collections::BTreeMap;
 use flotilla_client::api::LogLevel;
 use serde::{Deserialize, Serialize};
 
-/// Which lines; those before a time newest first, those after one oldest first.
+/// Selects log lines. Lines before a given time are returned newest first, and lines after a given time oldest first.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LogRequest {
     /// Microseconds since the Unix epoch.
     #[serde(default)]
     pub before_us: Option<u64>,
-    /// Takes the place of `before_us`.
+    /// Overrides `before_us`.
     #[serde(default)]
     pub after_us: Option<u64>,
-    /// No earlier ones, whatever the order.
+    /// Excludes earlier lines, regardless of the order.
     #[serde(default)]
     pub since_us: Option<u64>,
-    /// The least severe that is wanted.
+    /// The minimum severity.
     #[serde(default)]
     pub level: LogLevel,
-    /// In lower case.
+    /// The search text, in lower case.
     #[serde(default)]
     pub contains: Option<String>,
     pub limit: usize,
@@ -33,7 +33,7 @@ pub struct LogLines {
     pub has_more: bool,
     pub kept: u64,
     pub lost: u64,
-    /// 0: it has none.
+    /// 0 if the node has no lines.
     pub oldest_us: u64,
     pub newest_us: u64,
 }
@@ -49,7 +49,7 @@ pub struct NodeLogLine {
 }
 
 impl LogRequest {
-    /// Whether a line is wanted; `text` is all of it, made only if it is needed.
+    /// Whether a line matches. `text` produces the whole line, and is called only if needed.
     pub fn wants(&self, level: LogLevel, at_us: u64, text: impl FnOnce() -> String) -> bool {
         level <= self.level
             && self.since_us.is_none_or(|since_us| at_us >= since_us)

@@ -20,9 +20,9 @@ pub use pki::{PkiAnswer, PkiRequest};
 pub use problem::NodeProblem;
 pub use request::{NodeAnswer, NodeRequest};
 
-/// Asks nodes.
+/// Sends requests to individual nodes.
 #[async_trait]
 pub trait NodeOperations: Send + Sync + 'static {
-    /// Asks a node, this one included, and waits for its answer.
+    /// Sends a request to a node, which may be this one, and waits for the response.
     async fn ask(&self, node: NodeId, request: NodeRequest) -> Result<NodeAnswer, NodeProblem>;
 }

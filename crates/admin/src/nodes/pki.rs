@@ -7,7 +7,7 @@ use flotilla_client::api::{
 use flotilla_pki::Fingerprint;
 use serde::{Deserialize, Serialize};
 
-/// The node that is asked is named outside of it.
+/// The target node is specified separately.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum PkiRequest {
     GenerateAuthority(GenerateAuthority),
@@ -18,7 +18,7 @@ pub enum PkiRequest {
         alias: String,
         export: ExportCertificate,
     },
-    /// Issues it anew.
+    /// Reissues the certificate.
     Renew {
         alias: String,
     },
@@ -31,7 +31,7 @@ pub enum PkiRequest {
     DeleteRequest {
         alias: String,
     },
-    /// Another one, if the certificate of this alias is still that of the fingerprint.
+    /// Runs the inner request only if the certificate under this alias still has the given fingerprint.
     IfFingerprint {
         alias: String,
         fingerprint: Fingerprint,
@@ -40,9 +40,11 @@ pub enum PkiRequest {
 }
 
 impl PkiRequest {
-    /// Puts a key and its chain (PEM) under an alias, in place of what the node has there. The ports that use the alias show it from the
-    /// next connection on; one that would cut somebody off is refused. Asked of each node in turn, it renews a certificate that they
-    /// share, and it is how a certificate gets in that the cluster has obtained by itself.
+    /// Stores a key and its chain (PEM) under an alias, replacing any existing entry. Ports that use the alias present the certificate from
+    /// the next connection on. A certificate that would cut anyone off is refused.
+    ///
+    /// Sending this to each node in turn renews a shared certificate. The cluster also uses it to install certificates that it has ordered
+    /// itself.
     pub fn put(alias: &str, pem: Hidden) -> Self {
         let alias = Some(alias.to_owned());
         Self::Import(ImportCertificate { alias, node: None, file: pem, password: None, replace: true })
@@ -60,12 +62,12 @@ impl PkiRequest {
 /// The store's response to a request.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum PkiAnswer {
-    /// The CA that there is now, in PEM.
+    /// The current CA certificate, in PEM.
     Authority {
         fingerprint: String,
         certificate_pem: String,
     },
-    /// The certificate that there is now.
+    /// The current certificate.
     Certificate {
         alias: String,
         fingerprint: String,

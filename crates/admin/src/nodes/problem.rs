@@ -1,11 +1,11 @@
-//! Why a node did not do what it was asked for.
+//! The reason why a node did not carry out a request.
 
 use serde::{Deserialize, Serialize};
 
 use crate::error::ApiError;
 use crate::problems::Code;
 
-/// A refusal, as it is told to whoever asked; with the code that the REST interface answers.
+/// A refusal as reported to the caller, with the code that the REST API returns.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 #[error("{detail}")]
 pub struct NodeProblem {
@@ -32,7 +32,7 @@ impl NodeProblem {
         Self::new(504, "outcome-unknown", detail)
     }
 
-    /// The node is not in a state for it.
+    /// The node's current state does not allow the operation.
     pub fn wrong_state(detail: impl Into<String>) -> Self {
         Self::new(409, "wrong-state", detail)
     }
@@ -45,7 +45,7 @@ impl NodeProblem {
         Self::new(400, "invalid-value", detail)
     }
 
-    /// With another code of the page of errors.
+    /// Creates a problem with any other code from the error catalogue.
     pub fn with_code(status: u16, code: &str, detail: impl Into<String>) -> Self {
         Self::new(status, code, detail)
     }
@@ -60,7 +60,7 @@ impl NodeProblem {
     }
 }
 
-/// A newer node's other code counts as internal.
+/// An unknown code from a newer node is treated as an internal error.
 impl From<NodeProblem> for ApiError {
     fn from(problem: NodeProblem) -> Self {
         let error = match Code::of_name(&problem.code) {
@@ -79,7 +79,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn problems_keep_their_code_on_the_way() {
+    fn problems_keep_their_code_between_nodes() {
         let problem = NodeProblem::wrong_state("it is not the primary").mend("ask the primary");
         let sent: NodeProblem = serde_json::from_slice(&serde_json::to_vec(&problem).unwrap()).unwrap();
         let error = ApiError::from(sent);

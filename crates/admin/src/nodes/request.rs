@@ -1,4 +1,4 @@
-//! The requests and their answers. Both are only added to.
+//! The requests and their responses. Both types may only be extended, never changed.
 
 use flotilla_client::api::{IntegrationCheck, NodeStatus, Sample, SiteHabits};
 use flotilla_model::{AccountName, NodeId};
@@ -7,44 +7,44 @@ use serde::{Deserialize, Serialize};
 use super::examination::Examination;
 use super::{LogLines, LogRequest, PkiAnswer, PkiRequest};
 
-/// Question to one node.
+/// A request to one node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum NodeRequest {
     /// Asks the primary to hand its role over, to the given node or to the first node of the `servers` list that has caught up.
     HandOver { to: Option<NodeId> },
-    /// How its pool of workers stands.
+    /// Asks for the status of the node's worker pool.
     Workers,
     /// Tells the node that it is about to be removed from the cluster, or (`false`) that the removal is cancelled.
     ExpectRemoval { is_expected: bool },
-    /// The digests of its state at the last indexes of the log.
+    /// Asks for the digests of the node's state at the latest log indexes.
     Digests,
-    /// To make its state anew from another node's.
+    /// Asks the node to rebuild its state from another node's.
     Rebuild { from: NodeId },
-    /// To look at itself and around.
+    /// Asks the node to examine itself and its environment.
     Examine,
-    /// Its keys and certificates.
+    /// An operation on the node's keys and certificates.
     Pki(PkiRequest),
-    /// The last lines of its log.
+    /// Asks for the latest lines of the node's log.
     LogLines(LogRequest),
-    /// How it fared in the last hour, or since a time in milliseconds since the Unix epoch.
+    /// Asks for performance samples from the last hour, or since a time in milliseconds since the Unix epoch.
     History { since_ms: Option<u64> },
-    /// The same in means over a longer time, up to 30 days back.
+    /// Asks for averages of those samples over a longer period, up to 30 days.
     Trend { since_ms: u64, every_ms: u64 },
-    /// Everything about itself.
+    /// Asks for the node's full status.
     Status,
-    /// To log in at every server of an integration.
+    /// Asks the node to log in to every server of an integration.
     TestIntegration { name: AccountName },
-    /// To send a probe file to a folder of a site.
+    /// Asks the node to send a probe file to a folder on a site.
     ProbeSite { name: AccountName, folder: String },
 }
 
-/// Answer of the node.
+/// A node's response.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub enum NodeAnswer {
     HandedOver {
         from: NodeId,
         to: NodeId,
-        /// From the order to the word that the other one leads.
+        /// The time from the request until the new primary was confirmed.
         took_ms: u64,
     },
     Workers {
@@ -59,7 +59,7 @@ pub enum NodeAnswer {
         examination: Box<Examination>,
     },
     Digests {
-        /// Index and digest, in order of the index.
+        /// Pairs of log index and digest, sorted by index.
         digests: Vec<(u64, String)>,
     },
     Rebuilt {

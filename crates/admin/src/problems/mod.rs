@@ -1,6 +1,7 @@
-//! The refusals of the REST interface: what they are called, what they mean, what to do.
+//! The errors of the REST API: their codes, meanings and remedies.
 //!
-//! One table ([`catalogue`]) is behind the problem documents, the pages that their `type` leads to, and `docs/reference/problems.md`.
+//! One table ([`catalogue`]) is the source of the problem documents, the pages that their `type` links to, and
+//! `docs/reference/problems.md`.
 
 mod catalogue;
 mod reference;

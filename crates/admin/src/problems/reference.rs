@@ -1,4 +1,4 @@
-//! The page of the book.
+//! Generates the manual's page of problem codes.
 
 use std::fmt::Write;
 
@@ -6,15 +6,15 @@ use super::Code;
 
 const HEAD: &str = "# Problems of REST
 
-What `/api/v2.0/` refuses, and what to do: the `code` of a problem document (RFC 9457). Its `type` is a link to the same words on the node
-that answered, `/api/v2.0/problems/CODE`: HTML for a browser, text otherwise. What the words mean everywhere, and the problems of the
-gateway and of a node that does not start: [errors](errors.md).
+This page lists each `code` of the problem documents (RFC 9457) that `/api/v2.0/` returns, with its remedy. A document's `type` links to
+the same text on the responding node, at `/api/v2.0/problems/CODE`: HTML for a browser, plain text otherwise. For general terms, gateway
+errors and start-up failures, see [errors](errors.md).
 
-| code | status | what it is | what to do |
+| code | status | meaning | what to do |
 |---|---|---|---|
 ";
 
-/// `docs/reference/problems.md`.
+/// The contents of `docs/reference/problems.md`.
 pub fn reference_page() -> String {
     let mut page = HEAD.to_owned();
     for code in Code::ALL {

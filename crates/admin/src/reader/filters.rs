@@ -1,4 +1,4 @@
-//! How texts of the document are shown.
+//! Template filters for the texts of the OpenAPI document.
 
 #![expect(unreachable_pub, reason = "the filter macro makes parts public that this module does not")]
 
@@ -8,13 +8,13 @@ use askama::{Template, Values};
 use super::schema;
 use super::words::Words;
 
-/// A sentence with code in it.
+/// Renders text that contains code in backticks.
 #[askama::filter_fn]
 pub(super) fn words(text: &str, _: &dyn Values) -> askama::Result<Safe<String>> {
     Words(text).render().map(Safe)
 }
 
-/// Where a schema stands on the page.
+/// The anchor of a schema on the page.
 #[askama::filter_fn]
 pub(super) fn anchor(name: &str, _: &dyn Values) -> askama::Result<String> {
     Ok(schema::anchor(name))

@@ -1,4 +1,4 @@
-//! The interface for people: pages made on the server, without a script and with nothing from elsewhere.
+//! The API reference for browsers. Its pages are rendered on the server, without scripts or external resources.
 //!
 //! | file | subject |
 //! |---|---|

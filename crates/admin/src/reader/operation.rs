@@ -1,4 +1,4 @@
-//! One operation: how it is called, what it takes, what it answers.
+//! The description of one operation: its method and path, inputs and responses.
 
 use askama::Template;
 use flotilla_client::api::Problem;
@@ -12,7 +12,7 @@ use super::schema::TypeOf;
 pub(super) struct Operation<'a> {
     id: &'a str,
     path: &'a str,
-    /// In lower case, as the document has it.
+    /// In lower case, as in the OpenAPI document.
     method: &'a str,
     summary: &'a str,
     role: &'a str,
@@ -40,7 +40,7 @@ struct Answer<'a> {
     status: &'a str,
     meaning: &'a str,
     contents: Vec<Content<'a>>,
-    /// Name and meaning.
+    /// The name and description of each header.
     headers: Vec<(&'a str, &'a str)>,
 }
 
@@ -81,7 +81,7 @@ impl<'a> Operation<'a> {
     }
 }
 
-/// Refusals stand once for all operations.
+/// Resolves a reference to an error response, which is defined once for all operations.
 fn resolved<'a>(tree: &'a Value, answer: &'a Value) -> &'a Value {
     let name = answer["$ref"].as_str().and_then(|path| path.strip_prefix("#/components/responses/"));
     name.map_or(answer, |name| &tree["components"]["responses"][name])
@@ -90,14 +90,14 @@ fn resolved<'a>(tree: &'a Value, answer: &'a Value) -> &'a Value {
 impl<'a> Answer<'a> {
     fn read(status: &'a str, answer: &'a Value) -> Self {
         let mut contents = contents(answer);
-        // All refusals have the same form.
+        // All error responses have the same body, so it is not repeated.
         contents.retain(|content| content.media_type != Problem::CONTENT_TYPE);
         let headers = answer["headers"].as_object().into_iter().flatten();
         let headers = headers.map(|(name, header)| (name.as_str(), text(header, "description"))).collect();
         Self { status, meaning: text(answer, "description"), contents, headers }
     }
 
-    /// `s2`, `s4`: for the colour.
+    /// The CSS class that colours the status, such as `s2` or `s4`.
     fn status_class(&self) -> String {
         self.status.chars().take(1).map(|digit| format!("s{digit}")).collect()
     }

@@ -15,7 +15,7 @@ use crate::problems::Code;
 
 const METHODS: [&str; 5] = ["get", "post", "put", "patch", "delete"];
 
-/// Made once: it is the same as long as the program runs.
+/// The page is rendered once, because it cannot change while the program runs.
 pub(crate) fn overview() -> &'static str {
     static PAGE: OnceLock<String> = OnceLock::new();
     PAGE.get_or_init(|| rendered(&Overview::read(&document().tree)))
@@ -32,7 +32,7 @@ struct Overview<'a> {
 struct Chapter<'a> {
     name: &'a str,
     about: &'a str,
-    /// By path.
+    /// Sorted by path.
     operations: Vec<Operation<'a>>,
 }
 

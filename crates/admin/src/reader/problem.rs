@@ -1,4 +1,4 @@
-//! The page of one problem: where the `type` of a problem document leads.
+//! The page for one problem code, which the `type` of a problem document links to.
 
 use std::fmt::Write;
 
@@ -20,12 +20,12 @@ fn statuses(code: Code) -> String {
     code.statuses().iter().map(ToString::to_string).collect::<Vec<_>>().join(", ")
 }
 
-/// For a browser.
+/// Renders HTML for a browser.
 pub(crate) fn as_page(code: Code) -> String {
     rendered(&ProblemPage { code, statuses: statuses(code) })
 }
 
-/// For a terminal.
+/// Renders plain text for a terminal.
 pub(crate) fn as_text(code: Code) -> String {
     let mut text =
         format!("{}: {}\n\nstatus: {}\nwhat to do: {}\n", code.name(), code.title(), statuses(code), code.mend());

@@ -1,11 +1,11 @@
-//! Schemas of JSON, as people read them.
+//! Renders JSON schemas in readable form.
 
 use askama::Template;
 use serde_json::Value;
 
 use super::filters;
 
-/// `#/components/schemas/AccountView` is `AccountView`.
+/// Extracts `AccountView` from `#/components/schemas/AccountView`.
 fn referred(schema: &Value) -> Option<&str> {
     schema["$ref"].as_str()?.rsplit('/').next()
 }
@@ -14,7 +14,7 @@ pub(super) fn anchor(name: &str) -> String {
     format!("schema-{name}")
 }
 
-/// The type in a few words; of a schema with a name, a link to it.
+/// A short description of a type, or a link to it if the schema has a name.
 #[derive(Template)]
 #[template(path = "reader/type_of.html")]
 pub(super) struct TypeOf<'a>(pub(super) &'a Value);
@@ -23,7 +23,7 @@ enum Shape<'a> {
     Named(&'a str),
     OneOf(&'a [Value]),
     Values(Vec<String>),
-    /// Names of JSON's own types.
+    /// The names of built-in JSON types.
     Plain(Vec<&'a str>),
 }
 
@@ -52,7 +52,7 @@ impl<'a> TypeOf<'a> {
         let schema = self.0;
         let format = schema["format"].as_str().filter(|format| !matches!(*format, "uint32" | "uint64" | "double"));
         let bounds = [("minimum", "from "), ("maximum", "to "), ("minLength", "at least "), ("maxLength", "at most ")];
-        // That a count is not negative, and a name not empty, goes without saying.
+        // Omit the obvious limits: counts are not negative, and names are not empty.
         let goes_without = [("minimum", 0), ("minLength", 1)];
         let says_something = |key: &str| {
             !schema[key].is_null() && !goes_without.iter().any(|(one, least)| *one == key && schema[key] == *least)
@@ -64,7 +64,7 @@ impl<'a> TypeOf<'a> {
     }
 }
 
-/// A schema in full.
+/// The full description of a schema.
 #[derive(Template)]
 #[template(path = "reader/in_full.html")]
 pub(super) struct InFull<'a>(pub(super) &'a Value);

@@ -1,4 +1,4 @@
-//! Sentences with code in them.
+//! Renders text that contains inline code.
 
 use askama::Template;
 
@@ -30,13 +30,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn code_is_set_apart_and_nothing_is_markup() {
+    fn code_is_highlighted_and_html_is_escaped() {
         let shown = Words("send `<b>` & `x`, or not-found").render().unwrap();
         assert_eq!(shown, "send <code>&#60;b&#62;</code> &#38; <code>x</code>, or not-found");
     }
 
     #[test]
-    fn problems_lead_to_their_pages() {
+    fn problem_codes_link_to_their_pages() {
         let shown = Words("`not-found`: it is gone").render().unwrap();
         assert_eq!(shown, "<a href=\"/api/v2.0/problems/not-found\"><code>not-found</code></a>: it is gone");
     }

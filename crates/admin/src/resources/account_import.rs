@@ -1,4 +1,4 @@
-//! `accounts/operations/import`: many accounts with their keys, all of them or none.
+//! `accounts/operations/import`: an atomic import of many accounts with their keys.
 
 use std::collections::BTreeSet;
 
@@ -18,17 +18,17 @@ use crate::interface::{Routes, Tag};
 use crate::problems::Code;
 use crate::server::{Administer, Caller, LargeBody, now_ms};
 
-/// Refused accounts that an answer names. One mistake in a column often repeats in every row.
+/// The maximum number of refused accounts that a response lists. A mistake in one column often repeats in every row.
 const REFUSALS_SHOWN: usize = 50;
 
 pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Accounts);
     routes
         .post("/accounts/operations/import", import)
-        .named("importAccounts", "Creates many accounts with their keys: all of them, or none")
+        .named("importAccounts", "Creates many accounts with their keys, atomically")
         .explained(
-            "Accounts that exist stay as they are. A refusal names the accounts that caused it. At most 10,000 new accounts with 20,000 \
-            keys. The node hashes each `password` before it answers; for many accounts, send `password_hash`.",
+            "Existing accounts are left unchanged. An error lists the accounts that caused it. The limit is 10,000 new accounts with 20,000 \
+            keys. The node hashes each `password` before it responds; for many accounts, send `password_hash`.",
         )
         .refuses(&[Code::WrongState]);
 }
@@ -64,7 +64,7 @@ async fn create(
     mut accounts: Vec<NewAccount>,
     passwords: Vec<Option<String>>,
 ) -> Result<(), ApiError> {
-    // One at a time, so that logins get their turn.
+    // Hash one password at a time, so that logins are not starved.
     for (account, password) in accounts.iter_mut().zip(passwords) {
         if let Some(password) = password {
             account.password_hash = Some(admin.parts().passwords.hash(&password).await?);
@@ -73,7 +73,7 @@ async fn create(
     let (parts, finish) = NewAccount::commands(&accounts, u128::from_le_bytes(random_bytes()?), now_ms())?;
     for part in parts {
         admin.parts().log.propose(part).await.map_err(|error| match error {
-            // A part creates no account, whether or not it has reached the log.
+            // A partial import creates no accounts, whether or not this part has reached the log.
             ProposalError::Unknown { reason } => ProposalError::NotDone { reason },
             other => other,
         })?;
@@ -87,7 +87,7 @@ fn plan(state: &State, given: &[AccountToImport], author: &str) -> Result<Plan, 
     let (mut indexes, mut accounts, mut rows) = (Vec::new(), Vec::new(), Vec::new());
     for (index, one) in given.iter().enumerate() {
         if !names.insert(one.name.to_ascii_lowercase()) {
-            refusals.push((index, ApiError::invalid("name", "the name is there twice")));
+            refusals.push((index, ApiError::invalid("name", "the name appears twice")));
             continue;
         }
         let checked = read(one, author, now_ms).and_then(|account| match state.accounts.get(&account.name) {
@@ -139,7 +139,7 @@ fn read(given: &AccountToImport, added_by: &str, now_ms: u64) -> Result<NewAccou
     })
 }
 
-/// The account stays as it is. Its settings in the request are checked all the same, and a difference is reported.
+/// Leaves an existing account unchanged, but still validates its settings in the request and reports any difference.
 fn existing(
     state: &State,
     row: &Account,
@@ -160,11 +160,11 @@ fn existing(
     let mut shown = describe(state, row, ImportResult::Exists);
     let wanted = describe(&trial, super::accounts::find(&trial, &row.name)?, ImportResult::Exists);
     if (wanted.state, &wanted.groups, &wanted.in_force) != (shown.state, &shown.groups, &shown.in_force) {
-        shown.remarks.push("its limits differ from those of the import, and were not changed".to_owned());
+        shown.remarks.push("its limits differ from those in the import, and were not changed".to_owned());
     }
     let has = |fingerprint: &str| state.ssh_keys_of(&row.name).any(|key| key.fingerprint == fingerprint);
     if !account.keys.iter().all(|key| has(&key.fingerprint)) {
-        shown.remarks.push("it lacks SSH keys of the import, which were not added".to_owned());
+        shown.remarks.push("the import has additional SSH keys for it, which were not added".to_owned());
     }
     Ok(shown)
 }

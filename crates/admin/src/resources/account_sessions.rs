@@ -14,11 +14,11 @@ pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Accounts);
     routes
         .get("/accounts/{name}/sessions", list)
-        .named("listAccountSessions", "Who is logged in on the partner's page with this account, newest first");
+        .named("listAccountSessions", "This account's sessions on the partner page, newest first");
     routes
         .delete("/accounts/{name}/sessions/{id}", end)
-        .named("endAccountSession", "Ends a login on the partner's page")
-        .explained("On every node at once. Another password for the account ends all of its sessions.");
+        .named("endAccountSession", "Ends a session on the partner page")
+        .explained("Takes effect on every node immediately. Changing the account's password ends all of its sessions.");
 }
 
 pub(crate) async fn list(

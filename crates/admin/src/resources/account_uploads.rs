@@ -1,4 +1,4 @@
-//! `accounts/NAME/uploads`: files that come in parts.
+//! `accounts/NAME/uploads`: resumable uploads.
 
 use actix_web::web;
 use flotilla_client::api::{Done, Page, UploadView, from_ms};
@@ -14,11 +14,11 @@ pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Accounts);
     routes
         .get("/accounts/{name}/uploads", list)
-        .named("listAccountUploads", "Uploads in parts of an account, oldest first")
-        .explained("Those that are whole stay for a while, for clients that did not hear of the end.");
+        .named("listAccountUploads", "An account's resumable uploads, oldest first")
+        .explained("Completed uploads are kept for a while, for clients that missed the final response.");
     routes
         .delete("/accounts/{name}/uploads/{id}", cancel)
-        .named("cancelAccountUpload", "Gives an upload in parts up")
+        .named("cancelAccountUpload", "Cancels a resumable upload")
         .explained("Deletes the bytes that have arrived. A complete file is kept.");
 }
 

@@ -19,28 +19,28 @@ use crate::server::{
 
 pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Accounts);
-    routes.get("/accounts", list).named("listAccounts", "Accounts of partners, with what they use");
+    routes.get("/accounts", list).named("listAccounts", "Partner accounts and their usage");
     routes.get("/accounts/{name}", show).named("getAccount", "One account");
-    routes.put("/accounts/{name}", change).named("putAccount", "Makes or changes an account").explained(
-        "What is absent stays, `null` lifts a quota or an expiry; a new account needs a password or the hash of one, unless it is limited to keys. \
-            A delegate sets the password of an account of theirs, and nothing else.",
+    routes.put("/accounts/{name}", change).named("putAccount", "Creates or changes an account").explained(
+        "Omitted fields stay unchanged; `null` removes a quota or an expiry. A new account needs a password or a password hash, unless it is \
+            limited to keys. A delegate can only set the password of one of their accounts.",
     );
     routes
         .patch("/accounts/{name}", patch)
-        .named("patchAccount", "Changes an account that is there")
-        .explained("`null` lifts a quota or an expiry. A delegate sets the password, and nothing else.");
+        .named("patchAccount", "Changes an existing account")
+        .explained("`null` removes a quota or an expiry. A delegate can only set the password.");
     routes
         .delete("/accounts/{name}", remove)
         .named("deleteAccount", "Removes an account that has no files")
         .refuses(&[Code::AccountInUse]);
 }
 
-/// Whether an account may be called so.
+/// Validates an account name.
 pub(crate) fn check_name(text: &str) -> Result<(), ApiError> {
     name_in_path(text).map(drop)
 }
 
-/// By name.
+/// Lists accounts, sorted by name.
 pub(crate) async fn list(
     admin: web::Data<Admin>,
     ReadOf(scope): ReadOf,
@@ -59,7 +59,7 @@ pub(crate) async fn list(
     Ok(web::Json(Page { items, next_cursor: None }))
 }
 
-/// For people: a part of the list, with the number of all that fit. Case does not matter.
+/// Returns a page of matching accounts and the total number of matches, for the console. The search ignores case.
 pub(crate) fn search(admin: &Admin, ReadOf(scope): &ReadOf, part_of_name: &str, part: &Part) -> Found<AccountView> {
     let (state, wanted) = (admin.view().state, part_of_name.trim().to_lowercase());
     let is_wanted =
@@ -119,12 +119,12 @@ async fn patch(
     Ok(changed(&amend(&admin, &caller, expected_version, make).await?))
 }
 
-/// A delegate gives an account of theirs another password, and no more.
+/// A delegate may only change the password of one of their accounts.
 fn require(scope: &Scope, name: &AccountName, change: &AccountChange) -> Result<(), ApiError> {
     scope.require(name)?;
     let only_password = AccountChange { password: change.password.clone(), ..AccountChange::default() };
     if scope.is_of_delegate() && *change != only_password {
-        let detail = "a delegate changes the password of an account, and nothing else of it";
+        let detail = "a delegate may only change the password of an account";
         return Err(ApiError::new(Code::Forbidden, detail).mend("ask an administrator"));
     }
     Ok(())
@@ -147,11 +147,13 @@ pub(super) fn check_brought_hash(change: &AccountChange) -> Result<(), ApiError>
     match (&change.password, &change.password_hash) {
         (_, None) => Ok(()),
         (None, Some(hash)) => Ok(check_hash(hash)?),
-        (Some(_), Some(_)) => Err(ApiError::invalid("password_hash", "there is a password, too: give one of them")),
+        (Some(_), Some(_)) => {
+            Err(ApiError::invalid("password_hash", "give either a password or a password hash, not both"))
+        }
     }
 }
 
-/// Settings that came later than accounts.
+/// Reads the settings that later releases added to accounts.
 pub(super) fn read_options(change: &AccountChange) -> Result<Vec<AccountOption>, ApiError> {
     let access = AccessChange {
         expires_at: change.expires_at,
@@ -191,7 +193,7 @@ fn command(
         expected_version,
         now_ms: now_ms(),
     });
-    // During an upgrade, the former release must be able to read it.
+    // During an upgrade, the previous release must be able to read the command.
     if options.is_empty() {
         account
     } else {

@@ -1,4 +1,4 @@
-//! `acmeCertificates`: certificates that the cluster orders from public CAs, and renews.
+//! `acmeCertificates`: certificates that the cluster orders from public CAs and renews.
 
 use actix_web::web;
 use flotilla_client::api::{AcmeCertificateRequest, AcmeCertificateView, Done, Page};
@@ -18,22 +18,22 @@ pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Certificates);
     routes
         .get("/acmeCertificates", list)
-        .named("listAcmeCertificates", "Certificates that the cluster orders from public CAs, and how each stands");
-    routes.get("/acmeCertificates/{alias}", show).named("getAcmeCertificate", "One of them");
+        .named("listAcmeCertificates", "Certificates that the cluster orders from public CAs, with their status");
+    routes.get("/acmeCertificates/{alias}", show).named("getAcmeCertificate", "One certificate from a public CA");
     routes
         .put("/acmeCertificates/{alias}", put)
-        .named("orderAcmeCertificate", "Orders a certificate by ACME, and renews it in time")
+        .named("orderAcmeCertificate", "Orders a certificate through ACME, and renews it automatically")
         .explained(
-            "The primary orders; every node answers the CA, and puts the certificate into its store under this alias. Whoever orders agrees to \
-             the CA's terms of service. Sent again, a refused order is tried at once.",
+            "The primary places the order; every node answers the CA's challenges and stores the certificate under this alias. By ordering, you \
+            agree to the CA's terms of service. Repeating the request retries a refused order immediately.",
         )
         .refuses(&[Code::CertificateInUse, Code::WrongState]);
     routes
         .post("/acmeCertificates/{alias}/renew", renew)
-        .named("renewAcmeCertificate", "Orders another certificate now, with another key");
+        .named("renewAcmeCertificate", "Orders a new certificate now, with a new key");
     routes
         .delete("/acmeCertificates/{alias}", remove)
-        .named("forgetAcmeCertificate", "Renews it no more")
+        .named("forgetAcmeCertificate", "Stops renewing a certificate")
         .explained("Certificates that were issued stay on the nodes until they expire.");
 }
 
@@ -50,7 +50,7 @@ async fn show(
 ) -> Result<web::Json<AcmeCertificateView>, ApiError> {
     let state = admin.view().state;
     let row = state.acme_certificates.get(&alias);
-    let row = row.ok_or_else(|| ApiError::not_found(format!("no certificate {alias:?} is ordered from a CA")))?;
+    let row = row.ok_or_else(|| ApiError::not_found(format!("there is no order for the certificate {alias:?}")))?;
     Ok(web::Json(describe(&state, &alias, row)))
 }
 
@@ -62,12 +62,13 @@ async fn put(
 ) -> Result<web::Json<Done>, ApiError> {
     let alias: Alias = alias.parse().map_err(|error: AliasError| ApiError::invalid("alias", error.to_string()))?;
     if shows_to_nodes(&admin.view().state, alias.as_str()) {
-        let detail = format!("the nodes show the certificate {alias} to each other: a public CA's is not for that");
+        let detail =
+            format!("the nodes use the certificate {alias} for cluster traffic, so it cannot come from a public CA");
         return Err(ApiError::new(Code::CertificateInUse, detail).mend("order it under another alias"));
     }
-    // A primary of 0.8 would order without the profile.
+    // A primary that runs 0.8 would ignore the profile.
     if request.profile.is_some() && !admin.view().state.formats().has(Feature::ServiceSettings) {
-        return Err(ApiError::new(Code::WrongState, "profiles are new in 0.9")
+        return Err(ApiError::new(Code::WrongState, "profiles require version 0.9 on all nodes")
             .at("profile")
             .mend("finish the upgrade first"));
     }
@@ -96,7 +97,7 @@ async fn change(admin: &Admin, caller: &Caller, alias: &str, change: AcmeChange)
     Ok(done(&admin.change(caller, command).await?))
 }
 
-/// Whether the certificate of the alias is the one for traffic between the nodes.
+/// Whether this alias is used for traffic between the nodes.
 fn shows_to_nodes(state: &State, alias: &str) -> bool {
     state.members.iter().any(|(node, _)| {
         let stored = |name: &str| state.parameter(name, Some(*node)).map(|row| row.value.clone());

@@ -1,4 +1,4 @@
-//! `logs/activity`: what partners did and who was refused, newest first, and as a table for spreadsheets.
+//! `logs/activity`: partner activity and refusals, as a list (newest first) or as CSV.
 
 use actix_web::http::StatusCode;
 use actix_web::{HttpResponse, web};
@@ -14,11 +14,11 @@ use crate::server::{ReadOf, Scope};
 
 pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Logs);
-    routes.get("/logs/activity", list).named("listActivity", "What partners did, newest first");
+    routes.get("/logs/activity", list).named("listActivity", "Partner activity, newest first");
     routes
         .get("/logs/activity/export", export)
-        .named("exportActivity", "What partners did, oldest first, as a table for spreadsheets")
-        .answers_as(StatusCode::OK, "text/csv", "A line of names, and one for each row");
+        .named("exportActivity", "Partner activity as CSV, oldest first")
+        .answers_as(StatusCode::OK, "text/csv", "A header line, followed by one line per row");
 }
 
 pub(crate) async fn list(
@@ -38,7 +38,7 @@ pub(crate) async fn list(
     web::block(found).await.map(web::Json).map_err(|error| ApiError::internal(error.to_string()))
 }
 
-/// For people: a part of the list, newest first, with the number of all that fit.
+/// Returns a page of matching rows, newest first, and the total number of matches, for the console.
 pub(crate) async fn search(
     admin: &Admin,
     ReadOf(scope): ReadOf,
@@ -89,7 +89,7 @@ impl Wanted {
             let found = ActivityKind::ALL.into_iter().find(|kind| kind.name().eq_ignore_ascii_case(text));
             let names = ActivityKind::ALL.map(ActivityKind::name).join(", ");
             found.ok_or_else(|| {
-                ApiError::invalid("kind", "this kind of activity does not exist").mend(format!("write one of {names}"))
+                ApiError::invalid("kind", "unknown kind of activity").mend(format!("use one of {names}"))
             })
         };
         let kind = query.kind.as_deref().map(parse).transpose()?;
@@ -128,7 +128,7 @@ fn describe(id: u64, row: &Activity) -> ActivityView {
     }
 }
 
-/// Its columns, and the cells of a row.
+/// The columns of the CSV export.
 pub(crate) const COLUMNS: [&str; 10] =
     ["id", "at", "account", "kind", "protocol", "remote", "path", "target", "bytes", "failure"];
 

@@ -1,4 +1,4 @@
-//! `administrators/NAME/certificates`: client certificates with which administrators, and programs of theirs, come in.
+//! `administrators/NAME/certificates`: client certificates with which administrators and their programs authenticate.
 
 use actix_web::web;
 use flotilla_client::api::{AdministratorCertificateRequest, AdministratorCertificateView, Done, Page, from_ms};
@@ -20,22 +20,22 @@ pub(super) fn add(routes: &mut Routes) {
     routes
         .get("/administrators/{name}/certificates", list)
         .named("listAdministratorCertificates", "The client certificates of an administrator")
-        .explained("One's own; anybody's with the role `auditor`.")
+        .explained("You can list your own certificates. Listing anyone else's requires the role `auditor`.")
         .refuses(&[Code::Forbidden]);
     routes
         .post("/administrators/{name}/certificates", create)
         .named("addAdministratorCertificate", "Registers a client certificate")
         .explained(
-            "From then on a request over a connection that shows it, and has its key, is made by that administrator: with their role, on \
-             every node, until it is removed or ends. Who has issued it does not matter. One's own, in person; anybody's with the role \
-             `administrator`. It takes a person: neither a token nor a certificate registers others.",
+            "Requests on a connection that authenticates with this certificate then act as that administrator, with their role, on \
+            every node, until the certificate is removed or expires. The issuer does not matter. You can register your own certificates; \
+            registering anyone else's requires the role `administrator`. This operation is not available to tokens or certificates.",
         )
         .refuses(&[Code::Forbidden, Code::NameTaken, Code::CertificateExpired, Code::WrongUsage, Code::WrongState]);
     routes
         .delete("/administrators/{name}/certificates/{fingerprint}", remove)
-        .named("removeAdministratorCertificate", "Takes a client certificate away")
+        .named("removeAdministratorCertificate", "Removes a client certificate")
         .explained(
-            "It is good for nothing more at once, also on connections that are open. One's own; anybody's with the role `administrator`.",
+            "The certificate is refused immediately, even on open connections. Removing anyone else's requires the role `administrator`.",
         )
         .refuses(&[Code::Forbidden]);
 }
@@ -70,7 +70,7 @@ pub(crate) async fn create(
     require(&caller, &name)?;
     let description = request.description.unwrap_or_default();
     if description.len() > DESCRIPTION_BYTES_MAX || description.chars().any(char::is_control) {
-        let detail = format!("a description is one line of at most {DESCRIPTION_BYTES_MAX} bytes");
+        let detail = format!("the description must be a single line of at most {DESCRIPTION_BYTES_MAX} bytes");
         return Err(ApiError::invalid("description", detail));
     }
     let now_ms = now_ms();
@@ -112,7 +112,7 @@ pub(crate) async fn remove(
     let fingerprint = fingerprint.ok_or_else(|| {
         ApiError::invalid("fingerprint", "a fingerprint has 64 hexadecimal digits, with or without colons")
     })?;
-    // A program may give up its own.
+    // A program may remove its own certificate.
     if caller.credential != Credential::Certificate(fingerprint) {
         require(&caller, &name)?;
     }
@@ -127,8 +127,8 @@ fn require(caller: &Caller, name: &AccountName) -> Result<(), ApiError> {
 fn read(pem: &str, state: &State, now_ms: u64) -> Result<CertificateInfo, ApiError> {
     let invalid = |detail: String| ApiError::invalid("certificate_pem", detail);
     if pem.contains("PRIVATE KEY-----") {
-        return Err(invalid("there is a private key in it".to_owned())
-            .mend("send the certificate alone; without its private key; this node has now seen that key"));
+        return Err(invalid("the text contains a private key".to_owned())
+            .mend("send the certificate without its private key; note that the key has now been sent to this node"));
     }
     let chain = read_certificates(pem.as_bytes()).map_err(|error| invalid(error.to_string()))?;
     let info = chain.first().map(|certificate| CertificateInfo::read(certificate));
@@ -138,13 +138,13 @@ fn read(pem: &str, state: &State, now_ms: u64) -> Result<CertificateInfo, ApiErr
     let is_for_clients = info.is_authority || info.usages.iter().any(|usage| usage == CLIENT_USAGE);
     let is_of_cluster = info.node_id.is_some() || state.authorities.contains(&info.fingerprint.to_string());
     if is_of_cluster || !is_for_clients {
-        let detail = format!("the certificate of {} is for something else", info.subject);
+        let detail = format!("the certificate of {} is for another purpose", info.subject);
         return Err(ApiError::new(Code::WrongUsage, detail)
             .at("certificate_pem")
-            .mend("register one for clients (extended key usage clientAuth, or none), and neither a node's nor a CA of the cluster"));
+            .mend("register a client certificate (extended key usage clientAuth, or none) that is neither a node's certificate nor a CA of the cluster"));
     }
     if info.not_after_ms <= now_ms {
-        let detail = format!("the certificate of {} ended at {}", info.subject, from_ms(info.not_after_ms));
+        let detail = format!("the certificate of {} expired at {}", info.subject, from_ms(info.not_after_ms));
         return Err(ApiError::new(Code::CertificateExpired, detail).at("certificate_pem"));
     }
     Ok(info)

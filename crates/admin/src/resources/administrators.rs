@@ -1,4 +1,4 @@
-//! `administrators`: who may use this interface.
+//! `administrators`: the users of this API.
 
 use actix_web::web;
 use flotilla_client::api::{AdministratorChange, AdministratorView, Done, Page, from_ms};
@@ -15,28 +15,28 @@ use crate::server::{
     new_password_first, now_ms,
 };
 
-/// As the audit log calls who is no administrator: the token of a node's folder, and the cluster itself.
+/// Names that the audit log reserves for a node's local token and for the cluster itself.
 const NAMES_OF_OTHERS: [&str; 2] = ["local", "system"];
 
 pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Administrators);
-    routes.get("/administrators", list).named("listAdministrators", "Who may use this interface");
+    routes.get("/administrators", list).named("listAdministrators", "The users of this API");
     routes
         .get("/administrators/{name}", show)
         .named("getAdministrator", "One administrator")
-        .explained("One's own; anybody with the role `auditor`.")
+        .explained("You can read your own entry. Reading anyone else's requires the role `auditor`.")
         .refuses(&[Code::Forbidden]);
     routes
         .put("/administrators/{name}", change)
-        .named("putAdministrator", "Makes or changes an administrator")
-        .explained("Everybody may set their own password, in person; the rest takes the role `administrator`. A new one needs a \
-            password, and is an `auditor` unless told otherwise. A new password or another role ends their sessions. A `delegate` sees and steers what \
-            belongs to `accounts`, and nothing else; accounts that are not named any more are theirs no longer at once.")
+        .named("putAdministrator", "Creates or changes an administrator")
+        .explained("Everyone can set their own password, but not with a token or certificate; other changes require the role `administrator`. A new \
+            administrator needs a password, and is an `auditor` by default. Changing the password or role ends their sessions. A `delegate` \
+            can see and manage only what belongs to `accounts`, and immediately loses access to an account that is removed from the list.")
         .refuses(&[Code::Forbidden, Code::LastOfItsKind]);
     routes
         .patch("/administrators/{name}", patch)
-        .named("patchAdministrator", "Changes an administrator who is there")
-        .explained("Everybody may set their own password, in person; the rest takes the role `administrator`.")
+        .named("patchAdministrator", "Changes an existing administrator")
+        .explained("Everyone can set their own password, but not with a token or certificate; other changes require the role `administrator`.")
         .refuses(&[Code::Forbidden, Code::LastOfItsKind]);
     routes
         .delete("/administrators/{name}", remove)
@@ -44,15 +44,15 @@ pub(super) fn add(routes: &mut Routes) {
         .refuses(&[Code::LastOfItsKind]);
     routes
         .post("/administrators/{name}/operations/unlock", unlock)
-        .named("unlockAdministrator", "Lets somebody log in again who has failed too often");
+        .named("unlockAdministrator", "Unlocks an administrator who was locked after failed logins");
     routes
         .post("/administrators/{name}/operations/disable", disable)
-        .named("disableAdministrator", "Shuts somebody out")
+        .named("disableAdministrator", "Disables an administrator")
         .explained("They cannot log in; their sessions and API tokens end. The last one with the role administrator cannot be removed.")
         .refuses(&[Code::LastOfItsKind]);
     routes
         .post("/administrators/{name}/operations/enable", enable)
-        .named("enableAdministrator", "Lets somebody in again who was disabled, with the same password");
+        .named("enableAdministrator", "Enables a disabled administrator, with the same password");
 }
 
 pub(crate) async fn list(admin: web::Data<Admin>, _: Read) -> web::Json<Page<AdministratorView>> {
@@ -87,7 +87,7 @@ pub(crate) async fn change(
     let state = admin.view().state;
     let role = change.role.or(state.administrators.get(&name).map(|row| row.role));
     if state.administrators.contains(&name) && role == Some(AdministratorRole::Delegate) && change.accounts.is_none() {
-        // Their accounts stay as they are, and that may be otherwise than this node has seen.
+        // The list of accounts must stay unchanged, and this node's copy of it may be stale.
         return change_row(&admin, &caller, &name, expected_version, &change, password_hash).await;
     }
     let command = command(&state, &name, &change, password_hash)?;
@@ -108,7 +108,7 @@ async fn patch(
     change_row(&admin, &caller, &name, expected_version, &change, password_hash).await
 }
 
-/// Changes who is there, in the version from which the rest was taken.
+/// Changes an existing administrator, provided that the row still has the version from which the unchanged fields were read.
 async fn change_row(
     admin: &Admin,
     caller: &Caller,
@@ -131,8 +131,8 @@ impl Patch for AdministratorChange {
     const REMOVABLE: &'static [&'static str] = &[];
 }
 
-/// Everybody may change their own password; the rest takes an administrator. Who was given a password sets another one first, and is let off
-/// that by somebody else only.
+/// Everyone may change their own password; other changes require the administrator role. A user with a temporary password must replace it
+/// first, and only someone else can waive that.
 fn require(state: &State, caller: &Caller, name: &AccountName, change: &AdministratorChange) -> Result<(), ApiError> {
     let AdministratorChange { password, role, must_change_password, accounts } = change;
     let sets_password = password.is_some() && role.is_none() && accounts.is_none();
@@ -146,7 +146,7 @@ fn require(state: &State, caller: &Caller, name: &AccountName, change: &Administ
     }
     let in_directory = |row: &Administrator| DirectoryPerson::read(&row.password_hash).is_some();
     if is_own && password.is_some() && state.administrators.get(name).is_some_and(in_directory) {
-        let detail = "the company's directory has your password";
+        let detail = "your password is managed by the company's directory";
         return Err(ApiError::invalid("password", detail).mend("change it there"));
     }
     let owes_password = state.administrators.get(name).is_some_and(|row| row.must_change_password);
@@ -171,10 +171,10 @@ fn command(
 ) -> Result<Command, ApiError> {
     let row = state.administrators.get(name);
     if row.is_none() && NAMES_OF_OTHERS.contains(&name.as_str()) {
-        let error = ApiError::invalid("name", format!("the audit log calls somebody else {name}"));
+        let error = ApiError::invalid("name", format!("the name {name} is reserved for the audit log"));
         return Err(error.mend("choose another name"));
     }
-    // A new password is chosen by a person; without one the old duty to change it stays.
+    // Setting a password clears the obligation to change it; otherwise the obligation remains.
     let must_change = row.is_some_and(|row| row.must_change_password) && password_hash.is_none();
     let must_change_password = change.must_change_password.unwrap_or(must_change);
     let (name, now_ms) = (name.clone(), now_ms());
@@ -186,8 +186,8 @@ fn command(
         return Ok(Command::PutDelegate { name, password_hash, must_change_password, accounts, now_ms });
     }
     if change.accounts.is_some() {
-        let error = ApiError::invalid("accounts", "only a delegate looks after named accounts");
-        return Err(error.mend("give them the role delegate, or leave the accounts out"));
+        let error = ApiError::invalid("accounts", "only a delegate can be assigned accounts");
+        return Err(error.mend("set the role to delegate, or omit the accounts"));
     }
     Ok(Command::PutAdministrator { name, must_change_password, password_hash, role: change.role, now_ms })
 }
@@ -208,7 +208,7 @@ pub(crate) async fn remove(
     Ok(done(&admin.change(&caller, command).await?))
 }
 
-/// Lets them log in again who have failed too often.
+/// Unlocks an administrator who was locked after too many failed logins.
 pub(crate) async fn unlock(
     admin: web::Data<Admin>,
     Administer(caller): Administer,

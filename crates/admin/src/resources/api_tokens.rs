@@ -1,4 +1,4 @@
-//! `api-tokens`: permissions that administrators give to programs.
+//! `api-tokens`: credentials that administrators create for programs.
 
 use actix_web::web;
 use flotilla_client::api::{ApiTokenAnswer, ApiTokenRequest, ApiTokenView, Done, Page, from_ms};
@@ -23,13 +23,15 @@ pub(super) fn add(routes: &mut Routes) {
         .named("listApiTokens", "The API tokens of all administrators, without their secrets");
     routes
         .post("/api-tokens", create)
-        .named("createApiToken", "Makes an API token of the caller's own")
-        .explained("The answer holds it as `token`, this once. It takes a person: a token makes no tokens.")
+        .named("createApiToken", "Creates an API token for the caller")
+        .explained(
+            "The secret appears only in this response, as `token`. A token cannot be used to create other tokens.",
+        )
         .refuses(&[Code::Forbidden, Code::NotFound, Code::NameTaken, Code::TooManyApiTokens]);
     routes
         .delete("/api-tokens/{name}", revoke)
         .named("revokeApiToken", "Revokes an API token")
-        .explained("One's own; anybody's with the role `administrator`.")
+        .explained("You can revoke your own tokens. Revoking anyone else's requires the role `administrator`.")
         .refuses(&[Code::Forbidden]);
 }
 
@@ -42,7 +44,7 @@ pub(crate) async fn list(admin: web::Data<Admin>, _: Read) -> web::Json<Page<Api
     web::Json(Page { items, next_cursor: None })
 }
 
-/// Everybody may give away what they have themselves.
+/// Any administrator may create a token with up to their own permissions.
 pub(crate) async fn create(
     admin: web::Data<Admin>,
     Anybody(caller): Anybody,
@@ -54,15 +56,15 @@ pub(crate) async fn create(
     let owner = owner(&caller, request.owner.as_deref())?;
     if admin.view().state.administrators.get(&owner).is_some_and(|row| !row.is_enabled()) {
         let error = ApiError::new(Code::WrongState, format!("{owner} is disabled")).at("owner");
-        return Err(error.mend(format!("let them in again first: flotilla admin enable {owner}")));
+        return Err(error.mend(format!("enable the owner first: flotilla admin enable {owner}")));
     }
     let description = request.description.clone().unwrap_or_default();
     if description.len() > DESCRIPTION_BYTES_MAX || description.chars().any(char::is_control) {
-        let detail = format!("a description is one line of at most {DESCRIPTION_BYTES_MAX} bytes");
+        let detail = format!("the description must be a single line of at most {DESCRIPTION_BYTES_MAX} bytes");
         return Err(ApiError::invalid("description", detail));
     }
     if request.lifetime_s.is_some_and(|lifetime_s| !LIFETIME_S.contains(&lifetime_s)) {
-        let detail = format!("a token is good for {} to {} seconds", LIFETIME_S.start(), LIFETIME_S.end());
+        let detail = format!("the lifetime must be between {} and {} seconds", LIFETIME_S.start(), LIFETIME_S.end());
         return Err(ApiError::invalid("lifetime_s", detail).mend("leave it out for a token that does not expire"));
     }
     let secret = ApiTokenSecret::generate().map_err(|error| ApiError::internal(error.to_string()))?;
@@ -94,7 +96,8 @@ pub(crate) async fn create(
     Ok(web::Json(admin.make(&caller, making, answer).await?))
 }
 
-/// Sessions of the caller, or for an administrator of anybody. A program may give up its own token, and with the role of an administrator others.
+/// Revokes one of the caller's tokens, or anyone's if the caller has the administrator role. A program may revoke its own token, and others
+/// only with that role.
 pub(crate) async fn revoke(
     admin: web::Data<Admin>,
     Anybody(caller): Anybody,
@@ -117,12 +120,12 @@ fn owner(caller: &Caller, wanted: Option<&str>) -> Result<AccountName, ApiError>
         (Credential::LocalToken(_), Some(wanted)) => wanted,
         (Credential::LocalToken(_), None) => {
             let error = ApiError::invalid("owner", "an API token needs an owner, and the node's local token has none");
-            return Err(error.mend("name the administrator for whom it is to work"));
+            return Err(error.mend("name the administrator who will own the token"));
         }
         (_, Some(wanted)) if wanted != caller.name => {
-            let detail = format!("{} makes no tokens for {wanted}", caller.name);
+            let detail = format!("{} cannot create tokens for {wanted}", caller.name);
             let error = ApiError::new(Code::Forbidden, detail).at("owner");
-            return Err(error.mend("have them make it themselves"));
+            return Err(error.mend("ask them to create the token themselves"));
         }
         _ => &caller.name,
     };

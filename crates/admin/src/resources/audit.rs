@@ -17,7 +17,7 @@ pub(super) fn add(routes: &mut Routes) {
     routes.get("/logs/audit", list).named("listAuditLog", "Who changed what, newest first");
     routes
         .get("/logs/audit/export", export)
-        .named("exportAuditLog", "The audit log oldest first, a JSON document a line")
+        .named("exportAuditLog", "The audit log, oldest first, as one JSON document per line")
         .answers_as(StatusCode::OK, "application/jsonl", "Rows, one a line");
     routes.get("/logs/audit/{id}", show).named("getAuditRow", "One row of the audit log");
 }
@@ -47,7 +47,7 @@ pub(crate) async fn list(
     Ok(web::Json(page))
 }
 
-/// For people: a part of the list, newest first, with the number of all that fit.
+/// Returns a page of matching rows, newest first, and the total number of matches, for the console.
 pub(crate) async fn search(
     admin: &Admin,
     _: Read,
@@ -71,22 +71,22 @@ async fn show(admin: web::Data<Admin>, _: Read, id: web::Path<u64>) -> Result<we
     let state = admin.view().state;
     let row = state.audit.get(&AuditId(*id)).ok_or_else(|| {
         ApiError::not_found(format!("there is no row {id} in the audit log"))
-            .mend("old rows go when Audit.maxRecords is reached")
+            .mend("old rows are removed when Audit.maxRecords is reached")
     })?;
     Ok(web::Json(describe(row)))
 }
 
-/// Most rows of one export: a few megabytes. Whoever wants more goes on after the last.
+/// The maximum number of rows per export, a few megabytes. A client that needs more continues after the last row.
 const EXPORTED_ROWS_MAX: usize = 10_000;
 
-/// Oldest first, a JSON document a line: what is kept elsewhere, and verified there.
+/// Exports rows oldest first, one JSON document per line, to be archived and verified elsewhere.
 async fn export(
     admin: web::Data<Admin>,
     _: Read,
     query: web::Query<AuditExportQuery>,
 ) -> Result<HttpResponse, ApiError> {
     let limit = checked_limit(query.limit.unwrap_or(EXPORTED_ROWS_MAX), EXPORTED_ROWS_MAX)?;
-    // With everything that was acknowledged before, on any node: what is missing at the end would not be noticed.
+    // Include everything that any node has acknowledged so far, because rows missing from the end would go unnoticed.
     let state = admin.fresh_view().await?.state;
     let first = AuditId(query.after.map_or(0, |after| after.saturating_add(1)));
     let written = web::block(move || {

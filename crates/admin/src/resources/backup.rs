@@ -1,4 +1,4 @@
-//! `cluster/backup`: everything that a backup holds. The client puts it together: it can go on after a broken connection, at another node.
+//! `cluster/backup`: the parts of a backup. The client assembles them, so it can resume on another node after a connection fails.
 
 use actix_web::http::StatusCode;
 use actix_web::{HttpResponse, web};
@@ -23,19 +23,19 @@ pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Cluster);
     routes.post("/cluster/backup", begin).named(
         "beginBackup",
-        "The cluster secrets, and a permission to read everything else; leaves a row in the audit log",
+        "The cluster secrets, and a permission to read everything else; recorded in the audit log",
     );
     routes
         .post("/cluster/backup/state", state)
         .named("backUpState", "The replicated state, as nodes write it into snapshots")
         .answers_as(StatusCode::OK, STATE, "The state")
-        .answers_header(StatusCode::OK, LOG_INDEX_HEADER, "The index of the log at which it was taken");
+        .answers_header(StatusCode::OK, LOG_INDEX_HEADER, "The log index at which the state was captured");
     routes
         .post("/cluster/backup/contents", contents)
         .named("backUpContents", "The contents of files, as a tar archive")
         .explained(
-            "One member each, called `contents/ID-SHA256`, in the order of the request. Contents that no node can give now are left out. An \
-             answer that breaks off is complete up to its last whole member; ask for the rest of that one with `from`.",
+            "Each content is one member named `contents/ID-SHA256`, in the order of the request. Contents that no node can currently supply are \
+            omitted. An interrupted response is valid up to its last complete member; request the rest of the next one with `from`.",
         )
         .answers_as(StatusCode::OK, PARTS, "The contents");
 }
@@ -51,7 +51,7 @@ async fn begin(
     let subject = format!("secret {}", secrets.current().fingerprint());
     let noted = Command::RecordOperation { operation: "cluster.backup".to_owned(), subject, before: None, after: None };
     admin.change(&caller, noted).await?;
-    tracing::warn!(by = %caller.name, remote = caller.remote, "a backup begins: it holds the cluster secret and all files");
+    tracing::warn!(by = %caller.name, remote = caller.remote, "backup started: it includes the cluster secret and all files");
     let state = admin.view().state;
     Ok(web::Json(BackupPermission {
         permission,
@@ -81,7 +81,7 @@ async fn contents(
 ) -> Result<HttpResponse, ApiError> {
     require(&admin, &caller, &request.permission)?;
     if request.contents.len() > CONTENTS_MAX {
-        return Err(ApiError::invalid("contents", format!("a request names {CONTENTS_MAX} contents at most")));
+        return Err(ApiError::invalid("contents", format!("a request may list at most {CONTENTS_MAX} contents")));
     }
     let wanted = request.contents.iter().map(parse).collect::<Result<Vec<_>, _>>()?;
     let source = admin.parts().contents.clone();
@@ -93,17 +93,17 @@ fn require(admin: &Admin, caller: &Caller, permission: &str) -> Result<(), ApiEr
         return Ok(());
     }
     let detail = format!("this permission does not belong to {}, or has expired", caller.name);
-    Err(ApiError::new(Code::Forbidden, detail).mend("begin again: POST /cluster/backup"))
+    Err(ApiError::new(Code::Forbidden, detail).mend("start again: POST /cluster/backup"))
 }
 
 fn parse(content: &BackupContent) -> Result<WantedContent, ApiError> {
     let invalid = |what: &str| ApiError::invalid("contents", format!("{}: {what}", content.id));
     if content.from > content.size_bytes {
-        return Err(invalid("it has fewer bytes than are there already"));
+        return Err(invalid("the offset is beyond the end of the content"));
     }
     Ok(WantedContent {
-        id: content.id.parse().map_err(|_| invalid("this is not the id of a content"))?,
-        sha256: Sha256::parse(&content.sha256).ok_or_else(|| invalid("sha256 has 64 hexadecimal digits"))?,
+        id: content.id.parse().map_err(|_| invalid("this is not a valid content id"))?,
+        sha256: Sha256::parse(&content.sha256).ok_or_else(|| invalid("sha256 must have 64 hexadecimal digits"))?,
         length: content.size_bytes,
         from: content.from,
         holders: content.nodes.clone(),

@@ -12,9 +12,9 @@ use crate::error::ApiError;
 use crate::interface::Routes;
 use crate::server::{ReadOf, Scope};
 
-/// Events that are looked at. With more than this, what each group counts is too little, and there is a greater problem.
+/// The maximum number of events examined. Beyond this, the group counts are too low, but then the operator has a bigger problem.
 const EVENTS_MAX: usize = 100_000;
-/// Digits in a row from which on a number names one case rather than a kind of them: a time, a port, an order.
+/// A number with at least this many digits is taken to identify a single case, such as a time, a port or an order.
 const DIGITS_MIN: usize = 4;
 
 pub(super) fn add(routes: &mut Routes) {
@@ -22,7 +22,7 @@ pub(super) fn add(routes: &mut Routes) {
         .get("/events/causes", list)
         .named("listCauses", "Failed events and those with an unknown outcome, by account and cause")
         .explained(
-            "The largest group first. Reasons that differ only in numbers of four digits or more are one cause.",
+            "The largest group comes first. Reasons that differ only in numbers of four or more digits count as one cause.",
         );
 }
 
@@ -31,19 +31,19 @@ async fn list(admin: web::Data<Admin>, scope: ReadOf) -> Result<web::Json<Page<C
     Ok(web::Json(Page { items, next_cursor: None }))
 }
 
-/// Events with one cause.
+/// Events that share a cause.
 pub(crate) struct Group {
     pub(crate) view: CauseView,
     pub(crate) ids: Vec<u64>,
 }
 
-/// The largest first.
+/// All groups, largest first.
 pub(crate) async fn all(admin: &Admin, ReadOf(scope): ReadOf) -> Result<Vec<Group>, ApiError> {
     let state = admin.view().state;
     web::block(move || groups(&state, &scope)).await.map_err(|error| ApiError::internal(error.to_string()))
 }
 
-/// Those of one group, as they are now on every node. `reason` is that of any event of it.
+/// The ids of one group's events, from an up-to-date view. `reason` is the reason of any event in the group.
 pub(crate) async fn ids(
     admin: &Admin,
     ReadOf(scope): ReadOf,
@@ -104,7 +104,7 @@ pub(super) fn cause_of(row: &EventRecord) -> Option<String> {
     trouble(row).map(|(reason, ..)| cause(reason))
 }
 
-/// A reason without the numbers that name one case.
+/// Removes the case-specific numbers from a reason.
 pub(super) fn cause(reason: &str) -> String {
     let mut cause = String::with_capacity(reason.len());
     let mut digits = String::new();
@@ -117,7 +117,7 @@ pub(super) fn cause(reason: &str) -> String {
         digits.clear();
         cause.push(character);
     }
-    // The sign that ended the last number.
+    // Remove the terminator that was added to end the last number.
     cause.pop();
     cause
 }
@@ -127,7 +127,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn numbers_of_one_case_make_no_cause_of_their_own() {
+    fn case_specific_numbers_do_not_create_separate_causes() {
         assert_eq!(cause("404 Not Found: order 81234"), cause("404 Not Found: order 9900"));
         assert_ne!(cause("404 Not Found: order 81234"), cause("500 Server Error: order 81234"));
         assert_eq!(cause("at 20261221T101500"), cause("at 20261222T084501"));

@@ -1,4 +1,4 @@
-//! `certificateAuthorities`: the CAs that the cluster trusts, and those of the nodes.
+//! `certificateAuthorities`: the CAs that the cluster trusts, including the nodes' own.
 
 use actix_web::web;
 use flotilla_client::api::{
@@ -18,27 +18,28 @@ use crate::server::{Administer, Body, Caller, Read, now_ms};
 
 pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Authorities);
-    routes
-        .get("/certificateAuthorities", list)
-        .named("listAuthorities", "The CAs that the cluster trusts: those of the nodes, former ones, imported ones");
+    routes.get("/certificateAuthorities", list).named(
+        "listAuthorities",
+        "The CAs that the cluster trusts: the nodes' current and former CAs, and imported ones",
+    );
     routes
         .post("/certificateAuthorities", generate)
-        .named("generateAuthority", "Creates the internal CA of a node without one")
+        .named("generateAuthority", "Creates the internal CA of a node that has none")
         .refuses(&[Code::NotFound, Code::WrongState]);
     routes
         .post("/certificateAuthorities/renew", renew)
-        .named("renewAuthority", "A new CA with a new key; the old one stays trusted")
+        .named("renewAuthority", "Creates a new CA with a new key; the old CA stays trusted")
         .refuses(&[Code::NotFound, Code::WrongState]);
     routes
         .post("/certificateAuthorities/import", import)
-        .named("importAuthorities", "Trusts CAs from elsewhere")
+        .named("importAuthorities", "Trusts external CAs")
         .refuses(&[Code::NotFound, Code::WrongState]);
     routes
         .get("/certificateAuthorities/{name}", show)
         .named("getAuthority", "One CA, by fingerprint or as `ca-old-SERIAL`");
     routes
         .delete("/certificateAuthorities/{name}", remove)
-        .named("distrustAuthority", "Trusts a CA no longer")
+        .named("distrustAuthority", "Stops trusting a CA")
         .refuses(&[Code::AuthorityInUse]);
 }
 
@@ -90,7 +91,7 @@ async fn changed(
     if let Ok(view) = find(&state, &fingerprint) {
         return Ok(web::Json(view));
     }
-    // The log does not have it yet.
+    // The CA is not in the log yet.
     let authority = Authority { fingerprint, certificate_pem, node: Some(node), added_ms: now_ms() };
     describe(&state, &authority).map(web::Json).ok_or_else(|| strange(node))
 }
@@ -106,7 +107,8 @@ pub(crate) async fn import(
     let now = now_ms();
     for (field, bytes) in text.map(|text| ("certificates_pem", text)).into_iter().chain(file) {
         trust.add_file(bytes).map_err(|error| {
-            ApiError::invalid(field, error.to_string()).mend("send what 'flotilla ca export' prints, or the CA's file")
+            ApiError::invalid(field, error.to_string())
+                .mend("send the output of 'flotilla ca export', or the CA's certificate file")
         })?;
         if let Some(ended) = trust.list().find(|info| info.not_after_ms <= now) {
             return Err(ApiError::invalid(field, format!("the CA {} has expired", ended.subject)));
@@ -151,14 +153,14 @@ fn views(state: &State) -> Vec<AuthorityView> {
     views
 }
 
-/// By fingerprint, or by the name of a former one.
+/// Finds a CA by its fingerprint, or a former CA by its name.
 fn find(state: &State, name: &str) -> Result<AuthorityView, ApiError> {
     let plain: String = name.chars().filter(|c| *c != ':').flat_map(char::to_lowercase).collect();
     let is_it =
         |view: &AuthorityView| view.fingerprint == plain || (view.name == name && view.name.starts_with("ca-old-"));
     views(state).into_iter().find(is_it).ok_or_else(|| {
-        ApiError::not_found(format!("the cluster trusts no CA {name}"))
-            .mend("name it by its fingerprint: flotilla ca list")
+        ApiError::not_found(format!("the cluster does not trust a CA {name}"))
+            .mend("identify the CA by its fingerprint: flotilla ca list")
     })
 }
 

@@ -1,4 +1,4 @@
-//! `certificates`: what the nodes have reported of their stores, and what is done with one node's store.
+//! `certificates`: the certificates that the nodes have reported, and operations on one node's store.
 
 use actix_web::web;
 use flotilla_client::api::{
@@ -19,7 +19,7 @@ use crate::nodes::{NodeAnswer, NodeRequest, PkiAnswer, PkiRequest};
 use crate::problems::Code;
 use crate::server::{Administer, Body, Caller, IfFingerprint, Read, Tagged, now_ms};
 
-/// Faults of a file that brings a certificate.
+/// The error codes for an invalid certificate file.
 const FILE: &[Code] = &[
     Code::CertificateExpired,
     Code::CertificateFileDamaged,
@@ -33,17 +33,15 @@ pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Certificates);
     routes
         .get("/certificates", list)
-        .named("listCertificates", "Certificates of all nodes, and what the cluster's trust says of each")
+        .named("listCertificates", "The certificates of all nodes, and whether the cluster trusts each")
         .refuses(&[Code::NotFound]);
-    routes.post("/certificates", generate).named("generateCertificate", "A node's CA issues a certificate").refuses(&[
-        Code::NotFound,
-        Code::AliasTaken,
-        Code::CertificateInUse,
-        Code::WrongState,
-    ]);
+    routes
+        .post("/certificates", generate)
+        .named("generateCertificate", "Issues a certificate from a node's CA")
+        .refuses(&[Code::NotFound, Code::AliasTaken, Code::CertificateInUse, Code::WrongState]);
     routes
         .post("/certificates/import", import)
-        .named("importCertificate", "A certificate with its key, from PKCS#12 or PEM")
+        .named("importCertificate", "Imports a certificate with its key, from PKCS#12 or PEM")
         .refuses(FILE)
         .refuses(&[
             Code::NotFound,
@@ -54,15 +52,15 @@ pub(super) fn add(routes: &mut Routes) {
         ]);
     routes
         .get("/certificates/requests", requests)
-        .named("listCertificateRequests", "Requests of a node that wait for their reply")
+        .named("listCertificateRequests", "A node's pending certificate requests")
         .refuses(&[Code::NotFound, Code::Unavailable, Code::OutcomeUnknown, Code::WrongState]);
     routes
         .post("/certificates/requests", request)
-        .named("requestCertificate", "A key that stays on the node, and a request (PKCS#10) for another CA")
+        .named("requestCertificate", "Creates a key that stays on the node, and a request (PKCS#10) for an external CA")
         .refuses(&[Code::NotFound, Code::AliasTaken, Code::WrongState]);
     routes
         .post("/certificates/requests/reply", import_reply)
-        .named("importCertificateReply", "What a CA has made of a request: PEM, DER or PKCS#7")
+        .named("importCertificateReply", "Imports a CA's reply to a request: PEM, DER or PKCS#7")
         .refuses(FILE)
         .refuses(&[
             Code::NotFound,
@@ -73,27 +71,28 @@ pub(super) fn add(routes: &mut Routes) {
         ]);
     routes
         .delete("/certificates/requests/{node}/{alias}", delete_request)
-        .named("deleteCertificateRequest", "Gives a request up")
+        .named("deleteCertificateRequest", "Deletes a certificate request")
         .refuses(&[Code::WrongState]);
     routes
         .get("/certificates/revocations", revocations)
-        .named("listRevocations", "What is refused although its CA is trusted");
-    routes
-        .post("/certificates/revocations", revoke)
-        .named("revokeCertificate", "Refuses a certificate from now on")
-        .refuses(&[Code::NotFound, Code::CertificateInUse, Code::WrongState]);
+        .named("listRevocations", "Revoked certificates, which are refused although their CA is trusted");
+    routes.post("/certificates/revocations", revoke).named("revokeCertificate", "Revokes a certificate").refuses(&[
+        Code::NotFound,
+        Code::CertificateInUse,
+        Code::WrongState,
+    ]);
     routes.get("/certificates/{node}/{alias}", show).named("getCertificate", "One certificate, with its chain");
     routes
         .delete("/certificates/{node}/{alias}", delete)
-        .named("deleteCertificate", "Removes certificate and key; not of the one that the node shows")
+        .named("deleteCertificate", "Removes a certificate and its key, unless the node is using it")
         .refuses(&[Code::CertificateInUse, Code::WrongState]);
     routes
         .post("/certificates/{node}/{alias}/export", export)
-        .named("exportCertificate", "The file, in base64, with the private key")
+        .named("exportCertificate", "Exports a certificate with its private key, as a base64-encoded file")
         .refuses(&[Code::WrongPassword, Code::WrongState]);
     routes
         .post("/certificates/{node}/{alias}/renew", renew)
-        .named("renewCertificate", "Renews a certificate of an internal CA")
+        .named("renewCertificate", "Renews a certificate issued by an internal CA")
         .refuses(&[Code::WrongState, Code::AliasTaken, Code::CertificateInUse]);
 }
 
@@ -130,7 +129,7 @@ pub(crate) async fn generate(
 ) -> Result<Tagged<CertificateView, String>, ApiError> {
     let state = admin.view().state;
     if request.is_shared && request.names.is_empty() {
-        // Whichever node shows it: partners must find the name that they called.
+        // Any node may present the certificate, so it must cover every name that partners connect to.
         let members = state.members.values().map(|member| member.name.clone());
         request.names = members.chain(["localhost", "127.0.0.1", "::1"].map(str::to_owned)).collect();
         request.names.sort();
@@ -164,7 +163,7 @@ pub(crate) async fn renew(
     let renewed = certificate(&admin, &caller, Some(node), "certificate.renew", alias.clone(), request).await?;
     if let Err(error) = hand_on(&admin, &caller, node, &alias, &sharers).await {
         // The renewal itself has succeeded, so this is only a warning.
-        tracing::warn!(alias, detail = error.detail, "the other nodes keep the former certificate for now");
+        tracing::warn!(alias, detail = error.detail, "the other nodes keep the previous certificate for now");
     }
     Ok(renewed)
 }
@@ -262,12 +261,12 @@ pub(crate) async fn revoke(
             let is_serial =
                 !serial.as_str().is_empty() && serial.as_str().bytes().all(|digit| digit.is_ascii_hexdigit());
             if !is_serial || serial.as_str().len() > 64 {
-                return Err(ApiError::invalid("serial", "a serial number is hexadecimal: 1 to 64 digits"));
+                return Err(ApiError::invalid("serial", "a serial number must have 1 to 64 hexadecimal digits"));
             }
             serial.as_str().to_owned()
         }
         (None, Some(node), Some(alias)) => find(&state, node, alias)?.serial.clone(),
-        _ => return Err(ApiError::invalid("serial", "name a serial number, or node and alias")),
+        _ => return Err(ApiError::invalid("serial", "give either a serial number, or a node and an alias")),
     };
     let rows: Vec<(NodeId, &CertificateRecord)> = state
         .certificates
@@ -278,9 +277,9 @@ pub(crate) async fn revoke(
     let verdicts = Verdicts::new(&state, now_ms());
     let in_use = rows.iter().find(|(node, record)| !verdicts.uses(*node, &record.alias).is_empty());
     if let Some((node, record)) = in_use.filter(|_| !request.force) {
-        let detail = format!("node {node} shows the certificate {} with the serial number {serial}", record.alias);
+        let detail = format!("node {node} presents the certificate {} with the serial number {serial}", record.alias);
         return Err(ApiError::new(Code::CertificateInUse, detail).mend(format!(
-            "renew it first: flotilla cert renew --node {node} --alias {}; or cut the node off until it has another: --force",
+            "renew it first: flotilla cert renew --node {node} --alias {}; or use --force to cut the node off until it has a new one",
             record.alias
         )));
     }
@@ -296,7 +295,7 @@ pub(crate) async fn revoke(
     Ok(done(&admin.change(&caller, command).await?))
 }
 
-/// Its version is its fingerprint: what is renewed or replaced has another one.
+/// Uses the fingerprint as the version, so that renewing or replacing the certificate changes it.
 fn tagged(certificate: CertificateView) -> Tagged<CertificateView, String> {
     Tagged { version: certificate.fingerprint.clone(), document: certificate }
 }
@@ -310,7 +309,7 @@ fn if_fingerprint(alias: &str, expected: Option<Fingerprint>, request: PkiReques
     }
 }
 
-/// Has a node change its store, and shows the certificate that came of it.
+/// Asks a node to change its store, and returns the resulting certificate.
 async fn certificate(
     admin: &Admin,
     caller: &Caller,
@@ -330,7 +329,7 @@ async fn certificate(
     if let Some(record) = state.certificates.get(&(node, alias.clone())).filter(|row| row.fingerprint == fingerprint) {
         return Ok(tagged(verdicts.describe(node, record, true)));
     }
-    // The log does not have it yet: no quorum, or a slow node.
+    // The certificate is not in the log yet, because there is no quorum or the node is slow.
     let record = record_of(&alias, &chain_pem).ok_or_else(|| strange(node))?;
     Ok(tagged(verdicts.describe(node, &record, true)))
 }
@@ -351,7 +350,7 @@ fn record_of(alias: &str, chain_pem: &str) -> Option<CertificateRecord> {
     })
 }
 
-/// The node that is meant: this one, if none is named.
+/// The target node, which defaults to this one.
 pub(super) fn target(admin: &Admin, node: Option<NodeId>) -> Result<NodeId, ApiError> {
     let node = node.unwrap_or_else(|| admin.parts().facts.status().node);
     known(&admin.view().state, node).map(|()| node)
@@ -366,7 +365,7 @@ fn find<'a>(state: &'a State, node: NodeId, alias: &str) -> Result<&'a Certifica
     let found = state.certificates.get(&(node, alias.to_owned()));
     found.ok_or_else(|| {
         ApiError::not_found(format!("node {node} has no certificate with the alias {alias}"))
-            .mend("flotilla cert list shows those that there are")
+            .mend("flotilla cert list shows the existing certificates")
     })
 }
 
@@ -376,7 +375,7 @@ fn request_views(node: NodeId, answer: PkiAnswer) -> Result<Vec<RequestView>, Ap
 }
 
 pub(super) fn strange(node: NodeId) -> ApiError {
-    ApiError::internal(format!("node {node} answered something else"))
+    ApiError::internal(format!("unexpected response from node {node}"))
 }
 
 pub(super) async fn ask(admin: &Admin, node: NodeId, request: PkiRequest) -> Result<PkiAnswer, ApiError> {
@@ -386,8 +385,8 @@ pub(super) async fn ask(admin: &Admin, node: NodeId, request: PkiRequest) -> Res
     }
 }
 
-/// Writes to the audit log what a node is about to be asked to do with its own store. Always before it: a deed that nobody knows of must not be,
-/// and who is refused since there is no majority is told that nothing was done.
+/// Records an operation on a node's store in the audit log. Always call this before the operation, so that no operation goes unrecorded,
+/// and so that nothing has been done if the request fails for lack of a majority.
 pub(super) async fn note(
     admin: &Admin,
     caller: &Caller,

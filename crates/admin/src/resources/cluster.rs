@@ -1,4 +1,4 @@
-//! `GET cluster`: all nodes, as the one that answers knows them.
+//! `GET cluster`: all nodes, as seen by the responding node.
 
 use std::collections::BTreeMap;
 
@@ -14,14 +14,14 @@ use crate::ports::PeerFacts;
 use crate::server::Read;
 use crate::{Admin, acme};
 
-/// The rest of them is in `lanes`.
+/// The `lanes` resource lists the rest.
 const PAUSED_LANES_SHOWN: usize = 20;
 
 pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Cluster);
     routes
         .get("/cluster", cluster)
-        .named("getCluster", "All nodes, in order of promotion, as the answering one knows them");
+        .named("getCluster", "All nodes in order of promotion, as seen by the responding node");
 }
 
 pub(crate) async fn cluster(admin: web::Data<Admin>, _: Read) -> web::Json<ClusterStatus> {
@@ -34,7 +34,7 @@ pub(crate) fn status(admin: &Admin) -> ClusterStatus {
     assemble(&admin.view(), &parts.facts.status(), &parts.facts.peers(), &differs)
 }
 
-/// How the nodes stand, in short.
+/// A short status of each node.
 pub(crate) fn standings(admin: &Admin, view: &View) -> Vec<NodeStanding> {
     let parts = admin.parts();
     let nodes = assemble(view, &parts.facts.status(), &parts.facts.peers(), &BTreeMap::new()).nodes.into_iter();
@@ -48,7 +48,7 @@ pub(crate) fn standings(admin: &Admin, view: &View) -> Vec<NodeStanding> {
         .collect()
 }
 
-/// `differs`: the nodes whose state differs from this one's, and where.
+/// `differs` holds the nodes whose state differs from this node's, each with the log index.
 fn assemble(view: &View, own: &NodeStatus, peers: &[PeerFacts], differs: &BTreeMap<NodeId, u64>) -> ClusterStatus {
     let state = &view.state;
     let heard = peers.iter().filter_map(|peer| peer.applied_index).max().unwrap_or(0);
@@ -110,7 +110,7 @@ fn node(member: &Member, own: &NodeStatus, peers: &[PeerFacts], committed_index:
     }
 }
 
-/// The primary is whom this node follows; about the others their own word counts, then the log's.
+/// The primary is the node that this node follows. For other nodes, their own report takes precedence over the log.
 fn role(member: &Member, own: &NodeStatus, peer: Option<&PeerFacts>) -> NodeRole {
     let is_witness = member.role == MemberRole::Witness;
     if member.id == own.node {
@@ -121,12 +121,12 @@ fn role(member: &Member, own: &NodeStatus, peer: Option<&PeerFacts>) -> NodeRole
         return NodeRole::Primary;
     }
     let is_connected = peer.is_some_and(|peer| peer.link.is_connected);
-    // The log declares nobody lost without a majority.
+    // Without a majority, the log cannot mark a node as lost.
     if !is_connected && (!member.is_up() || own.consensus.is_without_quorum()) {
         return NodeRole::Down;
     }
     match peer.and_then(|peer| peer.role) {
-        // Its word is older than ours: it leads no more.
+        // A peer that still reports itself as primary has a stale status.
         Some(NodeRole::Primary | NodeRole::Secondary) | None if is_witness => NodeRole::Witness,
         Some(NodeRole::Primary) | None => NodeRole::Secondary,
         Some(role) => role,

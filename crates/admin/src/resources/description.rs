@@ -1,5 +1,5 @@
-//! The interface, told by itself: for programs as an OpenAPI document, for people as pages. Open to all: it is the same text for every
-//! cluster, and says nothing of this one.
+//! The API's own description, as an OpenAPI document and as web pages. It is public, because it is the same for every cluster and reveals
+//! nothing about this one.
 
 use actix_web::http::StatusCode;
 use actix_web::http::header::{ACCEPT, CONTENT_SECURITY_POLICY};
@@ -17,21 +17,21 @@ const CSS: &str = "text/css; charset=utf-8";
 
 pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Description);
-    routes.get("/", show).named("readDescription", "This interface, for people").answers_as(
+    routes.get("/", show).named("readDescription", "The API reference, as a web page").answers_as(
         StatusCode::OK,
         HTML,
         "All operations by chapter",
     );
     routes
         .get("/openapi.json", openapi)
-        .named("getDescription", "This interface, for programs")
+        .named("getDescription", "The API description, as an OpenAPI document")
         .answers_json::<Value>(StatusCode::OK, "An OpenAPI 3.1 document");
     routes
         .get("/problems/{code}", problem)
-        .named("getProblem", "What a refusal means, and what to do: where the `type` of a problem leads")
+        .named("getProblem", "The meaning and remedy of an error code; the target of a problem's `type`")
         .answers_as(StatusCode::OK, HTML, "For a browser")
-        .answers_as(StatusCode::OK, TEXT, "For everybody else");
-    routes.get(reader::STYLE_PATH, style).named("getStyle", "How the pages look").answers_as(
+        .answers_as(StatusCode::OK, TEXT, "For other clients");
+    routes.get(reader::STYLE_PATH, style).named("getStyle", "The style sheet of the API reference").answers_as(
         StatusCode::OK,
         CSS,
         "A style sheet",
@@ -47,7 +47,7 @@ async fn openapi() -> HttpResponse {
 }
 
 async fn problem(request: HttpRequest, code: web::Path<String>) -> Result<HttpResponse, ApiError> {
-    let code = Code::of_name(&code).ok_or_else(|| ApiError::not_found("no problem has this code"))?;
+    let code = Code::of_name(&code).ok_or_else(|| ApiError::not_found("unknown problem code"))?;
     let accept = request.headers().get(ACCEPT).and_then(|value| value.to_str().ok()).unwrap_or_default();
     if accept.contains("text/html") {
         return Ok(page(reader::as_page(code)));

@@ -1,4 +1,4 @@
-//! `doctor`: every node looks at itself and around, and what they find is judged.
+//! `doctor`: asks every node to examine itself and its environment, and evaluates the results.
 
 use std::time::Instant;
 
@@ -21,11 +21,11 @@ pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Cluster);
     routes
         .get("/doctor", examine)
-        .named("examine", "What every node finds in itself and around, judged")
+        .named("examine", "Runs diagnostics on every node and its environment")
         .refuses(&[Code::NotFound]);
 }
 
-/// For who may steer: it makes every node dial and write.
+/// Requires the operator role, because it makes every node open connections and write to disk.
 pub(crate) async fn examine(
     admin: web::Data<Admin>,
     _: Operate,
@@ -60,13 +60,13 @@ async fn ask(admin: &Admin, node: NodeId) -> Examined {
     let took_ms = u64::try_from(begun.elapsed().as_millis()).unwrap_or(u64::MAX);
     let found = match answer {
         Ok(NodeAnswer::Examined { examination }) => Ok(*examination),
-        Ok(_) => Err("it answered something else".to_owned()),
+        Ok(_) => Err("unexpected response".to_owned()),
         Err(error) => Err(error.detail),
     };
     let renewed_aliases = admin.view().state.acme_certificates.iter().map(|(alias, _)| alias.clone()).collect();
-    // The node reads its clock at the very end of its look.
+    // The node reads its clock at the very end of its examination.
     Examined { node, found, asked_ms: begun_ms + took_ms, round_trip_ms: ROUND_TRIP_MS.min(took_ms), renewed_aliases }
 }
 
-/// The way of the answer takes no longer between nodes of one cluster.
+/// An upper bound on the time that a response takes between nodes of one cluster.
 const ROUND_TRIP_MS: u64 = 500;

@@ -1,5 +1,5 @@
-//! `routes/ACCOUNT/operations/dry-run`: what a route would do with a transfer or an event, worked out of the state alone. Nothing is
-//! called, so that what only a receiver or a node's disk knows (a program that is missing, a server that refuses) stays open.
+//! `routes/ACCOUNT/operations/dry-run`: predicts from the state alone what a route would do with a transfer or an event. Nothing is called,
+//! so problems outside the state, such as a missing program or a server that refuses, are not detected.
 
 use std::sync::Arc;
 
@@ -16,9 +16,9 @@ use crate::error::ApiError;
 use crate::server::{Body, Read, now_ms};
 use crate::{Admin, webhook_notice};
 
-/// Limit of the data that a dry run shows.
+/// The maximum amount of data that a dry run shows.
 const SHOWN_BYTES_MAX: usize = 16 * 1024;
-/// Real ones count from 1.
+/// Real transfer ids start at 1.
 const MADE_UP: TransferId = TransferId(0);
 const SIZE_MADE_UP_BYTES: u64 = 1000;
 
@@ -39,7 +39,7 @@ pub(crate) async fn dry_run(
         (None, Some(route)) => route.steps.clone(),
         (None, None) => {
             return Err(ApiError::not_found(format!("the account {account} has no route for {kind}"))
-                .mend("set one, or send the steps that it is to have"));
+                .mend("create a route, or send the steps with the request"));
         }
     };
     let (path, size_bytes) = (subject.file.as_ref().map(|file| file.path.to_string()), subject.length());
@@ -75,11 +75,11 @@ fn lane(route: Option<&Route>, account: &AccountName) -> String {
     route.and_then(|route| route.lane.clone()).unwrap_or_else(|| LaneName::of(account)).to_string()
 }
 
-/// Subject of the dry run.
+/// The file or event that the dry run is performed on.
 struct Subject {
     account: AccountName,
     kind: String,
-    /// 0: it gets its number when it is run.
+    /// 0 if the event gets its id only when it runs.
     event: u64,
     received_ms: u64,
     file: Option<FileSubject>,
@@ -98,14 +98,11 @@ impl Subject {
                 let kind = format!("{}{name}", KindPattern::SCHEDULE);
                 Ok(Self { account: account.clone(), kind, event: 0, received_ms: now_ms(), file: None, data: None })
             }
-            _ => Err(ApiError::invalid(
-                "transfer",
-                "name a transfer, an event, a file or a schedule, and only one of them",
-            )),
+            _ => Err(ApiError::invalid("transfer", "give exactly one of a transfer, an event, a file or a schedule")),
         }
     }
 
-    /// A made-up file comes over HTTPS.
+    /// A hypothetical file is assumed to arrive over HTTPS.
     fn arrival<'a>(&'a self, state: &'a State) -> Option<Arrival<'a>> {
         let FileSubject { path, length, transfer, .. } = self.file.as_ref()?;
         let (protocol, remote) =
@@ -117,7 +114,7 @@ impl Subject {
     /// The route that the subject takes, and its kind.
     fn route(&self, state: &State) -> (String, Option<Arc<Route>>) {
         let Some(arrival) = self.arrival(state) else {
-            // A route for all kinds is no schedule.
+            // A route that matches all kinds does not count as a schedule.
             let route = match KindPattern::parse(&self.kind).ok().filter(|kind| kind.schedule_name().is_some()) {
                 Some(kind) => state.kind_routes.get(&(self.account.clone(), kind)),
                 None => state.kind_route(&self.account, &self.kind),
@@ -133,7 +130,7 @@ impl Subject {
         (!selector.matches(&self.arrival(state)?)).then(|| "this file would not take the route".to_owned())
     }
 
-    /// A file that nobody has sent yet.
+    /// A hypothetical file that has not been sent.
     fn made_up(account: &AccountName, path: &str, length: u64) -> Result<Self, ApiError> {
         let path = FilePath::parse(path).map_err(|error| ApiError::invalid("path", error.to_string()))?;
         let file = FileSubject { path, blob: BlobId(0), length, sha256: Sha256([0; 32]), transfer: MADE_UP };
@@ -194,7 +191,7 @@ impl Subject {
             }
             Step::Webhook { url, key, timeout_ms, .. } | Step::WebhookWith { url, key, timeout_ms, .. } => {
                 let signed = if key.is_some() { "signed" } else { "not signed" };
-                (format!("POST {url}, {signed}, with at most {timeout_ms} ms for the answer"), self.body(), None)
+                (format!("POST {url}, {signed}, with a timeout of {timeout_ms} ms"), self.body(), None)
             }
             Step::Command { program, arguments, timeout_ms, .. }
             | Step::CommandWithFiles { program, arguments, timeout_ms } => {
@@ -230,7 +227,7 @@ impl Subject {
         };
         let does = format!("gives the file to {target} as {path}");
         match state.check_target(target, &path, file.length) {
-            Ok(Some(_)) => (format!("{does}, in the place of the file that has this name"), None, None),
+            Ok(Some(_)) => (format!("{does}, replacing the existing file of that name"), None, None),
             Ok(None) => (does, None, self.missing_contents(state)),
             Err(rejection) => (does, None, Some(rejection.to_string())),
         }
@@ -253,9 +250,9 @@ impl Subject {
     }
 }
 
-/// Effect, request, and reason of a failure.
+/// The effect, the request, and the reason for a failure.
 type Rehearsed = (String, Option<String>, Option<String>);
 
 fn without_file(does: &str) -> Rehearsed {
-    (does.to_owned(), None, Some("the event is about no file".to_owned()))
+    (does.to_owned(), None, Some("the event has no file".to_owned()))
 }

@@ -1,4 +1,4 @@
-//! A restored cluster takes an Edge over from the cluster of its backup.
+//! Lets a restored cluster take over an Edge from the cluster that was backed up.
 
 use actix_web::web;
 use flotilla_client::api::Done;
@@ -31,7 +31,7 @@ async fn take_over(
     let command = edges.take_over(&name).await.map_err(|error| match error {
         EdgeError::Unknown => unknown(),
         EdgeError::Unreachable { .. } => ApiError::new(Code::WrongState, error.to_string())
-            .mend("if the Edge runs, its keys may be newer than the backup: add it again with a new code"),
+            .mend("if the Edge is running, its keys may be newer than the backup: add it again with a new code"),
         _ => ApiError::new(Code::WrongState, error.to_string()),
     })?;
     Ok(done(&admin.change(&caller, command).await?))

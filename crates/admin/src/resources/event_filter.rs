@@ -1,4 +1,4 @@
-//! Which events a person means, and the search for them: a bounded number at a time, through an index where there is one.
+//! Event filters and searches. A search examines a bounded number of events at a time, and uses an index where possible.
 
 use flotilla_client::api::{EventQuery, to_ms};
 use flotilla_model::{AccountName, EventId, EventRecord, EventState, KindPattern, LaneName, State};
@@ -9,15 +9,15 @@ use crate::server::Scope;
 
 const REASON_BYTES_MAX: usize = 256;
 
-/// All that is given must hold.
+/// An event must match every condition that is set.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct EventFilter {
-    /// A name of [`EventState::NAMES`].
+    /// One of [`EventState::NAMES`].
     pub(super) state: Option<&'static str>,
     pub(super) lane: Option<LaneName>,
     account: Option<AccountName>,
     kind: Option<KindPattern>,
-    /// In lower case.
+    /// The search text, in lower case.
     reason: Option<String>,
     created_before_ms: Option<u64>,
     /// The accounts whose events the caller may see.
@@ -61,8 +61,7 @@ fn read<T, E: std::fmt::Display>(
 
 fn state_name(text: &str) -> Result<&'static str, ApiError> {
     EventState::NAMES.into_iter().find(|name| *name == text).ok_or_else(|| {
-        ApiError::invalid("state", "events do not have this state")
-            .mend(format!("write one of {}", EventState::NAMES.join(", ")))
+        ApiError::invalid("state", "unknown event state").mend(format!("use one of {}", EventState::NAMES.join(", ")))
     })
 }
 
@@ -70,13 +69,13 @@ fn reason(text: &str) -> Result<String, ApiError> {
     if (1..=REASON_BYTES_MAX).contains(&text.len()) {
         return Ok(text.to_lowercase());
     }
-    Err(ApiError::invalid("reason", format!("a part of a reason has 1 to {REASON_BYTES_MAX} bytes")))
+    Err(ApiError::invalid("reason", format!("the reason filter must have 1 to {REASON_BYTES_MAX} bytes")))
 }
 
 type Rows<'a> = Box<dyn Iterator<Item = &'a EventRecord> + 'a>;
 
-/// Gives up to `limit` events behind `cursor`, in the order of their ids, to `found`. The answer is the cursor from which
-/// to go on; `None` at the end. At most [`SCANNED_ROWS_MAX`] events are looked at.
+/// Passes up to `limit` events after `cursor` to `found`, in id order, and examines at most [`SCANNED_ROWS_MAX`]. Returns the cursor from
+/// which to continue, or `None` at the end.
 pub(super) fn scan(
     state: &State,
     filter: &EventFilter,
@@ -100,12 +99,12 @@ pub(super) fn scan(
     rows.next().and(last)
 }
 
-/// All that are wanted, in the order of their ids.
+/// All matching events, in id order.
 pub(super) fn all<'a>(state: &'a State, filter: &'a EventFilter) -> impl Iterator<Item = &'a EventRecord> + 'a {
     candidates(state, filter, EventId(0)).filter(|row| filter.matches(state, row))
 }
 
-/// The events from `from` on among which all that are wanted are; as few as the indexes allow.
+/// A superset of the matching events, starting at `from`, and as small as the indexes allow.
 fn candidates<'a>(state: &'a State, filter: &EventFilter, from: EventId) -> Rows<'a> {
     let lane = match &filter.lane {
         None => None,
@@ -129,7 +128,7 @@ fn candidates<'a>(state: &'a State, filter: &EventFilter, from: EventId) -> Rows
     }
 }
 
-/// Whether it costs less to gather and sort them than to look through a page of all.
+/// Whether collecting and sorting `count` events is cheaper than scanning a page of all events.
 fn is_few(count: u64) -> bool {
     count <= SCANNED_ROWS_MAX as u64
 }
@@ -145,7 +144,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_cannot_be_is_refused_by_its_field() {
+    fn invalid_filters_are_rejected_with_the_field_name() {
         let query = |set: fn(&mut EventQuery, String)| {
             move |text: &str| {
                 let mut query = EventQuery::default();

@@ -1,4 +1,4 @@
-//! `events/…/operations`: what people may do with events, one or many of them at once.
+//! `events/…/operations`: operator actions on one event or on many.
 
 use actix_web::web;
 use flotilla_client::api::{
@@ -20,35 +20,34 @@ pub(super) fn add(routes: &mut Routes) {
     let one = [Code::WrongState];
     routes
         .post("/events/operations/retry", retry_many)
-        .named("retryEvents", "Tries dead or waiting events now")
-        .explained("From their failed step; with `steps` another route from its beginning, which takes an `administrator`; with \
-            `current_route` the route as it is now. Each \
-            event changes or is refused for itself.")
+        .named("retryEvents", "Retries dead or waiting events now")
+        .explained("Events continue from their failed step. With `steps`, they run those steps from the beginning, which requires the role \
+            `administrator`. With `current_route`, they use the current version of their route. Each event succeeds or is refused individually.")
         .refuses(&[Code::Forbidden, Code::WrongState]);
     routes
         .post("/events/operations/discard", discard_many)
-        .named("discardEvents", "Discards failed, unclear or waiting events");
+        .named("discardEvents", "Discards events that have failed, are waiting or have an unknown outcome");
     routes
         .post("/events/operations/cancel", cancel_many)
-        .named("cancelEvents", "Ends events that are not wanted any more");
+        .named("cancelEvents", "Cancels events that are no longer needed");
     routes
         .post("/events/operations/resolve", resolve_many)
-        .named("resolveEvents", "Answers for steps whose outcome is unknown");
+        .named("resolveEvents", "Resolves steps whose outcome is unknown");
     routes
         .post("/events/{id}/operations/retry", retry)
-        .named("retryEvent", "Tries a dead or waiting event now, from its failed step")
+        .named("retryEvent", "Retries a dead or waiting event now, from its failed step")
         .refuses(&one);
     routes
         .post("/events/{id}/operations/discard", discard)
-        .named("discardEvent", "Discards a failed, unclear or waiting event")
+        .named("discardEvent", "Discards an event that has failed, is waiting or has an unknown outcome")
         .refuses(&one);
     routes
         .post("/events/{id}/operations/cancel", cancel)
-        .named("cancelEvent", "Ends an event that is not wanted any more; not one whose step may have had an effect")
+        .named("cancelEvent", "Cancels an event that is no longer needed, unless its step may have had an effect")
         .refuses(&one);
     routes
         .post("/events/{id}/operations/resolve", resolve)
-        .named("resolveEvent", "Answers for a step whose outcome is unknown")
+        .named("resolveEvent", "Resolves a step whose outcome is unknown")
         .refuses(&one);
 }
 
@@ -92,17 +91,17 @@ pub(crate) async fn retry_many(
     if request.current_route {
         if request.steps.is_some() {
             return Err(ApiError::invalid("current_route", "a retry uses either the current route or the given steps")
-                .mend("leave one of them out"));
+                .mend("omit one of them"));
         }
         return change_many(&admin, (&caller, &scope), request.ids, EventAction::RetryWithCurrentRoute).await;
     }
     let steps = match request.steps {
         Some(given) => {
-            // Steps call other systems in the cluster's name: who may set routes may do that.
+            // Steps call other systems on the cluster's behalf, so this requires the same role as setting routes.
             caller.require_administrator()?;
             if given.is_empty() {
                 return Err(ApiError::invalid("steps", "a route needs at least one step")
-                    .mend("leave steps out to retry from the failed one, or discard the events"));
+                    .mend("omit steps to retry from the failed step, or discard the events"));
             }
             Some(steps::read_all(given, &[], &admin.parts().secrets)?)
         }
@@ -152,8 +151,8 @@ async fn change_one(admin: &Admin, who: Who<'_>, id: EventId, action: EventActio
 
 async fn change_many(admin: &Admin, who: Who<'_>, ids: Vec<EventId>, action: EventAction) -> ManyDone {
     if !(1..=CHANGED_EVENTS_MAX).contains(&ids.len()) {
-        return Err(ApiError::invalid("ids", format!("a request changes 1 to {CHANGED_EVENTS_MAX} events"))
-            .mend("send more of them in further requests"));
+        return Err(ApiError::invalid("ids", format!("a request must list 1 to {CHANGED_EVENTS_MAX} events"))
+            .mend("send the rest in further requests"));
     }
     let (applied, changed, refused) = change(admin, who, ids, action).await?;
     let refused = refused.into_iter().map(|(id, error)| RefusedEvent {
@@ -164,7 +163,7 @@ async fn change_many(admin: &Admin, who: Who<'_>, ids: Vec<EventId>, action: Eve
     Ok(web::Json(EventsChanged { changed, refused: refused.collect(), log_index: applied.index }))
 }
 
-/// Somebody, and whose events they may change.
+/// The caller, and the accounts whose events they may change.
 type Who<'a> = (&'a Caller, &'a Scope);
 type Changed = (Committed, u64, Vec<(EventId, ApiError)>);
 
@@ -176,14 +175,14 @@ async fn change(
 ) -> Result<Changed, ApiError> {
     let (events, others) = split(&admin.view().state, scope, events);
     if events.is_empty() {
-        // There is nothing for the log to take.
+        // There is nothing to propose to the log.
         let applied = Committed { index: admin.view().index, outcome: Outcome::Done };
         return Ok((applied, 0, others));
     }
     let (operation, first, last) = (name(&action), events.first().copied(), events.last().copied());
     let applied = admin.change(caller, Command::ChangeEvents { events, action, now_ms: now_ms() }).await?;
     let Outcome::EventsChanged { changed, refused } = &applied.outcome else {
-        return Err(ApiError::internal("the log answered something else"));
+        return Err(ApiError::internal("unexpected response from the log"));
     };
     let (changed, refused) = (*changed, refused.clone());
     let (first, last) = (first.map_or(0, |id| id.0), last.map_or(0, |id| id.0));

@@ -1,4 +1,4 @@
-//! An event as people see it.
+//! Converts events to their API representation.
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -9,7 +9,7 @@ use serde_json::value::RawValue;
 use super::{steps, transfers};
 use crate::error::ApiError;
 
-/// As a row of a list.
+/// Describes an event as a row of a list.
 pub(super) fn describe(state: &State, row: &EventRecord) -> EventView {
     let lease = match &row.state {
         EventState::Leased(lease) => Some(lease),
@@ -49,7 +49,7 @@ pub(super) fn describe(state: &State, row: &EventRecord) -> EventView {
     }
 }
 
-/// With what its steps did, and its data.
+/// Describes an event, including its step results and its data.
 pub(super) fn describe_in_full(state: &State, row: &EventRecord) -> Result<EventView, ApiError> {
     let transfer = row.file().and_then(|file| state.transfers.get(&file.transfer));
     let runs = transfer.map_or(row.steps(), |transfer| &transfer.steps);
@@ -64,7 +64,7 @@ pub(super) fn describe_in_full(state: &State, row: &EventRecord) -> Result<Event
     Ok(view)
 }
 
-/// Since when it is in its state; of one that waits for its time, until when.
+/// The time at which the event entered its state or, for a waiting event, the time at which it is due.
 pub(super) fn state_ms(state: &EventState) -> u64 {
     match state {
         EventState::Waiting { not_before_ms } => *not_before_ms,

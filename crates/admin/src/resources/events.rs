@@ -1,4 +1,4 @@
-//! `events`: what is in the queue.
+//! `events`: the contents of the queue.
 
 use actix_web::web;
 use flotilla_client::api::{EventQuery, EventStatistics, EventView, Page, from_ms};
@@ -15,21 +15,21 @@ use crate::listing::{Found, Part, SortKey, select};
 use crate::problems::Code;
 use crate::server::{Read, ReadOf, Scope};
 
-/// Ids are short: a page of them may be longer.
+/// Ids are short, so a page can hold more of them.
 const PAGE_IDS_MAX: usize = 10_000;
 
 pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Events);
-    routes.get("/events", list).named("listEvents", "Events that have not ended, oldest first");
+    routes.get("/events", list).named("listEvents", "Unfinished events, oldest first");
     routes
         .get("/events/ids", ids)
-        .named("listEventIds", "Only the ids of events")
-        .explained("Shows every change that was answered before, through any node.")
+        .named("listEventIds", "Event ids only")
+        .explained("Reflects every change that any node has acknowledged so far.")
         .refuses(&[Code::Unavailable]);
-    routes.get("/events/statistics", statistics).named("getEventStatistics", "The queue in numbers");
+    routes.get("/events/statistics", statistics).named("getEventStatistics", "Queue statistics");
     causes::add(routes);
     event_operations::add(routes);
-    routes.get("/events/{id}", show).named("getEvent", "One event in full, with what its steps did and its data");
+    routes.get("/events/{id}", show).named("getEvent", "One event in full, with its step results and its data");
 }
 
 pub(crate) async fn list(
@@ -45,7 +45,8 @@ pub(crate) async fn list(
     Ok(web::Json(Page { items, next_cursor }))
 }
 
-/// For people: a part of the list, newest first, with the number of all that fit. `cause`: only events whose reason is like this one.
+/// Returns a page of matching events, newest first, and the total number of matches, for the console. `cause` keeps only events with a
+/// similar reason.
 pub(crate) async fn search(
     admin: &Admin,
     ReadOf(scope): ReadOf,
@@ -72,8 +73,8 @@ pub(crate) async fn search(
     web::block(found).await.map_err(|error| ApiError::internal(error.to_string()))
 }
 
-/// For changes in bulk: exactly those that were counted are changed. Nothing that was changed before is among them,
-/// through whichever node.
+/// Lists event ids for a bulk change, so that exactly the counted events are changed. The list reflects all earlier changes made through
+/// any node.
 pub(crate) async fn ids(
     admin: web::Data<Admin>,
     ReadOf(scope): ReadOf,
@@ -102,7 +103,7 @@ pub(crate) async fn show(
     event_view::describe_in_full(&state, row).map(web::Json)
 }
 
-/// An application's event that has ended, as far as it is remembered.
+/// The retained record of a finished application event.
 pub(crate) struct EndedEvent {
     pub(crate) kind: String,
     pub(crate) account: String,
@@ -130,7 +131,7 @@ pub(crate) fn ended(admin: &Admin, ReadOf(scope): &ReadOf, id: u64) -> Option<En
     })
 }
 
-/// The event has ended or never was; the journal remembers for a while how an application's event ended.
+/// The error for an event that has finished or never existed. The journal keeps the outcome of application events for a while.
 fn not_in_queue(state: &State, id: EventId, scope: &Scope) -> ApiError {
     let entry = state.journal.get(id).filter(|entry| scope.covers(&entry.account));
     match entry.and_then(|entry| entry.ended) {
@@ -144,6 +145,6 @@ fn not_in_queue(state: &State, id: EventId, scope: &Scope) -> ApiError {
             ApiError::not_found(format!("event {id} {end} at {}", from_ms(ended_ms)))
         }
         None => ApiError::not_found(format!("there is no event {id}"))
-            .mend("an event of a file that has ended is told of in its transfer record"),
+            .mend("a finished file event is recorded in its transfer record"),
     }
 }

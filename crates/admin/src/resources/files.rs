@@ -1,4 +1,4 @@
-//! `files`: what accounts have, for who looks after them. Contents do not pass here.
+//! `files`: lets administrators list and delete the files of accounts. File contents are not served here.
 
 use actix_web::web;
 use flotilla_client::api::{Done, FileList, FileName, FileQuery, FileView, from_ms};
@@ -12,16 +12,16 @@ use crate::listing::{Found, Part, SortKey, select};
 use crate::problems::Code;
 use crate::server::{OperateOf, ReadOf};
 
-/// The paths of a page end it early only if they are longer than a path may be today.
+/// A page reaches this limit only if its paths exceed the current maximum path length.
 const PAGE_BYTES_MAX: usize = 4 << 20;
 
 pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Accounts);
-    routes.get("/files", list).named("listFiles", "Files of accounts, by account and path");
+    routes.get("/files", list).named("listFiles", "The files of accounts, sorted by account and path");
     routes
         .delete("/files", remove)
         .named("deleteFile", "Deletes a file of an account")
-        .explained("As its partner would. Steps that are running continue.")
+        .explained("Has the same effect as a deletion by the partner. Running steps continue.")
         .refuses(&[Code::VersionConflict]);
 }
 
@@ -35,7 +35,7 @@ pub(crate) async fn list(
     let cursor = query.cursor.as_deref().map(Cursor::parse).transpose()?.unwrap_or_default();
     let (state, query) = (admin.view().state, query.into_inner());
     let found = move || {
-        // A cursor names a file, too: a delegate's is one of theirs.
+        // A cursor reveals a file name, so a delegate's cursor must point to a file in their scope.
         let rows = state.files_after(account.as_ref(), cursor.after.clone()).filter(|(owner, ..)| scope.covers(owner));
         let mut rows = rows.skip(cursor.skipped);
         let (mut page, mut cursor, mut bytes) = (FileList::default(), cursor, 0);
@@ -59,7 +59,7 @@ pub(crate) async fn list(
     web::block(found).await.map(web::Json).map_err(|error| ApiError::internal(error.to_string()))
 }
 
-/// For people: a part of an account's files, with the number of all that fit. Case does not matter.
+/// Returns a page of an account's matching files and the total number of matches, for the console. The search ignores case.
 pub(crate) async fn search(
     admin: &Admin,
     ReadOf(scope): ReadOf,
@@ -106,9 +106,9 @@ struct Cursor {
 
 impl Cursor {
     fn parse(text: &str) -> Result<Self, ApiError> {
-        let invalid = || ApiError::invalid("cursor", "this is the next_cursor of no page");
+        let invalid = || ApiError::invalid("cursor", "this is not a valid next_cursor");
         let (file, skipped) = text.split_once('\\').unwrap_or((text, "0"));
-        // Names of accounts have no slash.
+        // Account names contain no slash.
         let parse = |(owner, path)| Some((AccountName::parse(owner).ok()?, FilePath::parse(path).ok()?));
         let (after, skipped) = (file.split_once('/').and_then(parse), skipped.parse().map_err(|_| invalid())?);
         if after.is_some() || (file.is_empty() && skipped > 0) { Ok(Self { after, skipped }) } else { Err(invalid()) }
@@ -147,7 +147,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_cursor_can_stand_behind_paths_that_are_too_long() {
+    fn a_cursor_can_point_past_overlong_paths() {
         for (text, path, skipped) in [("ann/in/x", Some("in/x"), 0), ("ann/in/x\\3", Some("in/x"), 3), ("\\1", None, 1)]
         {
             let cursor = Cursor::parse(text).unwrap();

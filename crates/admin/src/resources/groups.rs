@@ -18,12 +18,14 @@ pub(super) fn add(routes: &mut Routes) {
     routes.get("/groups/{name}", show).named("getGroup", "One group of partners");
     routes
         .put("/groups/{name}", change)
-        .named("putGroup", "Makes or changes a group of partners")
+        .named("putGroup", "Creates or changes a group of partners")
         .refuses(&[Code::WrongState])
-        .explained("What is absent stays. A setting applies to accounts in the group that have none of their own.");
+        .explained(
+            "Omitted fields stay unchanged. A setting applies to the accounts in the group that do not override it.",
+        );
     routes
         .delete("/groups/{name}", remove)
-        .named("deleteGroup", "Removes a group without accounts")
+        .named("deleteGroup", "Removes a group that has no accounts")
         .explained("Refused while a directory or provider puts partners into it.")
         .refuses(&[Code::WrongState]);
 }
@@ -88,7 +90,7 @@ pub(crate) async fn remove(
     IfMatch(expected_version): IfMatch,
 ) -> Result<web::Json<Done>, ApiError> {
     let (name, state) = (name_in_path(&name)?, admin.fresh_view().await?.state);
-    // The model cannot read mappings. If one is stored at this very moment, its people are refused at their login.
+    // The model cannot parse mappings, so this check is not atomic. If a mapping is stored concurrently, its users are refused at login.
     let is_empty = state.partner_groups.contains(&name) && state.accounts_in(&name).next().is_none();
     if let Some(integration) = mappings::integration_naming(&state, &name).filter(|_| is_empty) {
         let detail = format!("the integration {integration} puts partners into the group {name}");

@@ -1,4 +1,4 @@
-//! `/livez` and `/readyz`, for load balancers and supervisors: open to all, and say nothing else.
+//! `/livez` and `/readyz`, for load balancers and supervisors. Both are public and report only health.
 
 use actix_web::http::StatusCode;
 use actix_web::{HttpResponse, web};
@@ -9,12 +9,15 @@ use crate::interface::{Routes, Tag};
 
 pub(super) fn add(routes: &mut Routes) {
     routes.chapter_at_top(Tag::Health);
-    routes.get("/livez", live).named("getLiveness", "Answers while the process does");
+    routes.get("/livez", live).named("getLiveness", "Succeeds as long as the process is responsive");
     routes
         .get("/readyz", ready)
         .named("getReadiness", "Whether this node should get traffic")
         .answers_json::<ReadyStatus>(StatusCode::OK, "It should")
-        .answers_json::<ReadyStatus>(StatusCode::SERVICE_UNAVAILABLE, "It should not; the reasons");
+        .answers_json::<ReadyStatus>(
+            StatusCode::SERVICE_UNAVAILABLE,
+            "The node is not ready; the body gives the reasons",
+        );
 }
 
 async fn live() -> &'static str {

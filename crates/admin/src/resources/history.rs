@@ -1,4 +1,4 @@
-//! `statistics/history`: how the nodes fared.
+//! `statistics/history`: the performance history of the nodes.
 
 use actix_web::web;
 use flotilla_client::api::{History, HistoryQuery, to_ms};
@@ -18,11 +18,10 @@ pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Logs);
     routes
         .get("/statistics/history", show)
-        .named("getHistory", "How the nodes fared: samples of the last hour, or means of up to 30 days")
+        .named("getHistory", "Node performance: samples from the last hour, or averages for up to 30 days")
         .explained(
-            "Each node keeps its own: a sample every ten seconds for an hour, and means over ten minutes for 30 days, which `every_s` asks \
-             for. What is counted in a second is the mean since the sample before. A node that does not answer is named with its \
-             `failure`.",
+            "Each node keeps its own history: one sample every ten seconds for an hour, and ten-minute averages for 30 days, which `every_s` \
+            selects. Per-second rates are averages since the previous sample. A node that does not respond is listed with its `failure`.",
         )
         .refuses(&[Code::NotFound]);
 }
@@ -44,7 +43,7 @@ pub(crate) async fn show(
             Wanted::means(since_ms.unwrap_or(now_ms.saturating_sub(KEPT_MS)), every_s * 1000, now_ms)
         }
         Some(_) => {
-            let detail = format!("means are over {MEAN_MIN_S} to {MEAN_MAX_S} s");
+            let detail = format!("the averaging interval must be between {MEAN_MIN_S} and {MEAN_MAX_S} s");
             return Err(ApiError::invalid("every_s", detail));
         }
     };

@@ -1,4 +1,4 @@
-//! Changes of single settings of an integration, and of single parts of its secret.
+//! Changes to individual settings of an integration, and to individual parts of its secret.
 
 use actix_web::web;
 use flotilla_client::api::{Done, IntegrationPatch, IntegrationRequest, SecretPart, Service};
@@ -39,7 +39,7 @@ pub(super) async fn patch(
             answer => return answer,
         }
     }
-    Err(ApiError::new(Code::Unavailable, "the integration keeps being changed").mend("try again"))
+    Err(ApiError::new(Code::Unavailable, "the integration is being changed concurrently").mend("try again"))
 }
 
 fn patched(stored: IntegrationRequest, patch: IntegrationPatch, kind: &str) -> Result<IntegrationRequest, ApiError> {
@@ -89,7 +89,7 @@ fn merge(target: &mut Value, patch: Map<String, Value>) {
     }
 }
 
-/// Takes the secrets out of a request. Only a site tells the part `password` from a secret without a name.
+/// Removes the secrets from a request and returns them. Only sites distinguish the part `password` from an unnamed secret.
 pub(super) fn take_secrets(request: &mut IntegrationRequest) -> NewSecrets {
     let (mut unnamed, mut parts) = (request.password.take(), std::mem::take(&mut request.secrets));
     let is_given = matches!(parts.get(&SecretPart::Password), Some(Some(text)) if !text.as_str().is_empty());
@@ -99,7 +99,7 @@ pub(super) fn take_secrets(request: &mut IntegrationRequest) -> NewSecrets {
     NewSecrets { unnamed, parts, passphrase: request.passphrase.take() }
 }
 
-/// Seals the new secrets together with the stored parts that stay. `row` has the new settings and the stored secret.
+/// Seals the new secrets together with the unchanged stored parts. `row` has the new settings and the stored secret.
 pub(super) async fn sealed_secret(
     admin: &Admin,
     state: &State,
@@ -111,7 +111,7 @@ pub(super) async fn sealed_secret(
         return Ok(row.secret.clone());
     }
     let secrets = admin.parts().secrets.current();
-    // A secret that no longer opens is replaced as a whole.
+    // A secret that can no longer be unsealed is replaced as a whole.
     let stored = SecretParts::open(&secrets, name, row).unwrap_or_default();
     if !new.parts.is_empty() || !stored.suits_every_release(&row.kind) {
         // The result depends on the stored parts, so a change by another caller must not be overwritten.
@@ -121,7 +121,8 @@ pub(super) async fn sealed_secret(
     let changing = web::block(move || stored.changed(&settings, new, now_ms())).await;
     let parts = changing.map_err(|error| ApiError::internal(error.to_string()))??;
     if !parts.suits_every_release(&row.kind) && !state.formats().has(Feature::ServiceSettings) {
-        let error = ApiError::new(Code::WrongState, "nodes of the former release know only one password or one key");
+        let error =
+            ApiError::new(Code::WrongState, "nodes of the previous release support only one password or one key");
         return Err(error.at("secrets").mend("finish the upgrade first: see 'flotilla upgrade show'"));
     }
     let Some(bytes) = parts.encode(&row.kind).map_err(|error| ApiError::internal(error.to_string()))? else {

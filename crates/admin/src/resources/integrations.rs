@@ -1,4 +1,4 @@
-//! `integrations`: services of the company that the cluster works with.
+//! `integrations`: external services that the cluster works with.
 
 use std::sync::Arc;
 
@@ -23,7 +23,7 @@ use crate::nodes::{NodeAnswer, NodeRequest};
 use crate::problems::Code;
 use crate::server::{Administer, Body, IfMatch, Operate, Precondition, Read, Tagged, Versioned, now_ms};
 
-/// The kind of directories, in the state.
+/// The integration kind under which the state stores directories.
 pub(super) const DIRECTORY: &str = "directory";
 
 pub(super) fn add(routes: &mut Routes) {
@@ -34,12 +34,12 @@ pub(super) fn add(routes: &mut Routes) {
     routes.get("/integrations/{name}", show).named("getIntegration", "One integration");
     routes
         .put("/integrations/{name}", change)
-        .named("putIntegration", "Makes or replaces an integration")
+        .named("putIntegration", "Creates or replaces an integration")
         .refuses(&[Code::WrongState])
-        .explained("A new directory or provider needs a password. `POST …/test` tells whether the nodes get in.");
+        .explained("A new directory or provider needs a password. `POST …/test` checks whether the nodes can log in.");
     routes
         .patch("/integrations/{name}", integration_changes::patch)
-        .named("patchIntegration", "Changes single settings or parts of the secret, and keeps the others")
+        .named("patchIntegration", "Changes individual settings or parts of the secret, and keeps the rest")
         .refuses(&[Code::WrongState]);
     routes
         .delete("/integrations/{name}", remove)
@@ -48,14 +48,14 @@ pub(super) fn add(routes: &mut Routes) {
         .explained("Accounts and administrators that came from a directory stay. Their passwords no longer work; SSH keys and API tokens do, until the account or administrator is disabled.");
     routes
         .post("/integrations/{name}/test", test)
-        .named("testIntegration", "Lets every node log in at every server of an integration");
+        .named("testIntegration", "Tests the login from every node to every server of an integration");
 }
 
 pub(crate) async fn list(admin: web::Data<Admin>, _: Read) -> Result<web::Json<Page<IntegrationView>>, ApiError> {
     let state = admin.view().state;
     let problems = admin.parts().facts.status().integration_problems;
     let secrets = admin.parts().secrets.current();
-    // The description of an object store counts its objects.
+    // Describing an object store involves counting its objects.
     let describing =
         move || state.integrations.iter().map(|(name, row)| describe(&state, &secrets, &problems, name, row)).collect();
     let items = web::block(describing).await.map_err(|error| ApiError::internal(error.to_string()))?;
@@ -150,7 +150,7 @@ fn read_authorities(pem: &str) -> Result<String, ApiError> {
     Ok(read.map_err(|error| ApiError::invalid("authorities_pem", error.to_string()))?.to_pem())
 }
 
-/// Lets a new Edge know this cluster. Gives its settings, and the key by which it knows the nodes.
+/// Pairs a new Edge with this cluster. Returns its settings and the key with which the nodes authenticate to it.
 async fn pair(
     admin: &Admin,
     former: Option<&Integration>,
@@ -164,13 +164,14 @@ async fn pair(
         _ => None,
     };
     let address = address.ok_or_else(|| {
-        ApiError::invalid("urls", "an Edge has one address").mend("write something like edge://edge.example.org:44432")
+        ApiError::invalid("urls", "an Edge must have exactly one address")
+            .mend("use an address like edge://edge.example.org:44432")
     })?;
     edge.check().map_err(|(field, wrong)| ApiError::invalid(field, wrong.message).mend(wrong.mend))?;
     let Some(code) = code else {
         let row = former.filter(|row| row.kind == EDGE);
         let row =
-            row.ok_or_else(|| ApiError::invalid("password", "a new Edge needs the code of 'flotilla edge init'"))?;
+            row.ok_or_else(|| ApiError::invalid("password", "a new Edge needs the code from 'flotilla edge init'"))?;
         let former: EdgeSettings = serde_json::from_str(&row.settings).unwrap_or_default();
         (edge.fingerprint, edge.renewed_at_ms) = (former.fingerprint, former.renewed_at_ms);
         // Overwriting a renewal would bring back keys that the Edge no longer accepts.
@@ -187,7 +188,7 @@ async fn pair(
     Ok((edge, Some(Password::new(&key))))
 }
 
-/// The servers in one form.
+/// Validates a directory's settings, and returns its server URLs in normalised form.
 fn check_directory(state: &State, directory: &DirectorySettings, urls: &[String]) -> Result<Vec<String>, ApiError> {
     let mended = |field: &str, error: Mismatch| ApiError::invalid(field, error.message).mend(error.mend);
     check_dn(&directory.bind_dn).map_err(|error| mended("bind_dn", error))?;
@@ -205,16 +206,19 @@ fn check_directory(state: &State, directory: &DirectorySettings, urls: &[String]
     Ok(servers.iter().map(ToString::to_string).collect())
 }
 
-/// The issuer as it is written: it is compared letter by letter.
+/// Validates a provider's settings. The issuer is returned unchanged, because it is compared exactly.
 fn check_sign_on(state: &State, sign_on: &SignOnSettings, urls: &[String]) -> Result<Vec<String>, ApiError> {
     let [issuer] = urls else {
-        return Err(ApiError::invalid("urls", "a provider has one issuer"));
+        return Err(ApiError::invalid("urls", "a provider must have exactly one issuer"));
     };
     if !issuer.starts_with("https://") {
         return Err(ApiError::invalid("urls", format!("{issuer:?} does not begin with https://")));
     }
     if sign_on.client_id.trim().is_empty() {
-        return Err(ApiError::invalid("client_id", "the provider has given one when the cluster was registered"));
+        return Err(ApiError::invalid(
+            "client_id",
+            "give the client id that the provider assigned when the cluster was registered",
+        ));
     }
     mappings::check(state, &sign_on.partners, &sign_on.roles)?;
     Ok(vec![issuer.clone()])
@@ -248,7 +252,7 @@ async fn check_endpoint(state: &Arc<State>, name: &AccountName, new: &Service) -
         && web::block(has_only_copy).await.map_err(|error| ApiError::internal(error.to_string()))?
     {
         let error =
-            ApiError::new(Code::WrongState, format!("{name} has the only copy of files at its present endpoint"));
+            ApiError::new(Code::WrongState, format!("{name} has the only copy of some files at its current endpoint"));
         return Err(error.at("endpoint").mend("keep the endpoint, and add another site for the new one"));
     }
     Ok(())
@@ -263,7 +267,7 @@ fn user_of(state: &State, name: &AccountName) -> Option<String> {
     if let Some((account, _)) =
         routes.find(|(_, route)| route.steps.iter().filter_map(flotilla_routes::action_of).any(names_it))
     {
-        return Some(format!("a route or schedule of {account} names it"));
+        return Some(format!("a route or schedule of {account} uses it"));
     }
     let groups = state.partner_groups.iter().map(|(group, row)| (group, state.options_of_group(row)));
     let mut holders = groups.chain(state.accounts.iter().map(|(account, _)| (account, state.options_of(account))));
@@ -272,7 +276,7 @@ fn user_of(state: &State, name: &AccountName) -> Option<String> {
     }
     let is_store =
         |row: &Integration| matches!(Service::of(row), Some(Service::Store(store)) if store.site == name.as_str());
-    state.integrations.iter().find(|(_, row)| is_store(row)).map(|(store, _)| format!("the store {store} names it"))
+    state.integrations.iter().find(|(_, row)| is_store(row)).map(|(store, _)| format!("the store {store} uses it"))
 }
 
 pub(crate) async fn test(
@@ -288,7 +292,7 @@ pub(crate) async fn test(
         };
         match admin.parts().nodes.ask(node, NodeRequest::TestIntegration { name: name.clone() }).await {
             Ok(NodeAnswer::IntegrationTested { checks }) => checks,
-            Ok(other) => failed(format!("the node answered something else: {other:?}")),
+            Ok(other) => failed(format!("unexpected response from the node: {other:?}")),
             Err(problem) => failed(problem.to_string()),
         }
     };

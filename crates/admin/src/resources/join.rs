@@ -1,8 +1,7 @@
-//! `POST cluster/join`: takes a new member in. Open to whoever shows a good join token.
+//! `POST cluster/join`: admits a new member. Any client with a valid join token may call it.
 //!
-//! A token is looked up in the state before anything is proposed, so guessing costs the cluster no log entries; and a
-//! rate limit keeps it cheap for this node. Asked again with the same token by the same node, it answers the same,
-//! until that node has run.
+//! The token is looked up in the state before anything is proposed, so guessing creates no log entries, and a rate limit protects this
+//! node. If the same node repeats the request with the same token, it gets the same response until it has run for the first time.
 
 use std::time::Instant;
 
@@ -24,7 +23,7 @@ pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Servers);
     routes
         .post("/cluster/join", join)
-        .named("joinCluster", "Takes a node in; what `flotilla join` calls")
+        .named("joinCluster", "Admits a node; called by `flotilla join`")
         .open_to(Access::JoinToken)
         .refuses(&[
             Code::TooManyRequests,
@@ -61,32 +60,34 @@ async fn join(
     answer(&admin, &secret, node, again).map(web::Json)
 }
 
-/// Explains the refusal to a node that joins by hand with another cluster secret, and so cannot derive a permission known here.
+/// Explains the refusal to a node that joins manually with a different cluster secret, and so cannot derive a valid permission.
 fn check_fingerprint(admin: &Admin, theirs: &str) -> Result<(), ApiError> {
     let secrets = admin.parts().secrets.current();
     let ours = secrets.current().fingerprint();
-    // While the secret is changed, a node that proves the former one is let in, but permissions to join are worked out from the new one.
+    // During a rotation, a node with the previous secret is still accepted, but join permissions are derived from the new one.
     if theirs == ours {
         return Ok(());
     }
     let theirs: String = theirs.chars().filter(char::is_ascii_hexdigit).take(16).collect();
-    let detail = format!("the joining node's cluster secret has the fingerprint {theirs}, the cluster's has {ours}");
+    let detail =
+        format!("the joining node's cluster secret has the fingerprint {theirs}, but the cluster's has {ours}");
     Err(ApiError::new(Code::JoinTokenRefused, detail).at("secret_fingerprint").mend(
-        "write the cluster's with 'flotilla taeh export' on a member, and bring it to the node with 'flotilla taeh \
-         import --dir … --replace'",
+        "export the cluster's secret with 'flotilla taeh export' on a member, and import it on the node with 'flotilla taeh \
+        import --dir … --replace'",
     ))
 }
 
-/// Rewords a token refusal for a node that joins by hand. Such a node has no token that could be wrong: a member has to name the host.
+/// Rewords a token refusal for a node that joins manually. Such a node has no token that could be wrong; instead, a member must invite the
+/// host.
 fn by_hand(error: ApiError, name: &str) -> ApiError {
     if error.code != Code::JoinTokenRefused {
         return error;
     }
-    let detail = format!("{name:?} was not named as one that may join by hand, has joined already, or came too late");
+    let detail = format!("{name:?} was not invited to join by hand, has already joined, or its invitation has expired");
     ApiError::new(error.code, detail).at("name").mend(format!("on a member: flotilla servers add {name}"))
 }
 
-/// By the newest state: another node may have made the token a moment ago, or started with it.
+/// Checks against the latest state, because another node may have just created the token or started with it.
 async fn check_token(admin: &Admin, secret: &TokenSecret) -> Result<(), ApiError> {
     let state = admin.fresh_view().await?.state;
     check_row(&state, secret).inspect_err(|error| {
@@ -94,8 +95,8 @@ async fn check_token(admin: &Admin, secret: &TokenSecret) -> Result<(), ApiError
     })
 }
 
-/// A used token goes on to the state machine, which knows whether the same node asks again, by its name and its CA. Neither is a secret: once
-/// that node has run it has all that a join brings, and whoever still asks is somebody else.
+/// A used token is passed on to the state machine, which recognises a retry by the node's name and CA. Neither is secret, so retries are
+/// refused once that node has run: it then has everything that a join provides, and a further request must come from someone else.
 fn check_row(state: &State, secret: &TokenSecret) -> Result<(), ApiError> {
     let row = state.join_tokens.get(&secret.hash()).ok_or(Rejection::TokenUnknown)?;
     if row.used_by.and_then(|node| state.members.get(&node)).is_some_and(Member::has_run) {
@@ -132,11 +133,11 @@ fn read_authority(pem: &str, now_ms: u64) -> Result<Authority, ApiError> {
     let mut trust = TrustStore::new();
     let added = trust.add_pem(pem.as_bytes()).map_err(|error| invalid(error.to_string()))?;
     let [fingerprint] = added.as_slice() else {
-        return Err(invalid(format!("one CA certificate is expected, these are {}", added.len())));
+        return Err(invalid(format!("expected one CA certificate, found {}", added.len())));
     };
     Ok(Authority {
         fingerprint: fingerprint.to_string(),
-        // As we write it, not as it came.
+        // Store our own PEM encoding, not the text that was sent.
         certificate_pem: trust.to_pem(),
         node: None,
         added_ms: now_ms,

@@ -19,8 +19,8 @@ pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Servers);
     routes
         .post("/join-tokens", create)
-        .named("createJoinToken", "A one-time token with which a node joins")
-        .explained("The answer holds it as `token`, this once.");
+        .named("createJoinToken", "Creates a one-time token for a joining node")
+        .explained("The secret appears only in this response, as `token`.");
 }
 
 pub(crate) async fn create(
@@ -31,7 +31,7 @@ pub(crate) async fn create(
 ) -> Result<web::Json<JoinTokenAnswer>, ApiError> {
     let lifetime_s = request.lifetime_s.unwrap_or(LIFETIME_S_DEFAULT);
     if !LIFETIME_S.contains(&lifetime_s) {
-        let detail = format!("a token is good for {} to {} seconds", LIFETIME_S.start(), LIFETIME_S.end());
+        let detail = format!("the lifetime must be between {} and {} seconds", LIFETIME_S.start(), LIFETIME_S.end());
         return Err(ApiError::invalid("lifetime_s", detail));
     }
     let now_ms = now_ms();
@@ -56,7 +56,8 @@ pub(crate) async fn create(
     Ok(web::Json(answer))
 }
 
-/// When a permission to join ends. The log judges it by its own time, which is ahead of all clocks after a start with a wrong one.
+/// The expiry time of a join permission. The log checks it against its own time, which can be ahead of all clocks if a node once started
+/// with a wrong clock.
 pub(super) fn expiry_ms(state: &State, now_ms: u64, lifetime_s: u64) -> u64 {
     now_ms.max(state.clock_ms()).saturating_add(lifetime_s * 1000)
 }
@@ -70,5 +71,5 @@ fn authority(admin: &Admin) -> Result<Fingerprint, ApiError> {
     let trusted = chain.iter().skip(1).map(|authority| Fingerprint::of(authority));
     let trusted = trusted.rev().find(|authority| credentials.trust().contains(*authority));
     let own = || chain.first().map(|own| Fingerprint::of(own));
-    trusted.or_else(own).ok_or_else(|| ApiError::internal("this node shows no certificate"))
+    trusted.or_else(own).ok_or_else(|| ApiError::internal("this node has no certificate to present"))
 }

@@ -1,4 +1,4 @@
-//! Metrics of the event queue: its totals, and those of the lanes that have the most to do.
+//! Metrics of the event queue: its totals, and those of the busiest lanes.
 
 use std::cmp::Reverse;
 
@@ -12,9 +12,9 @@ use prometheus_client::registry::Registry;
 use super::metrics::{clamp, counter, gauge};
 use super::queue::lanes_paused;
 
-/// Lanes with time series of their own. A cluster may have 100,000.
+/// The number of lanes that get their own time series. A cluster may have 100,000 lanes.
 const LANES_SHOWN: usize = 200;
-/// Stands for all others; no lane can have this name.
+/// The label for all remaining lanes. No real lane can have this name.
 const OTHER: &str = "_other";
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
@@ -32,30 +32,30 @@ type Row<'a> = (LaneId, &'a Lane, LaneCounts);
 
 pub(super) fn queue(registry: &mut Registry, state: &State) {
     let (queue, totals, bounds) = (state.queue_statistics(), state.totals(), state.queue_bounds());
-    gauge(registry, "queue_ready", "Events that wait for a worker", queue.ready);
-    gauge(registry, "queue_waiting", "Events that wait for their time or their next try", queue.waiting);
-    gauge(registry, "queue_blocked", "Events behind others of their ordering key", queue.blocked);
-    gauge(registry, "queue_leased", "Events that workers have", queue.leased);
+    gauge(registry, "queue_ready", "Events waiting for a worker", queue.ready);
+    gauge(registry, "queue_waiting", "Events waiting for their due time or their next attempt", queue.waiting);
+    gauge(registry, "queue_blocked", "Events blocked by earlier events with the same ordering key", queue.blocked);
+    gauge(registry, "queue_leased", "Events leased to workers", queue.leased);
     gauge(registry, "queue_dead", "Dead letters", queue.dead);
     gauge(registry, "queue_outcome_unknown", "Events that need attention", queue.outcome_unknown);
     let age_s = queue.oldest_ready_age_ms as f64 / 1000.0;
     gauge(registry, "queue_oldest_ready_age_seconds", "Age of the oldest ready event", age_s);
-    gauge(registry, "queue_events_max", "Events that the queue may hold", bounds.events);
-    gauge(registry, "queue_data_bytes", "Data of applications' events", queue.data_bytes);
-    gauge(registry, "queue_data_bytes_max", "Data that the queue may hold", bounds.bytes);
+    gauge(registry, "queue_events_max", "Maximum number of events in the queue", bounds.events);
+    gauge(registry, "queue_data_bytes", "Data of application events", queue.data_bytes);
+    gauge(registry, "queue_data_bytes_max", "Maximum amount of data in the queue", bounds.bytes);
     gauge(registry, "lanes", "Lanes of the queue", state.lanes.len());
     gauge(registry, "lanes_paused", "Lanes that are paused", lanes_paused(state));
-    counter(registry, "events_published", "Events since the cluster was made", totals.events_published);
-    counter(registry, "events_repeated", "Events published again under their key", totals.events_repeated);
-    counter(registry, "events_completed", "Events that ended well", totals.events_completed);
-    counter(registry, "events_retried", "Tries that failed and were put off", totals.events_retried);
+    counter(registry, "events_published", "Events published since the cluster was created", totals.events_published);
+    counter(registry, "events_repeated", "Events published again with the same key", totals.events_repeated);
+    counter(registry, "events_completed", "Events that completed successfully", totals.events_completed);
+    counter(registry, "events_retried", "Failed attempts that were scheduled for a retry", totals.events_retried);
     counter(registry, "events_failed", "Events that became dead letters", totals.events_failed);
-    counter(registry, "events_discarded", "Events that were given up", totals.events_discarded);
-    counter(registry, "events_expired", "Events that no worker had in time", totals.events_expired);
+    counter(registry, "events_discarded", "Events that were discarded", totals.events_discarded);
+    counter(registry, "events_expired", "Events that expired before a worker claimed them", totals.events_expired);
     counter(registry, "events_cancelled", "Events that were cancelled", totals.events_cancelled);
-    counter(registry, "leases_granted", "Leases given to workers", totals.leases_granted);
+    counter(registry, "leases_granted", "Leases granted to workers", totals.leases_granted);
     counter(registry, "leases_lost", "Leases that ended before their worker reported", totals.leases_lost);
-    counter(registry, "results_stale", "Results that came when their lease was over", totals.results_stale);
+    counter(registry, "results_stale", "Results that arrived after their lease had ended", totals.results_stale);
 }
 
 pub(super) fn lanes(registry: &mut Registry, state: &State) {
@@ -75,19 +75,23 @@ pub(super) fn lanes(registry: &mut Registry, state: &State) {
     }
     registry.register("lane_events", "Events of a lane, by state", depth);
     registry.register("lane_oldest_ready_age_seconds", "Age of the oldest ready event of a lane", age);
-    registry.register("lane_weight", "Share of a lane", weight);
+    registry.register("lane_weight", "Weight of a lane", weight);
     registry.register("lane_paused", "1 when the lane is paused", paused);
     let shown = shown.iter().map(|(_, lane, _)| *lane).collect::<Vec<_>>();
-    lane_counter(registry, "lane_published", "Events that came into the lane", &shown, |totals| totals.published);
-    lane_counter(registry, "lane_completed", "Events that ended well", &shown, |totals| totals.completed);
-    lane_counter(registry, "lane_retried", "Tries that failed and were put off", &shown, |totals| totals.retried);
+    lane_counter(registry, "lane_published", "Events published to the lane", &shown, |totals| totals.published);
+    lane_counter(registry, "lane_completed", "Events that completed successfully", &shown, |totals| totals.completed);
+    lane_counter(registry, "lane_retried", "Failed attempts that were scheduled for a retry", &shown, |totals| {
+        totals.retried
+    });
     lane_counter(registry, "lane_failed", "Events that became dead letters", &shown, |totals| totals.failed);
-    lane_counter(registry, "lane_discarded", "Events that were given up", &shown, |totals| totals.discarded);
-    lane_counter(registry, "lane_expired", "Events that no worker had in time", &shown, |totals| totals.expired);
+    lane_counter(registry, "lane_discarded", "Events that were discarded", &shown, |totals| totals.discarded);
+    lane_counter(registry, "lane_expired", "Events that expired before a worker claimed them", &shown, |totals| {
+        totals.expired
+    });
     lane_counter(registry, "lane_cancelled", "Events that were cancelled", &shown, |totals| totals.cancelled);
 }
 
-/// The lanes with the most events, of equal ones the older, and the rest.
+/// Splits the lanes into the `count` with the most events and the rest. Older lanes win ties.
 fn deepest(mut lanes: Vec<Row<'_>>, count: usize) -> (Vec<Row<'_>>, Vec<Row<'_>>) {
     let depth = |row: &Row<'_>| (Reverse(row.2.all()), row.0);
     if lanes.len() <= count {

@@ -1,4 +1,4 @@
-//! `lanes`: the shares of the queue.
+//! `lanes`: the lanes that share the queue's capacity.
 
 use actix_web::web;
 use flotilla_client::api::{Done, LaneChange, LaneQuery, LaneView, Page};
@@ -13,12 +13,12 @@ use crate::server::{Body, IfMatch, Operate, Read, Tagged, now_ms};
 
 pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Lanes);
-    routes.get("/lanes", list).named("listLanes", "The lanes of the queue, in the order in which they were made");
+    routes.get("/lanes", list).named("listLanes", "The lanes of the queue, in order of creation");
     routes.get("/lanes/{name}", show).named("getLane", "One lane");
     routes
         .patch("/lanes/{name}", change)
-        .named("changeLane", "Weight, and whether it is paused")
-        .explained("Fields that are left out keep their value.");
+        .named("changeLane", "Sets a lane's weight, or pauses or resumes it")
+        .explained("Omitted fields stay unchanged.");
 }
 
 pub(crate) async fn list(
@@ -51,7 +51,7 @@ pub(crate) async fn list(
     Ok(web::Json(page))
 }
 
-/// For people: a part of the list, with the number of all.
+/// Returns a page of lanes and their total number, for the console.
 pub(crate) fn search(admin: &Admin, _: Read, part: &Part) -> Found<LaneView> {
     let state = admin.view().state;
     let found = select(state.lanes_from(LaneId(0)), part, |(_, lane, counts), column| match column {
@@ -81,7 +81,7 @@ pub(crate) async fn change(
     if weight.is_none() && is_paused.is_none() {
         return Err(ApiError::invalid("weight", "nothing would change").mend("give weight, is_paused or both"));
     }
-    // A lane may be set before its first event; one that nothing leads to is a slip of the pen.
+    // A lane may be configured before its first event, but a name that no account or route refers to is a typo.
     let state = admin.fresh_view().await?.state;
     if state.lane(&lane).is_none() && !state.lane_is_named(&lane) {
         return Err(no_such_lane(&lane));
@@ -99,7 +99,7 @@ fn lane_in_path(text: &str) -> Result<LaneName, ApiError> {
 
 fn no_such_lane(name: &LaneName) -> ApiError {
     ApiError::not_found(format!("there is no lane {name}"))
-        .mend("a lane is named after its account, or as a route names it")
+        .mend("a lane is named after its account, or has the name that a route gives it")
 }
 
 fn describe(state: &State, id: LaneId, lane: &Lane, counts: LaneCounts) -> LaneView {

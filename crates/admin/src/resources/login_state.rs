@@ -1,4 +1,4 @@
-//! The source and the present state of accounts and administrators, for access reviews.
+//! The source and the current state of accounts and administrators, for access reviews.
 
 use flotilla_client::api::{LoginSource, LoginState, SourceKind};
 use flotilla_directory::REFUSALS_MAX;
@@ -46,7 +46,7 @@ pub(super) fn of_administrator(state: &State, row: &Administrator, now_ms: u64) 
     }
 }
 
-/// Whether the directory is not asked about the person now, after too many wrong passwords.
+/// Whether directory logins for this person are paused after too many wrong passwords.
 fn is_paused(state: &State, name: &AccountName, now_ms: u64) -> bool {
     state.directory_refusals(name, now_ms) >= REFUSALS_MAX
 }

@@ -1,4 +1,4 @@
-//! Groups of a directory or provider that stand for groups and roles here.
+//! Mappings from the groups of a directory or provider to local groups and roles.
 
 use flotilla_config::{DirectorySettings, PartnerMapping, RoleMapping, SignOnSettings};
 use flotilla_model::{AccountName, AdministratorRole, Integration, State};
@@ -10,15 +10,15 @@ pub(super) fn check(state: &State, partners: &[PartnerMapping], roles: &[RoleMap
     let known = [AdministratorRole::Administrator, AdministratorRole::Operator, AdministratorRole::Auditor];
     for mapping in roles {
         if !known.iter().any(|role| role.name() == mapping.role) {
-            let detail = format!("{:?} is not a role that can be given here", mapping.role);
-            return Err(ApiError::invalid("roles", detail).mend("write administrator, operator or auditor"));
+            let detail = format!("the role {:?} cannot be assigned here", mapping.role);
+            return Err(ApiError::invalid("roles", detail).mend("use administrator, operator or auditor"));
         }
     }
     let sources = partners.iter().map(|mapping| ("partners", &mapping.members_of));
     for (field, source) in sources.chain(roles.iter().map(|mapping| ("roles", &mapping.members_of))) {
         if source.trim().is_empty() || ["=>", "->", "→"].iter().any(|arrow| source.contains(arrow)) {
-            let error = ApiError::invalid(field, format!("{source:?} is not the name of one group"));
-            return Err(error.mend("give each mapping by itself, with one =>"));
+            let error = ApiError::invalid(field, format!("{source:?} is not the name of a single group"));
+            return Err(error.mend("give each mapping separately, with one =>"));
         }
     }
     if let Some(group) = missing_group(state, partners) {

@@ -1,4 +1,4 @@
-//! `/metrics` in the OpenMetrics text form: what the node publishes about itself, turned into numbers at each scrape.
+//! `/metrics` in the OpenMetrics text format. The values are derived from the node's published status at each scrape.
 
 use actix_web::http::StatusCode;
 use actix_web::{HttpResponse, web};
@@ -25,7 +25,7 @@ pub(super) fn add(routes: &mut Routes) {
     routes.get("/metrics", metrics).named("getMetrics", "Metrics of this node").answers_as(
         StatusCode::OK,
         METRICS_TYPE,
-        "In the OpenMetrics text form",
+        "In the OpenMetrics text format",
     );
 }
 
@@ -51,17 +51,12 @@ async fn metrics(admin: web::Data<Admin>, _: Read) -> Result<HttpResponse, ApiEr
 
 fn access(registry: &mut Registry, admin: &Admin, view: &View) {
     let (state, now_ms, guard) = (&view.state, now_ms(), admin.login_guard());
-    counter(
-        registry,
-        "admin_logins_refused",
-        "Logins of administrators that this node has refused",
-        guard.refused_total(),
-    );
-    let help = "Logins of administrators that this node has not looked at, after too many failures";
+    counter(registry, "admin_logins_refused", "Administrator logins that this node has refused", guard.refused_total());
+    let help = "Administrator logins that this node has refused unchecked, after too many failures";
     counter(registry, "admin_logins_limited", help, guard.limited_total());
     let locked = state.login_failures.iter().filter(|(name, _)| state.locked_until(name, now_ms).is_some()).count();
     gauge(registry, "administrators_locked", "Administrators whose login is locked", locked as u64);
-    gauge(registry, "admin_sessions", "Sessions of administrators", state.login_sessions.len() as u64);
+    gauge(registry, "admin_sessions", "Administrator sessions", state.login_sessions.len() as u64);
     gauge(registry, "api_tokens", "API tokens", state.api_tokens.len() as u64);
 }
 
@@ -87,7 +82,7 @@ where
     registry.register(name, help, ConstGauge::new(value));
 }
 
-/// The text form adds `_total` to the name.
+/// The text format appends `_total` to the name.
 pub(super) fn counter(registry: &mut Registry, name: &str, help: &str, value: u64) {
     registry.register(name, help, ConstCounter::new(value));
 }
@@ -96,8 +91,8 @@ fn node(registry: &mut Registry, status: &NodeStatus, is_ready: bool) {
     let consensus = &status.consensus;
     gauge(registry, "up_seconds", "Time since the process started", status.uptime_ms / 1000);
     gauge(registry, "ready", "1 when the node serves partners", u64::from(is_ready));
-    gauge(registry, "primary", "1 on the primary while a majority answers it", u64::from(consensus.leads()));
-    gauge(registry, "term", "Term of the consensus", consensus.term);
+    gauge(registry, "primary", "1 on the primary while a majority responds to it", u64::from(consensus.leads()));
+    gauge(registry, "term", "Current consensus term", consensus.term);
     gauge(registry, "log_last_index", "Last entry in the log of this node", consensus.last_log_index);
     gauge(registry, "log_committed_index", "Last entry known to be committed", consensus.committed_index);
     gauge(registry, "log_applied_index", "Last entry applied on this node", consensus.applied_index);
@@ -112,15 +107,15 @@ fn node(registry: &mut Registry, status: &NodeStatus, is_ready: bool) {
         }
     }
     let expires_s = to_ms(status.certificate.expires_at) / 1000;
-    gauge(registry, "certificate_expires_seconds", "End of the cluster certificate, Unix time", expires_s);
+    gauge(registry, "certificate_expires_seconds", "Expiry of the cluster certificate, Unix time", expires_s);
     certificates(registry, &status.certificate);
 }
 
 fn certificates(registry: &mut Registry, status: &CertificateStatus) {
-    let help = "1 when the certificate and the trust in force are those that the log asks for";
+    let help = "1 when the certificate and trusted CAs in use match the log";
     gauge(registry, "certificate_current", help, u64::from(status.is_current));
     counter(registry, "certificate_renewals", "Certificates that this node has renewed", status.renewed_total);
-    let help = "Certificates of this node whose end comes near: days of the limit that is passed";
+    let help = "Certificates of this node that expire soon: the threshold crossed, in days";
     let warnings = Family::<WarningLabels, Gauge>::default();
     for warning in &status.warnings {
         let labels = WarningLabels { name: warning.name.clone() };
@@ -130,12 +125,12 @@ fn certificates(registry: &mut Registry, status: &CertificateStatus) {
 }
 
 fn pool(registry: &mut Registry, pool: &GmpStatus) {
-    gauge(registry, "gmp_threads_max", "GMP workers asked for", pool.threads_max);
+    gauge(registry, "gmp_threads_max", "Requested number of GMP workers", pool.threads_max);
     gauge(registry, "gmp_workers", "GMP workers", pool.workers);
-    gauge(registry, "gmp_busy", "GMP workers that run an event", pool.busy);
-    gauge(registry, "gmp_idle", "GMP workers that wait for an event", pool.idle);
-    gauge(registry, "gmp_retiring", "GMP workers that leave after their event", pool.retiring);
-    gauge(registry, "gmp_queued", "Claimed events that no worker has begun", pool.queued);
+    gauge(registry, "gmp_busy", "GMP workers running an event", pool.busy);
+    gauge(registry, "gmp_idle", "GMP workers waiting for an event", pool.idle);
+    gauge(registry, "gmp_retiring", "GMP workers that will exit after their current event", pool.retiring);
+    gauge(registry, "gmp_queued", "Claimed events that no worker has started", pool.queued);
     gauge(registry, "gmp_unrecorded", "Results that are not in the log yet", pool.unrecorded);
     gauge(registry, "gmp_work_seconds", "Mean time of an event on a worker", pool.work_us as f64 / 1e6);
     gauge(registry, "gmp_round_seconds", "Mean time of a claim or a report in the log", pool.round_us as f64 / 1e6);
@@ -143,11 +138,11 @@ fn pool(registry: &mut Registry, pool: &GmpStatus) {
     counter(registry, "gmp_completed", "Events completed by this node", pool.completed_total);
     counter(registry, "gmp_failed", "Runs of events that failed on this node", pool.failed_total);
     counter(registry, "gmp_outcome_unknown", "Runs whose outcome is unknown", pool.outcome_unknown_total);
-    counter(registry, "gmp_returned", "Events given back untouched", pool.returned_total);
-    counter(registry, "gmp_stale", "Results that came too late", pool.stale_total);
-    counter(registry, "gmp_panics", "GMP workers replaced since a step panicked", pool.panics_total);
-    counter(registry, "gmp_hung", "GMP workers replaced since a step hung", pool.hung_total);
-    counter(registry, "gmp_leaked", "GMP workers replaced since a step left processes running", pool.leaked_total);
+    counter(registry, "gmp_returned", "Events returned to the queue unprocessed", pool.returned_total);
+    counter(registry, "gmp_stale", "Results that arrived too late", pool.stale_total);
+    counter(registry, "gmp_panics", "GMP workers replaced because a step panicked", pool.panics_total);
+    counter(registry, "gmp_hung", "GMP workers replaced because a step hung", pool.hung_total);
+    counter(registry, "gmp_leaked", "GMP workers replaced because a step left processes running", pool.leaked_total);
 }
 
 fn transfers(registry: &mut Registry, status: &NodeStatus) {
@@ -155,18 +150,18 @@ fn transfers(registry: &mut Registry, status: &NodeStatus) {
     gauge(registry, "files_blobs", "Contents on this node", files.blobs);
     gauge(registry, "files_bytes", "Bytes of contents on this node", files.bytes);
     gauge(registry, "files_under_replicated", "Contents of the cluster with too few copies", files.under_replicated);
-    gauge(registry, "disk_free_bytes", "Free space below the data folder", files.disk_free_bytes);
-    gauge(registry, "disk_size_bytes", "Size of the disk below the data folder", files.disk_size_bytes);
-    counter(registry, "files_repaired", "Copies made by this node for lost ones", files.repaired_total);
+    gauge(registry, "disk_free_bytes", "Free space on the data folder's disk", files.disk_free_bytes);
+    gauge(registry, "disk_size_bytes", "Size of the data folder's disk", files.disk_size_bytes);
+    counter(registry, "files_repaired", "Copies made by this node to replace lost ones", files.repaired_total);
     counter(registry, "files_damaged", "Copies found damaged on this node", files.damaged_total);
-    gauge(registry, "gateway_connections", "Connections of partners", gateway.connections);
-    gauge(registry, "gateway_uploads_active", "Uploads under way", gateway.uploads);
-    gauge(registry, "gateway_downloads_active", "Downloads under way", gateway.downloads);
-    counter(registry, "gateway_uploads", "Uploads taken by this node", gateway.uploads_total);
+    gauge(registry, "gateway_connections", "Partner connections", gateway.connections);
+    gauge(registry, "gateway_uploads_active", "Uploads in progress", gateway.uploads);
+    gauge(registry, "gateway_downloads_active", "Downloads in progress", gateway.downloads);
+    counter(registry, "gateway_uploads", "Uploads accepted by this node", gateway.uploads_total);
     counter(registry, "gateway_downloads", "Downloads served by this node", gateway.downloads_total);
     counter(registry, "gateway_in_bytes", "Bytes uploaded to this node", gateway.bytes_in_total);
     counter(registry, "gateway_out_bytes", "Bytes downloaded from this node", gateway.bytes_out_total);
-    counter(registry, "gateway_shed", "Requests refused because a bound was reached", gateway.shed_total);
+    counter(registry, "gateway_shed", "Requests refused because a limit was reached", gateway.shed_total);
 }
 
 fn actors(registry: &mut Registry, status: &NodeStatus) {
@@ -182,8 +177,8 @@ fn actors(registry: &mut Registry, status: &NodeStatus) {
         waiting.get_or_create(&labels).set(clamp(actor.waiting));
     }
     registry.register("actor_restarts", "Restarts since the process started", restarts);
-    registry.register("actor_waiting", "Messages that wait", waiting);
-    registry.register("actor_failed", "1 when it was given up or does not answer", failed);
+    registry.register("actor_waiting", "Queued messages", waiting);
+    registry.register("actor_failed", "1 when the actor has failed permanently or does not respond", failed);
 }
 
 fn cluster(registry: &mut Registry, view: &View) {
@@ -191,7 +186,7 @@ fn cluster(registry: &mut Registry, view: &View) {
     gauge(
         registry,
         "members_up",
-        "Members whose process runs",
+        "Members whose process is running",
         view.state.members.values().filter(|m| m.is_up()).count(),
     );
     gauge(registry, "files", "Files of all accounts", view.state.files.len());
@@ -210,7 +205,7 @@ fn links(registry: &mut Registry, peers: &[PeerFacts]) {
             round_trip.get_or_create(&labels).set(clamp(round_trip_us));
         }
     }
-    registry.register("link_up", "1 when the link to the member stands", up);
+    registry.register("link_up", "1 when the link to the member is up", up);
     registry.register("link_round_trip_microseconds", "Round trip to the member", round_trip);
 }
 

@@ -4,15 +4,15 @@
 //! |---|---|
 //! | `accounts`, `account_import`, `groups`, `partner_access`, `ssh_keys`, `partner_factor`, `new_password`, `login_state` | partners and their logins |
 //! | `files`, `account_sessions`, `account_uploads`, `quarantine` | their files, sessions and unfinished uploads |
-//! | `routes`, `steps`, `dry_run`, `schedules`, `integrations`, `integration_changes`, `site_probe`, `mappings` | what is done with files |
+//! | `routes`, `steps`, `dry_run`, `schedules`, `integrations`, `integration_changes`, `site_probe`, `mappings` | file processing |
 //! | `events`, `event_filter`, `event_view`, `event_operations`, `causes`, `queue`, `lanes`, `transaction_manager` | the event queue |
 //! | `transfers`, `transfer_filter`, `activity`, `audit`, `tracking`, `server_log`, `changes` | logs and feeds |
-//! | `administrators`, `sessions`, `second_factor`, `api_tokens`, `administrator_certificates` | who may use this interface |
+//! | `administrators`, `sessions`, `second_factor`, `api_tokens`, `administrator_certificates` | the users of this API |
 //! | `cluster`, `servers`, `primary`, `join`, `join_tokens`, `upgrade`, `backup`, `sync`, `parameters` | members and settings |
 //! | `certificates`, `shared_certificate`, `certificate_authorities`, `acme`, `ssh_host_keys`, `secret` | keys and trust |
 //! | `status`, `health`, `doctor`, `metrics`, `lane_metrics`, `statistics`, `history` | monitoring |
 //! | `edge_take_over` | an Edge after a restore |
-//! | `description` | the description of this interface |
+//! | `description` | the API description |
 
 mod account_import;
 pub(crate) mod account_sessions;
@@ -92,7 +92,7 @@ use crate::server::{Caller, Versioned};
 
 pub(crate) use cluster::standings;
 
-/// All of them.
+/// Adds the routes of all resources.
 pub(crate) fn add(routes: &mut Routes) {
     cluster::add(routes);
     primary::add(routes);
@@ -150,12 +150,12 @@ pub(crate) async fn not_found(request: HttpRequest) -> Result<&'static str, ApiE
     Err(ApiError::not_found(format!("there is nothing at {path}")))
 }
 
-/// A name in the path, where a wrong one cannot exist.
+/// Parses a name from the path.
 fn name_in_path(text: &str) -> Result<AccountName, ApiError> {
     AccountName::parse(text).map_err(|error| ApiError::invalid("name", error.to_string()))
 }
 
-/// Answer to a change.
+/// The response to a change.
 fn done(applied: &Committed) -> web::Json<Done> {
     let version = match applied.outcome {
         Outcome::Version(version) => Some(version),
@@ -164,17 +164,17 @@ fn done(applied: &Committed) -> web::Json<Done> {
     web::Json(Done { version, log_index: applied.index })
 }
 
-/// Answer to a change of a row with a version.
+/// The response to a change of a versioned row.
 fn changed(applied: &Committed) -> Versioned<Done> {
     let web::Json(document) = done(applied);
     Versioned { version: document.version, document }
 }
 
-/// How often a change of what is there is made anew when others change it at the same time.
+/// The maximum number of attempts at an update that conflicts with concurrent changes.
 const AMENDS_MAX: usize = 8;
 
-/// Changes a row as it is now: `make` gives the command for a state, with the version that the row has there. When somebody changes
-/// the row in between, it is looked at again, unless the caller has said which version is meant.
+/// Updates a row based on its current value. `make` builds the command from a state, along with the row's version in that state. If the row
+/// changes in the meantime, the update is retried, unless the caller specified a version.
 async fn amend(
     admin: &Admin,
     caller: &Caller,
@@ -188,13 +188,13 @@ async fn amend(
             answer => return Ok(answer?),
         }
     }
-    Err(ApiError::new(Code::Unavailable, "others keep changing it").mend("try again"))
+    Err(ApiError::new(Code::Unavailable, "the resource is being changed concurrently").mend("try again"))
 }
 
-/// The command that depends on a version.
+/// Builds a command for a given row version.
 type MakeCommand = Box<dyn FnOnce(u64) -> Command>;
 
-/// A command of which the row has no place for a version itself.
+/// Adds a version condition to a command that has no field for one.
 fn if_version(row: VersionedRow, expected_version: Option<u64>, command: Command) -> Command {
     match expected_version {
         Some(expected_version) => Command::IfVersion { row, expected_version, command: EncodedCommand::new(&command) },
@@ -202,7 +202,7 @@ fn if_version(row: VersionedRow, expected_version: Option<u64>, command: Command
     }
 }
 
-/// How many rows a page may have, and how many are looked at for it: a filter that matches little ends its page early.
+/// The maximum numbers of rows returned and examined per page. A filter with few matches can therefore produce a short page.
 const PAGE_ROWS_MAX: usize = 1000;
 const PAGE_ROWS_DEFAULT: usize = 50;
 const SCANNED_ROWS_MAX: usize = 20_000;
@@ -215,5 +215,5 @@ fn checked_limit(limit: usize, most: usize) -> Result<usize, ApiError> {
     if (1..=most).contains(&limit) {
         return Ok(limit);
     }
-    Err(ApiError::invalid("limit", format!("a page has 1 to {most} rows")))
+    Err(ApiError::invalid("limit", format!("the limit must be between 1 and {most}")))
 }

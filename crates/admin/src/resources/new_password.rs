@@ -1,4 +1,4 @@
-//! A password that somebody is given.
+//! Validation and hashing of new passwords.
 
 use flotilla_config::parameters::Parameters;
 use flotilla_credentials::PasswordRules;
@@ -7,7 +7,7 @@ use flotilla_model::State;
 use crate::Admin;
 use crate::error::ApiError;
 
-/// The hash to store of a password that keeps the company's rules.
+/// Checks a password against the password policy, and returns the hash to store.
 pub(super) async fn hash_chosen(admin: &Admin, password: &str) -> Result<String, ApiError> {
     rules(&admin.view().state).check(password)?;
     Ok(admin.parts().passwords.hash(password).await?)

@@ -1,4 +1,4 @@
-//! `configurations/options`: the parameter catalogue with the values in force.
+//! `configurations/options`: the parameter catalogue with the effective values.
 
 use actix_web::web;
 use flotilla_client::api;
@@ -23,18 +23,18 @@ pub(super) fn add(routes: &mut Routes) {
     routes.get("/configurations/options", list).named("listParameters", "All parameters with their current values");
     routes
         .patch("/configurations/options", change_many)
-        .named("changeParameters", "Sets many parameters: all of them or none")
-        .explained("With `dry_run` it only says what would be refused.")
+        .named("changeParameters", "Sets several parameters atomically")
+        .explained("With `dry_run`, the changes are only validated.")
         .refuses(&[Code::NotFound, Code::AliasUnusable, Code::VersionConflict]);
     routes
         .get("/configurations/options/{name}/history", history)
-        .named("getParameterHistory", "What a parameter was set to, newest first");
+        .named("getParameterHistory", "The history of a parameter's values, newest first");
     routes
         .get("/configurations/options/{name}", show)
-        .named("getParameter", "One parameter; with `node` its value on that node");
+        .named("getParameter", "One parameter; with `node`, its value on that node");
     routes
         .put("/configurations/options/{name}", change)
-        .named("putParameter", "Sets a parameter; `null` goes back to the default")
+        .named("putParameter", "Sets a parameter; `null` restores the default")
         .refuses(&[Code::AliasUnusable]);
 }
 
@@ -88,7 +88,7 @@ pub(crate) async fn change(
     Ok(changed(&admin.change(&caller, command).await?))
 }
 
-/// Most changes in one request: every parameter for the cluster, and a few for each of a hundred nodes.
+/// The maximum number of changes per request: enough for every cluster parameter, plus a few for each of 100 nodes.
 const CHANGES_MAX: usize = 500;
 
 pub(crate) async fn change_many(
@@ -97,7 +97,7 @@ pub(crate) async fn change_many(
     Body(request): Body<ParametersChange>,
 ) -> Result<web::Json<Done>, ApiError> {
     if !(1..=CHANGES_MAX).contains(&request.changes.len()) {
-        return Err(ApiError::invalid("changes", format!("a request changes 1 to {CHANGES_MAX} parameters")));
+        return Err(ApiError::invalid("changes", format!("a request must change 1 to {CHANGES_MAX} parameters")));
     }
     let read = |(place, change)| read_change(change).map_err(|error: ApiError| error.at(format!("changes[{place}]")));
     let changes = request.changes.into_iter().enumerate().map(read).collect::<Result<Vec<_>, _>>()?;
@@ -105,7 +105,7 @@ pub(crate) async fn change_many(
     let is_trial = request.dry_run;
     let command = Command::SetParameters { changes, changed_by: caller.name.clone(), now_ms: now_ms() };
     if is_trial {
-        // On a copy of the state, which costs nothing: what the log would refuse is refused here in the same words.
+        // Apply the command to a cheap copy of the state, which gives the same errors as the log would.
         let View { index, state, .. } = admin.fresh_view().await?;
         State::clone(&state).apply(&command)?;
         return Ok(web::Json(Done { version: None, log_index: index }));
@@ -159,18 +159,18 @@ fn check_node(parameter: &Parameter, node: Option<NodeId>) -> Result<(), ApiErro
         return Ok(());
     }
     let detail = format!("{} has one value for the whole cluster", parameter.name);
-    Err(ApiError::invalid("node", detail).mend("leave the node out"))
+    Err(ApiError::invalid("node", detail).mend("omit the node"))
 }
 
 fn find(name: &str) -> Result<&'static Parameter, ApiError> {
     match parameters::find(name) {
         Some(parameter) => Ok(parameter),
-        // Made for its suggestion.
+        // Validate the unknown name only to get the error with its suggestion.
         None => Err(parameters::validate(name, "").err().map_or_else(|| ApiError::not_found(name), ApiError::from)),
     }
 }
 
-/// The value in force on a node, or for the cluster.
+/// Describes the effective value on a node, or for the cluster.
 fn describe(parameter: &Parameter, node: Option<NodeId>, state: &State) -> ParameterView {
     let key = |node| (parameter.name.to_owned(), node);
     let in_force = state.parameter(parameter.name, node);

@@ -1,4 +1,4 @@
-//! Settings that an account and a group have in common, as documents and as options of the log.
+//! Settings that accounts and groups have in common, converted between API documents and log options.
 
 use flotilla_client::api::{AccessView, FolderRightsView, SharedFolderView, check_rule_folder, from_ms, to_ms};
 use flotilla_model::{
@@ -11,10 +11,10 @@ use jiff::Timestamp;
 use crate::error::ApiError;
 
 const ASK_FOR_CODES: [Protocol; 2] = [Protocol::Https, Protocol::Sftp];
-/// Nodes give an upload up after 30 s without a byte, and some clients send 256 KiB at a time.
+/// Nodes abort an upload after 30 s without data, and some clients send 256 KiB at a time.
 const BYTES_PER_SECOND_MIN: u64 = 20_000;
 
-/// Changes in a document; `None` keeps the former value.
+/// The changes in a request; `None` keeps the previous value.
 #[derive(Default)]
 pub(super) struct AccessChange {
     pub(super) expires_at: Option<Option<Timestamp>>,
@@ -36,19 +36,19 @@ impl AccessChange {
         let protocols = protocols.map(AccountOption::Protocols);
         let rights = self.rights.map(read_rights).transpose()?;
         if self.sessions_max == Some(Some(0)) {
-            let error = ApiError::invalid("sessions_max", "with 0 connections, nothing is possible");
+            let error = ApiError::invalid("sessions_max", "a limit of 0 would block all connections");
             return Err(error.mend("to remove the limit, send null in REST or leave the field blank"));
         }
         if self.bytes_per_second.flatten().is_some_and(|limit| limit < BYTES_PER_SECOND_MIN) {
-            let detail = format!("transfers would break off: allow at least {BYTES_PER_SECOND_MIN} bytes per second");
+            let detail = format!("transfers would time out: allow at least {BYTES_PER_SECOND_MIN} bytes per second");
             return Err(ApiError::invalid("bytes_per_second", detail)
                 .mend("to remove the limit, send null in REST or leave the field blank"));
         }
         let sessions = self.sessions_max.map(AccountOption::SessionsMax);
         let pace = self.bytes_per_second.map(AccountOption::BytesPerSecond);
         if let Some(other) = self.code_protocols.iter().flatten().find(|one| !ASK_FOR_CODES.contains(one)) {
-            let detail = format!("{} has no place for a code", other.name());
-            return Err(ApiError::invalid("code_protocols", detail).mend("write https or sftp"));
+            let detail = format!("{} does not support one-time codes", other.name());
+            return Err(ApiError::invalid("code_protocols", detail).mend("use https or sftp"));
         }
         let code = self.code_protocols.map(|protocols| read_protocols("code_protocols", protocols)).transpose()?;
         let code = code.map(AccountOption::CodeProtocols);
@@ -64,9 +64,9 @@ impl AccessChange {
 fn read_networks(networks: &[String]) -> Result<AccountOption, ApiError> {
     let read = |text: &String| {
         let wrong = || ApiError::invalid("networks", format!("{text:?} is neither an address nor a network"));
-        network(text.trim()).ok_or_else(|| wrong().mend("write something like 192.0.2.7 or 192.0.2.0/24"))
+        network(text.trim()).ok_or_else(|| wrong().mend("use a value like 192.0.2.7 or 192.0.2.0/24"))
     };
-    // Blank entries alone would lift the limit that they were meant to set.
+    // A list of only blank entries must be an error, or it would remove the limit that it was meant to set.
     let has_one = networks.iter().any(|text| !text.trim().is_empty());
     let written = networks.iter().filter(|text| !text.trim().is_empty() || !has_one);
     written.map(read).collect::<Result<_, _>>().map(AccountOption::Networks)
@@ -74,7 +74,7 @@ fn read_networks(networks: &[String]) -> Result<AccountOption, ApiError> {
 
 fn read_protocols(field: &str, mut protocols: Vec<Protocol>) -> Result<Vec<Protocol>, ApiError> {
     if protocols.contains(&Protocol::Webdav) {
-        return Err(ApiError::invalid(field, "WebDAV is a part of https").mend("write https"));
+        return Err(ApiError::invalid(field, "WebDAV is part of https").mend("write https"));
     }
     if protocols.contains(&Protocol::Fetch) {
         return Err(ApiError::invalid(field, "partners do not connect by fetch"));
@@ -93,7 +93,7 @@ fn read_rights(folders: Vec<FolderRightsView>) -> Result<AccountOption, ApiError
             FilePath::parse(&folder).map_err(|error| ApiError::invalid("rights", format!("{folder:?}: {error}")))?;
         }
         if read.iter().any(|other| other.folder == folder) {
-            let detail = format!("the folder /{folder} is named twice");
+            let detail = format!("the folder /{folder} is listed twice");
             return Err(ApiError::invalid("rights", detail).mend("give all rights on a folder in one place"));
         }
         rights.sort_unstable();
@@ -109,7 +109,7 @@ fn composed(name: &str) -> String {
     ComposingNormalizerBorrowed::new_nfc().normalize(name).into_owned()
 }
 
-/// The path as its owner has it, so that a share does not create a twin of a folder whose name is stored in another form.
+/// The path as stored for its owner, so that a share does not duplicate a folder whose name has another Unicode normalisation.
 fn as_stored(state: &State, owner: &AccountName, path: &str) -> String {
     let mut names: Vec<String> = Vec::new();
     for name in path.split('/') {
@@ -122,7 +122,7 @@ fn as_stored(state: &State, owner: &AccountName, path: &str) -> String {
     names.join("/")
 }
 
-/// For a group.
+/// Parses the shared folders of a group.
 pub(super) fn read_shared_folders(state: &State, folders: Vec<SharedFolderView>) -> Result<AccountOption, ApiError> {
     let wrong = |error: String| ApiError::invalid("shared_folders", error);
     let path = |text: &str| FilePath::parse(text).map_err(|error| wrong(format!("{text:?}: {error}")));
@@ -134,7 +134,7 @@ pub(super) fn read_shared_folders(state: &State, folders: Vec<SharedFolderView>)
             return Err(wrong(format!("{:?} has a slash", name.as_str())).mend("use a plain name such as prices"));
         }
         if read.iter().any(|other| other.name == name) {
-            return Err(wrong(format!("the name {:?} is there twice", name.as_str())));
+            return Err(wrong(format!("the name {:?} appears twice", name.as_str())));
         }
         let owner = AccountName::parse(account.trim()).map_err(|error| wrong(format!("{account:?}: {error}")))?;
         rights.sort_unstable();
@@ -156,7 +156,7 @@ pub(super) fn show_rights(options: AccountOptions<'_>) -> Vec<FolderRightsView> 
     options.rights().iter().map(show).collect()
 }
 
-/// Limits of the account, those of its groups included.
+/// The effective limits of an account, including those from its groups.
 pub(super) fn in_force(state: &State, account: &AccountName) -> AccessView {
     let options = state.options_of(account);
     AccessView {

@@ -1,4 +1,4 @@
-//! `accounts/NAME/second-factor`: one-time codes behind a partner's key or password, over SFTP.
+//! `accounts/NAME/second-factor`: one-time codes that follow a partner's key or password in an SFTP login.
 
 use actix_web::web;
 use flotilla_client::api::{Done, PartnerFactorEnrolment, SecondFactorConfirmation};
@@ -19,16 +19,16 @@ pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Accounts);
     routes
         .post("/accounts/{name}/second-factor", enrol)
-        .named("enrolPartnerFactor", "Makes the secret for a partner's one-time codes: shown this once")
-        .explained("Codes are asked for over SFTP, behind the key or the password, once one of them was confirmed.")
+        .named("enrolPartnerFactor", "Creates the secret for a partner's one-time codes, which is shown only once")
+        .explained("Once a code has been confirmed, SFTP logins require a code after the key or password.")
         .refuses(&[Code::WrongState]);
     routes
         .post("/accounts/{name}/second-factor/confirm", confirm)
-        .named("confirmPartnerFactor", "Shows a code of the partner's authenticator: from now on one is needed")
+        .named("confirmPartnerFactor", "Confirms a code from the partner's authenticator, which makes codes mandatory")
         .refuses(&[Code::WrongState]);
     routes
         .delete("/accounts/{name}/second-factor", remove)
-        .named("removePartnerFactor", "Takes a partner's second factor away")
+        .named("removePartnerFactor", "Removes a partner's second factor")
         .refuses(&[Code::WrongState]);
 }
 
@@ -48,7 +48,7 @@ pub(crate) async fn enrol(
     let internal = |error: &dyn std::fmt::Display| ApiError::internal(error.to_string());
     let secret = Zeroizing::new(random_bytes::<CODE_SECRET_BYTES>().map_err(|error| internal(&error))?);
     let shown = authenticator(secret.as_ref(), name.as_str(), &state.cluster().name);
-    let shown = shown.ok_or_else(|| internal(&"no URI can be made of the secret"))?;
+    let shown = shown.ok_or_else(|| internal(&"cannot build a URI from the secret"))?;
     let key = admin.parts().secrets.current().current().derive(Purpose::SealedValues);
     let sealed = key.seal(&partner_factor_context(&name), secret.as_ref()).map_err(|error| internal(&error))?;
     admin.change(&caller, change(name, SshAccessChange::EnrolFactor { secret: Sealed(sealed) })).await?;
@@ -69,8 +69,8 @@ pub(crate) async fn confirm(
     let keys = admin.parts().secrets.current().keys(Purpose::SealedValues);
     let secret = keys.iter().find_map(|key| key.open(&partner_factor_context(&name), &sealed.0).ok());
     let step = secret.and_then(|secret| code_step(&secret, &confirmation.code, now_ms())).ok_or_else(|| {
-        ApiError::invalid("code", "this is not the code of now")
-            .mend("compare the clocks of the device and of this node, and send the next one")
+        ApiError::invalid("code", "the code is wrong or has expired")
+            .mend("check the clocks of the device and this node, and send the next code")
     })?;
     let secret = sealed.clone();
     Ok(done(&admin.change(&caller, change(name, SshAccessChange::SpendCode { secret, step })).await?))

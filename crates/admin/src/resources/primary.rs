@@ -1,4 +1,4 @@
-//! `cluster/primary`: who leads, and the hand-over.
+//! `cluster/primary`: the current primary, and the handover of its role.
 
 use actix_web::web;
 use flotilla_client::api::{HandOverAnswer, HandOverRequest, NodeStatus, PrimaryView, PromotionView};
@@ -17,7 +17,7 @@ pub(super) fn add(routes: &mut Routes) {
     routes.get("/cluster/primary", show).named("getPrimary", "The primary, and the other nodes in order of promotion");
     routes
         .post("/cluster/primary/handover", hand_over)
-        .named("handOverPrimary", "Hands the primary role over; answers when the other node has it")
+        .named("handOverPrimary", "Hands over the primary role; responds once the other node has it")
         .refuses(&[Code::NotFound, Code::WrongState]);
 }
 
@@ -36,7 +36,7 @@ pub(crate) async fn show(admin: web::Data<Admin>, _: Read) -> web::Json<PrimaryV
     })
 }
 
-/// Whether it is far behind, the primary alone knows for certain: it looks when it is asked to hand over.
+/// Only the primary can tell for certain whether a node is far behind, and it checks that during the handover.
 fn describe(member: &Member, own: &NodeStatus) -> PromotionView {
     let reason = if own.consensus.primary == Some(member.id) {
         Some("leads")
@@ -73,13 +73,13 @@ pub(crate) async fn hand_over(
         before: Some(format!("node {primary}")),
         after: Some(request.to.map_or_else(|| "the first that has caught up".to_owned(), |to| format!("node {to}"))),
     };
-    // Before it is done: without a majority nothing is.
+    // Record the operation first, so that nothing happens without a majority.
     admin.change(&caller, noted).await?;
     let answer = admin.ask(primary, NodeRequest::HandOver { to: request.to }).await?;
     let NodeAnswer::HandedOver { from, to, took_ms } = answer else {
-        return Err(ApiError::internal("the primary answered something else"));
+        return Err(ApiError::internal("unexpected response from the primary"));
     };
-    // This node follows the new one when it answers.
+    // Wait until this node follows the new primary before responding.
     admin.latest_view().await;
     Ok(web::Json(HandOverAnswer { from, to, took_ms }))
 }

@@ -1,4 +1,4 @@
-//! `quarantine`: files that a virus scanner has refused. For administrators only.
+//! `quarantine`: files that a virus scanner has rejected. For administrators only.
 
 use actix_web::web;
 use flotilla_client::api::{Done, Page, QuarantineView, from_ms};
@@ -13,10 +13,10 @@ use crate::server::{Administer, Caller};
 
 pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Routes);
-    routes.get("/quarantine", list).named("listQuarantine", "Files that a virus scanner has refused, newest first");
+    routes.get("/quarantine", list).named("listQuarantine", "Files that a virus scanner has rejected, newest first");
     routes
         .post("/quarantine/{file}/operations/release", release)
-        .named("releaseFromQuarantine", "Returns a file to its folder; its route continues behind the scan")
+        .named("releaseFromQuarantine", "Returns a file to its folder; its route continues after the scan")
         .refuses(&[Code::WrongState]);
     routes
         .delete("/quarantine/{file}", remove)

@@ -1,4 +1,4 @@
-//! The event queue in numbers, from the state.
+//! Statistics of the event queue, computed from the state.
 
 use flotilla_client::api::{EventStatistics, RoomStatus};
 use flotilla_model::{Room, State};

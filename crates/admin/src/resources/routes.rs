@@ -1,4 +1,4 @@
-//! `routes`: what is done with the files that an account sends, and with its applications' events.
+//! `routes`: the processing steps for an account's files and application events.
 
 use std::sync::Arc;
 
@@ -17,27 +17,27 @@ use crate::server::{Administer, Body, IfMatch, MergePatch, Patch, Precondition, 
 
 pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Routes);
-    routes.get("/routes", list).named("listRoutes", "What is done with the files and the events of which account");
+    routes.get("/routes", list).named("listRoutes", "The routes for each account's files and events");
     routes.get("/routes/{account}", show).named("getRoute", "One route");
     routes
         .put("/routes/{account}", change)
-        .named("putRoute", "The whole route; it holds for what comes in from then on")
+        .named("putRoute", "Creates or replaces a route; it applies to new files and events")
         .refuses(&[Code::WrongState]);
     routes
         .patch("/routes/{account}", patch)
-        .named("patchRoute", "Changes a route that is there")
-        .explained("`steps` are replaced as a whole, and keys of webhooks in them have to be given again or kept with `keep_key`; without `steps` they stay as \
-            they are. `null` takes lane or priority away.")
+        .named("patchRoute", "Changes an existing route")
+        .explained("`steps` replaces all steps, so webhook keys must be sent again or kept with `keep_key`. Without `steps`, the steps stay \
+            unchanged. `null` removes the lane or priority.")
         .refuses(&[Code::WrongState]);
-    routes.delete("/routes/{account}", remove).named("deleteRoute", "No route any more");
+    routes.delete("/routes/{account}", remove).named("deleteRoute", "Removes a route");
     routes
         .post("/routes/{account}/operations/dry-run", dry_run)
-        .named("dryRunRoute", "What the route would do with a transfer or an event")
-        .explained("Worked out of what the cluster knows: nothing is run, and nobody is called. With `steps` those instead of the \
-            route's own.");
+        .named("dryRunRoute", "Predicts what the route would do with a transfer or an event")
+        .explained("The result is computed from the cluster's state: nothing is run, and no other system is contacted. With `steps`, those steps are \
+            used instead of the route's own.");
 }
 
-/// By account, the route for files first.
+/// Lists routes by account, each account's file route first.
 pub(crate) async fn list(
     admin: web::Data<Admin>,
     ReadOf(scope): ReadOf,
@@ -50,7 +50,7 @@ pub(crate) async fn list(
         .filter(|(owner, ..)| scope.covers(owner) && account.as_ref().is_none_or(|account| account == *owner))
         .filter(|(owner, ..)| query.after.as_deref().is_none_or(|after| owner.as_str() > after))
         .collect();
-    // Stable: of one account the files' route stays before the others.
+    // The sort is stable, so each account's file route stays before its other routes.
     found.sort_by_key(|(owner, ..)| *owner);
     if let Some(limit) = query.limit {
         let limit = page_size(Some(limit))?;
@@ -61,13 +61,13 @@ pub(crate) async fn list(
     Ok(web::Json(Page { items, next_cursor: None }))
 }
 
-/// Those for files first.
+/// All routes, file routes first.
 fn all(state: &State) -> impl Iterator<Item = (&AccountName, &str, &Arc<Route>)> {
     let of_files = state.routes.iter().map(|(account, route)| (account, EventKind::FILE_RECEIVED, route));
     of_files.chain(state.kind_routes.iter().map(|((account, kind), route)| (account, kind.as_str(), route)))
 }
 
-/// For people: a part of the list, with the number of all that fit. Case does not matter.
+/// Returns a page of matching routes and the total number of matches, for the console. The search ignores case.
 pub(crate) fn search(admin: &Admin, ReadOf(scope): &ReadOf, part_of_account: &str, mut part: Part) -> Found<RouteView> {
     let (state, wanted) = (admin.view().state, part_of_account.trim().to_lowercase());
     if part.sort.is_empty() {
@@ -174,7 +174,7 @@ pub(crate) async fn remove(
 ) -> Result<web::Json<Done>, ApiError> {
     let (account, kind) = (name_in_path(&account)?, kind_of(&query)?);
     find(&admin.fresh_view().await?.state, &account, &kind)?;
-    // No steps: no route.
+    // An empty list of steps removes the route.
     let command = Command::PutKindRoute {
         account: account.clone(),
         kind: kind.clone(),
@@ -195,15 +195,16 @@ fn kind_of(query: &RouteQuery) -> Result<KindPattern, ApiError> {
         AccountName::parse(name).map_err(|error| ApiError::invalid("kind", error.to_string()))?;
     } else if text.starts_with("file.") && text != EventKind::FILE_RECEIVED {
         return Err(ApiError::invalid("kind", "the cluster has no events of this kind").mend(
-            "write file.received, file.received.NAME, file.scheduled.NAME, or a kind that does not begin with 'file.'",
+            "use file.received, file.received.NAME, file.scheduled.NAME, or a kind that does not begin with 'file.'",
         ));
     }
     Ok(kind)
 }
 
 fn priority(value: u8) -> Result<Priority, ApiError> {
-    Priority::new(value)
-        .ok_or_else(|| ApiError::invalid("priority", format!("a priority is 0 to {}, {0} goes first", Priority::MAX)))
+    Priority::new(value).ok_or_else(|| {
+        ApiError::invalid("priority", format!("the priority must be between 0 and {}; {0} goes first", Priority::MAX))
+    })
 }
 
 async fn check_steps(admin: &Admin, account: &AccountName, kind: &KindPattern, steps: &[Step]) -> Result<(), ApiError> {
@@ -234,7 +235,7 @@ fn find<'a>(state: &'a State, account: &AccountName, kind: &KindPattern) -> Resu
     Ok(route)
 }
 
-/// The steps from which keys are kept, if any is. Of a route that somebody else has changed meanwhile, that is told first.
+/// The existing steps, if the request keeps any of their keys. A concurrent change to the route is reported before any other error.
 async fn keys_kept(
     admin: &Admin,
     given: &[StepChange],

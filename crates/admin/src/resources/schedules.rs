@@ -20,7 +20,7 @@ pub(super) fn add(routes: &mut Routes) {
         .explained("A schedule is a route of the kind `file.scheduled.NAME` whose first step is `schedule`.");
     routes
         .post("/schedules/{account}/{name}/operations/run", run)
-        .named("runSchedule", "Starts a further run now, unless one is under way")
+        .named("runSchedule", "Starts an extra run now, unless one is in progress")
         .refuses(&[Code::WrongState]);
 }
 

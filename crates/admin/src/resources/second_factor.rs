@@ -1,4 +1,4 @@
-//! `administrators/NAME/second-factor`: one-time codes beside the password.
+//! `administrators/NAME/second-factor`: one-time codes in addition to the password.
 
 use actix_web::web;
 use flotilla_client::api::{Done, SecondFactorConfirmation, SecondFactorEnrolment};
@@ -16,14 +16,14 @@ pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Administrators);
     routes
         .post("/administrators/{name}/second-factor", enrol)
-        .named("enrolSecondFactor", "One's own second factor: shown this once")
+        .named("enrolSecondFactor", "Sets up the caller's second factor; the secret is shown only once")
         .refuses(&[Code::Forbidden, Code::WrongState]);
     routes
         .delete("/administrators/{name}/second-factor", reset)
-        .named("resetSecondFactor", "Takes another's second factor away");
+        .named("resetSecondFactor", "Removes another administrator's second factor");
     routes
         .post("/administrators/{name}/second-factor/confirm", confirm)
-        .named("confirmSecondFactor", "Shows that the authenticator has it: from now on a code is needed")
+        .named("confirmSecondFactor", "Confirms a code from the authenticator, which makes codes mandatory")
         .refuses(&[Code::Forbidden, Code::WrongState]);
 }
 
@@ -61,14 +61,14 @@ pub(crate) async fn confirm(
     })?;
     let secrets = admin.parts().secrets.current();
     let step = step_of(&name, &factor.secret, &confirmation.code, &secrets, now_ms).ok_or_else(|| {
-        ApiError::invalid("code", "this is not the code of now")
-            .mend("compare the clocks of the device and of this node, and send the next one")
+        ApiError::invalid("code", "the code is wrong or has expired")
+            .mend("check the clocks of the device and this node, and send the next code")
     })?;
     let command = Command::ConfirmSecondFactor { name, secret: factor.secret.clone(), step, now_ms };
     Ok(done(&admin.change(&caller, command).await?))
 }
 
-/// By somebody else: who has only the password of an administrator must not get rid of what it lacks.
+/// Only another administrator may do this, so that a stolen password is not enough to remove the second factor.
 pub(crate) async fn reset(
     admin: web::Data<Admin>,
     Administer(caller): Administer,
@@ -76,9 +76,9 @@ pub(crate) async fn reset(
 ) -> Result<web::Json<Done>, ApiError> {
     let name = name_in_path(&name)?;
     if caller.name == name.as_str() && !caller.is_local() {
-        let detail = format!("{name} does not reset their own second factor");
+        let detail = format!("{name} cannot reset their own second factor");
         let error = ApiError::new(Code::Forbidden, detail);
-        return Err(error.mend("have another administrator do it, or go to a node: its local token may"));
+        return Err(error.mend("ask another administrator, or use a node's local token"));
     }
     Ok(done(&admin.change(&caller, Command::RemoveSecondFactor { name }).await?))
 }
@@ -88,6 +88,6 @@ fn own(caller: &Caller, name: &str) -> Result<AccountName, ApiError> {
     if caller.is_in_person(&name) {
         return Ok(name);
     }
-    let detail = format!("only {name} in person enrols a second factor of theirs");
+    let detail = format!("only {name} can set up their own second factor");
     Err(ApiError::new(Code::Forbidden, detail).mend("log in with their name and password"))
 }

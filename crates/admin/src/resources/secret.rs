@@ -1,4 +1,4 @@
-//! `cluster/secret`: its fingerprint, its export, its change while the cluster runs.
+//! `cluster/secret`: its fingerprint, export, and rotation while the cluster is running.
 
 use actix_web::web;
 use flotilla_client::api::{Done, RotationFinish, RotationRequest, RotationView, SecretExport, SecretView, from_ms};
@@ -16,17 +16,17 @@ pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Secret);
     routes
         .get("/cluster/secret", show)
-        .named("getSecret", "The fingerprint of the cluster secret, and how a change of it stands");
+        .named("getSecret", "The fingerprint of the cluster secret, and the status of its rotation");
     routes
         .post("/cluster/secret/export", export)
-        .named("exportSecret", "The secret itself; leaves a row in the audit log");
+        .named("exportSecret", "Exports the secret; recorded in the audit log");
     routes
         .post("/cluster/secret/rotation", rotate)
-        .named("rotateSecret", "Begins a change of the secret")
+        .named("rotateSecret", "Starts a rotation of the secret")
         .refuses(&[Code::WrongState]);
     routes
         .post("/cluster/secret/rotation/finish", finish)
-        .named("finishRotation", "Ends a change of the secret, also if members do not have the new one")
+        .named("finishRotation", "Finishes a rotation of the secret, even if some members do not have the new one")
         .refuses(&[Code::NotFound, Code::WrongState]);
 }
 
@@ -40,7 +40,7 @@ pub(crate) async fn show(admin: web::Data<Admin>, _: Read) -> web::Json<SecretVi
     })
 }
 
-/// A `POST`, since it leaves a row in the audit log.
+/// This is a `POST` because it adds a row to the audit log.
 pub(crate) async fn export(
     admin: web::Data<Admin>,
     Administer(caller): Administer,
@@ -65,14 +65,14 @@ pub(crate) async fn rotate(
 ) -> Result<web::Json<Done>, ApiError> {
     let new = match &request.secret {
         Some(text) => ClusterSecret::from_text(text).map_err(|error| {
-            ApiError::invalid("secret", error.to_string()).mend("send what 'flotilla taeh export' prints")
+            ApiError::invalid("secret", error.to_string()).mend("send the output of 'flotilla taeh export'")
         })?,
         None => ClusterSecret::generate().map_err(|error| ApiError::internal(error.to_string()))?,
     };
     let secrets = admin.parts().secrets.current();
     let (fingerprint, previous) = (new.fingerprint(), secrets.current().fingerprint());
     if fingerprint == previous {
-        let detail = format!("the secret {fingerprint} is the current one already");
+        let detail = format!("the secret {fingerprint} is already the current one");
         return Err(ApiError::new(Code::WrongState, detail).mend("nothing needs to be done"));
     }
     let sealed = secrets.seal_next(&new).map_err(|error| ApiError::internal(error.to_string()))?;

@@ -1,4 +1,4 @@
-//! `serverLog`: the last lines of all nodes' logs, as one.
+//! `serverLog`: the latest log lines of all nodes, merged.
 
 use actix_web::{HttpRequest, HttpResponse, web};
 use flotilla_client::api::{
@@ -16,7 +16,7 @@ use crate::server::Read;
 use crate::server_log::{Cursor, Position, Wanted, page, since, stream};
 
 const EVENTS: &str = "text/event-stream";
-/// Lines of one node between two questions of a stream.
+/// The maximum number of lines per node in one poll of a stream.
 const STREAMED_LINES_MAX: usize = 1000;
 const CONTAINS_BYTES_MAX: usize = 256;
 
@@ -24,22 +24,22 @@ pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Logs);
     routes
         .get("/serverLog", list)
-        .named("listServerLog", "The last lines of all nodes' logs, newest first")
+        .named("listServerLog", "The latest log lines of all nodes, newest first")
         .explained(
-            "Each node's process keeps its last lines in memory: 10,000 of them, 4 MiB at most, and of those that routes write a \
-             hundred a second. A node that does not answer is named in `nodes` with its `failure`. Order is by the nodes' own clocks.",
+            "Each node keeps its latest 10,000 lines in memory, up to 4 MiB, including at most 100 lines per second from routes. A node \
+            that does not respond is listed in `nodes` with its `failure`. Lines are ordered by the nodes' own clocks.",
         )
         .refuses(&[Code::NotFound]);
     let operation = routes.get("/serverLog/stream", follow);
     operation
-        .named("followServerLog", "The nodes' logs, as they are written")
+        .named("followServerLog", "Streams the nodes' logs as they are written")
         .explained(
-            "Server-sent events. The data of each `line` is a `LogLineView`; `nodes` tells first, and when it changes, which nodes \
-             answer, as a list of `LogSourceView`. The id is a `position`: with `Last-Event-ID`, on whichever node, the stream goes on \
-             behind it. It ends after five minutes, when the credential is not good any more, and when the node stops: clients come \
-             again by themselves.",
+            "Server-sent events. The data of each `line` is a `LogLineView`. A `nodes` event lists the responding nodes as `LogSourceView`s, \
+            at the start and whenever they change. The id is a `position`: with `Last-Event-ID`, any node continues the stream after it. The \
+            stream ends after five minutes, when the credential is no longer valid, or when the node stops; clients then reconnect \
+            automatically.",
         )
-        .takes_header("Last-Event-ID", "The id of the last event that was seen")
+        .takes_header("Last-Event-ID", "The id of the last event received")
         .answers_stream(EVENTS, "Events, until the stream ends")
         .refuses(&[Code::NotFound, Code::TooManyRequests]);
     operation.schema_of::<LogLineView>();
@@ -57,12 +57,13 @@ pub(crate) async fn list(
     let wanted = Wanted { since_us: query.since.map(to_us), ..wanted };
     if let Some(after) = &query.after {
         let position = Position::parse(after);
-        let position = position.ok_or_else(|| ApiError::invalid("after", "this is the position of no answer"))?;
+        let position = position.ok_or_else(|| ApiError::invalid("after", "this is not a valid position"))?;
         return Ok(web::Json(since(&admin, &wanted, position).await.0));
     }
-    let cursor = query.cursor.as_deref().map(|text| {
-        Cursor::parse(text).ok_or_else(|| ApiError::invalid("cursor", "this is the next_cursor of no page"))
-    });
+    let cursor = query
+        .cursor
+        .as_deref()
+        .map(|text| Cursor::parse(text).ok_or_else(|| ApiError::invalid("cursor", "this is not a valid next_cursor")));
     Ok(web::Json(page(&admin, &wanted, cursor.transpose()?).await))
 }
 
@@ -75,13 +76,13 @@ async fn follow(
     let (level, contains) = (query.level.as_deref(), query.contains.as_deref());
     let wanted = wanted(&admin, query.node, level, contains, STREAMED_LINES_MAX)?;
     let place = admin.changes_place().ok_or_else(|| {
-        let detail = format!("{STREAMS_MAX} clients follow changes and logs at this node");
-        ApiError::new(Code::TooManyRequests, detail).mend("close one, or ask another node")
+        let detail = format!("{STREAMS_MAX} clients are already following changes and logs on this node");
+        ApiError::new(Code::TooManyRequests, detail).mend("close one, or use another node")
     })?;
     // An id that is not a valid position comes from another cluster or is invalid: the client's stream starts now.
     let seen = request.headers().get("last-event-id").and_then(|value| Position::parse(value.to_str().ok()?));
     let events = stream(admin.get_ref().clone(), caller, wanted, seen, place);
-    // A proxy that gathers answers would hold the events back.
+    // Stop proxies from buffering the response, which would delay the events.
     Ok(HttpResponse::Ok().content_type(EVENTS).insert_header(("X-Accel-Buffering", "no")).streaming(events))
 }
 
@@ -97,12 +98,14 @@ fn wanted(
     }
     let level = level.map(|text| {
         let names = LogLevel::ALL.map(LogLevel::name).join(", ");
-        LogLevel::parse(text).ok_or_else(|| {
-            ApiError::invalid("level", "this level does not exist").mend(format!("write one of {names}"))
-        })
+        LogLevel::parse(text)
+            .ok_or_else(|| ApiError::invalid("level", "unknown log level").mend(format!("use one of {names}")))
     });
     if contains.is_some_and(|text| text.len() > CONTAINS_BYTES_MAX) {
-        return Err(ApiError::invalid("contains", format!("at most {CONTAINS_BYTES_MAX} bytes are looked for")));
+        return Err(ApiError::invalid(
+            "contains",
+            format!("the search text must not exceed {CONTAINS_BYTES_MAX} bytes"),
+        ));
     }
     let contains = contains.filter(|text| !text.is_empty()).map(str::to_lowercase);
     Ok(Wanted { node, level: level.transpose()?.unwrap_or_default(), since_us: None, contains, limit })

@@ -1,4 +1,4 @@
-//! `servers`: the members in order of promotion, as JSON or in the text form of the `servers` file; changed live.
+//! `servers`: the members in order of promotion, as JSON or in the format of the `servers` file. Changes take effect without a restart.
 
 use std::time::{Duration, Instant};
 
@@ -25,11 +25,11 @@ use crate::nodes::NodeRequest;
 use crate::problems::Code;
 use crate::server::{Administer, Body, Caller, IfMatch, Read, now_ms, tag};
 
-/// A host is set up within a day.
+/// One day is enough to set up a host.
 const LIFETIME_S_DEFAULT: u64 = 86_400;
 const LIFETIME_S: std::ops::RangeInclusive<u64> = 60..=604_800;
 
-/// A change of the voters takes two entries of the log.
+/// Changing the voters takes two log entries.
 const VOTE_PATIENCE: Duration = Duration::from_secs(10);
 const VOTE_LOOK_EVERY: Duration = Duration::from_millis(50);
 
@@ -39,27 +39,24 @@ pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Servers);
     routes
         .get("/servers", list)
-        .named("listServers", "The order of promotion, with what a leaving member still has")
+        .named("listServers", "The order of promotion, and the remaining data of leaving members")
         .answers_json::<Page<ServerView>>(StatusCode::OK, "The members in order of promotion")
         .answers_as(StatusCode::OK, SERVERS_FILE, "The members in order of promotion")
-        .answers_header(StatusCode::OK, "ETag", "Of the order, for `If-Match`");
+        .answers_header(StatusCode::OK, "ETag", "The version of the order, for `If-Match`");
     routes
         .post("/servers", invite)
         .named("inviteServer", "Lets a host join by hand, with the cluster secret")
         .refuses(&[Code::NameTaken]);
-    routes
-        .put("/servers", import)
-        .named("importServers", "Brings the members into the order of a `servers` file")
-        .refuses(&[
-            Code::NotFound,
-            Code::CertificateInUse,
-            Code::LastOfItsKind,
-            Code::OnlyHolder,
-            Code::QuorumAtStake,
-            Code::WrongState,
-        ]);
-    routes.patch("/servers/{node}", move_to).named("moveServer", "The place of a member in the order of promotion");
-    routes.delete("/servers/{node}", remove).named("removeServer", "Takes a member out for good").refuses(&[
+    routes.put("/servers", import).named("importServers", "Reorders the members to match a `servers` file").refuses(&[
+        Code::NotFound,
+        Code::CertificateInUse,
+        Code::LastOfItsKind,
+        Code::OnlyHolder,
+        Code::QuorumAtStake,
+        Code::WrongState,
+    ]);
+    routes.patch("/servers/{node}", move_to).named("moveServer", "Moves a member in the order of promotion");
+    routes.delete("/servers/{node}", remove).named("removeServer", "Removes a member permanently").refuses(&[
         Code::CertificateInUse,
         Code::LastOfItsKind,
         Code::OnlyHolder,
@@ -68,12 +65,12 @@ pub(super) fn add(routes: &mut Routes) {
     ]);
     routes
         .post("/servers/{node}/operations/leave", leave)
-        .named("letServerLeave", "Others take over what the member has")
-        .explained("When `leaving` shows no contents and events, remove it.")
+        .named("letServerLeave", "Starts moving a member's data and work to other nodes")
+        .explained("Remove the member once `leaving` shows no contents and no events.")
         .refuses(&[Code::CertificateInUse, Code::LastOfItsKind, Code::QuorumAtStake, Code::WrongState]);
     routes
         .post("/servers/{node}/operations/stay", stay)
-        .named("letServerStay", "It is not removed after all")
+        .named("letServerStay", "Cancels a member's departure")
         .refuses(&[Code::WrongState]);
 }
 
@@ -116,7 +113,7 @@ async fn list(admin: web::Data<Admin>, read: Read, request: HttpRequest) -> Http
     HttpResponse::Ok().insert_header(order).json(Page { items, next_cursor: None })
 }
 
-/// Lets a host in that has the cluster secret and the CAs already: what it joins with follows from the secret and its name.
+/// Invites a host that already has the cluster secret and the CAs. Its join permission is derived from the secret and its name.
 pub(crate) async fn invite(
     admin: web::Data<Admin>,
     Administer(caller): Administer,
@@ -125,7 +122,11 @@ pub(crate) async fn invite(
     check_host(&request.host).map_err(|error| ApiError::invalid("host", error.message).mend(error.mend))?;
     let lifetime_s = request.lifetime_s.unwrap_or(LIFETIME_S_DEFAULT);
     if !LIFETIME_S.contains(&lifetime_s) {
-        let detail = format!("an invitation is good for {} to {} seconds", LIFETIME_S.start(), LIFETIME_S.end());
+        let detail = format!(
+            "the lifetime of an invitation must be between {} and {} seconds",
+            LIFETIME_S.start(),
+            LIFETIME_S.end()
+        );
         return Err(ApiError::invalid("lifetime_s", detail));
     }
     let (now_ms, state) = (now_ms(), admin.fresh_view().await?.state);
@@ -140,12 +141,12 @@ pub(crate) async fn invite(
     }
     let secret = TokenSecret::by_hand(secrets.current(), &request.host);
     let used = state.join_tokens.get(&secret.hash()).and_then(|row| row.used_by);
-    // After its removal the host may join anew.
+    // A host that was removed may join again.
     if let Some(node) = used.filter(|node| state.members.contains(node)) {
         let detail = format!("{} has joined by hand as node {node}", request.host);
         return Err(ApiError::new(Code::NameTaken, detail)
             .at("host")
-            .mend("join a further node of that host with 'flotilla token create'"));
+            .mend("use 'flotilla token create' to add another node on that host"));
     }
     let command =
         Command::CreateJoinToken { secret_hash: secret.hash(), expires_ms, created_by: caller.name.clone(), now_ms };
@@ -200,8 +201,8 @@ async fn set_leaving(admin: &Admin, caller: &Caller, node: NodeId, is_leaving: b
     admin.change(caller, Command::SetMemberLeaving { node, is_leaving, now_ms: now_ms() }).await
 }
 
-/// A voter gives its vote up while it is there: when one of two is gone, the other alone could not change that. Says whether
-/// the member has begun to leave by that.
+/// Demotes a voter while it is still present: if one of two voters were already gone, the other could not change the membership alone.
+/// Returns whether this started the member's departure.
 async fn give_up_vote(admin: &Admin, caller: &Caller, state: &State, node: NodeId) -> Result<bool, ApiError> {
     let votes = || admin.parts().facts.status().consensus.voters.contains(&node);
     if !votes() || !state.members.get(&node).is_some_and(Member::is_up) {
@@ -217,9 +218,9 @@ async fn give_up_vote(admin: &Admin, caller: &Caller, state: &State, node: NodeI
             if has_begun {
                 set_leaving(admin, caller, node, false).await?;
             }
-            let detail = format!("node {node} still votes after {VOTE_PATIENCE:?}");
+            let detail = format!("node {node} is still a voter after {VOTE_PATIENCE:?}");
             return Err(ApiError::new(Code::Unavailable, detail)
-                .mend("see 'flotilla status': most voters must be up and follow; then try again"));
+                .mend("see 'flotilla status': a majority of the voters must be up and following; then try again"));
         }
         tokio::time::sleep(VOTE_LOOK_EVERY).await;
     }
@@ -229,7 +230,7 @@ async fn give_up_vote(admin: &Admin, caller: &Caller, state: &State, node: NodeI
 /// Refuses a removal that would fail in the end, before the primary role and the vote are moved. Beyond the log's own checks, a live member
 /// must stay while it holds contents whose other copies are unreachable: only a dead member has nothing to hand over.
 fn check_removal(state: &State, node: NodeId) -> Result<(), ApiError> {
-    // On a copy of the state, which costs nothing.
+    // Try the command on a cheap copy of the state.
     State::clone(state).apply(&Command::SetMemberLeaving { node, is_leaving: true, now_ms: now_ms() })?;
     check_departure(state, node)?;
     let is_up = state.members.get(&node).is_some_and(Member::is_up);
@@ -239,7 +240,7 @@ fn check_removal(state: &State, node: NodeId) -> Result<(), ApiError> {
     }
 }
 
-/// All of them before the first is gone for good: each on the state that the ones before it leave.
+/// Checks all removals before the first becomes permanent. Each is checked against the state that the previous ones leave.
 fn check_removals(state: &State, removed: &[NodeId]) -> Result<(), ApiError> {
     let mut state = State::clone(state);
     for node in removed {
@@ -255,11 +256,11 @@ async fn remove_one(admin: &Admin, caller: &Caller, node: NodeId) -> Result<web:
     if admin.parts().facts.status().consensus.primary == Some(node)
         && let Err(error) = admin.ask(node, NodeRequest::HandOver { to: None }).await
     {
-        // The others elect one when it ends; the hand-over would only have been smoother.
+        // The other nodes elect a new primary when this one exits; a handover would only have been smoother.
         tracing::info!(%node, detail = %error.detail, "the primary role could not be handed over before the removal");
     }
     let has_begun = give_up_vote(admin, caller, &state, node).await?;
-    // A node that knows of its removal shuts itself down; an unreachable node cannot be told, and need not be.
+    // A node that expects its removal shuts itself down. An unreachable node cannot be notified, and does not need to be.
     let told = admin.ask(node, NodeRequest::ExpectRemoval { is_expected: true }).await.is_ok();
     match admin.change(caller, Command::RemoveMember { node, now_ms: now_ms() }).await {
         Ok(applied) => Ok(done(&applied)),
@@ -302,7 +303,7 @@ async fn import(
 fn plan(servers: &[Server], state: &State, remove_missing: bool) -> Result<ServersPlan, ApiError> {
     let (mut order, mut strangers) = (Vec::new(), Vec::new());
     for server in servers {
-        // The URL tells nodes of one host apart.
+        // The URL distinguishes nodes on the same host.
         match members(state).find(|member| member.admin_url.eq_ignore_ascii_case(&server.admin_url)) {
             Some(member) => order.push(member.id),
             None => strangers.push(server.host.as_str()),
@@ -310,7 +311,7 @@ fn plan(servers: &[Server], state: &State, remove_missing: bool) -> Result<Serve
     }
     if !strangers.is_empty() {
         return Err(ApiError::invalid("text", format!("no members: {}", strangers.join(", ")))
-            .mend("'flotilla servers add' and 'flotilla join' take a server in; see their admin URLs"));
+            .mend("add servers with 'flotilla servers add' and 'flotilla join'; check their admin URLs"));
     }
     let missing: Vec<&Member> = members(state).filter(|member| !order.contains(&member.id)).collect();
     if !missing.is_empty() && !remove_missing {

@@ -1,4 +1,4 @@
-//! `sessions`: logins of administrators in browsers.
+//! `sessions`: administrators' browser sessions.
 
 use actix_web::http::StatusCode;
 use actix_web::http::header::{SET_COOKIE, USER_AGENT};
@@ -23,28 +23,28 @@ use crate::session::{COOKIE, SessionCookie, draw_id};
 
 pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Administrators);
-    routes.get("/sessions", list).named("listSessions", "Who is logged in, newest first");
+    routes.get("/sessions", list).named("listSessions", "The open sessions, newest first");
     routes
         .post("/sessions", open)
         .named("openSession", "Logs in")
-        .explained("The answer brings the cookie of the session, and as `csrf_token` what changes need in a header.")
+        .explained("The response sets the session cookie. Its `csrf_token` must be sent in a header with every change.")
         .answers_json::<CurrentSession>(StatusCode::CREATED, "The session")
-        .answers_header(StatusCode::CREATED, "Set-Cookie", "The cookie of the session")
+        .answers_header(StatusCode::CREATED, "Set-Cookie", "The session cookie")
         .refuses(&[Code::BadCredentials, Code::SecondFactorRequired, Code::CrossSite, Code::TooManyRequests]);
     routes
         .get("/sessions/current", current)
-        .named("getCurrentSession", "The session that asks, with its CSRF token")
+        .named("getCurrentSession", "The caller's session, with its CSRF token")
         .refuses(&[Code::NotFound]);
     routes
         .delete("/sessions/current", end_current)
         .named("endCurrentSession", "Logs out")
-        .answers_json::<Done>(StatusCode::OK, "It is ended")
-        .answers_header(StatusCode::OK, "Set-Cookie", "Takes the cookie away")
+        .answers_json::<Done>(StatusCode::OK, "The session has ended")
+        .answers_header(StatusCode::OK, "Set-Cookie", "Clears the cookie")
         .refuses(&[Code::NotFound]);
     routes
         .delete("/sessions/{id}", end)
         .named("endSession", "Ends a session")
-        .explained("One's own; anybody's with the role `administrator`.")
+        .explained("You can end your own sessions. Ending anyone else's requires the role `administrator`.")
         .refuses(&[Code::Forbidden]);
 }
 
@@ -61,7 +61,7 @@ pub(crate) async fn open(
     open_for(&admin, &request, &row, proof, &caller).await
 }
 
-/// For somebody who has logged in at the company's provider, second factor included.
+/// Opens a session for a user whom the company's provider has authenticated, including any second factor.
 pub(crate) async fn open_signed_on(
     admin: &web::Data<Admin>,
     request: &HttpRequest,
@@ -111,7 +111,7 @@ fn second_factor(
     let (state, guard, remote) = (admin.view().state, admin.login_guard(), remote_address(request));
     let Some(factor) = state.second_factor(&row.name) else { return Ok(None) };
     let Some(code) = code else {
-        // The console shows the field for the code only after the password, so this is the first step of its logins.
+        // The console asks for the code only after the password, so this is the normal first step of a console login.
         if request.path().starts_with("/console/") {
             guard.code_expected(&state, &row.name, &remote);
         } else {
@@ -132,7 +132,7 @@ fn code_needed(rejection: &Rejection) -> ApiError {
         .mend("send the code that the authenticator shows now, or a recovery code")
 }
 
-/// Between the check of the password and the log, somebody may have locked the name, changed the password, or used the code.
+/// Handles a rejection by the log: after the password was checked, the name may have been locked, the password changed or the code used.
 fn told(
     admin: &Admin,
     row: &Administrator,
@@ -152,7 +152,7 @@ fn told(
         }
         ProposalError::Rejected(rejection @ (Rejection::CodeUsed | Rejection::SecondFactorMissing { .. })) => {
             admin.login_guard().refused(row.name.as_str(), Some(&row.name), remote, &rejection.to_string());
-            // A recovery code that was used is like one that never was: also on a node that has not heard of its use yet.
+            // Treat a used recovery code like an unknown one, even on a node that has not seen its use yet.
             let is_gone = matches!(proof, Some(FactorProof::RecoveryCode { .. }));
             if is_gone { bad_credentials() } else { code_needed(&rejection) }
         }
@@ -193,13 +193,13 @@ pub(crate) async fn end_current(
     Ok(HttpResponse::Ok().insert_header((SET_COOKIE, COOKIE.cleared())).json(done(&applied)))
 }
 
-/// Sessions of the caller, or for an administrator of anybody.
+/// Ends one of the caller's sessions, or anyone's if the caller has the administrator role.
 pub(crate) async fn end(
     admin: web::Data<Admin>,
     Anybody(caller): Anybody,
     id: web::Path<String>,
 ) -> Result<web::Json<Done>, ApiError> {
-    let id = LoginSessionId::parse(&id).ok_or_else(|| ApiError::invalid("id", "this is not the id of a session"))?;
+    let id = LoginSessionId::parse(&id).ok_or_else(|| ApiError::invalid("id", "this is not a valid session id"))?;
     let state = admin.view().state;
     let is_own = state.login_sessions.get(&id).is_some_and(|session| caller.is_in_person(&session.administrator));
     if !is_own {

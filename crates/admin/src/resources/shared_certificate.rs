@@ -1,4 +1,4 @@
-//! A certificate that several nodes share stays one when it is renewed by hand: whoever had the former one gets the new one.
+//! Keeps a shared certificate shared when it is renewed manually: every node that had the old certificate gets the new one.
 
 use flotilla_client::api::{ExportCertificate, ExportFormat};
 use flotilla_model::{NodeId, State};
@@ -9,7 +9,7 @@ use crate::error::ApiError;
 use crate::nodes::{PkiAnswer, PkiRequest};
 use crate::server::Caller;
 
-/// The other nodes that have the certificate of this node under the same alias.
+/// The other nodes that have the same certificate under this alias.
 pub(super) fn sharers(state: &State, node: NodeId, alias: &str) -> Vec<NodeId> {
     let Some(own) = state.certificates.get(&(node, alias.to_owned())) else { return Vec::new() };
     let is_its = |other: &NodeId| {
@@ -19,7 +19,7 @@ pub(super) fn sharers(state: &State, node: NodeId, alias: &str) -> Vec<NodeId> {
     state.members.iter().map(|(other, _)| *other).filter(is_its).collect()
 }
 
-/// Gives the renewed certificate of a node to others. One that is not reached takes it over by itself when the former one is due.
+/// Copies a node's renewed certificate to other nodes. An unreachable node fetches it by itself when the old one is due for renewal.
 pub(super) async fn hand_on(
     admin: &Admin,
     caller: &Caller,
@@ -40,7 +40,7 @@ pub(super) async fn hand_on(
         note(admin, caller, *sharer, "certificate.import", alias, None, Some(exported.fingerprint.clone())).await?;
         let import = PkiRequest::put(alias, exported.file.clone());
         if let Err(error) = ask(admin, *sharer, import).await {
-            tracing::warn!(node = %sharer, alias, detail = error.detail, "a node keeps the former certificate for now");
+            tracing::warn!(node = %sharer, alias, detail = error.detail, "a node keeps the previous certificate for now");
         }
     }
     Ok(())

@@ -1,4 +1,4 @@
-//! `integrations/NAME/probe`: a probe file shows the habits of a site's server.
+//! `integrations/NAME/probe`: uses a probe file to find out how a site's server behaves.
 
 use actix_web::web;
 use flotilla_client::api::{SiteHabits, SiteProbe};
@@ -15,7 +15,7 @@ use crate::server::{Body, Operate};
 pub(super) fn add(routes: &mut Routes) {
     routes
         .post("/integrations/{name}/probe", probe)
-        .named("probeSite", "Learns the habits of a site's server with a probe file")
+        .named("probeSite", "Tests the behaviour of a site's server with a probe file")
         .refuses(&[Code::WrongState])
         .explained("The node uploads, reads, renames and deletes a small file. The partner may see and collect it. No setting is changed.");
 }
@@ -38,7 +38,7 @@ pub(crate) async fn probe(
         Ok(NodeAnswer::SiteProbed(Err(reason))) => {
             Err(ApiError::new(Code::WrongState, format!("the probe failed: {reason}")).mend("try another folder"))
         }
-        Ok(other) => Err(ApiError::internal(format!("the node answered something else: {other:?}"))),
+        Ok(other) => Err(ApiError::internal(format!("unexpected response from the node: {other:?}"))),
         Err(problem) => Err(ApiError::internal(problem.to_string())),
     }
 }

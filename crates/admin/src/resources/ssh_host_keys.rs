@@ -17,11 +17,11 @@ pub(super) fn add(routes: &mut Routes) {
     routes.get("/sshHostKeys", list).named("listSshHostKeys", "Keys by which SFTP clients recognise the cluster");
     routes
         .post("/sshHostKeys", import)
-        .named("importSshHostKey", "Takes over the host key of another server, so that its partners notice no change")
+        .named("importSshHostKey", "Imports the host key of another server, so that its partners notice no change")
         .explained("It replaces the cluster's key of the same algorithm, on all nodes, for new connections.");
     routes
         .delete("/sshHostKeys/{algorithm}", remove)
-        .named("removeSshHostKey", "Stops showing a host key")
+        .named("removeSshHostKey", "Removes a host key")
         .refuses(&[Code::WrongState]);
 }
 

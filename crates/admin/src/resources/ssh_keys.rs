@@ -19,12 +19,12 @@ pub(super) fn add(routes: &mut Routes) {
         .named("listSshKeys", "Public keys with which a partner logs in over SFTP");
     routes
         .post("/accounts/{name}/ssh-keys", put)
-        .named("addSshKeys", "Adds public keys: one, or those of an authorized_keys")
-        .explained("All are added, or none. A key that is there already gets the new label and limits.")
+        .named("addSshKeys", "Adds a public key, or all keys of an authorized_keys file")
+        .explained("Either all keys are added or none. An existing key gets the new label and limits.")
         .refuses(&[Code::WrongState]);
     routes
         .delete("/accounts/{name}/ssh-keys/{id}", remove)
-        .named("removeSshKey", "Removes a public key, and ends what it has opened")
+        .named("removeSshKey", "Removes a public key, and ends the sessions opened with it")
         .refuses(&[Code::WrongState]);
 }
 
@@ -76,7 +76,7 @@ pub(crate) async fn put(
         now_ms: now_ms(),
     };
     let commands: Vec<Command> = keys.into_iter().map(put).collect();
-    // A refusal in the middle would leave a part of them, so all are tried on a copy of the state.
+    // Try all commands on a copy of the state first, so that a refusal cannot leave only some keys added.
     let mut trial = State::clone(&state);
     for command in &commands {
         trial.apply(command)?;

@@ -1,4 +1,4 @@
-//! `statistics`: what accounts have sent and what became of it, by hour or day.
+//! `statistics`: the files and events that accounts have sent, and their outcomes, by hour or day.
 
 use actix_web::web;
 use flotilla_client::api::{Statistics, StatisticsQuery, from_ms, to_ms};
@@ -17,11 +17,11 @@ pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Logs);
     routes
         .get("/statistics", show)
-        .named("getStatistics", "What accounts have sent and what became of it, by hour or day")
+        .named("getStatistics", "The files and events that accounts have sent, and their outcomes, by hour or day")
         .explained(
-            "Counted from the transfer log and the journal of applications' events when it is asked for: what has left them is not \
-             counted, and the answer says from when on nothing has. A file counts at the time when it was stored, an event when it was \
-             published, both in the state in which they are now. An event that follows up on a file is told of by its transfer.",
+            "The figures are computed on request from the transfer log and the journal of application events. Entries that have been dropped \
+            are not counted, and the response gives the time since which the data is complete. A file counts at the time it was stored, and \
+            an event at the time it was published, both in their current state. An event that follows from a file counts under its transfer.",
         );
 }
 
@@ -37,16 +37,16 @@ pub(crate) async fn show(
     let wanted = wanted(&query)?;
     let state = admin.view().state;
     let is_wanted = move |name: &AccountName| scope.covers(name) && account.as_ref().is_none_or(|only| only == name);
-    // A log of millions of rows takes seconds.
+    // Counting a log with millions of rows takes seconds.
     let counted = web::block(move || count(&state, &wanted, is_wanted)).await;
     let counted = counted.map_err(|error| ApiError::internal(error.to_string()))?;
     counted.map(web::Json).map_err(|TooManyRows { limit }| {
         ApiError::invalid("since", format!("there are more than {limit} rows"))
-            .mend("ask for a shorter period, for one account, or with per=day or per=period")
+            .mend("request a shorter period or a single account, or use per=day or per=period")
     })
 }
 
-/// Files that came in since a time, of all accounts or of one, in steps.
+/// The files received since a given time, per step, for one account or for all.
 pub(crate) async fn arrivals(
     admin: &Admin,
     ReadOf(scope): ReadOf,
@@ -71,7 +71,7 @@ fn wanted(query: &StatisticsQuery) -> Result<Wanted, ApiError> {
         None => Per::Day,
         Some(text) => Per::ALL.into_iter().find(|per| per.name() == text).ok_or_else(|| {
             let names = Per::ALL.map(Per::name).join(", ");
-            ApiError::invalid("per", "this row does not exist").mend(format!("write one of {names}"))
+            ApiError::invalid("per", "unknown interval").mend(format!("use one of {names}"))
         })?,
     };
     Ok(Wanted { since_ms, until_ms, per })

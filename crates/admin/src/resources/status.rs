@@ -1,4 +1,4 @@
-//! `GET status`: the node that answers, in full.
+//! `GET status`: the full status of the responding node.
 
 use actix_web::web;
 use flotilla_client::api::NodeStatus;
@@ -9,7 +9,7 @@ use crate::server::Read;
 
 pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Cluster);
-    routes.get("/status", status).named("getStatus", "The answering node in full");
+    routes.get("/status", status).named("getStatus", "The full status of the responding node");
 }
 
 async fn status(admin: web::Data<Admin>, _: Read) -> web::Json<NodeStatus> {

@@ -1,4 +1,4 @@
-//! Steps of a route, from what a person writes to what the state holds, and back without the secrets.
+//! Converts route steps from the API form to the stored form, and back without their secrets.
 
 use flotilla_client::api::{Action, StepChange, StepView};
 use flotilla_client::settings::SettingError;
@@ -11,16 +11,16 @@ use crate::error::ApiError;
 
 const URL_BYTES_MAX: usize = 2048;
 const KEY_BYTES_MAX: usize = 1024;
-/// Some CAs. They go along with each event that waits, so a whole collection does not belong here.
+/// Enough for a few CAs. They are stored with every queued event, so a whole CA bundle is too large.
 const CA_PEM_BYTES_MAX: usize = 16 * 1024;
 const TIMEOUT_MS_MAX: u64 = 300_000;
 const COMMAND_TIMEOUT_MS_MAX: u64 = 86_400_000;
-/// Far below what a system takes, and far above what a command needs.
+/// Far below the operating system's limit, and far above what a command needs.
 const ARGUMENTS_MAX: usize = 64;
 const ARGUMENT_BYTES_MAX: usize = 4096;
 const MESSAGE_BYTES_MAX: usize = 1024;
 
-/// All steps of a route; `former` are those that it has now, from which keys may be kept.
+/// Parses all steps of a route. `former` holds its current steps, whose keys may be kept.
 pub(super) fn read_all(
     changes: Vec<StepChange>,
     former: &[Step],
@@ -29,7 +29,8 @@ pub(super) fn read_all(
     changes.into_iter().enumerate().map(|(position, step)| read(step, position, former, secrets)).collect()
 }
 
-/// The first error of one step, for forms that report all steps together. Whether a key can be kept shows when the route is set.
+/// Returns the first error of one step, for forms that report on all steps together. Whether a key can be kept is checked only when the
+/// route is saved.
 pub(crate) fn check(change: StepChange, position: usize, secrets: &SecretHandle) -> Result<(), ApiError> {
     match read(change, position, &[], secrets) {
         Err(error) if !error.field.as_ref().is_some_and(|field| field.ends_with(".keep_key")) => Err(error),
@@ -37,7 +38,7 @@ pub(crate) fn check(change: StepChange, position: usize, secrets: &SecretHandle)
     }
 }
 
-/// `position` is for errors.
+/// `position` is used in error messages.
 fn read(change: StepChange, position: usize, former: &[Step], secrets: &SecretHandle) -> Result<Step, ApiError> {
     let field = |name: &str| format!("steps[{position}].{name}");
     match change {
@@ -45,7 +46,7 @@ fn read(change: StepChange, position: usize, former: &[Step], secrets: &SecretHa
         StepChange::Publish { account, folder, replaces } => {
             let account =
                 AccountName::parse(&account).map_err(|error| ApiError::invalid(field("account"), error.to_string()))?;
-            // Routes keep the form that earlier releases know.
+            // Use the form that earlier releases understand where possible.
             Ok(if replaces {
                 Step::PublishWith { account, folder, replaces }
             } else {
@@ -54,13 +55,13 @@ fn read(change: StepChange, position: usize, former: &[Step], secrets: &SecretHa
         }
         StepChange::Webhook { url, key, keep_key, timeout_ms, idempotent, ca_pem } => {
             check_url(&url).map_err(|detail| {
-                ApiError::invalid(field("url"), detail).mend("write something like https://example.org/received")
+                ApiError::invalid(field("url"), detail).mend("use a URL like https://example.org/received")
             })?;
             check_timeout(timeout_ms, TIMEOUT_MS_MAX)
                 .map_err(|detail| ApiError::invalid(field("timeout_ms"), detail))?;
             let key = match key {
                 Some(key) if key.is_empty() || key.len() > KEY_BYTES_MAX => {
-                    return Err(ApiError::invalid(field("key"), format!("a key has 1 to {KEY_BYTES_MAX} bytes")));
+                    return Err(ApiError::invalid(field("key"), format!("a key must have 1 to {KEY_BYTES_MAX} bytes")));
                 }
                 Some(key) => Some(seal(&key, secrets)?),
                 None if keep_key => {
@@ -72,7 +73,7 @@ fn read(change: StepChange, position: usize, former: &[Step], secrets: &SecretHa
             };
             let ca_pem = ca_pem.map(|pem| read_authorities(&pem, &url)).transpose();
             let ca_pem = ca_pem.map_err(|detail| {
-                let mend = "send the certificate of the CA that has signed the receiver's, in PEM";
+                let mend = "send the certificate of the CA that signed the receiver's certificate, in PEM";
                 ApiError::invalid(field("ca_pem"), detail).mend(mend)
             })?;
             let webhook =
@@ -89,9 +90,9 @@ fn read(change: StepChange, position: usize, former: &[Step], secrets: &SecretHa
         }
         StepChange::Action(action) => read_action(&action).map_err(|error| at_step(position, error)),
         StepChange::Log { message } => {
-            // A line break would make several lines of it, one of which could look like another's.
+            // A line break would allow a message to forge other log lines.
             if message.is_empty() || message.len() > MESSAGE_BYTES_MAX || message.contains(char::is_control) {
-                let detail = format!("a message is one line of 1 to {MESSAGE_BYTES_MAX} bytes");
+                let detail = format!("a message must be a single line of 1 to {MESSAGE_BYTES_MAX} bytes");
                 return Err(ApiError::invalid(field("message"), detail));
             }
             Ok(Step::Log { message })
@@ -102,14 +103,17 @@ fn read(change: StepChange, position: usize, former: &[Step], secrets: &SecretHa
 fn check_command(program: &str, arguments: &[String], timeout_ms: u64, position: usize) -> Result<(), ApiError> {
     let field = |name: &str| format!("steps[{position}].{name}");
     if !Step::is_program_name(program) {
-        return Err(ApiError::invalid(field("program"), "a program is the plain name of a file")
-            .mend("write the name of a file in the folder for commands, without a path"));
+        return Err(ApiError::invalid(field("program"), "the program must be a plain file name")
+            .mend("give the name of a file in the folder for commands, without a path"));
     }
     if arguments.len() > ARGUMENTS_MAX {
-        return Err(ApiError::invalid(field("arguments"), format!("a command has at most {ARGUMENTS_MAX}")));
+        return Err(ApiError::invalid(
+            field("arguments"),
+            format!("a command can have at most {ARGUMENTS_MAX} arguments"),
+        ));
     }
     if let Some(wrong) = arguments.iter().position(|text| text.len() > ARGUMENT_BYTES_MAX || text.contains('\0')) {
-        let detail = format!("an argument has at most {ARGUMENT_BYTES_MAX} bytes, none of them zero");
+        let detail = format!("an argument must have at most {ARGUMENT_BYTES_MAX} bytes and no NUL byte");
         return Err(ApiError::invalid(field(&format!("arguments[{wrong}]")), detail));
     }
     check_timeout(timeout_ms, COMMAND_TIMEOUT_MS_MAX).map_err(|detail| ApiError::invalid(field("timeout_ms"), detail))
@@ -127,12 +131,12 @@ pub(crate) fn at_step(position: usize, error: SettingError) -> ApiError {
     ApiError::invalid(format!("steps[{position}].{}", error.field), error.message)
 }
 
-/// Whether the accounts and integrations exist that a step names.
+/// Checks that the accounts and integrations that a step refers to exist.
 pub(super) fn check_references(state: &State, step: &Step) -> Result<(), SettingError> {
     action_of(step).iter().flat_map(references).try_for_each(|reference| reference.check(state))
 }
 
-/// Whether all nodes can read a step, and its keys can be used.
+/// Checks that all nodes can read a step, and that its keys are usable.
 pub(super) fn check_new(state: &State, step: &Step) -> Result<(), SettingError> {
     let Some(action) = action_of(step) else { return Ok(()) };
     check_release(&action, state.formats())?;
@@ -183,28 +187,32 @@ pub(super) fn describe(step: &Step) -> StepView {
     }
 }
 
-/// The certificates alone: files of the field often hold a private key, too.
+/// Keeps only the certificates, because real-world PEM files often contain a private key too.
 fn read_authorities(pem: &str, url: &str) -> Result<String, String> {
     if !reqwest::Url::parse(url).is_ok_and(|url| url.scheme() == "https") {
-        return Err("only HTTPS has a certificate to trust".to_owned());
+        return Err("a CA can be given only for an HTTPS URL".to_owned());
     }
     let pem = ReceiverAuthorities::parse(pem.as_bytes()).map_err(|error| error.to_string())?.to_pem();
     if pem.len() > CA_PEM_BYTES_MAX {
-        return Err(format!("these are {} bytes of certificates, and a step takes {CA_PEM_BYTES_MAX}", pem.len()));
+        return Err(format!("the certificates have {} bytes, but a step allows at most {CA_PEM_BYTES_MAX}", pem.len()));
     }
     Ok(pem)
 }
 
-/// A key stays with its receiver: it is never kept for another URL.
+/// Finds the existing key for a URL. A key is never kept for a different URL.
 fn key_of(former: &[Step], wanted: &str) -> Option<Sealed> {
     former.iter().filter_map(Step::webhook).find_map(|webhook| webhook.key.filter(|_| webhook.url == wanted)).cloned()
 }
 
 fn check_timeout(timeout_ms: u64, max_ms: u64) -> Result<(), String> {
-    if (1..=max_ms).contains(&timeout_ms) { Ok(()) } else { Err(format!("a timeout has 1 to {max_ms} ms")) }
+    if (1..=max_ms).contains(&timeout_ms) {
+        Ok(())
+    } else {
+        Err(format!("the timeout must be between 1 and {max_ms} ms"))
+    }
 }
 
-/// The log holds no secret in clear.
+/// Seals a key, because the log must not hold secrets in clear text.
 fn seal(key: &str, secrets: &SecretHandle) -> Result<Sealed, ApiError> {
     let sealer = secrets.current().current().derive(Purpose::SealedValues);
     let sealed = sealer.seal(WEBHOOK_KEY_CONTEXT, key.as_bytes());
@@ -213,14 +221,14 @@ fn seal(key: &str, secrets: &SecretHandle) -> Result<Sealed, ApiError> {
 
 fn check_url(url: &str) -> Result<(), String> {
     if url.len() > URL_BYTES_MAX {
-        return Err(format!("a URL has at most {URL_BYTES_MAX} bytes"));
+        return Err(format!("a URL must not exceed {URL_BYTES_MAX} bytes"));
     }
     let parsed = reqwest::Url::parse(url).map_err(|error| format!("this is not a URL: {error}"))?;
     if !matches!(parsed.scheme(), "http" | "https") || !parsed.has_host() {
         return Err("only http and https URLs can be called".to_owned());
     }
     if !parsed.username().is_empty() || parsed.password().is_some() {
-        return Err("a URL must not hold credentials; use a key".to_owned());
+        return Err("a URL must not contain credentials; use a key".to_owned());
     }
     Ok(())
 }
@@ -253,7 +261,7 @@ mod tests {
     }
 
     #[test]
-    fn a_key_is_kept_for_its_own_receiver_alone() {
+    fn a_key_is_kept_only_for_the_same_url() {
         let secrets = secrets();
         let former = [read(webhook("https://a.example/", Some("hush hush"), 5), 0, &[], &secrets).unwrap()];
         let keeping = |url: &str| StepChange::Webhook {
@@ -283,7 +291,7 @@ AQH/BAUwAwEB/zAFBgMrZXADQQBTeOotrvKf3ygyJUSf27SRo43PSkxGe6V9iOGl
 ";
 
     #[test]
-    fn a_webhook_with_its_own_ca_keeps_the_certificate_alone() {
+    fn only_the_certificate_is_kept_from_a_webhook_ca_file() {
         let secrets = secrets();
         let change = |url: &str, pem: &str| StepChange::Webhook {
             url: url.to_owned(),
@@ -339,7 +347,7 @@ AQH/BAUwAwEB/zAFBgMrZXADQQBTeOotrvKf3ygyJUSf27SRo43PSkxGe6V9iOGl
     }
 
     #[test]
-    fn bad_steps_name_their_field() {
+    fn errors_in_steps_name_their_field() {
         let long = format!("https://example.org/{}", "x".repeat(URL_BYTES_MAX));
         let publish = StepChange::Publish { account: "a b".to_owned(), folder: String::new(), replaces: false };
         for (change, field) in [

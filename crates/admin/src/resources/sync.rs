@@ -1,4 +1,4 @@
-//! `sync`: whether all nodes have the same state, shown by digests at one index of the log; and the mend of one that differs.
+//! `sync`: verifies that all nodes have the same state by comparing digests at one log index, and repairs a node that differs.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -16,14 +16,16 @@ use crate::nodes::{NodeAnswer, NodeRequest};
 use crate::problems::Code;
 use crate::server::{Administer, Body, Operate, Read};
 
-/// Nodes reach an index at different moments: they are asked again until all have a digest of the same.
+/// Nodes reach an index at different times, so they are polled until all have a digest for the same index.
 const VERIFY_PATIENCE: Duration = Duration::from_secs(5);
 const ASK_EVERY: Duration = Duration::from_millis(100);
 
 pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Cluster);
-    routes.get("/sync", show).named("getSync", "How far each node is, and where its state was last found equal");
-    routes.post("/sync/operations/verify", verify).named("verifySync", "The digests of all nodes at one index");
+    routes.get("/sync", show).named("getSync", "Each node's progress, and the index at which its state last matched");
+    routes
+        .post("/sync/operations/verify", verify)
+        .named("verifySync", "Compares the digests of all nodes at one index");
     routes
         .post("/sync/operations/repair", repair)
         .named("repairNode", "Replaces the state of a node with that of another node")
@@ -39,7 +41,7 @@ pub(crate) async fn show(admin: web::Data<Admin>, _: Read) -> web::Json<SyncStat
         let member = view.state.members.get(node)?;
         let of_peer = || peers.iter().find(|peer| peer.node == *node)?.applied_index;
         let applied_index = if *node == own.node { Some(own.consensus.applied_index) } else { of_peer() };
-        // At index 0 everyone is equal.
+        // All states are trivially equal at index 0.
         let agreed = sync.agreed.get(node).filter(|(index, _)| *index > 0);
         Some(SyncView {
             node: *node,
@@ -63,7 +65,7 @@ pub(crate) async fn verify(admin: web::Data<Admin>, _: Operate) -> Result<web::J
     verification(&admin).await.map(web::Json)
 }
 
-/// The digests that a node has, by index; or why they could not be had.
+/// Each node's digests by index, or the reason why they are unavailable.
 type Digests = BTreeMap<NodeId, Result<BTreeMap<u64, String>, String>>;
 
 async fn verification(admin: &Admin) -> Result<Verification, ApiError> {
@@ -89,7 +91,7 @@ async fn ask_all(admin: &Admin, state: &State) -> Digests {
     let ask = |node: NodeId| async move {
         let digests = match admin.ask(node, NodeRequest::Digests).await {
             Ok(NodeAnswer::Digests { digests }) => Ok(digests.into_iter().collect()),
-            Ok(_) => Err("the node answered something else".to_owned()),
+            Ok(_) => Err("unexpected response from the node".to_owned()),
             Err(error) => Err(error.detail),
         };
         (node, digests)
@@ -97,14 +99,14 @@ async fn ask_all(admin: &Admin, state: &State) -> Digests {
     join_all(state.servers().iter().copied().map(ask)).await.into_iter().collect()
 }
 
-/// The highest index that all nodes which answered have a digest of.
+/// The highest index for which all responding nodes have a digest.
 fn common_index(digests: &Digests) -> Option<u64> {
     let known: Vec<_> = digests.values().filter_map(|digests| digests.as_ref().ok()).collect();
     let (first, others) = known.split_first()?;
     first.keys().rev().find(|index| others.iter().all(|digests| digests.contains_key(index))).copied()
 }
 
-/// The index that most nodes have a digest of, the highest of such; `None` if no two have the same.
+/// The index for which the most nodes have a digest, preferring the highest. `None` if no two nodes share an index.
 fn most_common_index(digests: &Digests) -> Option<u64> {
     let mut counts: BTreeMap<u64, usize> = BTreeMap::new();
     for index in digests.values().flatten().flat_map(BTreeMap::keys) {
@@ -121,11 +123,11 @@ fn last_index(digests: &BTreeMap<u64, String>) -> u64 {
 fn no_index(digests: &Digests) -> ApiError {
     let describe = |(node, answer): (&NodeId, &Result<BTreeMap<u64, String>, String>)| match answer {
         Ok(own) => format!("node {node} is at {}", last_index(own)),
-        Err(_) => format!("node {node} gives no answer"),
+        Err(_) => format!("node {node} does not respond"),
     };
     let all: Vec<_> = digests.iter().map(describe).collect();
-    let detail = format!("no two nodes have a digest of the same index of the log: {}", all.join(", "));
-    ApiError::new(Code::Unavailable, detail).mend("try again when the one behind has caught up: flotilla sync status")
+    let detail = format!("no two nodes have a digest for the same log index: {}", all.join(", "));
+    ApiError::new(Code::Unavailable, detail).mend("try again when the lagging node has caught up: flotilla sync status")
 }
 
 fn compare(index: u64, digests: &Digests, primary: Option<NodeId>, state: &State) -> Verification {
@@ -157,7 +159,7 @@ fn compare(index: u64, digests: &Digests, primary: Option<NodeId>, state: &State
         }
     };
     let nodes: Vec<DigestView> = digests.iter().map(describe).collect();
-    // A node without a digest, since it gave no answer or is behind, is not known to differ.
+    // A node that has no digest, because it did not respond or is behind, does not count as different.
     let is_equal = nodes.iter().all(|node| node.is_equal || node.digest.is_none());
     Verification { index, digest, is_equal, nodes }
 }
@@ -174,12 +176,12 @@ pub(crate) async fn repair(
     }
     let before = verification(&admin).await?;
     let primary = admin.parts().facts.status().consensus.primary;
-    // The primary has every entry; but a wrong state is not made better by another wrong one.
+    // Prefer the primary, which has every entry, but never copy from a node whose own state is wrong.
     let good = |candidate: &DigestView| candidate.is_equal && candidate.node != node;
     let from = before.nodes.iter().filter(|one| good(one)).max_by_key(|one| primary == Some(one.node));
     let from = from
         .map(|one| one.node)
-        .ok_or_else(|| ApiError::new(Code::WrongState, "no other node has a state that it could be mended from"))?;
+        .ok_or_else(|| ApiError::new(Code::WrongState, "no other node has a good state to repair it from"))?;
     let found = before.nodes.iter().find(|one| one.node == node).and_then(|one| one.digest.clone());
     let noted = Command::RecordOperation {
         operation: "sync.repair".to_owned(),
@@ -187,16 +189,16 @@ pub(crate) async fn repair(
         before: found.map(|digest| format!("{digest} at {}", before.index)),
         after: Some(format!("as node {from} has it")),
     };
-    // Before it is done: without a majority nothing is.
+    // Record the operation first, so that nothing happens without a majority.
     admin.change(&caller, noted).await?;
     let outcome = match admin.ask(node, NodeRequest::Rebuild { from }).await {
         Ok(NodeAnswer::Rebuilt { from, index, digest }) => {
             return Ok(web::Json(Repaired { node, from, index, digest }));
         }
-        Ok(_) => ApiError::internal("the node answered something else"),
+        Ok(_) => ApiError::internal("unexpected response from the node"),
         Err(error) => error,
     };
-    // Without a majority the log cannot say it; the caller is told all the same.
+    // Without a majority the refusal cannot be recorded, but the caller still gets the error.
     let refused = Command::RecordOperation {
         operation: "sync.repair-refused".to_owned(),
         subject: format!("node {node}"),
@@ -204,7 +206,7 @@ pub(crate) async fn repair(
         after: Some(outcome.detail.clone()),
     };
     if let Err(error) = admin.change(&caller, refused).await {
-        tracing::warn!(%error, "the audit log does not say that a repair was refused");
+        tracing::warn!(%error, "a refused repair could not be recorded in the audit log");
     }
     Err(outcome)
 }
@@ -222,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn the_latest_index_that_all_have_is_compared() {
+    fn the_latest_common_index_is_compared() {
         let all = digests(&[
             (1, &[(16, "a"), (32, "b"), (40, "c")]),
             (2, &[(16, "a"), (32, "b")]),
@@ -239,14 +241,14 @@ mod tests {
     }
 
     #[test]
-    fn of_two_opinions_the_primarys_counts() {
+    fn the_digest_of_the_primary_wins_a_tie() {
         let all = digests(&[(1, &[(16, "z")]), (2, &[(16, "a")])]);
         assert_eq!(compare(16, &all, Some(NodeId(2)), &State::default()).digest, "a");
         assert_eq!(compare(16, &all, Some(NodeId(1)), &State::default()).digest, "z");
     }
 
     #[test]
-    fn one_that_is_far_behind_does_not_hide_the_others() {
+    fn a_lagging_node_does_not_prevent_comparing_the_others() {
         let all =
             digests(&[(1, &[(480, "a"), (496, "b")]), (2, &[(480, "a"), (496, "x")]), (3, &[(16, "q")]), (4, &[])]);
         assert_eq!(common_index(&all), None);

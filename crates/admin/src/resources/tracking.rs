@@ -1,4 +1,4 @@
-//! `tracking`: the feed, read by position or followed as it grows. Positions are the same on every node.
+//! `tracking`: the tracking feed, read by position or streamed. Positions are the same on every node.
 
 use std::convert::Infallible;
 use std::time::{Duration, Instant};
@@ -19,26 +19,26 @@ use crate::server::{Caller, Read, now_ms};
 
 const EVENTS: &str = "text/event-stream";
 const LOOK_EVERY: Duration = Duration::from_millis(100);
-/// A comment lets both sides notice when the other has gone.
+/// The interval of keep-alive comments, which let each side detect that the other has disconnected.
 const SIGN_OF_LIFE_EVERY: Duration = Duration::from_secs(15);
-/// Then the client connects again, and shows again who it is.
+/// The maximum duration of a stream. The client then reconnects and authenticates again.
 const LIFE: Duration = Duration::from_secs(300);
 
 pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Logs);
-    routes
-        .get("/tracking", page)
-        .named("readTracking", "Changes of transfers, activity and audit rows behind a position");
+    routes.get("/tracking", page).named("readTracking", "Transfer changes, activity and audit rows after a position");
     routes
         .get("/tracking/stream", follow)
-        .named("followTracking", "The same as server-sent events")
-        .explained("The data of each event is a CloudEvent, its id the position. The stream ends after five minutes.")
-        .takes_header("Last-Event-ID", "The last position that was seen, instead of `after`")
+        .named("followTracking", "Streams the tracking feed as server-sent events")
+        .explained(
+            "The data of each event is a CloudEvent, and its id is the position. The stream ends after five minutes.",
+        )
+        .takes_header("Last-Event-ID", "The last position received, instead of `after`")
         .answers_stream(EVENTS, "Events, until the stream ends")
         .refuses(&[Code::TooManyRequests]);
 }
 
-/// Events with their positions. A gap has that of its last entry.
+/// Events with their positions. A gap has the position of its last entry.
 fn events(state: &State, after: Option<u64>, limit: usize) -> Vec<(u64, Value)> {
     let (cluster, next) = (format!("{:032x}", state.cluster().id), after.unwrap_or(0).saturating_add(1));
     let lineage = Lineage::new(&cluster, state);
@@ -99,7 +99,8 @@ async fn follow(
     query: web::Query<FeedQuery>,
 ) -> Result<HttpResponse, ApiError> {
     let full = || {
-        ApiError::new(Code::TooManyRequests, "too many clients follow streams at this node").mend("ask another node")
+        ApiError::new(Code::TooManyRequests, "too many clients are following streams on this node")
+            .mend("use another node")
     };
     let (limit, place) = (page_size(query.limit)?, admin.changes_place().ok_or_else(full)?);
     let seen = request.headers().get("last-event-id").and_then(|value| value.to_str().ok()?.parse().ok());

@@ -1,5 +1,5 @@
-//! `transactionManager`: which nodes work on events; stopped and started node by node. A node whose Transaction Manager is
-//! stopped votes, stores, serves partners and administers as before.
+//! `transactionManager`: starts and stops event processing on each node. A node whose Transaction Manager is stopped still votes, stores
+//! files, and serves partners and administrators.
 
 use actix_web::web;
 use flotilla_client::api::{Done, ManagerOperation, ManagerState, ManagerView, Page, from_ms};
@@ -17,19 +17,21 @@ use crate::server::{Body, Caller, Operate, Read, now_ms};
 
 pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Work);
-    routes.get("/transactionManager", list).named("listTransactionManagers", "How the one of each node stands");
+    routes
+        .get("/transactionManager", list)
+        .named("listTransactionManagers", "The status of each node's Transaction Manager");
     routes
         .post("/transactionManager/operations/start", start)
-        .named("startTransactionManager", "Has a node, or all, take events again")
+        .named("startTransactionManager", "Starts event processing on one node or all nodes")
         .explained("This also ends the isolation of a copy that was restored with `--stopped`.")
         .refuses(&[Code::NotFound, Code::WrongState]);
     routes
         .post("/transactionManager/operations/stop", stop)
-        .named("stopTransactionManager", "Has a node, or all, take no events any more")
+        .named("stopTransactionManager", "Stops event processing on one node or all nodes")
         .refuses(&[Code::NotFound, Code::WrongState]);
 }
 
-/// Each node is asked itself, at the same time as the others.
+/// Queries all nodes directly and concurrently.
 pub(crate) async fn list(admin: web::Data<Admin>, _: Read) -> web::Json<Page<ManagerView>> {
     let state = admin.view().state;
     let members = state.servers().iter().filter_map(|node| state.members.get(node));
@@ -60,13 +62,13 @@ async fn describe(admin: &Admin, state: &State, member: &Member) -> ManagerView 
             let draining = stopped.filter(|_| view.state == ManagerState::Draining);
             view.drains_until = draining.map(|row| from_ms(row.since_ms + patience_ms(state, member)));
         }
-        Ok(_) => view.failure = Some("the node answered something else".to_owned()),
+        Ok(_) => view.failure = Some("unexpected response from the node".to_owned()),
         Err(error) => view.failure = Some(error.detail),
     }
     view
 }
 
-/// A pool that claims has not heard of the stop yet: what it says of its work may be from before what it began last.
+/// A pool that is still claiming has not seen the stop yet, so its report may not include the work that it started last.
 fn state_of(is_stopped: bool, is_claiming: bool, is_drained: bool) -> ManagerState {
     match (is_stopped, is_claiming, is_drained) {
         (true, false, true) => ManagerState::Stopped,
@@ -76,7 +78,7 @@ fn state_of(is_stopped: bool, is_claiming: bool, is_drained: bool) -> ManagerSta
     }
 }
 
-/// How long what is begun may go on after a stop.
+/// The time that events in progress have to finish after a stop.
 fn patience_ms(state: &State, member: &Member) -> u64 {
     let value = |name: &str| state.parameter(name, Some(member.id)).map(|row| row.value.clone());
     u64::try_from(Parameters(value).transaction_manager_shutdown_timeout().as_millis()).unwrap_or(u64::MAX)
@@ -117,7 +119,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_stopped_one_drains_until_its_pool_knows_of_the_stop_and_holds_nothing() {
+    fn a_stopped_manager_drains_until_its_pool_has_stopped_claiming_and_is_empty() {
         for (is_claiming, is_drained, expected) in [
             (true, true, ManagerState::Draining),
             (true, false, ManagerState::Draining),

@@ -1,4 +1,4 @@
-//! The search in the transfer log: which rows a query means.
+//! The filter for searches in the transfer log.
 
 use flotilla_client::api::{TransferQuery, to_ms};
 use flotilla_model::{AccountName, KnownName, NamePlace, State, StepReport, StepResult, Transfer, TransferState};
@@ -6,25 +6,25 @@ use flotilla_model::{AccountName, KnownName, NamePlace, State, StepReport, StepR
 use crate::error::ApiError;
 use crate::server::Scope;
 
-/// Fewer hexadecimal digits are a part of a name.
+/// A shorter hexadecimal string is treated as part of a name, not as a hash.
 const HASH_DIGITS_MIN: usize = 8;
 
 /// All conditions of the query must hold.
 pub(super) struct TransferFilter {
     pub(super) query: TransferQuery,
-    /// Empty for all.
+    /// Empty matches all states.
     states: Vec<TransferState>,
-    /// In lower case.
+    /// The search text, in lower case.
     contains: String,
     sha256: String,
     scope: Scope,
-    /// The console's search also takes the number of a transfer, the beginning of a SHA-256, and words from the file's story.
+    /// The console's search also matches a transfer id, a SHA-256 prefix, and words from the file's history.
     is_for_people: bool,
-    /// In lower case. People may enter a part of an account's name.
+    /// Part of an account name, in lower case, as console users may enter it.
     part_of_account: Option<String>,
 }
 
-/// The further names of a file, without those in accounts that the caller may not see.
+/// The other names of a file, except those in accounts that the caller may not see.
 pub(super) fn visible_names<'a>(row: &'a Transfer, scope: &'a Scope) -> impl Iterator<Item = &'a KnownName> {
     row.names().iter().filter(|name| match &name.place {
         NamePlace::Account(account) => scope.covers(account),
@@ -42,7 +42,7 @@ impl TransferFilter {
         let lower = |text: &Option<String>| text.as_deref().unwrap_or_default().trim().to_lowercase();
         let (contains, sha256) = (lower(&query.contains), lower(&query.sha256));
         if !sha256.bytes().all(|byte| byte.is_ascii_hexdigit()) {
-            return Err(ApiError::invalid("sha256", "a SHA-256 has hexadecimal digits only"));
+            return Err(ApiError::invalid("sha256", "a SHA-256 must consist of hexadecimal digits"));
         }
         Ok(Self { query, states, contains, sha256, scope, is_for_people: false, part_of_account: None })
     }
@@ -74,7 +74,7 @@ impl TransferFilter {
                 || (self.is_for_people && self.is_described(row)))
     }
 
-    /// The further names that contain the searched text.
+    /// The file's other names that contain the search text.
     pub(super) fn matching_names<'a>(&'a self, row: &'a Transfer) -> impl Iterator<Item = &'a KnownName> {
         let matches = |name: &&KnownName| !self.contains.is_empty() && has(name.path.as_str(), &self.contains);
         visible_names(row, &self.scope).filter(matches)
@@ -90,7 +90,7 @@ impl TransferFilter {
         let is_in_name = |name: &KnownName| {
             has(name.path.as_str(), word) || matches!(&name.place, NamePlace::Site { site, .. } if has(site, word))
         };
-        // Rows of release 0.8 have their further names only in the reports, which also name the other files of a run.
+        // Rows from release 0.8 have the other names only in their step reports, which also mention the other files of a run.
         let is_in_report = |report: &StepReport| match (&report.result, report.kind.as_str()) {
             (StepResult::Succeeded { detail }, "send" | "move" | "rename") => {
                 row.names().is_empty() && has(detail, word)
@@ -119,7 +119,7 @@ fn is_about(report: &StepReport, word: &str) -> bool {
     }
 }
 
-/// `in-progress` is `In progress`; `failed` is all that went wrong.
+/// Parses state names: `in-progress` matches `In progress`, and `failed` covers every kind of failure.
 fn parse_states(text: &str) -> Result<Vec<TransferState>, ApiError> {
     let normal = |text: &str| text.to_lowercase().replace(['-', '_'], " ");
     let found = TransferState::ALL.into_iter().find(|state| normal(state.name()) == normal(text));
@@ -128,8 +128,8 @@ fn parse_states(text: &str) -> Result<Vec<TransferState>, ApiError> {
         Some(state) => Ok(vec![state]),
         None => {
             let names = TransferState::ALL.map(TransferState::name).join(", ");
-            let error = ApiError::invalid("state", "transfers do not have this state");
-            Err(error.mend(format!("write one of {names}")))
+            let error = ApiError::invalid("state", "unknown transfer state");
+            Err(error.mend(format!("use one of {names}")))
         }
     }
 }
@@ -139,7 +139,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn states_are_found_however_they_are_written() {
+    fn state_names_are_accepted_in_any_spelling() {
         for text in ["Failed subtransmission", "failed-subtransmission", "FAILED_SUBTRANSMISSION"] {
             assert_eq!(parse_states(text), Ok(vec![TransferState::FailedSubtransmission]));
         }

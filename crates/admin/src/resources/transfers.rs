@@ -15,18 +15,18 @@ use crate::listing::{Found, Part, SortKey, select};
 use crate::problems::Code;
 use crate::server::{Operate, ReadOf, now_ms};
 
-/// Matching names that a row of a list shows.
+/// The maximum number of matching names shown in a list row.
 const NAMES_LISTED: usize = 3;
 
 pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Logs);
     routes.get("/logs/transfers", list).named("listTransfers", "The transfer log, newest first");
-    routes.get("/logs/transfers/{id}", show).named("getTransfer", "One transfer with each step");
+    routes.get("/logs/transfers/{id}", show).named("getTransfer", "One transfer with all its steps");
     routes
         .post("/logs/transfers/{id}/operations/resubmit", resubmit)
-        .named("resubmitTransfer", "Runs the account's route again on the file, from its beginning")
-        .explained("As the route is now. A dead letter starts again; a transfer that has ended gets a new event, if its contents are \
-            still there. Receivers get what they may have got before under another idempotency key.")
+        .named("resubmitTransfer", "Runs the account's route on the file again, from the beginning")
+        .explained("Uses the current version of the route. A dead letter starts again; a finished transfer gets a new event if its contents still \
+            exist. Receivers may get a repeat of an earlier delivery, under a different idempotency key.")
         .refuses(&[Code::WrongState]);
 }
 
@@ -38,7 +38,7 @@ pub(crate) async fn list(
     let limit = page_size(query.limit)?;
     let wanted = TransferFilter::new(query.into_inner(), scope)?;
     let state = admin.view().state;
-    // A million rows take a few tenths of a second.
+    // Scanning a million rows takes a few tenths of a second.
     let found = move || {
         let rows = state.transfers.range(..TransferId(wanted.query.cursor.unwrap_or(u64::MAX))).rev();
         let mut found = rows.map(|(_, row)| row).filter(|row| wanted.fits(row));
@@ -49,7 +49,7 @@ pub(crate) async fn list(
     web::block(found).await.map(web::Json).map_err(|error| ApiError::internal(error.to_string()))
 }
 
-/// For people: a part of the list, with the number of all that fit, and how many of them failed.
+/// Returns a page of matching transfers, with the numbers of matches and of failures among them, for the console.
 pub(crate) async fn search(
     admin: &Admin,
     ReadOf(scope): ReadOf,
@@ -79,11 +79,11 @@ pub(crate) async fn show(
     id: web::Path<u64>,
 ) -> Result<web::Json<TransferView>, ApiError> {
     let state = admin.view().state;
-    // One of somebody else's account is not there for a delegate.
+    // A transfer outside a delegate's accounts is reported as not found.
     let row = state.transfers.get(&TransferId(*id)).filter(|row| scope.covers(&row.account));
     let row = row.ok_or_else(|| {
         ApiError::not_found(format!("there is no transfer {id}"))
-            .mend("old records go when TransferLog.maxRecords is reached")
+            .mend("old records are removed when TransferLog.maxRecords is reached")
     })?;
     let names = visible_names(row, &scope).map(describe_name).collect();
     let (view, blob) = (TransferView { names, ..describe(row) }, row.blob);
@@ -101,7 +101,7 @@ pub(crate) async fn show(
     web::block(found).await.map(web::Json).map_err(|error| ApiError::internal(error.to_string()))
 }
 
-/// The node that answers has the first go: it is the one that has no less to do than to answer.
+/// The node that handles this request gets the first chance to claim the event.
 pub(crate) async fn resubmit(
     admin: web::Data<Admin>,
     Operate(caller): Operate,
@@ -114,7 +114,7 @@ pub(crate) async fn resubmit(
     }
     let applied = admin.change(&caller, Command::ResubmitTransfer { transfer, node, now_ms: now_ms() }).await?;
     let Outcome::Resubmitted { event } = applied.outcome else {
-        return Err(ApiError::internal("the log answered something else"));
+        return Err(ApiError::internal("unexpected response from the log"));
     };
     tracing::info!(%transfer, %event, by = %caller.name, log_index = applied.index, "transfer resubmitted");
     Ok(web::Json(Resubmitted { transfer, event: event.0, log_index: applied.index }))

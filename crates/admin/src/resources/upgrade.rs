@@ -1,4 +1,4 @@
-//! `cluster/upgrade`: how far an upgrade is, and its end.
+//! `cluster/upgrade`: the progress of an upgrade, and the operation that finishes it.
 
 use actix_web::web;
 use flotilla_client::api::{OlderNode, UpgradeView, from_ms, to_ms};
@@ -14,10 +14,10 @@ use crate::server::{Administer, Read};
 
 pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Cluster);
-    routes.get("/cluster/upgrade", show).named("getUpgrade", "How far an upgrade of the cluster is");
+    routes.get("/cluster/upgrade", show).named("getUpgrade", "The progress of a cluster upgrade");
     routes
         .post("/cluster/upgrade/finish", finish)
-        .named("finishUpgrade", "Begins to use what the new release brings; the former one cannot come back then")
+        .named("finishUpgrade", "Enables the features of the new release; a downgrade is no longer possible afterwards")
         .refuses(&[Code::WrongState]);
 }
 
@@ -30,7 +30,7 @@ fn view(admin: &Admin, state: &State) -> UpgradeView {
     let is_finished = formats >= newest;
     let parameters = Parameters(|name: &str| state.parameter(name, None).map(|row| row.value.clone()));
     let delay = parameters.upgrade_finish_delay().filter(|_| !is_finished);
-    // After a time in which no node ran, the log's time is late.
+    // The log's time lags after a period in which no node was running.
     let started_ms = to_ms(admin.parts().facts.status().started_at);
     let since_ms = state.runs_since_ms(newest).map(|since_ms| since_ms.max(started_ms));
     let older =
@@ -46,13 +46,13 @@ fn view(admin: &Admin, state: &State) -> UpgradeView {
 }
 
 async fn finish(admin: web::Data<Admin>, Administer(caller): Administer) -> Result<web::Json<UpgradeView>, ApiError> {
-    // A node that was started with the former release just now is seen.
+    // Use a fresh view, so that a node that has just started with the previous release is noticed.
     let state = admin.fresh_view().await?.state;
     let newest = Release::newest();
     let older: Vec<String> =
         state.members_before(newest).map(|member| format!("{} ({})", member.name, member.version)).collect();
     if !older.is_empty() {
-        let detail = format!("nodes of an earlier release are members: {}", older.join(", "));
+        let detail = format!("some members run an earlier release: {}", older.join(", "));
         return Err(ApiError::new(Code::WrongState, detail).mend("upgrade or remove them first"));
     }
     if state.formats() < newest {

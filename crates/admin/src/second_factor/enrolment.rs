@@ -1,4 +1,4 @@
-//! A new second factor, as its administrator gets to see it once.
+//! A new second factor, which is shown once to its administrator.
 
 use flotilla_credentials::{CODE_SECRET_BYTES, CredentialError, authenticator, random_bytes};
 use flotilla_model::{AccountName, Sealed, Sha256};
@@ -16,22 +16,22 @@ pub(crate) enum EnrolmentError {
     Random(#[from] CredentialError),
     #[error("the secret cannot be sealed: {0}")]
     Seal(#[from] KeyError),
-    #[error("no URI can be made of it")]
+    #[error("cannot build a URI from the secret")]
     Uri,
 }
 
 pub(crate) struct Enrolment {
-    /// For the log.
+    /// The sealed secret to store in the log.
     pub(crate) sealed: Sealed,
     pub(crate) recovery_code_hashes: Vec<Sha256>,
-    /// For the administrator: what authenticators read as a QR code, the same secret to type in, and the codes for when it is lost.
+    /// Shown to the administrator: the URI for the QR code, the same secret for manual entry, and the recovery codes.
     pub(crate) uri: String,
     pub(crate) secret: String,
     pub(crate) recovery_codes: Vec<String>,
 }
 
 impl Enrolment {
-    /// `issuer`: what stands beside the name in the authenticator.
+    /// `issuer` is the label that the authenticator shows next to the name.
     pub(crate) fn draw(name: &AccountName, issuer: &str, secrets: &SecretSet) -> Result<Self, EnrolmentError> {
         let secret = Zeroizing::new(random_bytes::<CODE_SECRET_BYTES>()?);
         let shown = authenticator(secret.as_ref(), name.as_str(), issuer).ok_or(EnrolmentError::Uri)?;

@@ -1,5 +1,5 @@
-//! The second factor of an administrator: one-time codes, and recovery codes for when the device is lost. The secret is in the log sealed; that
-//! no code is taken twice is the log's work.
+//! An administrator's second factor: one-time codes, and recovery codes in case the device is lost. The log stores the sealed secret and
+//! ensures that no code is accepted twice.
 
 mod enrolment;
 
@@ -10,12 +10,12 @@ use ring::digest::{SHA256, digest};
 
 pub(crate) use enrolment::Enrolment;
 
-/// The context under which the secret of an administrator is sealed: moved to another row, it opens no more.
+/// The context for sealing an administrator's secret. A secret that is moved to another row can no longer be unsealed.
 pub fn second_factor_context(name: &AccountName) -> Vec<u8> {
     [b"flotilla v1 second factor ", name.as_str().as_bytes()].concat()
 }
 
-/// The step of a code that the sealed secret makes about this time.
+/// Returns the time step for which the sealed secret produces this code, if it is close to the current time.
 pub(crate) fn step_of(
     name: &AccountName,
     sealed: &Sealed,
@@ -26,7 +26,7 @@ pub(crate) fn step_of(
     let context = second_factor_context(name);
     let keys = secrets.keys(Purpose::SealedValues);
     let Some(secret) = keys.iter().find_map(|key| key.open(&context, &sealed.0).ok()) else {
-        tracing::error!(%name, "the second factor cannot be opened: have another administrator reset it");
+        tracing::error!(%name, "the second factor cannot be unsealed: have another administrator reset it");
         return None;
     };
     code_step(&secret, code, now_ms)
@@ -47,7 +47,7 @@ pub(crate) fn proof_of(
     step_of(name, &factor.secret, code, secrets, now_ms).map(|step| FactorProof::Code { step })
 }
 
-/// As people type it: in any case, with or without its marks.
+/// Hashes a recovery code, ignoring case and separators.
 fn recovery_code_hash(code: &str) -> Sha256 {
     let plain: String = code.chars().filter(char::is_ascii_alphanumeric).map(|c| c.to_ascii_lowercase()).collect();
     let mut hash = Sha256([0; 32]);
@@ -79,7 +79,7 @@ mod tests {
     }
 
     #[test]
-    fn the_vectors_of_the_standard_hold() {
+    fn codes_match_the_rfc_test_vectors() {
         let (ada, secrets) = (name("ada"), secrets());
         let sealed = sealed(&ada, &secrets);
         for (time_s, code) in
@@ -96,7 +96,7 @@ mod tests {
     }
 
     #[test]
-    fn a_secret_is_good_for_its_own_row_under_its_own_cluster_secret() {
+    fn a_secret_is_bound_to_its_row_and_cluster_secret() {
         let (ada, bob, secrets) = (name("ada"), name("bob"), secrets());
         let sealed = sealed(&ada, &secrets);
         assert_eq!(step_of(&bob, &sealed, "287082", &secrets, 59_000), None);
@@ -104,7 +104,7 @@ mod tests {
     }
 
     #[test]
-    fn recovery_codes_are_read_as_people_type_them() {
+    fn recovery_codes_ignore_case_and_separators() {
         let (ada, secrets) = (name("ada"), secrets());
         let made = Enrolment::draw(&ada, "flotilla", &secrets).unwrap();
         let factor = SecondFactor {
@@ -123,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn an_enrolment_is_an_otpauth_uri_and_shows_nothing_in_debug() {
+    fn an_enrolment_has_an_otpauth_uri_and_hides_secrets_from_debug() {
         let (ada, secrets) = (name("ada"), secrets());
         let made = Enrolment::draw(&ada, "north: harbour", &secrets).unwrap();
         assert!(made.uri.starts_with("otpauth://totp/north%20%20harbour:ada?secret="), "{}", made.uri);

@@ -1,7 +1,8 @@
-//! Bodies of requests. JSON is bounded, declared as such and strict, and errors name the field.
+//! Request bodies. JSON is limited in size, must be declared as JSON and is parsed strictly; errors name the field.
 //!
-//! The unread rest of a body is read before the answer goes out. Over HTTP/2 an answer to a body that was not read is followed by a reset of the stream. curl up to 7.88, Debian 12's, often takes that for the
-//! end of all, and loses the answer (exit code 92): a refusal then looks like a broken connection.
+//! Any unread part of a body is drained before the response is sent. Otherwise, over HTTP/2, the response would be followed by a stream
+//! reset. curl up to 7.88 (as in Debian 12) often treats that reset as fatal and discards the response (exit code 92), so a refusal looks
+//! like a broken connection.
 
 use std::cell::RefCell;
 use std::future::{Future, Ready, ready};
@@ -30,7 +31,7 @@ use crate::problems::Code;
 const JSON: &str = "application/json";
 /// The largest body is a route with 32 steps, or a CA certificate.
 const BODY_BYTES_MAX: usize = 256 * 1024;
-/// For the whole of it, so that a dribbling client does not keep its place.
+/// The timeout covers the whole body, so that a trickling client cannot hold its connection open.
 const BODY_TIMEOUT: Duration = Duration::from_secs(15);
 const LARGE_BODY_BYTES_MAX: usize = 32 << 20;
 const LARGE_BODY_TIMEOUT: Duration = Duration::from_secs(120);
@@ -56,7 +57,7 @@ impl<T: ToSchema> Input for Body<T> {
     }
 }
 
-/// The bytes of a body that is declared to be of a type.
+/// Reads a body that must have the given content type.
 pub(crate) fn read(
     request: &HttpRequest,
     payload: &mut Payload,
@@ -100,7 +101,7 @@ impl<T: ToSchema> Input for LargeBody<T> {
     }
 }
 
-/// A form of another site can be sent without asking, JSON cannot: a resource takes JSON only.
+/// Requiring the content type prevents CSRF: another site can submit a form without a preflight request, but not JSON.
 fn check_content_type(request: &HttpRequest, wanted: &str) -> Result<(), ApiError> {
     let value = request.headers().get(CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or_default();
     let essence = value.split(';').next().unwrap_or_default().trim();
@@ -118,7 +119,7 @@ async fn collect(mut payload: Payload, bytes_max: usize) -> Result<Bytes, ApiErr
     while let Some(chunk) = payload.next().await {
         let chunk = chunk.map_err(|error| invalid(format!("the body cannot be read: {error}")))?;
         if body.len() + chunk.len() > bytes_max {
-            let detail = format!("the body has more than {bytes_max} bytes");
+            let detail = format!("the body is larger than {bytes_max} bytes");
             return Err(ApiError::new(Code::BodyTooLarge, detail));
         }
         body.extend_from_slice(&chunk);
@@ -127,7 +128,7 @@ async fn collect(mut payload: Payload, bytes_max: usize) -> Result<Bytes, ApiErr
 }
 
 pub(super) fn parse<T: DeserializeOwned>(body: &[u8]) -> Result<T, ApiError> {
-    // A list of the fields' values would do for serde, but is not what is described.
+    // serde would also accept an array of field values, but the API does not allow that.
     if !body.trim_ascii_start().starts_with(b"{") {
         return Err(invalid("a JSON object is expected".to_owned()));
     }
@@ -145,9 +146,9 @@ fn invalid(detail: String) -> ApiError {
     ApiError::new(Code::InvalidBody, detail)
 }
 
-/// Four times what any handler but the import takes. Of more than that the rest is not worth its way.
+/// Four times the limit of any handler except the import. A larger body is not worth draining.
 const UNREAD_BYTES_MAX: usize = 1024 * 1024;
-/// A small body is mostly there when its head is; nobody keeps an answer back by sending slowly.
+/// A small body usually arrives with its headers. The timeout stops a slow sender from delaying the response.
 const UNREAD_TIMEOUT: Duration = Duration::from_secs(2);
 
 pub(super) async fn read_to_its_end(
@@ -169,7 +170,7 @@ pub(super) async fn read_to_its_end(
             }
         }
     };
-    // Too late: the answer goes out all the same.
+    // After a timeout, the response is sent anyway.
     let _ = timeout(UNREAD_TIMEOUT, read).await;
     answer
 }
@@ -190,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn rubbish_is_refused() {
+    fn malformed_bodies_are_rejected() {
         for body in ["", "{", "5", "null", "[]", r#"["5"]"#, r#"{"value": "5"} more"#, "\u{0}"] {
             let error = parse::<ParameterChange>(body.as_bytes()).unwrap_err();
             assert_eq!(error.code, Code::InvalidBody, "{body}");

@@ -1,6 +1,6 @@
-//! A connection to the admin port, from its acceptance to its first request.
+//! A connection to the admin port, from accepting it until its first request.
 //!
-//! actix's `HttpServer` shows a connection only after its TLS handshake. That is too late to limit the connections of one address.
+//! actix's `HttpServer` exposes a connection only after its TLS handshake, which is too late to limit the connections per address.
 
 use std::io;
 use std::net::SocketAddr;
@@ -41,10 +41,10 @@ impl Acceptor {
     pub(super) async fn accept(self, stream: TcpStream) -> Result<(Connection, Protocol, Option<SocketAddr>), ()> {
         let peer = stream.peer_addr().map_err(drop)?;
         let Some(place) = self.room.enter_https(peer.ip(), self.connections_max) else {
-            tracing::debug!(%peer, "too many connections to the admin port wait for their login");
+            tracing::debug!(%peer, "too many unauthenticated connections to the admin port");
             return Err(());
         };
-        // Without it the last part of an answer waits 40 ms for the client's acknowledgement of the part before.
+        // Without this, the last segment of a response waits 40 ms for the client to acknowledge the previous one.
         stream.set_nodelay(true).map_err(drop)?;
         let stream = timeout(HANDSHAKE_TIMEOUT, self.tls.accept(stream)).await.map_err(drop)?.map_err(drop)?;
         let protocol =
@@ -59,14 +59,14 @@ pub(super) struct Connection {
 }
 
 impl Connection {
-    /// Keeps the facts that the requests of the connection need.
+    /// Stores the connection data that its requests need.
     pub(super) fn note(&self, extensions: &mut Extensions) {
         shown_certificate::note(self.stream.get_ref().1, extensions);
         extensions.insert(Arc::clone(&self.place));
     }
 }
 
-/// Stops counting the connection of a request among those before their login.
+/// Stops counting the request's connection as unauthenticated.
 pub(super) fn note_login(request: &HttpRequest) {
     if let Some(place) = request.conn_data::<Arc<Place>>() {
         place.leave();

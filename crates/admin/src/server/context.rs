@@ -1,4 +1,4 @@
-//! State that every handler can reach.
+//! State that all handlers share.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -24,33 +24,33 @@ use crate::nodes::{NodeAnswer, NodeOperations, NodeRequest};
 use crate::ports::{ContentSource, NodeFacts};
 use crate::statuses::Statuses;
 
-/// Join requests that one node looks at: a burst, and five a second after it.
+/// The rate limit for join requests on one node: an initial burst, then five per second.
 const JOIN_RATE: Rate = Rate { burst: 20, recover: Duration::from_millis(200) };
 
-/// For a node that is one of several to answer.
+/// The timeout for each node when a request queries several.
 const NODE_PATIENCE: Duration = Duration::from_secs(3);
 
-/// Parts of the server.
+/// The components that the server depends on.
 pub struct AdminParts {
     pub log: Arc<dyn ReplicatedLog>,
     pub facts: Arc<dyn NodeFacts>,
     pub nodes: Arc<dyn NodeOperations>,
     pub contents: Arc<dyn ContentSource>,
     pub passwords: Passwords,
-    /// People whose passwords the company's own directory knows. `None` in tests.
+    /// Checks passwords against the company's directories. `None` in tests.
     pub directories: Option<Arc<Directories>>,
-    /// Logins at OpenID providers. `None` in tests.
+    /// Handles logins through OpenID providers. `None` in tests.
     pub sign_ons: Option<Arc<SignOns>>,
     /// Relays in the DMZ. `None` in tests.
     pub edges: Option<Arc<Edges>>,
     pub credentials: CredentialsHandle,
     pub secrets: SecretHandle,
     pub local_token: LocalToken,
-    /// By which other hosts reach this server.
+    /// The URL at which other hosts reach this server.
     pub admin_url: String,
-    /// Where this node accepts SFTP.
+    /// The port on which this node accepts SFTP.
     pub sftp_port: Option<u16>,
-    /// Where this node accepts FTPS.
+    /// The port on which this node accepts FTPS.
     pub ftps_port: Option<u16>,
 }
 
@@ -62,7 +62,7 @@ pub struct Admin {
 
 struct Shared {
     parts: AdminParts,
-    /// A single bucket, for everybody.
+    /// A single bucket that all clients share.
     joins: Mutex<LeakyBuckets>,
     api_token_use: LastUse,
     login_guard: LoginGuard,
@@ -86,20 +86,21 @@ impl Admin {
         Self { shared: Arc::new(shared) }
     }
 
-    /// Has one node do something.
+    /// Sends a request to one node.
     pub(crate) async fn ask(&self, node: NodeId, request: NodeRequest) -> Result<NodeAnswer, ApiError> {
         Ok(self.shared.parts.nodes.ask(node, request).await?)
     }
 
-    /// Asks one node for a response that combines all nodes. The timeout keeps a frozen or cut-off node from delaying it for long.
+    /// Queries one node as part of a response that combines all nodes. The timeout keeps a frozen or unreachable node from delaying that
+    /// response for long.
     pub(crate) async fn ask_patiently(&self, node: NodeId, request: NodeRequest) -> Result<NodeAnswer, String> {
         match timeout(NODE_PATIENCE, self.ask(node, request)).await {
             Ok(answer) => answer.map_err(|error| error.detail),
-            Err(_) => Err(format!("node {node} gave no answer within {} s", NODE_PATIENCE.as_secs())),
+            Err(_) => Err(format!("node {node} did not respond within {} s", NODE_PATIENCE.as_secs())),
         }
     }
 
-    /// All nodes, or the one that is meant, in the order of promotion, with their names.
+    /// The ids and names of all nodes in order of promotion, or of just the selected one.
     pub(crate) fn named_nodes(&self, only: Option<NodeId>) -> Vec<(NodeId, String)> {
         let state = self.view().state;
         let wanted = state.servers().iter().filter(|node| only.is_none_or(|only| only == **node));
@@ -110,7 +111,7 @@ impl Admin {
         &self.shared.parts
     }
 
-    /// Whether this node looks at one more join request now.
+    /// Whether the rate limit allows another join request now.
     pub(crate) fn admits_join(&self, now: Instant) -> bool {
         self.shared.joins.lock().try_add(&(), now)
     }
@@ -127,12 +128,12 @@ impl Admin {
         &self.shared.statuses
     }
 
-    /// For one who follows the changes; `None`: there are as many as there may be.
+    /// Reserves a slot for a client that follows a stream. Returns `None` if all slots are taken.
     pub(crate) fn changes_place(&self) -> Option<OwnedSemaphorePermit> {
         Arc::clone(&self.shared.changes).try_acquire_owned().ok()
     }
 
-    /// Whether the server stops: answers that would go on and on end then.
+    /// Signals that the server is stopping, so that streaming responses can end.
     pub(crate) fn stopping(&self) -> watch::Receiver<bool> {
         self.shared.stopping.subscribe()
     }
@@ -145,7 +146,7 @@ impl Admin {
         self.shared.parts.log.view()
     }
 
-    /// Shows everything that was acknowledged before, on any node.
+    /// A view that includes everything that any node has acknowledged so far.
     pub(crate) async fn fresh_view(&self) -> Result<View, ApiError> {
         Ok(self.shared.parts.log.latest().await?)
     }
@@ -155,12 +156,12 @@ impl Admin {
         self.fresh_view().await.unwrap_or_else(|_| self.view())
     }
 
-    /// Makes a change on somebody's behalf: it is in the audit log when it is made.
+    /// Makes a change on behalf of a caller, and records it in the audit log in the same entry.
     pub(crate) async fn change(&self, caller: &Caller, command: Command) -> Result<Committed, ApiError> {
         Ok(self.propose(caller, command).await?)
     }
 
-    /// As [`Admin::change`], for who tells the refusals in other words.
+    /// Like [`Admin::change`], for callers that map the errors themselves.
     pub(crate) async fn propose(&self, caller: &Caller, command: Command) -> Result<Committed, ProposalError> {
         let origin = Origin { who: caller.name.clone(), remote: caller.remote.clone() };
         let (credential, command) = (caller.credential.to_string(), EncodedCommand::new(&command));

@@ -1,6 +1,6 @@
-//! `Idempotency-Key`: a request that makes something, repeated under its key, is answered as before and makes nothing more.
+//! `Idempotency-Key`: repeating a creation request with the same key returns the original response and creates nothing.
 //!
-//! The answer goes into the log sealed, together with the change: also another node, after a failover, knows it.
+//! The response is sealed and stored in the log together with the change, so another node can return it after a failover.
 
 use std::future::{Ready, ready};
 
@@ -20,14 +20,14 @@ use crate::problems::Code;
 
 const HEADER: &str = "Idempotency-Key";
 const KEY_BYTES_MAX: usize = 255;
-/// Sets these seals apart from all others of the same key.
+/// Separates these sealed values from all others that use the same key.
 const CONTEXT: &[u8] = b"flotilla v1 answer to a request";
 
-/// As the client gave it.
+/// The key that the client sent, if any.
 pub(crate) struct IdempotencyKey(Option<String>);
 
 impl IdempotencyKey {
-    /// Drawn with a form, so that sent twice it does one thing.
+    /// A key that was generated with a form, so that submitting the form twice has only one effect.
     pub(crate) fn of_form(text: String) -> Result<Self, ApiError> {
         let is_key = (1..=KEY_BYTES_MAX).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_graphic());
         if is_key {
@@ -51,7 +51,7 @@ fn read(request: &HttpRequest) -> Result<Option<String>, ApiError> {
     let Some(value) = request.headers().get("idempotency-key") else { return Ok(None) };
     let text = value.to_str().ok().filter(|text| (1..=KEY_BYTES_MAX).contains(&text.len()));
     let text = text.ok_or_else(|| {
-        ApiError::invalid(HEADER, format!("a key has 1 to {KEY_BYTES_MAX} printable characters of ASCII"))
+        ApiError::invalid(HEADER, format!("a key must have 1 to {KEY_BYTES_MAX} printable ASCII characters"))
     })?;
     Ok(Some(text.to_owned()))
 }
@@ -61,7 +61,7 @@ impl Input for IdempotencyKey {
         operation
             .takes_header(
                 HEADER,
-                "Drawn by the client for this request: repeated under it, within a day, it is answered as before",
+                "A unique key chosen by the client; repeating the request with it within a day returns the original response",
             )
             .refuses(&[Code::InvalidValue, Code::IdempotencyKeyReused, Code::WrongState]);
     }
@@ -76,7 +76,7 @@ pub(crate) struct Making<'a, R> {
 }
 
 impl Admin {
-    /// Makes a change once and gives its answer; asked again under the same key, it gives the first answer.
+    /// Makes a change once and returns its response. A repeat with the same key returns the original response.
     pub(crate) async fn make<R: Serialize, T: Serialize + DeserializeOwned>(
         &self,
         caller: &Caller,
@@ -111,13 +111,16 @@ impl Admin {
         let sealed = state.requests.get(key).map(|row| &row.answer.0);
         let opened = sealed.and_then(|sealed| open(&self.parts().secrets.current(), sealed));
         opened.and_then(|answer| serde_json::from_slice(&answer).ok()).ok_or_else(|| {
-            ApiError::new(Code::WrongState, "the request was carried out before, and its answer is not known any more")
-                .mend("look at what there is, and make another one under another key")
+            ApiError::new(
+                Code::WrongState,
+                "the request was already carried out, but its response is no longer available",
+            )
+            .mend("check what exists, and use a new key to create another one")
         })
     }
 }
 
-/// The cluster secret may have been changed since.
+/// Unsealing can fail, because the cluster secret may have been rotated since.
 fn open(secrets: &SecretSet, sealed: &[u8]) -> Option<Vec<u8>> {
     let known = std::iter::once(secrets.current()).chain(secrets.previous());
     known.into_iter().find_map(|secret| {

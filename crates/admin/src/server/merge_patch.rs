@@ -1,4 +1,4 @@
-//! A JSON merge patch (RFC 7396): what is absent stays, `null` takes away.
+//! JSON merge patches (RFC 7396): an absent member stays unchanged, and `null` removes it.
 
 use std::future::Future;
 use std::pin::Pin;
@@ -17,7 +17,7 @@ use crate::problems::Code;
 
 /// A document that a merge patch changes.
 pub(crate) trait Patch: DeserializeOwned + ToSchema + 'static {
-    /// Members that can be taken away; the others always have a value.
+    /// The members that can be removed; all others must have a value.
     const REMOVABLE: &'static [&'static str];
 }
 
@@ -43,8 +43,8 @@ fn parse<T: Patch>(body: &[u8]) -> Result<T, ApiError> {
     let patch: serde_json::Map<String, Value> = body::parse(body)?;
     let kept = patch.iter().find(|(name, value)| value.is_null() && !T::REMOVABLE.contains(&name.as_str()));
     if let Some((name, _)) = kept {
-        let detail = format!("{name} cannot be taken away");
-        return Err(ApiError::invalid(name, detail).mend("leave it out to keep it as it is"));
+        let detail = format!("{name} cannot be removed");
+        return Err(ApiError::invalid(name, detail).mend("omit it to leave it unchanged"));
     }
     body::parse(body)
 }
@@ -55,7 +55,7 @@ mod tests {
     use flotilla_client::api::AccountChange;
 
     #[test]
-    fn only_what_may_be_absent_is_taken_away() {
+    fn only_optional_members_can_be_removed() {
         let patch: AccountChange = parse(br#"{"quota_bytes": null, "is_enabled": false}"#).unwrap();
         assert_eq!((patch.quota_bytes, patch.quota_files, patch.is_enabled), (Some(None), None, Some(false)));
         for (body, field) in [

@@ -1,16 +1,16 @@
 //! The admin server: HTTPS on its own port.
 //!
-//! Any node answers any request; changes go through the log and from there to all nodes. Every resource below
-//! `/api/v2.0/` needs an administrator or the node's own token, but `cluster/join`, which needs a join token. `/livez` and
-//! `/readyz` tell nothing but themselves and need none; `/metrics` does.
+//! Any node can serve any request; changes reach all nodes through the log. Every resource below `/api/v2.0/` requires an administrator or
+//! the node's own token, except `cluster/join`, which requires a join token. `/livez` and `/readyz` report only health and need no
+//! credentials; `/metrics` does.
 //!
 //! | file | subject |
 //! |---|---|
 //! | `start`, `context` | the port, and the state that handlers share |
-//! | `connection` | TLS, and the limit for connections before their login |
-//! | `authenticate`, `shown_certificate`, `browser_headers` | who asks |
-//! | `body`, `merge_patch` | bodies of requests |
-//! | `precondition`, `idempotency` | conditions and repeated requests |
+//! | `connection` | TLS, and the limit on unauthenticated connections |
+//! | `authenticate`, `shown_certificate`, `browser_headers` | the identity of the caller |
+//! | `body`, `merge_patch` | request bodies |
+//! | `precondition`, `idempotency` | conditional and repeated requests |
 
 mod authenticate;
 mod body;

@@ -1,6 +1,6 @@
-//! `ETag`, `If-Match` and `If-None-Match` (RFC 9110) as the version of a row.
+//! Maps `ETag`, `If-Match` and `If-None-Match` (RFC 9110) to the version of a row.
 //!
-//! In a document with figures that change all the time, the `ETag` covers only the part that people change, and serves `If-Match` alone.
+//! If a document includes figures that change constantly, its `ETag` covers only the editable part, and is usable only with `If-Match`.
 
 use std::fmt::Display;
 use std::future::{Ready, ready};
@@ -18,7 +18,7 @@ use crate::error::ApiError;
 use crate::interface::{Answer, Input, Operation};
 use crate::problems::Code;
 
-/// The version that a row must have; 0: there must be none; absent: whatever it has.
+/// The version that a row must have. 0 means that the row must not exist, and `None` accepts any version.
 pub(crate) struct Precondition(pub(crate) Option<u64>);
 
 impl FromRequest for Precondition {
@@ -33,13 +33,13 @@ impl FromRequest for Precondition {
 impl Input for Precondition {
     fn describe(operation: &mut Operation) {
         operation
-            .takes_header("If-Match", "Only if it has this version, as in `\"12\"`")
-            .takes_header("If-None-Match", "`*`: only if there is none")
+            .takes_header("If-Match", "Apply only if the resource has this version, such as `\"12\"`")
+            .takes_header("If-None-Match", "`*`: apply only if the resource does not exist")
             .refuses(&[Code::InvalidValue, Code::VersionConflict]);
     }
 }
 
-/// `If-Match` alone: of what changes only what is there.
+/// `If-Match` only, for operations that can change only an existing resource.
 pub(crate) struct IfMatch(pub(crate) Option<u64>);
 
 impl FromRequest for IfMatch {
@@ -54,12 +54,12 @@ impl FromRequest for IfMatch {
 impl Input for IfMatch {
     fn describe(operation: &mut Operation) {
         operation
-            .takes_header("If-Match", "Only if it has this version, as in `\"12\"`")
+            .takes_header("If-Match", "Apply only if the resource has this version, such as `\"12\"`")
             .refuses(&[Code::InvalidValue, Code::VersionConflict]);
     }
 }
 
-/// `If-Match` of a certificate, whose version is its fingerprint.
+/// `If-Match` for a certificate, whose version is its fingerprint.
 pub(crate) struct IfFingerprint(pub(crate) Option<Fingerprint>);
 
 impl FromRequest for IfFingerprint {
@@ -74,7 +74,7 @@ impl FromRequest for IfFingerprint {
 impl Input for IfFingerprint {
     fn describe(operation: &mut Operation) {
         operation
-            .takes_header("If-Match", "Only if it has this fingerprint, in quotes")
+            .takes_header("If-Match", "Apply only if the certificate has this fingerprint, in quotes")
             .refuses(&[Code::InvalidValue, Code::VersionConflict]);
     }
 }
@@ -110,7 +110,7 @@ fn expected_tag(headers: &HeaderMap) -> Option<&str> {
     Some(text.strip_prefix('"').and_then(|rest| rest.strip_suffix('"')).unwrap_or(text))
 }
 
-/// Version 0: there is no row of its own, such as of a parameter that was never set.
+/// A document with its version. Version 0 means that there is no row, as for a parameter that was never set.
 pub(crate) struct Versioned<T> {
     pub(crate) version: Option<u64>,
     pub(crate) document: T,
@@ -130,28 +130,26 @@ impl<T: Serialize> Responder for Versioned<T> {
     }
 }
 
-/// Whether a list of tags has this one; weak ones count as well (RFC 9110, 13.1.2).
+/// Whether a list of entity tags contains this one, using weak comparison (RFC 9110, 13.1.2).
 fn names(list: &str, tag: &str) -> bool {
     list.split(',').map(str::trim).any(|one| one == "*" || one.strip_prefix("W/").unwrap_or(one) == tag)
 }
 
 impl<T: ToSchema> Answer for Versioned<T> {
     fn describe(operation: &mut Operation) {
-        operation.answers_json::<T>(StatusCode::OK, "What was asked for, or what was done").answers_header(
-            StatusCode::OK,
-            "ETag",
-            "The version, for `If-Match`",
-        );
+        operation
+            .answers_json::<T>(StatusCode::OK, "The requested resource, or the result of the operation")
+            .answers_header(StatusCode::OK, "ETag", "The version, for `If-Match`");
         if !operation.changes() {
             operation
-                .takes_header("If-None-Match", "The version that is known already, as in `\"12\"`")
-                .answers_nothing(StatusCode::NOT_MODIFIED, "It has the version that is known already")
+                .takes_header("If-None-Match", "The version that the client already has, such as `\"12\"`")
+                .answers_nothing(StatusCode::NOT_MODIFIED, "The client already has the current version")
                 .answers_header(StatusCode::NOT_MODIFIED, "ETag", "The version");
         }
     }
 }
 
-/// The version is a number, or a fingerprint.
+/// A document with an entity tag, which is either a version number or a fingerprint.
 pub(crate) struct Tagged<T, V = u64> {
     pub(crate) version: V,
     pub(crate) document: T,
@@ -171,11 +169,9 @@ impl<T: Serialize, V: Display> Responder for Tagged<T, V> {
 
 impl<T: ToSchema, V> Answer for Tagged<T, V> {
     fn describe(operation: &mut Operation) {
-        operation.answers_json::<T>(StatusCode::OK, "What was asked for, or what was done").answers_header(
-            StatusCode::OK,
-            "ETag",
-            "Of what can be changed of it, for `If-Match`",
-        );
+        operation
+            .answers_json::<T>(StatusCode::OK, "The requested resource, or the result of the operation")
+            .answers_header(StatusCode::OK, "ETag", "The version of the editable part, for `If-Match`");
     }
 }
 
@@ -187,7 +183,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn headers_become_versions() {
+    fn headers_are_parsed_into_versions() {
         let cases: [(&HeaderName, &str, Option<Option<u64>>); 6] = [
             (&IF_MATCH, "\"12\"", Some(Some(12))),
             (&IF_MATCH, "12", Some(Some(12))),
@@ -205,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn a_certificate_is_meant_by_its_fingerprint() {
+    fn a_certificate_is_matched_by_its_fingerprint() {
         let fingerprint = Fingerprint::of(b"certificate");
         let mut headers = HeaderMap::new();
         assert_eq!(if_fingerprint(&headers), Ok(None));

@@ -1,4 +1,4 @@
-//! Opens the port and closes it again.
+//! Starts and stops the admin server.
 
 use std::net::{SocketAddr, TcpListener};
 use std::time::Duration;
@@ -24,16 +24,16 @@ use crate::interface::Routes;
 use crate::problems::Code;
 use crate::resources;
 
-/// Administration is a few requests a second; the work behind it is elsewhere.
+/// The admin API sees only a few requests per second, and the heavy work happens elsewhere.
 const WORKERS: usize = 2;
-/// For the request's head; a body has no deadline of its own, but a bound on its size.
+/// The timeout for reading a request's headers. It does not cover the body.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
-/// Time for a client to read the last answer of a connection.
+/// The time that a client has to read the last response on a connection.
 const DISCONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 const KEEP_ALIVE: Duration = Duration::from_secs(60);
-/// Requests are short; one that takes longer at the end is cut off.
+/// Requests are short; any that is still running this long after shutdown begins is aborted.
 const SHUTDOWN_TIMEOUT_S: u64 = 5;
-/// Time to record the last refused logins.
+/// The time allowed for recording the last refused logins.
 const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
 
 #[derive(Debug, Error)]
@@ -52,11 +52,11 @@ pub struct AdminServer {
 }
 
 impl AdminServer {
-    /// Serves on a bound listener. Call it on a tokio runtime.
+    /// Starts serving on a bound listener. Must be called on a tokio runtime.
     pub fn start(listener: TcpListener, connections_max: usize, admin: Admin) -> Result<Self, StartError> {
         let address = listener.local_addr()?;
         let asking = admin.clone();
-        // While nobody has registered one, browsers need not ask their users.
+        // Request a client certificate only if one is registered, so that browsers do not prompt their users needlessly.
         let is_asked = move || !asking.view().state.administrator_certificates.is_empty();
         let tls = asking_https_server_config(&admin.parts().credentials, is_asked)?;
         let (acceptor, data) = (Acceptor::new(tls, connections_max), web::Data::new(admin.clone()));
@@ -71,7 +71,7 @@ impl AdminServer {
                 .app_data(data.clone())
                 .app_data(web::QueryConfig::default().error_handler(|error, _| invalid("query", &error)))
                 .app_data(web::PathConfig::default().error_handler(|error, _| invalid("path", &error)))
-                // Answers hold secrets and live figures; browsers shall neither keep nor guess at them.
+                // Responses contain secrets and live figures, so browsers must not cache them or sniff their content type.
                 .wrap(
                     DefaultHeaders::new().add(("Cache-Control", "no-store")).add(("X-Content-Type-Options", "nosniff")),
                 )
@@ -103,7 +103,7 @@ impl AdminServer {
         };
         let server = builder.listen("admin", listener, service)?.run();
         let handle = server.handle();
-        // Ends with `stop`.
+        // The task ends when `stop` is called.
         tokio::spawn(async move {
             if let Err(error) = server.await {
                 tracing::error!(%error, "the admin server ended");
@@ -116,7 +116,7 @@ impl AdminServer {
         self.address
     }
 
-    /// Takes no new requests, lets those under way end, closes the port.
+    /// Stops accepting requests, lets those in progress finish, and closes the port.
     pub async fn stop(self) {
         self.admin.stop();
         self.handle.stop(true).await;

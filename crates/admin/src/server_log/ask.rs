@@ -1,4 +1,4 @@
-//! Every node is asked at once; one that does not answer in time is named instead of its lines.
+//! Queries all nodes concurrently. A node that does not respond in time is reported in place of its lines.
 
 use flotilla_client::api::{LogLevel, LogSourceView, ServerLog, from_us};
 use flotilla_clock::machine_ms;
@@ -10,19 +10,19 @@ use super::position::Position;
 use crate::Admin;
 use crate::nodes::{LogLines, LogRequest, NodeAnswer, NodeRequest};
 
-/// Which lines are asked for.
+/// The filter for log lines.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Wanted {
     pub(crate) node: Option<NodeId>,
     pub(crate) level: LogLevel,
     pub(crate) since_us: Option<u64>,
-    /// In lower case.
+    /// The search text, in lower case.
     pub(crate) contains: Option<String>,
     pub(crate) limit: usize,
 }
 
 impl Wanted {
-    /// The nodes that are meant, in their order, with their names.
+    /// The ids and names of the selected nodes, in order of promotion.
     pub(super) fn nodes(&self, admin: &Admin) -> Vec<(NodeId, String)> {
         admin.named_nodes(self.node)
     }
@@ -33,7 +33,7 @@ impl Wanted {
     }
 }
 
-/// A page behind a place, newest first.
+/// The page of lines after a cursor, newest first.
 pub(crate) async fn page(admin: &Admin, wanted: &Wanted, cursor: Option<Cursor>) -> ServerLog {
     let begun_us = machine_ms().saturating_mul(1000);
     let ask = |node: NodeId| LogRequest { before_us: cursor.map(|cursor| cursor.before_us(node)), ..wanted.request() };
@@ -58,7 +58,7 @@ pub(crate) async fn since(admin: &Admin, wanted: &Wanted, mut position: Position
             Ok(LogLines { lines, has_more: true, .. }) => {
                 position.advance(*node, lines.last().map_or(position.of(*node), |line| line.at_us));
             }
-            // A process that has started anew, on a clock that was set back, has no later line than that.
+            // Use the node's newest time, which may be earlier than before if it restarted with its clock set back.
             Ok(lines) => position.advance(*node, lines.newest_us),
             // The position stays, so the node is asked for the same lines next time.
             Err(_) => position.advance(*node, position.of(*node)),
@@ -77,7 +77,7 @@ async fn ask_all(admin: &Admin, wanted: &Wanted, request: impl Fn(NodeId) -> Log
         async move {
             let answer = match asked.await {
                 Ok(NodeAnswer::LogLines(lines)) => Ok(lines),
-                Ok(_) => Err("it answered something else".to_owned()),
+                Ok(_) => Err("unexpected response".to_owned()),
                 Err(failure) => Err(failure),
             };
             (node, name, answer)

@@ -1,4 +1,4 @@
-//! Lines of many nodes, put in order. Pure.
+//! Pure functions that merge the lines of several nodes in time order.
 
 use std::cmp::Reverse;
 use std::fmt;
@@ -8,7 +8,7 @@ use flotilla_model::NodeId;
 
 use crate::nodes::{LogLines, NodeLogLine};
 
-/// A place in the merged log: lines have one each, since a node gives no time twice. As text: `1795861442838123-2`.
+/// A position in the merged log. It is unique per line, because a node never uses a timestamp twice. As text: `1795861442838123-2`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Cursor {
     pub(crate) at_us: u64,
@@ -21,7 +21,7 @@ impl Cursor {
         Some(Self { at_us: at_us.parse().ok()?, node: NodeId(node.parse().ok()?) })
     }
 
-    /// The time before which a node's lines are behind this place.
+    /// The timestamp before which a node's lines come after this cursor.
     pub(crate) fn before_us(self, node: NodeId) -> u64 {
         self.at_us.saturating_add(u64::from(node < self.node))
     }
@@ -33,8 +33,8 @@ impl fmt::Display for Cursor {
     }
 }
 
-/// Newest first, at most `limit`, and where to go on. A node that has more behind its last line hides what others said before that
-/// line: it would come out of order.
+/// Returns up to `limit` lines, newest first, and the cursor from which to continue. If a node has more lines than it returned, older lines
+/// from other nodes are held back, because they could appear out of order.
 pub(super) fn newest(answers: Vec<(NodeId, LogLines)>, limit: usize) -> (Vec<LogLineView>, Option<Cursor>) {
     let horizon = answers.iter().filter(|(_, lines)| lines.has_more);
     let horizon = horizon.filter_map(|(node, lines)| Some(place(*node, lines.lines.last()?))).max();
@@ -48,7 +48,7 @@ pub(super) fn newest(answers: Vec<(NodeId, LogLines)>, limit: usize) -> (Vec<Log
     (shown.into_iter().map(view).collect(), last)
 }
 
-/// Oldest first, all of them.
+/// Returns all lines, oldest first.
 pub(super) fn oldest(answers: Vec<(NodeId, LogLines)>) -> Vec<LogLineView> {
     let mut all = with_places(answers);
     all.sort_unstable_by_key(|(place, _)| *place);
@@ -90,20 +90,20 @@ mod tests {
     }
 
     #[test]
-    fn the_newest_of_all_come_first() {
+    fn the_newest_line_of_any_node_comes_first() {
         let rows: &[(u64, &[u64], bool)] = &[(1, &[9, 5, 1], false), (2, &[8, 5], false), (3, &[], false)];
         assert_eq!(shown(rows, 10), (vec![(9, 1), (8, 2), (5, 2), (5, 1), (1, 1)], None));
         assert_eq!(shown(rows, 3), (vec![(9, 1), (8, 2), (5, 2)], Some("5-2".to_owned())));
     }
 
     #[test]
-    fn what_may_be_out_of_order_waits_for_the_next_page() {
+    fn lines_that_could_be_out_of_order_are_left_for_the_next_page() {
         let rows: &[(u64, &[u64], bool)] = &[(1, &[9, 8], true), (2, &[7, 6], false)];
         assert_eq!(shown(rows, 10), (vec![(9, 1), (8, 1)], Some("8-1".to_owned())));
     }
 
     #[test]
-    fn pages_neither_repeat_nor_leave_out() {
+    fn pages_neither_repeat_nor_skip_lines() {
         let lines: [(u64, &[u64]); 3] = [(1, &[9, 7, 5, 3, 1]), (2, &[9, 8, 5]), (3, &[6, 5, 2, 1])];
         let (mut seen, mut cursor): (Vec<(i64, u64)>, Option<Cursor>) = (Vec::new(), None);
         loop {
@@ -127,7 +127,7 @@ mod tests {
     }
 
     #[test]
-    fn cursors_are_read_back() {
+    fn cursors_round_trip_through_text() {
         let cursor = Cursor { at_us: 17, node: NodeId(2) };
         assert_eq!(Cursor::parse(&cursor.to_string()), Some(cursor));
         for text in ["", "17", "17-", "-2", "17-2-3"] {

@@ -1,4 +1,4 @@
-//! The logs of all nodes as one: every node is asked for the last lines of its own, and what comes is put in order.
+//! The merged log of all nodes: each node is asked for its latest lines, and the results are sorted by time.
 
 mod ask;
 mod merge;

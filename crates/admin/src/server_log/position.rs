@@ -1,11 +1,11 @@
-//! How far somebody has read the log of each node.
+//! A client's read position in each node's log.
 
 use std::collections::BTreeMap;
 use std::fmt;
 
 use flotilla_model::NodeId;
 
-/// Most nodes that a text may name: a cluster has no more.
+/// The maximum number of nodes in a position, which is the maximum size of a cluster.
 const NODES_MAX: usize = 100;
 
 /// The time of the last line seen from each node, in microseconds since the Unix epoch. As text: `1-1795861442838123_2-…`.
@@ -13,7 +13,7 @@ const NODES_MAX: usize = 100;
 pub(crate) struct Position(BTreeMap<NodeId, u64>);
 
 impl Position {
-    /// At this time, on whichever node.
+    /// The position at the given time on all nodes.
     pub(crate) fn at(now_us: u64, nodes: impl IntoIterator<Item = NodeId>) -> Self {
         Self(nodes.into_iter().map(|node| (node, now_us)).collect())
     }
@@ -56,7 +56,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_position_is_read_back_and_rubbish_is_not() {
+    fn positions_round_trip_and_invalid_text_is_rejected() {
         let mut position = Position::at(17, [NodeId(1), NodeId(3)]);
         position.advance(NodeId(3), 20);
         assert_eq!(position.to_string(), "1-17_3-20");

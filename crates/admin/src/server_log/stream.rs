@@ -1,4 +1,4 @@
-//! The log as it is written, as server-sent events.
+//! Streams the log as server-sent events.
 
 use std::convert::Infallible;
 use std::fmt::Write;
@@ -17,11 +17,11 @@ use super::{Position, Wanted, since};
 use crate::Admin;
 use crate::server::{Caller, now_ms};
 
-/// Lines are in no log that tells of its changes: nodes are asked.
+/// Log lines come with no change notifications, so the nodes are polled.
 const ASK_EVERY: Duration = Duration::from_secs(1);
-/// A line without meaning, so that both sides notice when the other has gone.
+/// The interval of keep-alive lines, which let each side detect that the other has disconnected.
 const SIGN_OF_LIFE_EVERY: Duration = Duration::from_secs(15);
-/// Then the client comes again by itself, and shows again who it is.
+/// The maximum duration of a stream. The client then reconnects automatically and authenticates again.
 const LIFE: Duration = Duration::from_secs(300);
 
 struct Followed {
@@ -70,11 +70,11 @@ pub(crate) fn stream(
     })
 }
 
-/// Waits for what is said next; `None`: it is over.
+/// Waits for the next lines. Returns `None` when the stream must end.
 async fn next(followed: &mut Followed) -> Option<String> {
     let mut stopping = followed.admin.stopping();
     loop {
-        // The first question is asked at once: it tells which nodes answer.
+        // The first poll runs immediately, to tell the client which nodes respond.
         if followed.missing.is_some() {
             tokio::select! {
                 _ = stopping.wait_for(|is_stopping| *is_stopping) => return None,
@@ -98,7 +98,7 @@ async fn next(followed: &mut Followed) -> Option<String> {
     }
 }
 
-/// An event for each line, and one when a node has gone missing or is there again.
+/// Formats one event per line, plus one whenever a node stops or resumes responding.
 fn told(log: &ServerLog, missing: &mut Option<Vec<bool>>) -> String {
     let mut text = String::new();
     let now: Vec<bool> = log.nodes.iter().map(|node| node.failure.is_some()).collect();
@@ -118,7 +118,7 @@ fn event<T: Serialize + ?Sized>(text: &mut String, name: &str, id: &str, has_id:
     if has_id {
         let _ = writeln!(text, "id: {id}");
     }
-    // JSON of one line: it needs no splitting.
+    // The JSON is a single line, so one `data` field is enough.
     let _ = write!(text, "data: {}\n\n", serde_json::to_string(data).unwrap_or_default());
 }
 
@@ -146,7 +146,7 @@ mod tests {
     }
 
     #[test]
-    fn nodes_are_told_of_when_they_go_and_come() {
+    fn nodes_are_reported_when_they_disappear_and_return() {
         let mut missing = None;
         let first = told(&log(&[], None), &mut missing);
         assert!(first.starts_with("event: nodes\nid: 1-17\ndata: [{"), "{first}");

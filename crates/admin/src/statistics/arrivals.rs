@@ -1,4 +1,4 @@
-//! Files that came in, by short steps of time, for charts.
+//! Counts received files in short time steps, for charts.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +7,7 @@ use flotilla_model::{AccountName, State};
 use super::CLOCKS_DIFFER_MS;
 use super::counts::is_counted;
 
-/// Files of one step.
+/// The files received in one step.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct Arrivals {
     pub(crate) failed: u64,
@@ -15,7 +15,7 @@ pub(crate) struct Arrivals {
     pub(crate) bytes: u64,
 }
 
-/// By the begin of each step, oldest first; steps without a file are left out.
+/// Keyed by the start of each step, oldest first. Steps without files are omitted.
 pub(crate) fn arrivals(
     state: &State,
     since_ms: u64,

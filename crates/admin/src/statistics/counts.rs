@@ -1,4 +1,4 @@
-//! Sums of transfers and events: one row more, or the rows of another sum.
+//! Totals of transfers and events, to which single rows or other totals can be added.
 
 use flotilla_client::api::{EventCounts, TransferStatistics};
 use flotilla_model::{EventEnd, JournalEntry, Transfer, TransferState};

@@ -1,5 +1,5 @@
-//! Counts over the transfer log and the journal of events. Pure: nothing is kept for it, so it tells no more than these two hold, and
-//! says from when on they hold all.
+//! Statistics computed from the transfer log and the event journal. No separate counters are stored, so the results cover only what those
+//! two still hold, and state the time since which they are complete.
 
 mod arrivals;
 mod counts;
@@ -12,7 +12,7 @@ use flotilla_model::{AccountName, EventState, JournalEntry, State, Transfer, Tra
 pub(crate) use arrivals::{Arrivals, arrivals};
 use counts::{add_events, add_transfers, count_event, count_transfer, is_counted};
 
-/// How much time one row is for.
+/// The interval that one row covers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Per {
     Hour,
@@ -31,7 +31,7 @@ impl Per {
         }
     }
 
-    /// Begin of the row that an instant belongs to.
+    /// The start of the row that contains an instant.
     fn begin_ms(self, at_ms: u64, since_ms: u64) -> u64 {
         match self {
             Self::Hour => at_ms - at_ms % 3_600_000,
@@ -41,7 +41,7 @@ impl Per {
     }
 }
 
-/// Question that is asked.
+/// The parameters of a statistics query.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Wanted {
     pub(crate) since_ms: u64,
@@ -49,13 +49,13 @@ pub(crate) struct Wanted {
     pub(crate) per: Per,
 }
 
-/// Rows are in the order in which the log took them, times are those of the nodes that proposed them: clocks that differ by no more
-/// than this put none out of reach.
+/// Rows are in log order, but their times come from the nodes that proposed them. No row is missed as long as the clocks differ by less
+/// than this.
 const CLOCKS_DIFFER_MS: u64 = 600_000;
-/// Rows of one answer: a few megabytes.
+/// The maximum number of rows in a response, a few megabytes.
 const ROWS_MAX: usize = 10_000;
 
-/// There are more rows than an answer has place for.
+/// The result has more rows than fit in a response.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct TooManyRows {
     pub(crate) limit: usize,
@@ -63,7 +63,7 @@ pub(crate) struct TooManyRows {
 
 type Counted<'a> = BTreeMap<(u64, &'a AccountName), (TransferStatistics, EventCounts)>;
 
-/// Counts what accounts that are wanted did.
+/// Counts the activity of the selected accounts.
 pub(crate) fn count(
     state: &State,
     wanted: &Wanted,
@@ -119,7 +119,7 @@ fn told(state: &State, wanted: &Wanted, counted: Counted<'_>) -> Statistics {
     }
 }
 
-/// The oldest that is kept, if older ones have gone.
+/// The oldest retained transfer, if older ones have been dropped.
 fn first_transfer(state: &State) -> Option<&Transfer> {
     state.transfers.iter().next().filter(|(id, _)| **id > TransferId(1)).map(|(_, row)| row)
 }

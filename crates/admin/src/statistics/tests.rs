@@ -104,7 +104,7 @@ fn files_and_events_are_counted_by_hour_and_account() {
         stored("alice", 1, DAY_MS + HOUR_MS),
         stored("alice", 2, DAY_MS + HOUR_MS + 5),
         stored("bob", 3, DAY_MS + HOUR_MS + 7),
-        // Events bear the log's time, which only the primary's tick moves so far.
+        // Events are stamped with the log's time, which only a tick from the primary advances this far.
         Command::Tick { now_ms: DAY_MS + 2 * HOUR_MS - 1 },
         published("alice", 3, DAY_MS + 2 * HOUR_MS - 1),
         stored("alice", 4, DAY_MS + 2 * HOUR_MS),
@@ -115,7 +115,7 @@ fn files_and_events_are_counted_by_hour_and_account() {
     let by_hour = counted(&state, Per::Hour, DAY_MS, DAY_MS + 24 * HOUR_MS);
     assert_eq!(rows(&by_hour), [(1, "alice", 2, 3), (1, "bob", 1, 0), (2, "alice", 1, 0)]);
     assert_eq!((by_hour.transfers.count, by_hour.transfers.bytes, by_hour.events.open), (4, 400, 3));
-    // Without a route there is nothing to do, and so it is done.
+    // A file without a route needs no work, so it counts as processed.
     assert_eq!((by_hour.items[1].transfers.processed, by_hour.items[0].transfers.open), (1, 2));
     assert_eq!((by_hour.transfers_complete_since, by_hour.events_complete_since), (None, None));
     let by_day = counted(&state, Per::Day, DAY_MS, DAY_MS + 48 * HOUR_MS);
@@ -126,7 +126,7 @@ fn files_and_events_are_counted_by_hour_and_account() {
 }
 
 #[test]
-fn what_became_of_events_is_told() {
+fn event_outcomes_are_counted() {
     let mut state = state();
     state.apply(&published("alice", 3, DAY_MS)).unwrap();
     let ids: Vec<_> = state.events.values().map(|event| event.id).collect();
@@ -137,7 +137,7 @@ fn what_became_of_events_is_told() {
 }
 
 #[test]
-fn what_has_left_the_log_is_said_to_be_missing() {
+fn dropped_log_entries_are_reported_as_missing() {
     let mut state = state();
     let limit = Command::SetParameter {
         name: "TransferLog.maxRecords".to_owned(),

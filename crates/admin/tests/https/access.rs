@@ -53,7 +53,7 @@ async fn nothing_is_shown_without_credentials() {
 }
 
 #[actix_web::test]
-async fn wrong_credentials_are_refused_alike() {
+async fn all_wrong_credentials_get_the_same_refusal() {
     let harness = Harness::start().await;
     for client in [
         harness.with_password("root", "wrong password"),
@@ -90,7 +90,7 @@ async fn roles_limit_what_is_allowed() {
 }
 
 #[actix_web::test]
-async fn a_given_out_password_is_only_good_for_changing_it() {
+async fn a_temporary_password_only_allows_changing_it() {
     let harness = Harness::start().await;
     let client = harness.with_password("first", PASSWORD);
     assert_eq!(code(client.cluster().await), "password-change-required");
@@ -120,7 +120,7 @@ async fn a_given_out_password_is_only_good_for_changing_it() {
 }
 
 #[actix_web::test]
-async fn a_given_out_password_is_changed_whatever_the_name_is_written_like() {
+async fn a_temporary_password_can_be_changed_however_the_name_is_encoded() {
     let harness = Harness::start().await;
     let given = AdministratorChange {
         password: Some(PASSWORD.to_owned()),
@@ -137,7 +137,7 @@ async fn a_given_out_password_is_changed_whatever_the_name_is_written_like() {
 }
 
 #[actix_web::test]
-async fn nobody_is_called_as_the_audit_log_calls_others() {
+async fn names_reserved_for_the_audit_log_are_refused() {
     let harness = Harness::start().await;
     let new = AdministratorChange { password: Some(PASSWORD.to_owned()), ..AdministratorChange::default() };
     for name in ["local", "system"] {
@@ -147,7 +147,7 @@ async fn nobody_is_called_as_the_audit_log_calls_others() {
 }
 
 #[actix_web::test]
-async fn nobody_lets_themselves_off_a_new_password() {
+async fn administrators_cannot_waive_their_own_password_change() {
     let harness = Harness::start().await;
     let request = ApiTokenRequest {
         name: "ci".to_owned(),
@@ -165,7 +165,7 @@ async fn nobody_lets_themselves_off_a_new_password() {
 }
 
 #[actix_web::test]
-async fn everybody_may_change_their_own_password_and_no_more() {
+async fn every_role_may_change_its_own_password_but_nothing_else() {
     let harness = Harness::start().await;
     let auditor = harness.with_password("auditor", PASSWORD);
     let change = |role| AdministratorChange {
@@ -183,7 +183,7 @@ async fn everybody_may_change_their_own_password_and_no_more() {
 }
 
 #[actix_web::test]
-async fn the_last_administrator_stays() {
+async fn the_last_administrator_cannot_be_removed() {
     let harness = Harness::start().await;
     let local = harness.local();
     local.delete_administrator("first").await.unwrap();
@@ -195,7 +195,7 @@ async fn the_last_administrator_stays() {
 }
 
 #[actix_web::test]
-async fn requests_made_by_other_sites_pages_are_refused() {
+async fn cross_site_requests_are_refused() {
     let harness = Harness::start().await;
     let send = |site: &'static str| {
         let request = harness.raw().get(format!("{}{BASE_PATH}/cluster", harness.url()));
@@ -207,7 +207,7 @@ async fn requests_made_by_other_sites_pages_are_refused() {
 }
 
 #[actix_web::test]
-async fn a_foreign_server_is_not_talked_to() {
+async fn the_client_refuses_a_server_of_another_cluster() {
     let (harness, other) = (Harness::start().await, Harness::start().await);
     let tls = flotilla_pki::https_client_config(&other.credentials).unwrap();
     let client = flotilla_client::Client::new(&harness.url(), tls, Login::Local(other.token.clone())).unwrap();

@@ -51,7 +51,7 @@ fn upload(harness: &Harness, name: &str, id: u128) {
 }
 
 #[actix_web::test]
-async fn log_ins_of_partners_are_seen_and_ended() {
+async fn partner_sessions_are_listed_and_ended() {
     let (harness, dora) = scene().await;
     let client = harness.local();
     log_in(&harness, "ann", 1);
@@ -90,7 +90,7 @@ async fn offered(harness: &Harness, who: &str, path: &str) -> Result<(bool, bool
 }
 
 #[actix_web::test]
-async fn the_page_of_an_account_offers_what_one_may_do() {
+async fn the_account_page_offers_only_permitted_actions() {
     let (harness, _) = scene().await;
     log_in(&harness, "ann", 1);
     upload(&harness, "ann", 1);
@@ -109,7 +109,7 @@ async fn the_page_of_an_account_offers_what_one_may_do() {
 }
 
 #[actix_web::test]
-async fn uploads_in_parts_are_seen_and_given_up() {
+async fn resumable_uploads_are_listed_and_cancelled() {
     let (harness, dora) = scene().await;
     let client = harness.local();
     upload(&harness, "ann", 1);

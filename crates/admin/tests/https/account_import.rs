@@ -1,4 +1,4 @@
-//! Imports: every check in the dry run, and all accounts or none.
+//! Account imports: the dry run performs every check, and the import is atomic.
 
 use flotilla_client::api::{AccountImport, ImportResult};
 use flotilla_credentials::{Limits, Passwords};
@@ -15,14 +15,14 @@ fn import(accounts: &Value, dry_run: bool) -> AccountImport {
     document(json!({"accounts": accounts, "dry_run": dry_run}))
 }
 
-/// So many that they need several entries of the log.
+/// Enough accounts to need several log entries.
 fn many() -> Value {
     let settings = json!({"is_keys_only": true, "notes": "n".repeat(1500)});
     (0..800).map(|number| json!({"name": format!("p{number}"), "settings": settings, "public_keys": [KEY]})).collect()
 }
 
 #[actix_web::test]
-async fn the_dry_run_refuses_all_that_the_import_refuses() {
+async fn the_dry_run_refuses_everything_that_the_import_refuses() {
     let harness = upgraded().await;
     let client = harness.local();
     client.set_parameter("Passwords.minLength", Some("12"), None).await.unwrap();
@@ -89,7 +89,7 @@ async fn the_dry_run_shows_the_limits_that_the_import_sets() {
 }
 
 #[actix_web::test]
-async fn an_import_that_breaks_off_creates_nothing_and_can_be_repeated() {
+async fn an_interrupted_import_creates_nothing_and_can_be_repeated() {
     let harness = upgraded().await;
     let (client, request) = (harness.local(), import(&many(), false));
     harness.log.trouble_next(&[Trouble::AnswerLost]);
@@ -102,7 +102,7 @@ async fn an_import_that_breaks_off_creates_nothing_and_can_be_repeated() {
 }
 
 #[actix_web::test]
-async fn an_import_waits_for_the_end_of_an_upgrade() {
+async fn an_import_requires_a_finished_upgrade() {
     let harness = Harness::start().await;
     harness.log.apply(harness.log.state().use_formats(flotilla_model::Release::parse("0.8").unwrap(), "", 1));
     for dry_run in [true, false] {

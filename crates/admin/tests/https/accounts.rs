@@ -11,7 +11,7 @@ fn with_password(password: &str) -> AccountChange {
 }
 
 #[actix_web::test]
-async fn an_account_is_made_changed_and_removed() {
+async fn an_account_is_created_changed_and_removed() {
     let harness = Harness::start().await;
     let client = harness.local();
     let made = client.put_account("ann", &with_password("first password"), None).await.unwrap();
@@ -38,7 +38,7 @@ async fn an_account_is_made_changed_and_removed() {
 }
 
 #[actix_web::test]
-async fn passwords_keep_the_companys_rules() {
+async fn passwords_must_satisfy_the_password_policy() {
     let harness = Harness::start().await;
     let client = harness.local();
     client.set_parameter("Passwords.minLength", Some("12"), None).await.unwrap();
@@ -54,7 +54,7 @@ async fn passwords_keep_the_companys_rules() {
 }
 
 #[actix_web::test]
-async fn an_account_keeps_the_password_that_it_had_elsewhere() {
+async fn an_account_can_use_a_password_hash_from_another_server() {
     let harness = Harness::start().await;
     let client = harness.local();
     let hash = Passwords::new(Limits::default()).unwrap().hash("of another server").await.unwrap();
@@ -74,7 +74,7 @@ async fn an_account_keeps_the_password_that_it_had_elsewhere() {
 }
 
 #[actix_web::test]
-async fn bad_accounts_are_refused() {
+async fn invalid_accounts_are_refused() {
     let harness = Harness::start().await;
     let client = harness.local();
     let cases = [("ann", AccountChange::default(), "password"), ("ann", with_password("short"), "password")];

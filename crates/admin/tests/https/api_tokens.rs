@@ -1,4 +1,4 @@
-//! API tokens: what they are good for, and what ends them.
+//! API tokens: what they permit, and when they stop working.
 
 use flotilla_client::api::{AdministratorChange, ApiTokenRequest, AuditQuery};
 use flotilla_client::{Client, Login};
@@ -22,7 +22,7 @@ async fn set(client: &Client) -> Result<flotilla_client::api::Done, flotilla_cli
 }
 
 #[actix_web::test]
-async fn a_token_works_for_its_owner_and_the_audit_log_says_which() {
+async fn a_token_acts_for_its_owner_and_is_named_in_the_audit_log() {
     let harness = Harness::start().await;
     let client = token(&harness, "root", "backup", Administrator).await;
     set(&client).await.unwrap();
@@ -38,7 +38,7 @@ async fn a_token_works_for_its_owner_and_the_audit_log_says_which() {
 }
 
 #[actix_web::test]
-async fn a_token_has_its_own_role_and_never_more_than_its_owner() {
+async fn a_token_has_its_own_role_capped_at_that_of_its_owner() {
     let harness = Harness::start().await;
     let auditing = token(&harness, "root", "looks", Auditor).await;
     assert_eq!(code(set(&auditing).await), "forbidden");
@@ -53,7 +53,7 @@ async fn a_token_has_its_own_role_and_never_more_than_its_owner() {
 }
 
 #[actix_web::test]
-async fn a_token_does_not_outlive_its_revocation_by_what_it_made() {
+async fn a_token_cannot_create_credentials_that_outlive_it() {
     let harness = Harness::start().await;
     let looks = token(&harness, "root", "looks", Auditor).await;
     let full = token(&harness, "root", "full", Administrator).await;
@@ -78,7 +78,7 @@ async fn a_token_does_not_outlive_its_revocation_by_what_it_made() {
 }
 
 #[actix_web::test]
-async fn revocation_removal_and_a_lower_role_end_tokens_at_once() {
+async fn revocation_removal_and_demotion_end_tokens_immediately() {
     let harness = Harness::start().await;
     let local = harness.local();
     let revoked = token(&harness, "operator", "one", Operator).await;
@@ -98,11 +98,11 @@ async fn revocation_removal_and_a_lower_role_end_tokens_at_once() {
 }
 
 #[actix_web::test]
-async fn who_is_disabled_gets_no_token_that_works() {
+async fn a_disabled_administrator_gets_no_working_token() {
     let harness = Harness::start().await;
     let local = harness.local();
     let of_operator = |name: &str| ApiTokenRequest { owner: Some("operator".to_owned()), ..request(name, Operator) };
-    // Between the look at the owner and the log somebody else disables them.
+    // Someone else disables the owner between the check and the log entry.
     harness.log.overtake(Command::SetAdministratorEnabled {
         name: AccountName::parse("operator").unwrap(),
         is_enabled: false,
@@ -117,7 +117,7 @@ async fn who_is_disabled_gets_no_token_that_works() {
 }
 
 #[actix_web::test]
-async fn a_token_that_has_expired_is_refused_before_its_row_is_gone() {
+async fn an_expired_token_is_refused_before_its_row_is_removed() {
     let harness = Harness::start().await;
     let client = token(&harness, "root", "short", Auditor).await;
     expire_api_tokens(&harness.log);
@@ -127,7 +127,7 @@ async fn a_token_that_has_expired_is_refused_before_its_row_is_gone() {
 }
 
 #[actix_web::test]
-async fn only_the_local_token_makes_them_for_others() {
+async fn only_the_local_token_can_create_tokens_for_others() {
     let harness = Harness::start().await;
     let (local, root) = (harness.local(), harness.with_password("root", PASSWORD));
     let error = local.create_api_token(&request("x", Auditor)).await.unwrap_err();
@@ -145,7 +145,7 @@ async fn only_the_local_token_makes_them_for_others() {
 }
 
 #[actix_web::test]
-async fn what_is_out_of_bounds_is_refused_by_field() {
+async fn out_of_range_values_are_refused_with_the_field_name() {
     let harness = Harness::start().await;
     let client = harness.with_password("root", PASSWORD);
     let good = request("x", Auditor);
@@ -167,7 +167,7 @@ async fn what_is_out_of_bounds_is_refused_by_field() {
 }
 
 #[actix_web::test]
-async fn a_repeated_request_makes_no_second_token_and_is_answered_alike() {
+async fn a_repeated_request_returns_the_same_token() {
     let harness = Harness::start().await;
     for (path, body, other) in [
         ("api-tokens", r#"{"name": "one", "role": "auditor"}"#, r#"{"name": "two", "role": "auditor"}"#),
@@ -192,7 +192,7 @@ async fn a_repeated_request_makes_no_second_token_and_is_answered_alike() {
         let token = serde_json::from_slice::<serde_json::Value>(&first).unwrap()["token"].as_str().unwrap().to_owned();
         assert!(!sealed.contains(&token), "{path}");
     }
-    // The other administrator's key of the same name is another one.
+    // The same key from another administrator counts as a different key.
     assert_eq!(harness.log.state().requests.len(), 2);
     let url = format!("{}/api/v2.0/api-tokens", harness.url());
     let request = harness.raw().post(&url).basic_auth("auditor", Some(PASSWORD)).header("idempotency-key", "k1");

@@ -37,7 +37,7 @@ async fn every_change_leaves_a_row_and_refused_ones_leave_none() {
 }
 
 #[actix_web::test]
-async fn rows_are_found_by_noun_person_and_time_a_page_at_a_time() {
+async fn rows_are_filtered_by_noun_person_and_time_and_paginated() {
     let harness = Harness::start().await;
     let (root, local) = (harness.with_password("root", PASSWORD), harness.local());
     for value in ["1", "2", "3"] {
@@ -60,7 +60,7 @@ async fn rows_are_found_by_noun_person_and_time_a_page_at_a_time() {
 }
 
 #[actix_web::test]
-async fn a_parameters_history_is_kept_and_many_change_together() {
+async fn parameter_history_is_kept_and_bulk_changes_are_atomic() {
     let harness = Harness::start().await;
     let client = harness.with_password("root", PASSWORD);
     client.set_parameters(vec![change(RETRIES, None, "7"), change(THREADS, Some(1), "8")]).await.unwrap();
@@ -87,7 +87,7 @@ async fn a_parameters_history_is_kept_and_many_change_together() {
 }
 
 #[actix_web::test]
-async fn a_trial_refuses_what_the_change_would_and_changes_nothing() {
+async fn a_dry_run_gives_the_same_refusals_and_changes_nothing() {
     let harness = Harness::start().await;
     let client = harness.with_password("root", PASSWORD);
     let before = client.audit_log(&AuditQuery::default()).await.unwrap().items.len();
@@ -110,7 +110,7 @@ async fn a_trial_refuses_what_the_change_would_and_changes_nothing() {
 }
 
 #[actix_web::test]
-async fn version_0_is_that_of_a_row_that_is_not_there() {
+async fn version_0_means_that_the_row_does_not_exist() {
     let harness = Harness::start().await;
     let client = harness.local();
     let own = Some(NodeId(1));
@@ -122,7 +122,7 @@ async fn version_0_is_that_of_a_row_that_is_not_there() {
 }
 
 #[actix_web::test]
-async fn the_log_is_exported_oldest_first_and_holds_together() {
+async fn the_log_is_exported_oldest_first_with_an_intact_hash_chain() {
     let harness = Harness::start().await;
     let client = harness.with_password("auditor", PASSWORD);
     let root = harness.with_password("root", PASSWORD);

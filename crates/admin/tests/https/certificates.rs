@@ -41,7 +41,7 @@ fn record(local: &LocalCertificate, authority: Option<&Authority>) -> Certificat
     }
 }
 
-/// Node 1 runs, as node 2 does.
+/// Marks node 1 as running, like node 2.
 fn start_first(harness: &Harness) {
     harness.log.apply(started(1, SessionId(1)));
 }
@@ -52,7 +52,7 @@ fn report(harness: &Harness, node: u64, certificates: Vec<CertificateRecord>) {
 }
 
 #[actix_web::test]
-async fn an_alias_is_switched_only_if_every_node_has_a_good_certificate() {
+async fn an_alias_is_switched_only_if_every_node_has_a_usable_certificate() {
     let harness = Harness::start().await;
     start_first(&harness);
     let client = harness.with_password("root", PASSWORD);
@@ -66,7 +66,7 @@ async fn an_alias_is_switched_only_if_every_node_has_a_good_certificate() {
         assert_eq!((problem.status, problem.code.as_str()), (409, "alias-unusable"));
         assert!(problem.detail.contains("node 2 (node-2)") && problem.detail.contains(what), "{}", problem.detail);
         assert!(!problem.detail.contains("node 1 ("), "{}", problem.detail);
-        // The same by the road of many parameters.
+        // The same check applies to a bulk parameter change.
         let change = BulkParameterChange {
             name: ALIAS.to_owned(),
             node: None,
@@ -109,7 +109,7 @@ async fn an_alias_is_switched_only_if_every_node_has_a_good_certificate() {
     harness.stop().await;
 }
 
-/// A certificate that names these hosts, under an alias.
+/// A certificate for these hosts, stored under an alias.
 fn named(authority: &Authority, alias: &str, names: &[&str], algorithm: KeyAlgorithm) -> CertificateRecord {
     let parameters = IssueParameters {
         common_name: "site".to_owned(),
@@ -156,10 +156,10 @@ async fn a_switch_that_would_lock_people_out_is_refused() {
         ("Gateway.Crypto.Alias", "ed25519", "Ed25519, which browsers do not support"),
         (ALIAS, "public", "a CA that the cluster does not trust"),
         ("Gateway.Crypto.Alias", "nothing", "has no certificate nothing"),
-        // Partners call a name that no node has, and trust whom they like.
+        // Partners connect to a name that no node has, and use their own trust stores.
         ("Gateway.Crypto.Alias", "site", ""),
         ("Admin.Crypto.Alias", "public", ""),
-        // The ports for people have certificates of their own by now.
+        // The admin and partner ports now have their own certificates.
         (ALIAS, "files", ""),
         (ALIAS, "ed25519", ""),
         ("Admin.Crypto.Alias", "", "Ed25519"),
@@ -206,7 +206,7 @@ async fn a_certificate_in_use_is_revoked_only_by_force() {
         assert_eq!(code(client.revoke_certificate(&request).await), "invalid-value");
     }
     assert_eq!(code(client.revoke_certificate(&RevokeCertificate::default()).await), "invalid-value");
-    // Any spelling of a serial number, also of a certificate that no node has.
+    // A serial number may be given in any notation, even for a certificate that no node has.
     let strange = RevokeCertificate { serial: Some("00:AB:CD".to_owned()), ..Default::default() };
     client.revoke_certificate(&strange).await.unwrap();
     let rows = client.revocations().await.unwrap();
@@ -237,7 +237,7 @@ async fn a_ca_with_live_certificates_is_removed_only_by_force() {
 }
 
 #[actix_web::test]
-async fn what_only_a_node_can_do_is_asked_of_it_and_only_by_administrators() {
+async fn node_operations_are_forwarded_and_require_an_administrator() {
     let harness = Harness::start().await;
     let (root, auditor) = (harness.with_password("root", PASSWORD), harness.with_password("auditor", PASSWORD));
     let node = Some(NodeId(2));
@@ -253,7 +253,7 @@ async fn what_only_a_node_can_do_is_asked_of_it_and_only_by_administrators() {
 }
 
 #[actix_web::test]
-async fn what_a_node_is_asked_to_do_is_written_down_before() {
+async fn a_node_operation_is_audited_before_it_runs() {
     let harness = Harness::start().await;
     let (root, node) = (harness.with_password("root", PASSWORD), NodeId(2));
     let generate = GenerateCertificate { alias: "mesh".to_owned(), node: Some(node), ..Default::default() };
@@ -277,7 +277,7 @@ async fn what_a_node_is_asked_to_do_is_written_down_before() {
     let rows = harness.log.state().audit.clone();
     let written: Vec<_> = rows.values().map(|row| row.operation.clone()).collect();
     assert_eq!(written, ask().await.map(|(operation, _)| operation));
-    // The log takes nothing: the node is not even asked.
+    // If the log refuses the audit row, the node is never asked.
     harness.log.trouble_always(Some(Trouble::Refused));
     let refused = root.generate_certificate(&generate).await.unwrap_err().to_string();
     assert!(refused.contains("no majority"), "{refused}");
@@ -285,7 +285,7 @@ async fn what_a_node_is_asked_to_do_is_written_down_before() {
 }
 
 #[test]
-fn passwords_and_files_are_never_shown() {
+fn debug_output_hides_passwords_and_files() {
     let request = ImportCertificate {
         file: Hidden::new(*b"a private key"),
         password: Some(Password::new("hush")),

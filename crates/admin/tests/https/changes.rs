@@ -8,7 +8,7 @@ use reqwest::Response;
 
 use crate::harness::{Harness, PASSWORD};
 
-/// Far more than the server takes between a change and its event.
+/// Far longer than the server takes to report a change.
 const PATIENCE: Duration = Duration::from_secs(10);
 
 struct Events {
@@ -30,7 +30,7 @@ impl Events {
         Self { answer, text: String::new() }
     }
 
-    /// Name and data of the next event; `None`: the stream has ended.
+    /// The name and data of the next event, or `None` if the stream has ended.
     async fn next(&mut self) -> Option<(String, Change)> {
         loop {
             if let Some((event, rest)) = self.text.split_once("\n\n") {
@@ -73,7 +73,7 @@ async fn token(harness: &Harness, name: &str, owner: &str) -> String {
 }
 
 #[actix_web::test]
-async fn who_follows_is_told_what_to_read_again() {
+async fn a_subscriber_is_told_which_resources_to_reload() {
     let harness = Harness::start().await;
     let secret = harness.token.expose().to_owned();
     let mut events = Events::follow(&harness, &secret, None).await;
@@ -93,18 +93,18 @@ async fn who_follows_is_told_what_to_read_again() {
     client.delete_administrator("auditor").await.unwrap();
     events.until(ChangeKind::Administrators).await;
 
-    // A client that comes again with what it saw last need not read anything that is in the log.
+    // A client that reconnects with the current index need not reload anything that is in the log.
     let mut again = Events::follow(&harness, &secret, Some(harness.log.index())).await;
     assert_eq!(again.next().await.unwrap().1.kinds, [ChangeKind::Nodes]);
     let mut later = Events::follow(&harness, &secret, Some(1)).await;
     assert_eq!(later.next().await.unwrap().1.kinds, ChangeKind::ALL);
     harness.stop().await;
-    // The server does not wait for those who listen.
+    // Shutdown does not wait for subscribers.
     while events.next().await.is_some() {}
 }
 
 #[actix_web::test]
-async fn a_stream_ends_with_the_right_to_look() {
+async fn a_stream_ends_when_the_caller_loses_read_access() {
     let harness = Harness::start().await;
     let (revoked, ended) = (token(&harness, "one", "auditor").await, token(&harness, "two", "operator").await);
     let mut by_revoked = Events::follow(&harness, &revoked, None).await;
@@ -136,7 +136,7 @@ async fn a_stream_ends_with_the_right_to_look() {
 }
 
 #[actix_web::test]
-async fn as_many_as_there_may_be_follow_and_no_more() {
+async fn the_number_of_subscribers_is_limited() {
     let harness = Harness::start().await;
     let secret = harness.token.expose().to_owned();
     let mut all = Vec::new();

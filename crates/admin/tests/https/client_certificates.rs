@@ -1,4 +1,4 @@
-//! Administrators who come with a client certificate.
+//! Administrators who authenticate with a client certificate.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use reqwest::StatusCode;
 
 use crate::harness::{Harness, PASSWORD, authority, code, wait_for};
 
-/// A certificate of a CA that the cluster knows nothing of.
+/// A certificate from a CA that is unknown to the cluster.
 pub(crate) fn certificate(name: &str, lifetime: Duration) -> LocalCertificate {
     let parameters = IssueParameters {
         common_name: name.to_owned(),
@@ -43,7 +43,7 @@ fn request(shown: &LocalCertificate) -> AdministratorCertificateRequest {
 }
 
 #[actix_web::test]
-async fn who_shows_a_registered_certificate_is_its_owner_until_it_is_taken_away() {
+async fn a_registered_certificate_authenticates_its_owner_until_it_is_removed() {
     let harness = Harness::start().await;
     let shown = certificate("backup", HOUR);
     let root = harness.local();
@@ -57,10 +57,10 @@ async fn who_shows_a_registered_certificate_is_its_owner_until_it_is_taken_away(
     program.cluster().await.unwrap();
     assert_eq!(code(program.set_parameter("Files.replicas", Some("1"), None).await), "forbidden");
     assert_eq!(code(program.retry_event(7).await), "not-found", "an operator may try");
-    // Another certificate, and none, are as before.
+    // Clients with another certificate or with none are unaffected.
     assert_eq!(code(client(&harness, &certificate("other", HOUR)).cluster().await), "bad-credentials");
     root.cluster().await.unwrap();
-    // The role is the owner's of the moment.
+    // The certificate has its owner's current role.
     let lower = AdministratorChange { role: Some(AdministratorRole::Auditor), ..AdministratorChange::default() };
     root.put_administrator("operator", &lower).await.unwrap();
     assert_eq!(code(program.retry_event(7).await), "forbidden");
@@ -90,7 +90,7 @@ async fn the_audit_log_names_the_certificate() {
 }
 
 #[actix_web::test]
-async fn a_certificate_goes_with_its_owner_and_with_its_time() {
+async fn a_certificate_stops_working_when_it_expires_or_its_owner_is_removed() {
     let harness = Harness::start().await;
     let (first, second) = (certificate("first", HOUR), certificate("second", Duration::from_secs(2)));
     let root = harness.local();
@@ -106,7 +106,7 @@ async fn a_certificate_goes_with_its_owner_and_with_its_time() {
 }
 
 #[actix_web::test]
-async fn a_certificate_is_no_person() {
+async fn a_certificate_cannot_do_what_requires_a_person() {
     let harness = Harness::start().await;
     let shown = certificate("backup", HOUR);
     harness.local().add_administrator_certificate("root", &request(&shown)).await.unwrap();
@@ -123,7 +123,7 @@ async fn a_certificate_is_no_person() {
     assert_eq!(code(program.create_api_token(&token).await), "forbidden");
     let another = request(&certificate("another", HOUR));
     assert_eq!(code(program.add_administrator_certificate("root", &another).await), "forbidden");
-    // But it may give itself up.
+    // A certificate may remove itself, however.
     let own = Fingerprint::of(&shown.chain[0]).to_string();
     program.remove_administrator_certificate("root", &own).await.unwrap();
     assert_eq!(code(program.cluster().await), "bad-credentials");
@@ -131,7 +131,7 @@ async fn a_certificate_is_no_person() {
 }
 
 #[actix_web::test]
-async fn a_browser_that_has_one_is_not_tricked() {
+async fn cross_site_requests_with_a_client_certificate_are_refused() {
     let harness = Harness::start().await;
     let shown = certificate("of a browser", HOUR);
     harness.local().add_administrator_certificate("root", &request(&shown)).await.unwrap();
@@ -153,7 +153,7 @@ async fn a_browser_that_has_one_is_not_tricked() {
     let own = harness.url();
     assert_eq!(ask(&[("sec-fetch-site", "same-origin"), ("origin", &own)]).await, StatusCode::OK);
     assert_eq!(ask(&[]).await, StatusCode::OK, "a program");
-    // The console is for sessions: the certificate alone leads to its login.
+    // The console requires a session, so a certificate alone is redirected to the login page.
     let builder = reqwest::Client::builder().redirect(reqwest::redirect::Policy::none());
     let page = builder.tls_backend_preconfigured(tls(&harness, &shown)).no_proxy().build().unwrap();
     let page = page.get(format!("{}/console/cluster", harness.url())).send().await.unwrap();
@@ -162,7 +162,7 @@ async fn a_browser_that_has_one_is_not_tricked() {
 }
 
 #[actix_web::test]
-async fn what_is_no_certificate_of_a_client_is_not_registered() {
+async fn only_client_certificates_can_be_registered() {
     let harness = Harness::start().await;
     let root = harness.local();
     let shown = certificate("backup", HOUR);

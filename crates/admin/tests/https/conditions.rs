@@ -1,4 +1,4 @@
-//! Conditions on versions, and merge patches.
+//! Conditional requests and merge patches.
 
 use flotilla_client::api::{BASE_PATH, Done, Problem};
 use reqwest::{Method, Response};
@@ -63,7 +63,7 @@ async fn refused(answer: Response, status: u16, code: &str) {
 }
 
 #[actix_web::test]
-async fn what_has_a_version_is_changed_only_in_the_version_that_is_meant() {
+async fn a_versioned_resource_changes_only_if_the_version_matches() {
     let harness = Harness::start().await;
     let asking = Asking { harness: &harness };
     let route = json!({"steps": [{"type": "log", "message": "came in"}]});
@@ -75,7 +75,7 @@ async fn what_has_a_version_is_changed_only_in_the_version_that_is_meant() {
         ("/configurations/options/Files.replicas", json!({"value": "1"})),
     ] {
         let is_parameter = path.starts_with("/configurations");
-        // Parameters have a row from the beginning.
+        // Parameters always exist, so they cannot be created.
         let none: &[(&str, &str)] = if is_parameter { &[] } else { &[("if-none-match", "*")] };
         let made = asking.put(path, none, body.clone()).await;
         assert_eq!(made.status(), 200, "{path}");
@@ -87,7 +87,7 @@ async fn what_has_a_version_is_changed_only_in_the_version_that_is_meant() {
         let (shown, document) = asking.get(path).await;
         assert_eq!((&shown, document["version"].as_u64()), (&first, done.version), "{path}");
         let same = asking.send(Method::GET, path, &[("if-none-match", &shown)], None).await;
-        // The tag is of what people change; only a route is nothing else.
+        // The tag covers only the editable part, and only a route is editable as a whole.
         let is_whole = path.starts_with("/routes");
         assert_eq!((same.status().as_u16(), tag(&same)), (if is_whole { 304 } else { 200 }, first.clone()), "{path}");
         assert_eq!(same.bytes().await.unwrap().is_empty(), is_whole, "{path}");
@@ -114,7 +114,7 @@ async fn what_has_a_version_is_changed_only_in_the_version_that_is_meant() {
 }
 
 #[actix_web::test]
-async fn a_patch_changes_what_it_names_of_what_is_there() {
+async fn a_patch_changes_only_the_given_fields_of_an_existing_resource() {
     let harness = Harness::start().await;
     let asking = Asking { harness: &harness };
     refused(asking.patch("/accounts/ann", &[], json!({"password": "good password"})).await, 404, "not-found").await;
@@ -148,7 +148,7 @@ async fn a_patch_changes_what_it_names_of_what_is_there() {
 }
 
 #[actix_web::test]
-async fn lanes_and_the_order_of_promotion_have_tags_of_what_can_be_changed() {
+async fn tags_of_lanes_and_the_order_of_promotion_cover_only_editable_fields() {
     let harness = Harness::start().await;
     crate::queue::add_publisher(&harness.log, "ann", None);
     crate::queue::publish(&harness.log, "ann", vec![crate::queue::event("x")], 0);
@@ -159,7 +159,7 @@ async fn lanes_and_the_order_of_promotion_have_tags_of_what_can_be_changed() {
     let (lane, _) = asking.get("/lanes/ann").await;
     assert_eq!(change("/lanes/ann", &lane, json!({"weight": 7})).await.status(), 200);
     refused(change("/lanes/ann", &lane, json!({"weight": 8})).await, 412, "version-conflict").await;
-    // Figures come and go, the settings are as they were.
+    // The figures change, but the settings stay the same.
     let (seen, _) = asking.get("/lanes/ann").await;
     crate::queue::publish(&harness.log, "ann", vec![crate::queue::event("x")], 0);
     assert_eq!(asking.get("/lanes/ann").await.0, seen);

@@ -1,4 +1,4 @@
-//! The server before a real consensus of one node, with its log on disk.
+//! The server on top of a real single-node consensus, with its log on disk.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -46,7 +46,7 @@ async fn changes_go_through_the_log_and_survive_a_restart() {
     harness.stop().await;
     consensus.shutdown().await;
     drop(consensus);
-    // The workers of the server let go of it in their own time.
+    // The server's workers release the log asynchronously.
     wait_until("the log's folder is free", || DirectoryDisk::open(folder.path()).is_ok()).await;
 
     let consensus = start(folder.path()).await;

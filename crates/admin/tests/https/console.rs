@@ -1,4 +1,4 @@
-//! Pages of the console and their forms, as a browser without scripts asks for them and sends them.
+//! Console pages and forms, as used by a browser without scripts.
 
 use std::collections::BTreeSet;
 
@@ -32,7 +32,7 @@ impl Console {
         answer.text().await.unwrap()
     }
 
-    /// Sends a form, and goes where that leads.
+    /// Submits a form and follows the redirect.
     async fn send(&self, path: &str, fields: &[(&str, &str)]) -> Response {
         let mut form = reqwest::Url::parse(&self.url).unwrap();
         form.query_pairs_mut().extend_pairs(fields).append_pair("csrf", &self.session.csrf);
@@ -68,7 +68,7 @@ async fn lets_in(account: &Account, password: &str) -> bool {
 }
 
 #[actix_web::test]
-async fn nothing_leads_a_delegate_where_they_may_not_go() {
+async fn no_link_leads_a_delegate_to_a_forbidden_page() {
     let (harness, _) = scene().await;
     publish(&harness.log, "ann", vec![event("x"), event("x")], 0);
     bury(&harness.log, "gone");
@@ -102,7 +102,7 @@ async fn nothing_leads_a_delegate_where_they_may_not_go() {
 }
 
 #[actix_web::test]
-async fn who_makes_an_account_changes_none() {
+async fn the_form_for_a_new_account_never_changes_an_existing_one() {
     let harness = Harness::start().await;
     let root = Console::of(&harness, "root").await;
     let make = async |name: &str, password: &str| {
@@ -123,14 +123,14 @@ async fn who_makes_an_account_changes_none() {
     let text = refused.text().await.unwrap();
     assert!(text.contains("this name exists already") && !text.contains("condition"), "{text}");
     assert_eq!(account(&harness, "ann"), ann);
-    // Administrators are made in the same way.
+    // The same applies to administrators.
     let fields = [("name", "auditor"), ("role", "administrator"), ("password", PASSWORD)];
     assert_eq!(root.send("/console/administrators", &fields).await.status(), StatusCode::CONFLICT);
     harness.stop().await;
 }
 
 #[actix_web::test]
-async fn a_form_of_an_account_changes_what_was_changed_in_it() {
+async fn the_account_form_changes_only_the_edited_fields() {
     let (harness, _) = scene().await;
     let page = "/console/accounts/ann";
     harness.log.apply(Command::PutAccount(PutAccount {
@@ -153,11 +153,11 @@ async fn a_form_of_an_account_changes_what_was_changed_in_it() {
     assert_eq!(change("", "false").await.status(), StatusCode::OK);
     let after = account(&harness, "ann");
     assert_eq!(after, Account { enabled: false, version: after.version, ..before });
-    // The page is from before that.
+    // The page was loaded before that change.
     assert_eq!(change(PASSWORD, "true").await.status(), StatusCode::PRECONDITION_FAILED);
     assert_eq!(account(&harness, "ann"), after);
 
-    // A delegate's form has a password, and nothing else.
+    // A delegate's form has only a password field.
     let dora = Console::of(&harness, "dora").await;
     let shown = dora.read(page).await;
     assert!(!shown.contains("quota_mb") && !shown.contains("is_enabled"), "{shown}");
@@ -169,7 +169,7 @@ async fn a_form_of_an_account_changes_what_was_changed_in_it() {
 }
 
 #[actix_web::test]
-async fn who_owes_a_new_password_may_log_out() {
+async fn a_user_with_a_temporary_password_may_log_out() {
     let harness = Harness::start().await;
     let first = Console::of(&harness, "first").await;
     assert_eq!(first.open("/console/cluster").await.url().path(), "/console/password");
@@ -180,7 +180,7 @@ async fn who_owes_a_new_password_may_log_out() {
 }
 
 #[actix_web::test]
-async fn a_reset_password_brings_nobody_back() {
+async fn a_password_reset_does_not_recreate_a_removed_administrator() {
     let harness = Harness::start().await;
     let root = Console::of(&harness, "root").await;
     let version = value(&root.read("/console/administrators/operator").await, "version");
@@ -193,7 +193,7 @@ async fn a_reset_password_brings_nobody_back() {
 }
 
 #[actix_web::test]
-async fn the_data_of_an_event_keeps_its_digits() {
+async fn event_data_is_shown_without_losing_digits() {
     let (harness, _) = scene().await;
     let page = Console::of(&harness, "root").await.read("/console/queue/events/1").await;
     assert!(page.contains("12345678901234567890.10\n}</pre>"), "{page}");
@@ -201,7 +201,7 @@ async fn the_data_of_an_event_keeps_its_digits() {
 }
 
 #[actix_web::test]
-async fn a_route_that_is_set_as_it_was_shown_stays_the_same() {
+async fn saving_an_unedited_route_leaves_it_unchanged() {
     let harness = Harness::start().await;
     add_account(&harness.log, "ann");
     let arguments = ["", "--deep", "two\nlines", "\"quoted\" & <plain>"].map(str::to_owned).to_vec();
@@ -240,7 +240,7 @@ async fn a_route_that_is_set_as_it_was_shown_stays_the_same() {
 }
 
 #[actix_web::test]
-async fn the_form_of_a_site_keeps_and_removes_single_parts_of_its_secret() {
+async fn the_site_form_keeps_and_removes_individual_parts_of_the_secret() {
     let harness = crate::partner_settings::upgraded().await;
     let root = Console::of(&harness, "root").await;
     let key = flotilla_ssh_keys::begin_client_key("").unwrap().private;
@@ -261,7 +261,7 @@ async fn the_form_of_a_site_keeps_and_removes_single_parts_of_its_secret() {
 }
 
 #[actix_web::test]
-async fn a_schedule_that_deletes_is_saved_and_run_only_after_a_question() {
+async fn a_deleting_schedule_is_saved_and_run_only_after_confirmation() {
     let harness = Harness::start().await;
     add_account(&harness.log, "ann");
     let store = |blob: u128| {

@@ -29,7 +29,7 @@ pub(crate) fn stored(account: &str, blob: u128) -> Command {
     })
 }
 
-/// Accounts `ann` and `bob` with a file and a dead event each (1 of Ann, 2 of Bob); `dora` looks after `ann`.
+/// Accounts `ann` and `bob`, each with a file and a dead event (ids 1 and 2). The delegate `dora` manages `ann`.
 pub(crate) async fn scene() -> (Harness, Client) {
     let harness = Harness::start().await;
     for account in ["ann", "bob"] {
@@ -51,7 +51,7 @@ pub(crate) async fn scene() -> (Harness, Client) {
 }
 
 #[actix_web::test]
-async fn lists_hold_what_is_theirs() {
+async fn lists_show_only_the_accounts_of_the_delegate() {
     let (harness, dora) = scene().await;
     let names: Vec<_> = dora.accounts().await.unwrap().into_iter().map(|row| row.name).collect();
     assert_eq!(names, ["ann"]);
@@ -69,7 +69,7 @@ async fn lists_hold_what_is_theirs() {
 }
 
 #[actix_web::test]
-async fn what_is_of_others_is_not_there_or_forbidden() {
+async fn resources_of_other_accounts_are_not_found_or_forbidden() {
     let (harness, dora) = scene().await;
     let all = harness.local().transfers(&TransferQuery::default()).await.unwrap().items;
     let of = |account: &str| all.iter().find(|row| row.account == account).unwrap().id;
@@ -91,7 +91,7 @@ async fn what_is_of_others_is_not_there_or_forbidden() {
 }
 
 #[actix_web::test]
-async fn their_events_are_steered_and_no_others() {
+async fn delegates_control_only_the_events_of_their_accounts() {
     let (harness, dora) = scene().await;
     let changed = dora.retry_events(&[1, 2, 99], None).await.unwrap();
     let refused: Vec<_> = changed.refused.iter().map(|one| (one.id.0, one.code.as_str())).collect();
@@ -113,7 +113,7 @@ async fn their_events_are_steered_and_no_others() {
 }
 
 #[actix_web::test]
-async fn of_an_account_they_set_the_password_alone() {
+async fn delegates_can_change_only_the_password_of_an_account() {
     let (harness, dora) = scene().await;
     let password = AccountChange { password: Some("another password".to_owned()), ..AccountChange::default() };
     dora.put_account("ann", &password, None).await.unwrap();
@@ -132,7 +132,7 @@ async fn of_an_account_they_set_the_password_alone() {
 }
 
 #[actix_web::test]
-async fn nobody_gives_themselves_more() {
+async fn delegates_cannot_extend_their_own_permissions() {
     let (harness, dora) = scene().await;
     let change = |accounts: Option<&[&str]>, role| AdministratorChange {
         accounts: accounts.map(|accounts| accounts.iter().map(|name| (*name).to_owned()).collect()),
@@ -150,7 +150,7 @@ async fn nobody_gives_themselves_more() {
     let made = dora.create_api_token(&token(AdministratorRole::Delegate)).await.unwrap();
     let program = harness.client(flotilla_client::Login::Token(made.token.into()));
     assert_eq!(program.accounts().await.unwrap().len(), 1);
-    // Their accounts change at once, for the token too.
+    // A change to their accounts applies immediately, even to the token.
     let root = harness.local();
     assert_eq!(code(root.put_administrator("root", &change(Some(&["ann"]), None)).await), "invalid-value");
     root.put_administrator("dora", &change(Some(&["bob"]), None)).await.unwrap();
@@ -161,12 +161,12 @@ async fn nobody_gives_themselves_more() {
 }
 
 #[actix_web::test]
-async fn who_sets_their_own_password_leaves_their_accounts_alone() {
+async fn a_delegate_changing_their_password_leaves_their_accounts_unchanged() {
     let (harness, dora) = scene().await;
     assert_eq!(code(dora.put_administrator("dora", &AdministratorChange::default()).await), "forbidden");
     let password =
         AdministratorChange { password: Some("another password".to_owned()), ..AdministratorChange::default() };
-    // An administrator takes the account away at the same time: what the node has seen is from before.
+    // An administrator removes the account concurrently, so the node's view is stale.
     harness.log.overtake(Command::PutDelegate {
         name: AccountName::parse("dora").unwrap(),
         password_hash: None,

@@ -1,4 +1,4 @@
-//! The interface as it describes itself, against what is served.
+//! Compares the API description with the server's actual behaviour.
 
 use std::collections::BTreeSet;
 
@@ -12,7 +12,7 @@ use crate::harness::{Harness, NOW_MS};
 const METHODS: [Method; 5] = [Method::GET, Method::POST, Method::PUT, Method::PATCH, Method::DELETE];
 
 async fn document(harness: &Harness) -> Value {
-    // Without credentials: it is open to all.
+    // The document is public, so no credentials are sent.
     let answer = harness.raw().get(format!("{}{BASE_PATH}/openapi.json", harness.url())).send().await.unwrap();
     assert_eq!(answer.status(), 200);
     serde_json::from_slice(&answer.bytes().await.unwrap()).unwrap()
@@ -38,7 +38,7 @@ fn known_sorted(known: &[&str]) -> Vec<String> {
     known
 }
 
-/// A path of this form.
+/// Fills in the parameters of a path template.
 fn filled(path: &str) -> String {
     path.replace("{id}", "7")
         .replace("{node}", "2")
@@ -55,7 +55,7 @@ fn request(harness: &Harness, method: &Method, path: &str) -> reqwest::RequestBu
 }
 
 #[actix_web::test]
-async fn what_is_described_is_served_and_nothing_else() {
+async fn exactly_the_described_operations_are_served() {
     let harness = Harness::start().await;
     let document = document(&harness).await;
     let described = operations(&document);
@@ -69,7 +69,7 @@ async fn what_is_described_is_served_and_nothing_else() {
         for method in METHODS {
             let answer = request(&harness, &method, path).bearer_auth(harness.token.expose()).send().await.unwrap();
             let (status, allowed) = (answer.status(), answer.headers().get("allow").cloned());
-            // A stream has no end to wait for.
+            // A stream never ends, so its body is not read.
             let is_stream = answer.headers().get("content-type").is_some_and(|value| value == "text/event-stream");
             let body = if is_stream { Vec::new() } else { answer.bytes().await.unwrap().to_vec() };
             let text = String::from_utf8_lossy(&body);
@@ -86,7 +86,7 @@ async fn what_is_described_is_served_and_nothing_else() {
                 assert_eq!(status, 405, "{method} {path} is served and not described");
                 let allowed: BTreeSet<String> =
                     allowed.unwrap().to_str().unwrap().split(", ").map(str::to_owned).collect();
-                // HEAD is served with GET, and not described.
+                // HEAD is served along with GET, but is not described.
                 let described = allowed.into_iter().filter(|method| method != "HEAD");
                 assert_eq!(described.collect::<Vec<_>>(), known_sorted(&known), "{path}");
             }
@@ -95,7 +95,7 @@ async fn what_is_described_is_served_and_nothing_else() {
     harness.stop().await;
 }
 
-/// Operations that let delegates in: for what belongs to their accounts, and for what is their own.
+/// The operations that admit delegates, for their accounts or for their own resources.
 const FOR_DELEGATES: [&str; 49] = [
     "addAdministratorCertificate",
     "addSshKeys",
@@ -149,7 +149,7 @@ const FOR_DELEGATES: [&str; 49] = [
 ];
 
 #[actix_web::test]
-async fn who_may_call_an_operation_is_told_as_it_is() {
+async fn the_described_roles_match_the_enforced_ones() {
     let harness = Harness::start().await;
     let document = document(&harness).await;
     let token = |name: &str, role| ApiTokenRequest {
@@ -202,7 +202,7 @@ async fn who_may_call_an_operation_is_told_as_it_is() {
 }
 
 #[actix_web::test]
-async fn the_description_is_whole() {
+async fn the_description_is_complete() {
     let harness = Harness::start().await;
     let document = document(&harness).await;
     assert_eq!(document["openapi"], "3.1.0");
@@ -259,7 +259,7 @@ async fn read(harness: &Harness, path: &str, accept: &str) -> (reqwest::header::
 }
 
 #[actix_web::test]
-async fn people_read_pages_without_scripts_and_without_others() {
+async fn reference_pages_use_no_scripts_or_external_resources() {
     let harness = Harness::start().await;
     let document = document(&harness).await;
     let (headers, page) = read(&harness, &format!("{BASE_PATH}/"), "text/html").await;
@@ -294,7 +294,7 @@ async fn people_read_pages_without_scripts_and_without_others() {
 }
 
 #[actix_web::test]
-async fn a_path_beside_the_routes_of_a_collection_gets_the_usual_problem() {
+async fn an_unknown_path_within_a_collection_gets_the_usual_problem() {
     let harness = Harness::start().await;
     for path in ["/problems/", "/problemsx/wrong-state", "/problems/wrong-state/more", "/nothing"] {
         let answer = harness.raw().get(format!("{}{BASE_PATH}{path}", harness.url())).send().await.unwrap();

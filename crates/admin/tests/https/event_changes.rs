@@ -29,7 +29,7 @@ fn another_webhook() -> StepChange {
 }
 
 #[actix_web::test]
-async fn many_change_and_each_refused_one_is_told() {
+async fn a_bulk_change_reports_each_refused_event() {
     let harness = three_dead_letters().await;
     let client = harness.local();
     let changed = client.retry_events(&[1, 4, 99], None).await.unwrap();
@@ -48,7 +48,7 @@ async fn many_change_and_each_refused_one_is_told() {
 }
 
 #[actix_web::test]
-async fn one_event_is_cancelled_and_a_doubtful_step_is_not() {
+async fn an_event_can_be_cancelled_unless_its_outcome_is_unknown() {
     let harness = three_dead_letters().await;
     let client = harness.local();
     client.cancel_event(4).await.unwrap();
@@ -70,7 +70,7 @@ async fn one_event_is_cancelled_and_a_doubtful_step_is_not() {
 }
 
 #[actix_web::test]
-async fn another_route_is_an_administrators_to_give() {
+async fn retrying_with_other_steps_requires_an_administrator() {
     let harness = three_dead_letters().await;
     let (operator, root) = (harness.with_password("operator", PASSWORD), harness.with_password("root", PASSWORD));
     let steps = || Some(vec![another_webhook()]);
@@ -93,7 +93,7 @@ async fn another_route_is_an_administrators_to_give() {
 }
 
 #[actix_web::test]
-async fn doubtful_steps_are_answered_for_in_bulk() {
+async fn unknown_outcomes_are_resolved_in_bulk() {
     let harness = three_dead_letters().await;
     let (log, client) = (&harness.log, harness.local());
     publish(log, "ann", vec![event("x")], 0);
@@ -107,7 +107,7 @@ async fn doubtful_steps_are_answered_for_in_bulk() {
 }
 
 #[actix_web::test]
-async fn a_thousand_go_in_one_request_and_no_more() {
+async fn the_number_of_events_per_request_is_limited() {
     let harness = Harness::start().await;
     let (log, client) = (&harness.log, harness.local());
     add_publisher(log, "ann", None);

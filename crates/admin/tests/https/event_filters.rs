@@ -1,4 +1,4 @@
-//! Which events are found, in pages, and how much is looked at for them.
+//! Event filters, pagination, and the number of events that a search examines.
 
 use flotilla_client::Client;
 use flotilla_client::api::{EventQuery, from_ms};
@@ -7,8 +7,8 @@ use flotilla_model::{NewEvent, Priority, WorkEnd};
 use crate::harness::{Harness, NOW_MS, code};
 use crate::queue::{add_publisher, bury, claim, complete, event, ordered, publish};
 
-/// Events 1-3 of ann are dead, 4 is of unknown outcome, 5 waits for its next try, 6 is leased; of bob, in the lane `bulk`:
-/// 7 is ready, 8 blocked behind it, 9 waits for its time.
+/// For ann, events 1-3 are dead, 4 has an unknown outcome, 5 is waiting for a retry and 6 is leased. For bob, in the lane `bulk`, 7 is
+/// ready, 8 is blocked behind it and 9 is not due yet.
 fn fill(harness: &Harness) {
     let log = &harness.log;
     add_publisher(log, "ann", None);
@@ -40,7 +40,7 @@ async fn found(client: &Client, query: EventQuery) -> Vec<u64> {
 }
 
 #[actix_web::test]
-async fn each_filter_finds_its_events_and_all_must_hold() {
+async fn each_filter_finds_its_events_and_filters_combine() {
     let harness = Harness::start().await;
     fill(&harness);
     let client = harness.local();
@@ -75,7 +75,7 @@ async fn each_filter_finds_its_events_and_all_must_hold() {
 }
 
 #[actix_web::test]
-async fn what_is_rare_among_many_is_found_through_an_index_or_by_and_by() {
+async fn rare_events_are_found_through_an_index_or_over_several_pages() {
     let harness = Harness::start().await;
     let log = &harness.log;
     add_publisher(log, "ann", None);
@@ -94,7 +94,7 @@ async fn what_is_rare_among_many_is_found_through_an_index_or_by_and_by() {
     ] {
         assert_eq!(found(&client, query).await, [id]);
     }
-    // No index: one request does not look through all of them.
+    // Without an index, a single request does not scan all events.
     let mut query = EventQuery { kind: text("rare"), ..EventQuery::default() };
     let page = client.events(&query).await.unwrap();
     assert_eq!((page.items.len(), page.next_cursor), (0, Some(20_000)));
@@ -104,12 +104,12 @@ async fn what_is_rare_among_many_is_found_through_an_index_or_by_and_by() {
 }
 
 #[actix_web::test]
-async fn pages_of_an_index_follow_each_other() {
+async fn pages_from_an_index_are_contiguous() {
     let harness = Harness::start().await;
     let log = &harness.log;
     add_publisher(log, "ann", None);
     let with = |priority| NewEvent { priority: Priority::new(priority), ..event("x") };
-    // Claimed in the order of their priorities, listed in that of their ids.
+    // Events are claimed by priority, but listed by id.
     publish(log, "ann", vec![with(1), with(9), with(5), with(7), with(3)], 0);
     for state in ["ready", "leased", "dead"] {
         match state {
@@ -136,7 +136,7 @@ async fn pages_of_an_index_follow_each_other() {
 }
 
 #[actix_web::test]
-async fn one_event_is_told_in_full() {
+async fn a_single_event_is_returned_in_full() {
     let harness = Harness::start().await;
     fill(&harness);
     let client = harness.local();
@@ -148,14 +148,14 @@ async fn one_event_is_told_in_full() {
     assert!(client.event(6).await.unwrap().lease_expires_at.is_some());
     let row = client.event(8).await.unwrap();
     assert_eq!((row.lane.as_str(), row.ordering_key.as_deref()), ("bulk", Some("k")));
-    // As it was sent: digits, order of keys and all.
+    // The data is returned exactly as sent, including its digits and key order.
     assert_eq!(row.data.unwrap().get(), r#"{"z": 1, "a": 12345678901234567890.10}"#);
     assert!(client.events(&EventQuery::default()).await.unwrap().items[7].data.is_none(), "not in a list");
     harness.stop().await;
 }
 
 #[actix_web::test]
-async fn data_that_is_no_json_is_shown_as_base64() {
+async fn non_json_data_is_shown_as_base64() {
     let harness = Harness::start().await;
     let log = &harness.log;
     add_publisher(log, "ann", None);
@@ -174,7 +174,7 @@ async fn data_that_is_no_json_is_shown_as_base64() {
 }
 
 #[actix_web::test]
-async fn a_wrong_filter_is_refused() {
+async fn an_invalid_filter_is_refused() {
     let harness = Harness::start().await;
     let client = harness.local();
     let text = |text: &str| Some(text.to_owned());

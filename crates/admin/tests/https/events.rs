@@ -43,7 +43,7 @@ fn store(log: &MemoryLog, name: &str, number: u64) {
     }));
 }
 
-/// Leases all ready events to node 2 and ends them alike.
+/// Leases all ready events to node 2 and ends them all with the same result.
 fn work(log: &MemoryLog, end: WorkEnd) {
     let claim = Command::Claim { node: NodeId(2), session: SESSION, count: 100, steal_after_ms: 0, now_ms: NOW_MS };
     let Outcome::Claimed { leases, .. } = log.apply(claim) else { panic!("not claimed") };
@@ -53,7 +53,7 @@ fn work(log: &MemoryLog, end: WorkEnd) {
 }
 
 #[actix_web::test]
-async fn transfers_come_newest_first_in_pages() {
+async fn transfers_are_listed_newest_first_in_pages() {
     let harness = Harness::start().await;
     add_account(&harness.log, "ann", vec![Step::Checksum]);
     add_account(&harness.log, "bob", vec![]);
@@ -88,7 +88,7 @@ async fn transfers_come_newest_first_in_pages() {
 }
 
 #[actix_web::test]
-async fn a_file_is_found_by_what_is_known_of_it() {
+async fn a_transfer_is_found_by_any_of_its_attributes() {
     let harness = Harness::start().await;
     add_account(&harness.log, "ann", vec![Step::Checksum]);
     for number in 0..5 {
@@ -120,7 +120,7 @@ async fn a_file_is_found_by_what_is_known_of_it() {
 }
 
 #[actix_web::test]
-async fn what_partners_did_is_listed_and_exported() {
+async fn partner_activity_is_listed_and_exported() {
     let harness = Harness::start().await;
     add_account(&harness.log, "ann", vec![]);
     add_account(&harness.log, "bob", vec![]);
@@ -191,7 +191,7 @@ async fn dead_letters_are_listed_retried_and_discarded() {
 }
 
 #[actix_web::test]
-async fn a_person_answers_for_a_doubtful_step() {
+async fn an_operator_resolves_a_step_with_an_unknown_outcome() {
     let harness = Harness::start().await;
     let webhook = Step::Webhook { url: "https://example.org".to_owned(), key: None, timeout_ms: 5, idempotent: false };
     add_account(&harness.log, "ann", vec![webhook]);

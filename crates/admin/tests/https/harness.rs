@@ -1,4 +1,4 @@
-//! A server with a log in memory, and clients of it.
+//! A server with an in-memory log, and clients for it.
 
 use std::net::{SocketAddr, TcpListener};
 use std::sync::{Arc, OnceLock};
@@ -30,7 +30,7 @@ pub(crate) const NOW_MS: u64 = 1_700_000_000_000;
 pub(crate) const SESSION: SessionId = SessionId(7);
 const DAY: Duration = Duration::from_secs(86_400);
 
-/// The API tokens that there are end now; the log's time, which would take their rows out, has not come so far.
+/// Makes all existing API tokens expire now. Their rows remain, because the log's time has not reached their expiry.
 pub(crate) fn expire_api_tokens(log: &MemoryLog) {
     let tokens: Vec<_> = log.state().api_tokens.iter().map(|(hash, token)| (*hash, token.clone())).collect();
     for (secret_hash, token) in tokens {
@@ -50,7 +50,7 @@ pub(crate) fn expire_api_tokens(log: &MemoryLog) {
     }
 }
 
-/// Another node that is asked answers nothing.
+/// A stub in which no node ever responds.
 struct NoNodes;
 
 #[async_trait]
@@ -60,7 +60,7 @@ impl NodeOperations for NoNodes {
     }
 }
 
-/// There are no files.
+/// A stub without any file contents.
 struct NoContents;
 
 #[async_trait]
@@ -185,14 +185,14 @@ pub(crate) struct Harness {
 }
 
 impl Harness {
-    /// A cluster of two members, of which the second runs, an administrator, an operator and an auditor.
+    /// Starts a cluster of two members (only the second is running), with an administrator, an operator and an auditor.
     pub(crate) async fn start() -> Self {
         let log = Arc::new(MemoryLog::default());
         fill(&log);
         Self::start_before(log.clone(), log)
     }
 
-    /// A server before another log; the one in memory stays empty.
+    /// Starts a server on another log; the in-memory log stays empty.
     pub(crate) fn start_with(log: Arc<dyn ReplicatedLog>) -> Self {
         Self::start_before(log, Arc::default())
     }
@@ -225,13 +225,13 @@ impl Harness {
         self.client(Login::Password { name: name.to_owned(), password: password.to_owned().into() })
     }
 
-    /// For requests that the typed client does not make.
+    /// A plain HTTP client, for requests that the typed client cannot make.
     pub(crate) fn raw(&self) -> reqwest::Client {
         let tls = flotilla_pki::https_client_config(&self.credentials).unwrap();
         reqwest::Client::builder().tls_backend_preconfigured(tls).no_proxy().build().unwrap()
     }
 
-    /// The cookie of a session, as it would be had it been given out so much earlier.
+    /// The same session cookie, as if it had been issued `earlier_ms` earlier.
     pub(crate) fn aged_cookie(&self, cookie: &str, earlier_ms: u64) -> String {
         const CONTEXT: &[u8] = b"flotilla v1 session cookie";
         let (name, value) = cookie.split_once('=').unwrap();
@@ -273,7 +273,7 @@ fn serve(
     AdminServer::start(listener, 64, admin).unwrap()
 }
 
-/// One for all tests of the process: each costs a hash.
+/// Shared by all tests in the process, because creating one costs a hash.
 pub(crate) fn passwords() -> Passwords {
     static PASSWORDS: OnceLock<Passwords> = OnceLock::new();
     PASSWORDS.get_or_init(|| Passwords::new(Limits::default()).unwrap()).clone()
@@ -287,7 +287,7 @@ fn hash() -> String {
         let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
         runtime.block_on(passwords().hash(PASSWORD)).unwrap()
     };
-    // On a thread of its own: a runtime cannot be started inside another.
+    // Use a separate thread, because a runtime cannot be started inside another.
     HASH.get_or_init(|| std::thread::spawn(make).join().unwrap()).clone()
 }
 
@@ -380,12 +380,12 @@ pub(crate) fn admit(token: Option<flotilla_model::Sha256>, name: &str) -> Comman
     })
 }
 
-/// Looks until a condition holds; fails with its name after ten seconds.
+/// Polls until a condition holds. Panics with `what` after ten seconds.
 pub(crate) async fn wait_until(what: &str, mut holds: impl FnMut() -> bool) {
     wait_for(what, async || holds().then_some(())).await;
 }
 
-/// Looks until there is something; fails with its name after ten seconds.
+/// Polls until `look` returns a value. Panics with `what` after ten seconds.
 pub(crate) async fn wait_for<T>(what: &str, mut look: impl AsyncFnMut() -> Option<T>) -> T {
     let deadline = std::time::Instant::now() + Duration::from_secs(10);
     loop {
@@ -393,7 +393,7 @@ pub(crate) async fn wait_for<T>(what: &str, mut look: impl AsyncFnMut() -> Optio
             return found;
         }
         assert!(std::time::Instant::now() < deadline, "waited in vain until {what}");
-        // From one look to the next.
+        // The polling interval.
         tokio::time::sleep(Duration::from_millis(10)).await;
     }
 }

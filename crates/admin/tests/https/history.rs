@@ -1,4 +1,4 @@
-//! The last hour's history when no node can be asked, and the requests that are refused.
+//! The performance history when no node is reachable, and invalid requests for it.
 
 use flotilla_client::Login;
 use flotilla_client::api::{HistoryQuery, SAMPLE_EVERY_MS};
@@ -7,7 +7,7 @@ use flotilla_model::NodeId;
 use crate::harness::{Harness, PASSWORD, code};
 
 #[actix_web::test]
-async fn nodes_that_give_no_answer_are_named() {
+async fn unresponsive_nodes_are_reported() {
     let harness = Harness::start().await;
     let history = harness.with_password("auditor", PASSWORD).history(&HistoryQuery::default()).await.unwrap();
     assert_eq!(history.every_ms, SAMPLE_EVERY_MS);

@@ -1,4 +1,4 @@
-//! Single settings and single parts of a secret change, and the others stay.
+//! Changing individual settings or parts of a secret leaves the rest unchanged.
 
 use flotilla_model::{AccountName, Feature, Release};
 use serde_json::{Value, json};
@@ -54,7 +54,7 @@ async fn a_patch_keeps_the_other_settings_and_secrets() {
 }
 
 #[actix_web::test]
-async fn nodes_of_the_former_release_get_only_rows_that_they_can_use() {
+async fn nodes_of_the_previous_release_get_only_rows_that_they_can_use() {
     let harness = Harness::start().await;
     harness.log.apply(harness.log.state().use_formats(Release::parse("0.8").unwrap(), "", NOW_MS));
     assert!(!harness.log.state().formats().has(Feature::ServiceSettings));

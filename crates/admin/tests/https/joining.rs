@@ -1,4 +1,4 @@
-//! From a token to a member.
+//! Joining the cluster with a token.
 
 use flotilla_admin::join::{JoinToken, TokenSecret, open_secret};
 use flotilla_client::api::{JoinRequest, JoinTokenRequest};
@@ -28,14 +28,14 @@ async fn token(harness: &Harness) -> JoinToken {
     token
 }
 
-/// As a node that knows nothing but the token.
+/// A client for a new node that has only the token.
 fn newcomer(harness: &Harness, token: &JoinToken) -> Client {
     let tls = flotilla_pki::pinned_client_config(token.authority).unwrap();
     Client::new(&harness.url(), tls, Login::None).unwrap()
 }
 
 #[actix_web::test]
-async fn a_token_admits_one_node_and_brings_the_secret() {
+async fn a_token_admits_one_node_and_delivers_the_secret() {
     let harness = Harness::start().await;
     let token = token(&harness).await;
     assert!(harness.log.state().join_tokens.get(&token.secret.hash()).is_some(), "only the hash is kept");
@@ -57,7 +57,7 @@ async fn a_token_admits_one_node_and_brings_the_secret() {
 }
 
 #[actix_web::test]
-async fn a_used_token_is_good_only_until_its_node_has_run() {
+async fn a_used_token_is_valid_only_until_its_node_has_run() {
     let harness = Harness::start().await;
     let token = token(&harness).await;
     let (client, ca) = (newcomer(&harness, &token), authority("node-3"));
@@ -65,13 +65,13 @@ async fn a_used_token_is_good_only_until_its_node_has_run() {
     client.join(&request).await.unwrap();
     assert!(client.join(&request).await.unwrap().again);
     harness.log.apply(started(3, SessionId(3)));
-    // Its name and its CA are no secrets: whoever finds the token could show them.
+    // The node's name and CA are not secret, so anyone who finds the token could present them.
     assert_eq!(code(client.join(&request).await), "join-token-refused");
     harness.stop().await;
 }
 
 #[actix_web::test]
-async fn permissions_last_also_when_the_time_of_the_log_is_ahead() {
+async fn permissions_stay_valid_when_the_log_time_is_ahead() {
     let harness = Harness::start().await;
     let ahead_ms = flotilla_client::api::to_ms(jiff::Timestamp::now()) + 30 * 86_400_000;
     harness.log.apply(Command::Tick { now_ms: ahead_ms });
@@ -85,7 +85,7 @@ async fn permissions_last_also_when_the_time_of_the_log_is_ahead() {
 }
 
 #[actix_web::test]
-async fn a_used_token_ends_with_its_time() {
+async fn a_used_token_still_expires() {
     let harness = Harness::start().await;
     let good = token(&harness).await;
     let old = JoinToken::generate(good.expires_at, good.authority).unwrap();
@@ -101,7 +101,7 @@ async fn a_used_token_ends_with_its_time() {
 }
 
 #[actix_web::test]
-async fn what_was_allowed_under_the_former_secret_does_not_bring_the_new_one() {
+async fn a_permission_from_the_previous_secret_does_not_reveal_the_new_one() {
     let harness = Harness::start().await;
     let (now_ms, plain) = (flotilla_client::api::to_ms(jiff::Timestamp::now()), token(&harness).await);
     let by_hand = JoinToken { secret: TokenSecret::by_hand(&harness.secret, "node-4"), ..plain.clone() };
@@ -118,7 +118,7 @@ async fn what_was_allowed_under_the_former_secret_does_not_bring_the_new_one() {
         assert_eq!(code(client.join(&request(token, name, &authority(name))).await), "join-token-refused", "{name}");
     }
     assert_eq!(harness.log.state().members.len(), 2);
-    // This node does not have the new secret yet: a permission would follow from the old one.
+    // This node does not have the new secret yet, so it would derive the permission from the old one.
     assert_eq!(code(harness.local().invite_server("node-4", None).await), "unavailable");
     harness.stop().await;
 }
@@ -168,7 +168,7 @@ async fn every_field_of_a_join_is_checked() {
 }
 
 #[actix_web::test]
-async fn a_flood_of_guesses_is_slowed_down() {
+async fn a_flood_of_guesses_is_rate_limited() {
     let harness = Harness::start().await;
     let good = token(&harness).await;
     let client = newcomer(&harness, &good);
@@ -183,7 +183,7 @@ async fn a_flood_of_guesses_is_slowed_down() {
 }
 
 #[actix_web::test]
-async fn a_token_of_another_node_does_not_fit() {
+async fn a_token_does_not_work_with_another_cluster() {
     let (harness, other) = (Harness::start().await, Harness::start().await);
     let token = token(&other).await;
     let error = newcomer(&harness, &token).join(&request(&token, "node-3", &authority("x"))).await.unwrap_err();
@@ -193,7 +193,7 @@ async fn a_token_of_another_node_does_not_fit() {
 }
 
 #[actix_web::test]
-async fn lifetimes_have_a_range() {
+async fn out_of_range_lifetimes_are_refused() {
     let harness = Harness::start().await;
     for lifetime_s in [0, 59, 604_801, u64::MAX] {
         let request = JoinTokenRequest { lifetime_s: Some(lifetime_s) };

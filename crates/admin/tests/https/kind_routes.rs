@@ -1,4 +1,4 @@
-//! Routes for the kinds of events of an account.
+//! An account's routes for different kinds of events.
 
 use crate::harness::{Harness, code};
 use crate::queue::{account, add_account};
@@ -20,7 +20,7 @@ fn change() -> RouteChange {
 }
 
 #[actix_web::test]
-async fn an_account_has_a_route_for_files_and_others_for_its_kinds() {
+async fn an_account_has_separate_routes_for_files_and_event_kinds() {
     let harness = Harness::start().await;
     let client = harness.local();
     for name in ["bob", "ann"] {
@@ -48,7 +48,7 @@ async fn an_account_has_a_route_for_files_and_others_for_its_kinds() {
 }
 
 #[actix_web::test]
-async fn versions_guard_each_route_for_itself() {
+async fn each_route_has_its_own_version() {
     let harness = Harness::start().await;
     let client = harness.local();
     add_account(&harness.log, "ann");
@@ -67,7 +67,7 @@ async fn versions_guard_each_route_for_itself() {
 }
 
 #[actix_web::test]
-async fn what_cannot_work_is_refused_by_its_field() {
+async fn invalid_routes_are_refused_with_the_field_name() {
     let harness = Harness::start().await;
     let client = harness.local();
     add_account(&harness.log, "ann");

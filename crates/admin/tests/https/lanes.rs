@@ -1,4 +1,4 @@
-//! Lanes: seen, weighed, paused; and what the metrics say of them.
+//! Lanes: listing, weights, pausing and metrics.
 
 use flotilla_client::api::{LaneChange, LaneQuery};
 use flotilla_model::WorkEnd;
@@ -11,7 +11,7 @@ fn paused(is_paused: bool) -> LaneChange {
 }
 
 #[actix_web::test]
-async fn a_lane_is_paused_resumed_and_weighed() {
+async fn a_lane_is_paused_resumed_and_reweighted() {
     let harness = Harness::start().await;
     let (log, client) = (&harness.log, harness.local());
     add_publisher(log, "ann", None);
@@ -33,7 +33,7 @@ async fn a_lane_is_paused_resumed_and_weighed() {
 }
 
 #[actix_web::test]
-async fn a_lane_can_be_set_before_its_first_event_but_not_by_a_slip_of_the_pen() {
+async fn a_lane_can_be_set_before_its_first_event_but_a_typo_is_refused() {
     let harness = Harness::start().await;
     let client = harness.local();
     add_account(&harness.log, "ann");
@@ -48,7 +48,7 @@ async fn a_lane_can_be_set_before_its_first_event_but_not_by_a_slip_of_the_pen()
 }
 
 #[actix_web::test]
-async fn what_makes_no_sense_is_refused() {
+async fn invalid_lane_changes_are_refused() {
     let harness = Harness::start().await;
     let client = harness.local();
     add_account(&harness.log, "ann");
@@ -72,7 +72,7 @@ async fn what_makes_no_sense_is_refused() {
 }
 
 #[actix_web::test]
-async fn lanes_come_in_pages_and_by_what_is_in_them() {
+async fn lanes_are_paginated_and_filtered_by_content() {
     let harness = Harness::start().await;
     let (log, client) = (&harness.log, harness.local());
     for number in 0..5 {
@@ -110,7 +110,7 @@ async fn metrics_name_the_deepest_lanes_and_sum_up_the_rest() {
     for number in 0..205 {
         let name = format!("a{number}");
         add_publisher(log, &name, None);
-        // Five of them are the shallowest.
+        // Five lanes get fewer events than the rest.
         publish(log, &name, vec![event("x"); if number % 41 == 0 { 1 } else { 2 }], 0);
     }
     let client = harness.local();

@@ -6,7 +6,7 @@ use flotilla_model::{AccountName, Command, State};
 
 use crate::harness::{Harness, PASSWORD, code, wait_until};
 
-/// The log's time is that of the clock, by which locks end.
+/// Starts a server whose log time matches the clock, so that locks expire on time.
 async fn start() -> Harness {
     let harness = Harness::start().await;
     harness.log.apply(Command::Tick { now_ms: to_ms(jiff::Timestamp::now()) });
@@ -17,13 +17,13 @@ fn is_locked(state: &State, name: &str) -> bool {
     state.locked_until(&AccountName::parse(name).unwrap(), 0).is_some()
 }
 
-/// A login that fails, as its administrator sees it.
+/// Attempts a login with a wrong password, and returns the error code.
 async fn guess(harness: &Harness, name: &str) -> String {
     code(harness.with_password(name, "wrong password").cluster().await)
 }
 
 #[actix_web::test]
-async fn failures_lock_a_name_and_nobody_can_tell() {
+async fn failures_lock_a_name_without_revealing_the_lock() {
     let harness = start().await;
     let local = harness.local();
     local.set_parameter("Access.maxLoginFailures", Some("3"), None).await.unwrap();
@@ -50,7 +50,7 @@ async fn failures_lock_a_name_and_nobody_can_tell() {
 }
 
 #[actix_web::test]
-async fn a_locked_name_still_has_its_tokens_and_the_node_its_own() {
+async fn api_tokens_and_the_local_token_work_while_a_name_is_locked() {
     let harness = start().await;
     let root = harness.with_password("root", PASSWORD);
     let request = flotilla_client::api::ApiTokenRequest {
@@ -71,10 +71,10 @@ async fn a_locked_name_still_has_its_tokens_and_the_node_its_own() {
 }
 
 #[actix_web::test]
-async fn a_node_limits_failures_of_a_name_before_it_looks() {
+async fn a_node_rate_limits_a_name_before_checking_its_password() {
     let harness = Harness::start().await;
     let mut refused = 0;
-    // Those beyond the thirtieth that are let through are as many as they take long.
+    // The number of attempts allowed beyond the first 30 depends on how long they take.
     let answer = loop {
         match guess(&harness, "nobody").await {
             answer if answer == "bad-credentials" && refused < 60 => refused += 1,
@@ -96,7 +96,7 @@ async fn a_node_limits_failures_of_a_name_before_it_looks() {
 }
 
 #[actix_web::test]
-async fn failures_wait_for_each_other_on_their_way_into_the_log() {
+async fn failures_are_batched_before_they_enter_the_log() {
     let harness = Harness::start().await;
     let before = harness.log.index();
     for _ in 0..9 {

@@ -1,4 +1,4 @@
-//! Lists of a hundred thousand rows: a page costs what its fifty rows cost.
+//! Lists of 100,000 rows: the cost of a page depends only on its 50 rows.
 
 use std::time::Instant;
 
@@ -14,14 +14,14 @@ use crate::queue::add_account;
 
 const ROWS: u64 = 100_000;
 const PAGE_ROWS: usize = 50;
-/// Fifty rows of any of the lists have less.
+/// A page of 50 rows is smaller than this for every list.
 const PAGE_BYTES_MAX: usize = 128 * 1024;
 
 fn name(number: u64) -> String {
     format!("partner-{number:06}")
 }
 
-/// As many accounts with routes as transfers, and half as many events; every hundredth event is a dead letter.
+/// Creates as many accounts with routes as transfers, and half as many events. Every hundredth event is a dead letter.
 fn fill(log: &MemoryLog) {
     for number in 0..ROWS {
         add_account(log, &name(number));
@@ -29,7 +29,7 @@ fn fill(log: &MemoryLog) {
         log.apply(Command::PutRoute { account, steps: vec![Step::Checksum], expected_version: None });
     }
     for number in 0..ROWS {
-        // Half of them have a route, the others are transfers alone.
+        // Half of the files have a route; the others create only a transfer.
         let account = if number % 2 == 0 { name(0) } else { "plain".to_owned() };
         if number == 0 {
             add_account(log, "plain");
@@ -63,7 +63,7 @@ fn bury_one(log: &MemoryLog) {
     log.apply(Command::Complete { node: NodeId(2), session: SESSION, results, now_ms: NOW_MS });
 }
 
-/// Run with `--no-capture` it tells how long each page took.
+/// Run with `--no-capture` to see how long each page took.
 #[actix_web::test]
 async fn pages_of_long_lists_are_short() {
     let harness = Harness::start().await;

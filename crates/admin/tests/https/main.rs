@@ -1,4 +1,4 @@
-//! The admin server over real HTTPS on loopback, before the real state machine: what callers see.
+//! Black-box tests of the admin server, over real HTTPS on loopback and with the real state machine.
 //!
 //! | file | subject |
 //! |---|---|

@@ -1,4 +1,4 @@
-//! Parameters.
+//! Reading and changing parameters.
 
 use flotilla_client::api::NodeId;
 use flotilla_log::Trouble;
@@ -8,7 +8,7 @@ use crate::harness::{Harness, code};
 const THREADS: &str = "Cluster.ThreadPools.ThreadPool.GeneralMessageProcessing.maxThreads";
 
 #[actix_web::test]
-async fn a_parameter_is_set_and_set_back() {
+async fn a_parameter_is_set_and_reset() {
     let harness = Harness::start().await;
     let client = harness.with_password("root", crate::harness::PASSWORD);
     let before = client.parameter(THREADS).await.unwrap();
@@ -25,7 +25,7 @@ async fn a_parameter_is_set_and_set_back() {
 }
 
 #[actix_web::test]
-async fn a_node_may_have_its_own_value_where_the_catalogue_says_so() {
+async fn a_node_may_have_its_own_value_if_the_catalogue_allows_it() {
     let harness = Harness::start().await;
     let client = harness.local();
     let (own, other) = (Some(NodeId(1)), Some(NodeId(77)));
@@ -59,7 +59,7 @@ async fn a_node_may_have_its_own_value_where_the_catalogue_says_so() {
 }
 
 #[actix_web::test]
-async fn bad_values_and_names_change_nothing() {
+async fn invalid_values_and_names_change_nothing() {
     let harness = Harness::start().await;
     let client = harness.local();
     let digest = harness.log.state().digest();
@@ -80,7 +80,7 @@ async fn bad_values_and_names_change_nothing() {
 }
 
 #[actix_web::test]
-async fn not_done_and_not_known_are_told_apart() {
+async fn a_failed_change_is_distinguished_from_an_unknown_outcome() {
     let harness = Harness::start().await;
     let client = harness.local();
     harness.log.trouble_always(Some(Trouble::Refused));

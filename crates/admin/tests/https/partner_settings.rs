@@ -1,4 +1,4 @@
-//! Settings of partners that cannot be understood are refused; lists show the source and the state of people.
+//! Ambiguous partner settings are refused, and lists show each user's source and state.
 
 use flotilla_client::api::{IntegrationRequest, LoginState};
 use flotilla_model::{AccountName, Command, DirectoryPerson, FilePath, PutAccount, Release};
@@ -33,7 +33,7 @@ fn integrations(group: &str) -> [(&'static str, IntegrationRequest); 2] {
 }
 
 #[actix_web::test]
-async fn a_limit_that_would_limit_nothing_is_refused() {
+async fn a_limit_without_effect_is_refused() {
     let harness = upgraded().await;
     let client = harness.local();
     let rules = |folders: &[&str]| json!({"rights": folders.iter().map(|folder| json!({"folder": folder, "rights": []})).collect::<Vec<_>>()});
@@ -53,7 +53,7 @@ async fn a_limit_that_would_limit_nothing_is_refused() {
 }
 
 #[actix_web::test]
-async fn rules_and_shares_are_stored_in_composed_form_but_share_the_folder_that_exists() {
+async fn rules_and_shares_are_stored_in_nfc_but_shares_match_existing_folders() {
     let harness = upgraded().await;
     let client = harness.local();
     client.put_account("bank", &document(json!({"password": PASSWORD})), None).await.unwrap();
@@ -71,7 +71,7 @@ async fn rules_and_shares_are_stored_in_composed_form_but_share_the_folder_that_
 }
 
 #[actix_web::test]
-async fn a_mapping_needs_its_group_and_keeps_it() {
+async fn a_mapping_requires_its_group_and_blocks_its_removal() {
     let harness = upgraded().await;
     let client = harness.local();
     for (name, request) in integrations("banks") {
@@ -81,7 +81,7 @@ async fn a_mapping_needs_its_group_and_keeps_it() {
         client.put_integration(name, &request).await.unwrap();
         assert_eq!(code(client.delete_group("banks").await), "wrong-state");
 
-        // As an earlier release could leave it.
+        // An earlier release could leave this state behind.
         harness.log.apply(Command::RemovePartnerGroup { name: self::name("banks"), expected_version: None });
         assert!(client.integration(name).await.unwrap().failure.unwrap().contains("there is no group"));
         let checks = client.test_integration(name).await.unwrap();
@@ -92,7 +92,7 @@ async fn a_mapping_needs_its_group_and_keeps_it() {
 }
 
 #[actix_web::test]
-async fn lists_show_the_source_and_the_real_state() {
+async fn lists_show_the_source_and_the_effective_state() {
     let harness = upgraded().await;
     let client = harness.local();
     client.put_group("past", &document(json!({"expires_at": "2020-01-01T00:00:00Z"})), None).await.unwrap();
@@ -149,7 +149,7 @@ async fn lists_show_the_source_and_the_real_state() {
 }
 
 #[actix_web::test]
-async fn the_doctor_finds_a_misread_rule_of_an_earlier_release() {
+async fn the_doctor_finds_a_rule_that_an_earlier_release_misread() {
     let harness = upgraded().await;
     let rule = |folder: &str| flotilla_model::FolderRights { folder: folder.to_owned(), rights: Vec::new() };
     harness.log.apply(Command::PutPartnerGroup(flotilla_model::PutPartnerGroup {

@@ -28,7 +28,7 @@ pub(crate) fn webhook() -> Step {
     Step::Webhook { url: "https://example.org".to_owned(), key: None, timeout_ms: 5, idempotent: false }
 }
 
-/// An account whose events of all own kinds go through one webhook.
+/// Adds an account whose application events all go through one webhook.
 pub(crate) fn add_publisher(log: &MemoryLog, name: &str, lane: Option<&str>) {
     add_account(log, name);
     log.apply(Command::PutKindRoute {
@@ -49,7 +49,7 @@ pub(crate) fn ordered(kind: &str, key: &str) -> NewEvent {
     NewEvent { ordering_key: Some(EventKey::parse(key).unwrap()), ..event(kind) }
 }
 
-/// At [`NOW_MS`] and `after_ms`.
+/// Publishes events at [`NOW_MS`] plus `after_ms`.
 pub(crate) fn publish(log: &MemoryLog, name: &str, events: Vec<NewEvent>, after_ms: u64) -> Vec<EventId> {
     let now_ms = NOW_MS + after_ms;
     let command = Command::PublishEvents { account: account(name), node: NodeId(2), events, now_ms };
@@ -68,7 +68,7 @@ pub(crate) fn claim(log: &MemoryLog, count: u32) -> Vec<(EventId, u32)> {
     leases
 }
 
-/// Ends leases alike, after one run of the first step.
+/// Ends all the leases with the same result, after one run of the first step.
 pub(crate) fn complete(log: &MemoryLog, leases: Vec<(EventId, u32)>, end: WorkEnd) {
     let result = |(event, attempt)| WorkResult {
         event,
@@ -100,7 +100,7 @@ pub(crate) fn failed(reason: &str) -> WorkEnd {
     WorkEnd::Failed { reason: reason.to_owned(), retryable: false }
 }
 
-/// Leases all ready events and lets them die.
+/// Leases all ready events and turns them into dead letters.
 pub(crate) fn bury(log: &MemoryLog, reason: &str) {
     let leases = claim(log, 1000);
     complete(log, leases, failed(reason));

@@ -24,7 +24,7 @@ async fn the_cluster_shows_roles_lags_and_links() {
 }
 
 #[actix_web::test]
-async fn one_node_tells_everything_about_itself() {
+async fn a_node_reports_its_full_status() {
     let harness = Harness::start().await;
     let status = harness.local().status().await.unwrap();
     assert_eq!((status.node, status.consensus.digest.as_str()), (NodeId(1), "00ff"));
@@ -33,7 +33,7 @@ async fn one_node_tells_everything_about_itself() {
 }
 
 #[actix_web::test]
-async fn health_is_open_and_says_what_is_missing() {
+async fn health_checks_are_public_and_give_reasons() {
     let harness = Harness::start().await;
     let live = harness.raw().get(format!("{}/livez", harness.url())).send().await.unwrap();
     assert_eq!(live.status(), 200);
@@ -45,7 +45,7 @@ async fn health_is_open_and_says_what_is_missing() {
 }
 
 #[actix_web::test]
-async fn metrics_are_open_metrics() {
+async fn metrics_use_the_openmetrics_format() {
     let harness = Harness::start().await;
     let text = harness.local().metrics().await.unwrap();
     for line in [
@@ -66,7 +66,7 @@ async fn metrics_are_open_metrics() {
 }
 
 #[actix_web::test]
-async fn the_servers_list_is_json_and_the_old_file() {
+async fn the_servers_list_is_available_as_json_and_as_a_servers_file() {
     let harness = Harness::start().await;
     let servers = harness.local().servers().await.unwrap();
     assert_eq!((servers[1].position, servers[1].host.as_str()), (1, "node-2"));
@@ -79,7 +79,7 @@ async fn the_servers_list_is_json_and_the_old_file() {
 }
 
 #[actix_web::test]
-async fn head_answers_like_get_without_a_body() {
+async fn head_responds_like_get_without_a_body() {
     let harness = Harness::start().await;
     let ask = async |method: reqwest::Method, path: &str| {
         let url = format!("{}{}/{path}", harness.url(), flotilla_client::api::BASE_PATH);

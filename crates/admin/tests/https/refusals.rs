@@ -1,4 +1,4 @@
-//! Refused logins and changes of administrators in the activity log.
+//! Administrators' refused logins and refused changes appear in the activity log.
 
 use std::time::Duration;
 
@@ -92,7 +92,7 @@ async fn a_refused_change_is_recorded_and_a_refused_read_is_not() {
 }
 
 #[actix_web::test]
-async fn an_administrator_is_not_taken_for_the_partner_of_the_same_name() {
+async fn an_administrator_is_not_confused_with_a_partner_of_the_same_name() {
     let (harness, dora) = crate::delegates::scene().await;
     upgrade(&harness);
     let namesake = AdministratorChange {

@@ -10,7 +10,7 @@ use flotilla_model::{
 use crate::harness::{Harness, NOW_MS, PASSWORD, code};
 use crate::queue::add_account;
 
-/// A file of `ann`.
+/// Stores a file for `ann`.
 fn store(log: &MemoryLog, path: &str, blob: u128) -> TransferId {
     let stored = log.apply(Command::FileStored(FileStored {
         account: AccountName::parse("ann").unwrap(),
@@ -40,7 +40,7 @@ fn on(transfer: TransferId) -> DryRunRequest {
 }
 
 #[actix_web::test]
-async fn each_step_is_told_and_what_would_fail() {
+async fn a_dry_run_describes_each_step_and_predicts_failures() {
     let harness = Harness::start().await;
     let client = harness.with_password("auditor", PASSWORD);
     for name in ["ann", "bob"] {
@@ -82,7 +82,7 @@ async fn each_step_is_told_and_what_would_fail() {
 }
 
 #[actix_web::test]
-async fn a_transfer_is_resubmitted_by_who_may_steer() {
+async fn an_operator_can_resubmit_a_transfer() {
     let harness = Harness::start().await;
     add_account(&harness.log, "ann");
     let transfer = store(&harness.log, "a.csv", 1);
@@ -99,7 +99,7 @@ async fn a_transfer_is_resubmitted_by_who_may_steer() {
 }
 
 #[actix_web::test]
-async fn who_is_disabled_is_answered_like_a_stranger() {
+async fn a_disabled_administrator_gets_the_same_response_as_an_unknown_one() {
     let harness = Harness::start().await;
     let (chief, operator) = (harness.local(), harness.with_password("operator", PASSWORD));
     operator.cluster().await.unwrap();

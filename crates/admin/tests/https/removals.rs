@@ -7,7 +7,7 @@ use crate::delegates::stored;
 use crate::harness::{Harness, NOW_MS, SESSION, admit, code, started};
 use crate::queue::add_publisher;
 
-/// Four members, of which the third does not run.
+/// Four members, of which the third is not running.
 async fn scene() -> Harness {
     let harness = Harness::start().await;
     for node in [3, 4] {
@@ -27,7 +27,7 @@ async fn scene() -> Harness {
 }
 
 #[actix_web::test]
-async fn who_has_the_last_copy_that_is_up_stays() {
+async fn a_member_with_the_last_reachable_copy_is_not_removed() {
     let harness = scene().await;
     add_publisher(&harness.log, "ann", None);
     harness.log.apply(stored("ann", 1));
@@ -51,7 +51,7 @@ async fn who_has_the_last_copy_that_is_up_stays() {
 }
 
 #[actix_web::test]
-async fn of_several_none_is_removed_if_one_must_stay() {
+async fn no_member_is_removed_if_one_of_them_must_stay() {
     let harness = scene().await;
     harness.log.apply(started(3, SessionId(3)));
     add_publisher(&harness.log, "ann", None);
@@ -76,7 +76,7 @@ async fn of_several_none_is_removed_if_one_must_stay() {
 }
 
 #[actix_web::test]
-async fn a_ca_stays_that_others_live_by() {
+async fn a_member_is_not_removed_while_others_depend_on_its_ca() {
     let harness = scene().await;
     let certificate = |authority: &str| CertificateRecord {
         alias: "flotilla-cluster".to_owned(),
@@ -106,7 +106,7 @@ async fn a_ca_stays_that_others_live_by() {
         assert!(mend.contains("flotilla cert renew --node 2 --alias flotilla-cluster"), "{problem:?}");
     }
     assert_eq!(harness.log.state().digest(), before);
-    // Renewed, it comes from the node's own CA; what is not in force does not matter.
+    // The renewed certificate comes from the node's own CA, and unused certificates do not matter.
     let spare = CertificateRecord { alias: "spare".to_owned(), ..certificate(&of_fourth) };
     report(2, vec![certificate(&of_second), spare]);
     client.remove_server(NodeId(4)).await.unwrap();

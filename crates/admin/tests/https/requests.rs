@@ -1,4 +1,4 @@
-//! Requests that are wrong as such.
+//! Malformed requests.
 
 use flotilla_client::api::{BASE_PATH, Problem};
 use reqwest::Method;
@@ -22,7 +22,7 @@ async fn send(harness: &Harness, method: Method, path: &str, headers: &[(&str, &
     problem
 }
 
-/// Method, path, headers, body; status and code of the refusal.
+/// The method, path, headers and body of a request, followed by the status and code of its refusal.
 type Case<'a> = (Method, &'a str, Vec<(&'a str, &'a str)>, Vec<u8>, u16, &'a str);
 
 const RETRY: &str = "/api/v2.0/events/operations/retry";
@@ -89,9 +89,9 @@ async fn every_refusal_is_a_problem_document() {
     harness.stop().await;
 }
 
-/// Debian 12's curl loses an answer over HTTP/2 that comes before its body was read.
+/// Over HTTP/2, Debian 12's curl loses a response that is sent before the request body was read.
 #[actix_web::test]
-async fn curl_gets_the_answer_to_a_body_that_nobody_reads() {
+async fn curl_receives_the_response_when_the_handler_ignores_the_body() {
     let harness = Harness::start().await;
     let url = format!("{}{BASE_PATH}/administrators/root/operations/unlock?[1-60]", harness.url());
     let mut command = tokio::process::Command::new("curl");
@@ -106,7 +106,7 @@ async fn curl_gets_the_answer_to_a_body_that_nobody_reads() {
 }
 
 #[actix_web::test]
-async fn creating_only_is_possible() {
+async fn if_none_match_creates_but_never_overwrites() {
     let harness = Harness::start().await;
     let url = format!("{}{BASE_PATH}/accounts/ann", harness.url());
     let put = || {
@@ -119,7 +119,7 @@ async fn creating_only_is_possible() {
 }
 
 #[actix_web::test]
-async fn a_stopped_server_takes_no_connections() {
+async fn a_stopped_server_accepts_no_connections() {
     let harness = Harness::start().await;
     let (client, address) = (harness.local(), harness.address);
     client.cluster().await.unwrap();
@@ -129,13 +129,13 @@ async fn a_stopped_server_takes_no_connections() {
 }
 
 #[tokio::test]
-async fn silent_connections_of_one_address_leave_room_for_other_addresses() {
+async fn idle_connections_from_one_address_leave_room_for_other_addresses() {
     let harness = Harness::start().await;
     let status = async |client: &reqwest::Client| {
         let request = client.get(format!("{}{BASE_PATH}/accounts", harness.url())).bearer_auth(harness.token.expose());
         request.send().await.map(|response| response.status().as_u16())
     };
-    // More than half of the port's 64 connections, which do not count after their login.
+    // Open more than half of the port's 64 connections; they stop counting once authenticated.
     let clients: Vec<_> = (0..33).map(|_| harness.raw()).collect();
     for client in &clients {
         assert_eq!(status(client).await.unwrap(), 200);

@@ -1,4 +1,4 @@
-//! The second factor: enrolled, confirmed, asked for, used once, reset.
+//! The second factor: enrolment, confirmation, login, single use of codes, and reset.
 
 use flotilla_client::api::{AuditQuery, BASE_PATH, SecondFactorEnrolment};
 use flotilla_model::AccountName;
@@ -27,13 +27,13 @@ fn now_s() -> u64 {
     flotilla_clock::now_ms() / 1000
 }
 
-/// The code of the present step or the next: good whenever the step changes meanwhile.
+/// The code for the current or the next time step. Either stays valid if the step changes during the test.
 fn code_at(enrolment: &SecondFactorEnrolment, steps: u64) -> String {
     let totp = Totp::from_url(&enrolment.uri).unwrap();
     totp.generate(now_s() + steps * 30).to_string()
 }
 
-/// Root has a second factor, confirmed by the code of now: the one of the next step is unused.
+/// Enrols a second factor for root and confirms it with the current code, so the next step's code is unused.
 pub(crate) async fn enrolled(harness: &Harness) -> SecondFactorEnrolment {
     let root = harness.with_password("root", PASSWORD);
     let enrolment = root.enrol_second_factor("root").await.unwrap();
@@ -42,7 +42,7 @@ pub(crate) async fn enrolled(harness: &Harness) -> SecondFactorEnrolment {
 }
 
 #[actix_web::test]
-async fn a_factor_is_asked_for_once_it_is_confirmed() {
+async fn a_factor_is_required_once_it_is_confirmed() {
     let harness = Harness::start().await;
     let root = harness.with_password("root", PASSWORD);
     assert_eq!(code(root.confirm_second_factor("root", "123456").await), "not-found");
@@ -65,7 +65,7 @@ async fn a_factor_is_asked_for_once_it_is_confirmed() {
 }
 
 #[actix_web::test]
-async fn a_code_is_good_once_and_so_is_a_recovery_code() {
+async fn codes_and_recovery_codes_work_only_once() {
     let harness = Harness::start().await;
     let enrolment = enrolled(&harness).await;
     let next = code_at(&enrolment, 1);
@@ -81,7 +81,7 @@ async fn a_code_is_good_once_and_so_is_a_recovery_code() {
 }
 
 #[actix_web::test]
-async fn only_the_administrator_enrols_it_and_only_another_resets_it() {
+async fn only_the_owner_enrols_a_factor_and_only_another_administrator_resets_it() {
     let harness = Harness::start().await;
     let (root, local) = (harness.with_password("root", PASSWORD), harness.local());
     assert_eq!(code(root.enrol_second_factor("operator").await), "forbidden");
@@ -101,7 +101,7 @@ async fn only_the_administrator_enrols_it_and_only_another_resets_it() {
 }
 
 #[actix_web::test]
-async fn the_log_holds_neither_secret_nor_codes_in_clear() {
+async fn the_log_holds_neither_the_secret_nor_the_codes_in_clear_text() {
     let harness = Harness::start().await;
     let enrolment = enrolled(&harness).await;
     let root = AccountName::parse("root").unwrap();

@@ -1,4 +1,4 @@
-//! The server log when no node can be asked, and the requests that are refused.
+//! The server log when no node is reachable, and invalid requests for it.
 
 use flotilla_client::api::{BASE_PATH, ServerLogQuery};
 use flotilla_client::{ClientError, Login};
@@ -7,7 +7,7 @@ use flotilla_model::NodeId;
 use crate::harness::{Harness, PASSWORD};
 
 #[actix_web::test]
-async fn nodes_that_give_no_answer_are_named() {
+async fn unresponsive_nodes_are_reported() {
     let harness = Harness::start().await;
     let log = harness.with_password("auditor", PASSWORD).server_log(&ServerLogQuery::default()).await.unwrap();
     assert!(log.items.is_empty() && log.next_cursor.is_none(), "{log:?}");
@@ -19,7 +19,7 @@ async fn nodes_that_give_no_answer_are_named() {
 }
 
 #[actix_web::test]
-async fn wrong_queries_are_refused_by_field() {
+async fn invalid_queries_are_refused_with_the_field_name() {
     let harness = Harness::start().await;
     let client = harness.local();
     let text = |text: &str| Some(text.to_owned());
@@ -44,7 +44,7 @@ async fn wrong_queries_are_refused_by_field() {
 }
 
 #[actix_web::test]
-async fn a_stream_tells_first_which_nodes_answer() {
+async fn a_stream_first_reports_which_nodes_respond() {
     let harness = Harness::start().await;
     let url = format!("{}{BASE_PATH}/serverLog/stream", harness.url());
     let request = harness.raw().get(url).basic_auth("auditor", Some(PASSWORD));

@@ -1,4 +1,4 @@
-//! Sessions: what a cookie is good for, and what ends it.
+//! Sessions: what a cookie permits, and when it stops working.
 
 use flotilla_client::api::{AdministratorChange, AuditQuery, BASE_PATH, CurrentSession, Page, SessionView};
 use flotilla_model::{AdministratorRole, Command, OpenLoginSession};
@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use crate::harness::{Harness, PASSWORD, code};
 
-/// A browser: a cookie, and the token that its page knows.
+/// A simulated browser, with a session cookie and the CSRF token from its page.
 pub(crate) struct Browser {
     http: reqwest::Client,
     base: String,
@@ -67,7 +67,7 @@ async fn read<T: serde::de::DeserializeOwned>(response: Response) -> T {
 }
 
 #[actix_web::test]
-async fn a_log_in_answers_a_cookie_that_browsers_keep_to_themselves() {
+async fn a_login_sets_a_cookie_with_protective_attributes() {
     let harness = Harness::start().await;
     let response = log_in(&harness, "root", PASSWORD).await;
     let header = response.headers()["set-cookie"].to_str().unwrap().to_owned();
@@ -85,7 +85,7 @@ async fn a_log_in_answers_a_cookie_that_browsers_keep_to_themselves() {
 }
 
 #[actix_web::test]
-async fn reading_takes_the_cookie_and_changing_the_token_of_the_page_too() {
+async fn reads_need_the_cookie_and_changes_also_need_the_csrf_token() {
     let harness = Harness::start().await;
     let browser = Browser::of(&harness, "root").await;
     let current: CurrentSession = read(browser.get("sessions/current").await).await;
@@ -110,7 +110,7 @@ async fn reading_takes_the_cookie_and_changing_the_token_of_the_page_too() {
 }
 
 #[actix_web::test]
-async fn another_sites_page_logs_nobody_in() {
+async fn a_cross_site_login_is_refused() {
     let harness = Harness::start().await;
     let request = harness.raw().post(format!("{}{BASE_PATH}/sessions", harness.url()));
     let body = json!({"name": "root", "password": PASSWORD}).to_string();
@@ -163,7 +163,7 @@ async fn sessions_are_listed_and_ended() {
 }
 
 #[actix_web::test]
-async fn a_new_password_a_new_role_and_removal_end_them() {
+async fn a_new_password_a_new_role_or_removal_ends_sessions() {
     let harness = Harness::start().await;
     let local = harness.local();
     let change = |password: Option<&str>, role| AdministratorChange {
@@ -185,7 +185,7 @@ async fn a_new_password_a_new_role_and_removal_end_them() {
 }
 
 #[actix_web::test]
-async fn an_idle_session_ends_and_a_used_one_goes_on() {
+async fn an_idle_session_expires_and_an_active_one_continues() {
     let harness = Harness::start().await;
     let mut browser = Browser::of(&harness, "root").await;
     assert!(cookie_of(&browser.get("cluster").await).is_none(), "a fresh cookie is not given out anew");
@@ -200,7 +200,7 @@ async fn an_idle_session_ends_and_a_used_one_goes_on() {
 }
 
 #[actix_web::test]
-async fn an_open_page_does_not_keep_a_session() {
+async fn automatic_page_refreshes_do_not_extend_a_session() {
     let harness = Harness::start().await;
     let browser = Browser::of(&harness, "root").await;
     let old = harness.aged_cookie(&browser.cookie, 800_000);
@@ -213,7 +213,7 @@ async fn an_open_page_does_not_keep_a_session() {
     assert_eq!(fetch("/console/cluster/live", "cors").await, None, "the page fetches it by itself");
     assert!(fetch("/console/cluster", "navigate").await.is_some(), "somebody is there");
     assert!(fetch("/api/v2.0/cluster", "cors").await.is_some(), "a script of somebody's own");
-    // A new cluster secret makes a new cookie, as old as the former.
+    // After a secret rotation, the cookie is reissued with its original age.
     let new = ClusterSecret::generate().unwrap();
     harness.secrets.publish(SecretSet::new(new).accepting(harness.secret.clone()));
     assert!(fetch("/console/cluster/live", "cors").await.is_some());
@@ -221,7 +221,7 @@ async fn an_open_page_does_not_keep_a_session() {
 }
 
 #[actix_web::test]
-async fn a_session_outlives_a_change_of_the_cluster_secret_and_forged_cookies_are_nothing() {
+async fn a_session_survives_a_secret_rotation_and_forged_cookies_are_refused() {
     let harness = Harness::start().await;
     let mut browser = Browser::of(&harness, "root").await;
     let new = ClusterSecret::generate().unwrap();
@@ -240,7 +240,7 @@ async fn a_session_outlives_a_change_of_the_cluster_secret_and_forged_cookies_ar
 }
 
 #[actix_web::test]
-async fn a_given_out_password_opens_a_session_that_is_good_for_changing_it() {
+async fn a_temporary_password_opens_a_session_only_for_changing_it() {
     let harness = Harness::start().await;
     let browser = Browser::of(&harness, "first").await;
     assert_eq!(refusal(browser.get("cluster").await).await, "password-change-required");
@@ -252,7 +252,7 @@ async fn a_given_out_password_opens_a_session_that_is_good_for_changing_it() {
 }
 
 #[actix_web::test]
-async fn the_end_of_its_life_ends_a_session_before_its_row_is_gone() {
+async fn an_expired_session_is_refused_before_its_row_is_removed() {
     let harness = Harness::start().await;
     let browser = Browser::of(&harness, "root").await;
     let (id, session) = harness.log.state().login_sessions.iter().map(|(id, row)| (*id, row.clone())).next().unwrap();
@@ -272,7 +272,7 @@ async fn the_end_of_its_life_ends_a_session_before_its_row_is_gone() {
 }
 
 #[actix_web::test]
-async fn scripts_of_a_page_are_not_asked_for_basic() {
+async fn page_scripts_get_no_basic_challenge() {
     let harness = Harness::start().await;
     let challenge = async |mode: Option<&str>| {
         let request = harness.raw().get(format!("{}{BASE_PATH}/sessions/current", harness.url()));

@@ -1,4 +1,4 @@
-//! Members, lead, secret, Transaction Managers, synchronisation, doctor: who may, and what is refused.
+//! Permissions and refusals for members, the primary role, the secret, Transaction Managers, synchronisation and the doctor.
 
 use flotilla_client::ClientError;
 use flotilla_client::api::{NodeId, ServersImport};
@@ -13,7 +13,7 @@ fn status<T>(answer: Result<T, ClientError>) -> u16 {
 }
 
 #[actix_web::test]
-async fn an_auditor_looks_and_an_operator_steers_and_neither_changes_members_or_secrets() {
+async fn auditors_and_operators_cannot_change_members_or_secrets() {
     let harness = Harness::start().await;
     let import = ServersImport { text: String::new(), remove_missing: false, dry_run: true };
     for (name, steers) in [("auditor", 403), ("operator", 200)] {
@@ -51,7 +51,7 @@ async fn an_auditor_looks_and_an_operator_steers_and_neither_changes_members_or_
 }
 
 #[actix_web::test]
-async fn the_secret_is_shown_by_export_alone_and_that_leaves_a_row() {
+async fn only_an_export_reveals_the_secret_and_is_audited() {
     let harness = Harness::start().await;
     let client = harness.with_password("root", PASSWORD);
     let view = client.secret().await.unwrap();
@@ -76,7 +76,7 @@ async fn the_secret_is_shown_by_export_alone_and_that_leaves_a_row() {
 }
 
 #[actix_web::test]
-async fn a_host_is_let_in_by_hand_for_a_time() {
+async fn an_invitation_to_join_by_hand_is_time_limited() {
     let harness = Harness::start().await;
     let client = harness.local();
     let invited = client.invite_server("ft9.example.org", Some(600)).await.unwrap();
@@ -91,17 +91,17 @@ async fn a_host_is_let_in_by_hand_for_a_time() {
 }
 
 #[actix_web::test]
-async fn members_are_moved_and_those_that_are_needed_stay() {
+async fn members_can_be_reordered_and_essential_ones_cannot_be_removed() {
     let harness = Harness::start().await;
     let client = harness.local();
     client.move_server(NodeId(2), 0).await.unwrap();
     let order: Vec<_> = client.servers().await.unwrap().into_iter().map(|row| row.node.0).collect();
     assert_eq!(order, [2, 1]);
     assert_eq!(code(client.move_server(NodeId(9), 0).await), "not-found");
-    // Node 1 is not up in this harness, so node 2 is all that is.
+    // Node 1 is down in this harness, so node 2 is the only running node.
     assert_eq!(code(client.remove_server(NodeId(2)).await), "quorum-at-stake");
     assert_eq!(code(client.remove_server(NodeId(9)).await), "not-found");
-    // Neither can it begin to leave, nor who is unknown.
+    // Node 2 cannot start leaving either, nor can an unknown node.
     assert_eq!(code(client.set_server_leaving(NodeId(2), true).await), "quorum-at-stake");
     assert_eq!(code(client.set_server_leaving(NodeId(9), true).await), "not-found");
     client.set_server_leaving(NodeId(1), true).await.unwrap();
@@ -117,7 +117,7 @@ async fn members_are_moved_and_those_that_are_needed_stay() {
 }
 
 #[actix_web::test]
-async fn what_cannot_be_asked_of_a_node_is_told() {
+async fn requests_to_unreachable_or_unknown_nodes_report_the_failure() {
     let harness = Harness::start().await;
     let client = harness.local();
     assert_eq!(code(client.hand_over(Some(NodeId(2))).await), "unavailable");

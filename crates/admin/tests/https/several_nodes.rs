@@ -1,4 +1,4 @@
-//! A client of several nodes: goes on with the next one, and says of all of them why none would do.
+//! A client with several endpoints fails over to the next node, and reports each node's error if all of them fail.
 
 use std::net::TcpListener;
 use std::time::Duration;
@@ -19,13 +19,13 @@ fn url(listener: &TcpListener) -> String {
     format!("https://127.0.0.1:{}", listener.local_addr().unwrap().port())
 }
 
-/// Where nobody listens.
+/// The URL of a closed port.
 fn closed() -> String {
     url(&TcpListener::bind("127.0.0.1:0").unwrap())
 }
 
 #[actix_web::test]
-async fn a_node_that_is_away_is_passed_by_also_for_changes() {
+async fn a_node_that_is_down_is_skipped_even_for_changes() {
     let harness = Harness::start().await;
     let endpoints = Endpoints::new([closed(), harness.url()]);
     let several = client(&harness, &endpoints);
@@ -36,9 +36,9 @@ async fn a_node_that_is_away_is_passed_by_also_for_changes() {
 }
 
 #[actix_web::test]
-async fn a_node_that_hangs_is_passed_by_when_patience_ends() {
+async fn a_hanging_node_is_skipped_after_the_timeout() {
     let harness = Harness::start().await;
-    // The kernel takes the connection, and nobody ever greets.
+    // The kernel accepts the connection, but the handshake is never answered.
     let silent = TcpListener::bind("127.0.0.1:0").unwrap();
     let endpoints = Endpoints::new([url(&silent), harness.url()]).with_patience(Duration::from_millis(500));
     let several = client(&harness, &endpoints);
@@ -48,7 +48,7 @@ async fn a_node_that_hangs_is_passed_by_when_patience_ends() {
 }
 
 #[actix_web::test]
-async fn a_change_whose_answer_is_lost_may_have_been_made() {
+async fn a_change_whose_response_is_lost_has_an_unknown_outcome() {
     let harness = Harness::start().await;
     harness.log.hold(true);
     let several = client(&harness, &Endpoints::new([harness.url(), closed()]).with_patience(Duration::from_secs(2)));
@@ -62,7 +62,7 @@ async fn a_change_whose_answer_is_lost_may_have_been_made() {
 }
 
 #[actix_web::test]
-async fn when_none_would_do_each_says_why() {
+async fn the_error_lists_each_node_when_all_fail() {
     let harness = Harness::start().await;
     let away = closed();
     let several = client(&harness, &Endpoints::new([away.clone(), harness.url()]).named("profile prod"));
@@ -81,7 +81,7 @@ async fn when_none_would_do_each_says_why() {
 }
 
 #[actix_web::test]
-async fn a_refusal_is_an_answer() {
+async fn a_refusal_does_not_cause_a_failover() {
     let harness = Harness::start().await;
     let several = client(&harness, &Endpoints::new([harness.url(), closed()]));
     let error = several.parameter("No.such").await.unwrap_err();

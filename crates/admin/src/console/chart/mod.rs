@@ -1,5 +1,5 @@
-//! Charts, drawn here: they are on the page when it opens, and need no script. Behind each is a table with the same values, from which
-//! the script reads what is under the pointer.
+//! Charts, rendered on the server so that they appear immediately and need no script. Each chart comes with a table of the same values,
+//! from which the script reads the value under the pointer.
 
 mod period;
 mod scale;
@@ -17,7 +17,7 @@ pub(super) use scale::Unit;
 const WIDTH: f64 = 600.0;
 const HEIGHT: f64 = 120.0;
 
-/// A value at a time.
+/// A value with its timestamp.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) struct Point {
     /// Milliseconds since the Unix epoch.
@@ -25,13 +25,12 @@ pub(super) struct Point {
     pub(super) value: f64,
 }
 
-/// One line before it is drawn: its name and its points, oldest first.
+/// The input for one line: its name and its points, oldest first.
 pub(super) struct Line {
     pub(super) name: String,
     pub(super) points: Vec<Point>,
 }
 
-/// Subject of a chart.
 #[derive(Clone, Copy)]
 pub(super) struct Subject {
     pub(super) title: &'static str,
@@ -50,31 +49,31 @@ pub(super) struct Chart {
     end: f64,
     is_bars: bool,
     lines: Vec<Drawn>,
-    /// Begin of each step, and the values of all lines in it.
+    /// The start time of each step, and the value of every line in that step.
     rows: Vec<(Timestamp, Vec<String>)>,
 }
 
-/// One line as it is drawn.
+/// One rendered line.
 struct Drawn {
     name: String,
     path: String,
-    /// The last value, or the sum of bars, as it is read.
+    /// The last value of a line or the sum of the bars, formatted for display.
     last: Option<String>,
     most: f64,
 }
 
 impl Chart {
-    /// Lines without a point in the period are named all the same.
+    /// Draws a line chart. Lines with no points in the period are still listed by name.
     pub(super) fn lines(subject: Subject, lines: Vec<Line>) -> Self {
         Self::draw(subject.title.to_owned(), subject, None, lines, Kind::Lines)
     }
 
-    /// Sums of each step, one on top of the other.
+    /// Draws stacked bars that show the sums for each step.
     pub(super) fn bars(subject: Subject, lines: Vec<Line>) -> Self {
         Self::draw(subject.title.to_owned(), subject, None, lines, Kind::Bars)
     }
 
-    /// A small chart for each line, all on one scale.
+    /// Draws a small chart for each line, all with the same scale.
     pub(super) fn each(subject: Subject, lines: Vec<Line>) -> Vec<Self> {
         let most = lines.iter().filter_map(|line| most_of(&steps_of(subject, line, false))).fold(0.0, f64::max);
         let end = Some(subject.unit.end(most));
@@ -138,7 +137,7 @@ impl Chart {
         self.subject.period.marks()
     }
 
-    /// The same for those who see no picture.
+    /// A text alternative for screen readers.
     fn in_words(&self) -> String {
         let told = self.lines.iter().filter_map(|line| {
             let (last, most) = (line.last.as_ref()?, self.subject.unit.text(line.most));
@@ -164,14 +163,14 @@ fn line_path(values: &[Option<f64>], end: f64) -> String {
             continue;
         };
         let (x, y) = ((step as f64 + 0.5) * width, HEIGHT - value / end * HEIGHT);
-        // A point alone is a line of no length, whose round ends are seen. Writing to a String cannot fail.
+        // A single point is drawn as a zero-length line, visible through its round caps. Writing to a String cannot fail.
         let _ = if is_drawing { write!(path, "L{x:.1} {y:.1}") } else { write!(path, "M{x:.1} {y:.1}h0") };
         is_drawing = true;
     }
     path
 }
 
-/// `below`: what was drawn in each step before.
+/// `below` holds the height of the bars already drawn in each step.
 fn bar_path(values: &[Option<f64>], below: &mut [f64], end: f64) -> String {
     let mut path = String::new();
     let width = WIDTH / values.len() as f64;
@@ -185,7 +184,7 @@ fn bar_path(values: &[Option<f64>], below: &mut [f64], end: f64) -> String {
     path
 }
 
-/// Steps end at round times, so that bars keep their places while time goes on.
+/// Steps are aligned to round times, so that the bars do not change as time passes.
 fn first_step_ms(subject: Subject) -> u64 {
     let step_ms = subject.period.step_ms;
     (to_ms(subject.now) / step_ms + 1).saturating_sub(subject.period.steps() as u64) * step_ms
@@ -237,7 +236,7 @@ mod tests {
     }
 
     #[test]
-    fn a_chart_is_of_its_period_alone_and_has_a_table() {
+    fn a_chart_shows_only_its_period_and_has_a_table() {
         let lines = vec![line("ft1", &[(61, 9000.0), (3, 10.0), (2, 30.0), (0, 20.0)]), line("ft2", &[])];
         let chart = Chart::lines(subject(), lines);
         assert_eq!((chart.top().as_str(), chart.half().as_str()), ("40", "20"));
@@ -252,14 +251,14 @@ mod tests {
     }
 
     #[test]
-    fn bars_are_sums_and_stand_on_each_other() {
+    fn bars_show_sums_and_are_stacked() {
         let chart = Chart::bars(subject(), vec![line("good", &[(0, 3.0), (0, 4.0)]), line("failed", &[(0, 1.0)])]);
         assert_eq!((chart.top().as_str(), chart.lines[0].last.as_deref()), ("8", Some("7")));
         assert_eq!(chart.lines[1].path, "M591.0 15.0v-15.0h8.0v15.0z");
     }
 
     #[test]
-    fn small_charts_have_one_scale() {
+    fn small_charts_share_one_scale() {
         let charts = Chart::each(subject(), vec![line("ft1", &[(0, 3.0)]), line("ft2", &[(0, 80.0)])]);
         assert_eq!(charts.iter().map(Chart::top).collect::<Vec<_>>(), ["80", "80"]);
     }

@@ -1,4 +1,4 @@
-//! The time that a chart shows, in steps that are long enough to be seen.
+//! The period that a chart covers, divided into steps that are wide enough to be visible.
 
 use flotilla_client::api::to_ms;
 use jiff::Timestamp;
@@ -7,15 +7,15 @@ const MINUTE_MS: u64 = 60_000;
 const HOUR_MS: u64 = 3_600_000;
 const DAY_MS: u64 = 24 * HOUR_MS;
 
-/// Periods to choose from.
+/// A period that the user can select.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::console) struct Period {
-    /// In an address.
+    /// The value in the URL.
     pub(in crate::console) value: &'static str,
     pub(in crate::console) name: &'static str,
     pub(in crate::console) length_ms: u64,
     pub(in crate::console) step_ms: u64,
-    /// At the beginning of the scale, and in its middle.
+    /// The labels at the start and in the middle of the time axis.
     marks: [&'static str; 2],
 }
 
@@ -37,7 +37,7 @@ impl Period {
     pub(in crate::console) const DAY: Self = PERIODS[1];
     pub(in crate::console) const MONTH_BY_DAY: Self = Self { step_ms: DAY_MS, ..PERIODS[3] };
 
-    /// The last hour, if there is none of this name.
+    /// Falls back to the last hour for an unknown value.
     pub(in crate::console) fn of_value(value: &str) -> Self {
         PERIODS.into_iter().find(|period| period.value == value).unwrap_or(Self::HOUR)
     }

@@ -1,4 +1,4 @@
-//! Where the scale of a chart ends, and how its values are written.
+//! The upper end of a chart's scale, and the formatting of its values.
 
 /// The unit of a chart's values.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -12,7 +12,7 @@ pub(in crate::console) enum Unit {
 }
 
 impl Unit {
-    /// The least that a scale ends at: an idle cluster is not to look busy.
+    /// The minimum upper end of a scale, so that an idle cluster does not look busy.
     fn least(self) -> f64 {
         match self {
             Self::Count => 4.0,
@@ -39,18 +39,18 @@ impl Unit {
         }
     }
 
-    /// Where a scale ends that is to hold this value: at 1, 2, 4, 5 or 8 of a power of ten, so that the half of it is a round number too.
+    /// The upper end of a scale that includes `most`: 1, 2, 4, 5 or 8 times a power of ten, so that the midpoint is also a round number.
     pub(super) fn end(self, most: f64) -> f64 {
         let most = most.max(self.least());
         let power = 10_f64.powf(most.log10().floor());
         let steps = [1.0, 2.0, 4.0, 5.0, 8.0, 10.0];
-        // Sums of floats may be a hair above the step that they are meant to be.
+        // Rounding errors can put a sum of floats slightly above the exact step.
         let step = steps.into_iter().find(|step| step * power >= most * 0.999_999);
         step.unwrap_or(10.0) * power
     }
 }
 
-/// Three digits are enough for eyes.
+/// Formats a value with about three significant digits.
 fn short(value: f64) -> String {
     const UNITS: [(&str, f64); 3] = [("G", 1e9), ("M", 1e6), ("k", 1e3)];
     // 999.96 would be written as 1000.0.
@@ -74,7 +74,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn values_are_short() {
+    fn values_are_abbreviated() {
         for (unit, value, text) in [
             (Unit::Count, 0.0, "0"),
             (Unit::Count, 12_345.0, "12 k"),
@@ -92,7 +92,7 @@ mod tests {
     }
 
     #[test]
-    fn scales_end_at_round_numbers_above_the_most() {
+    fn scales_end_at_a_round_number_above_the_maximum() {
         for (unit, most, end) in [
             (Unit::Count, 0.0, 4.0),
             (Unit::Count, 11.0, 20.0),

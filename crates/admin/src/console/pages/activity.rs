@@ -1,4 +1,4 @@
-//! *Partner activity*: logins, downloads, changes of names and refusals.
+//! *Partner activity*: logins, downloads, renames and refused requests.
 
 use actix_web::web;
 use askama::Template;

@@ -31,13 +31,13 @@ struct Live {
     csrf: String,
 }
 
-/// A group of events, and what stands for their ids in a form.
+/// A group of events, with the digest that represents their ids in a form.
 pub(super) struct Cause {
     pub(super) view: CauseView,
     pub(super) counted: String,
 }
 
-/// Causes of one account, or of all that the visitor sees, the largest first; and the number of their events.
+/// Returns the causes, largest group first, and the number of their events. Covers one account or all that the visitor may see.
 pub(super) async fn read(
     visitor: &Visitor,
     account: Option<&str>,

@@ -39,7 +39,7 @@ impl AuditPage {
         deeds::deed(row)
     }
 
-    /// For a choice: the nouns of operations, each of which stands for all that is done with it.
+    /// The nouns of all operations, for a drop-down list. Selecting a noun matches every operation on it.
     fn nouns(&self) -> Vec<&'static str> {
         let mut nouns: Vec<_> = deeds::operations().filter_map(|name| Some(name.split_once('.')?.0)).collect();
         nouns.sort_unstable();

@@ -1,4 +1,4 @@
-//! Many events at once: counted first, then changed, and only those that were counted.
+//! Bulk actions on events. The events are counted first, and only the counted events are changed.
 
 use actix_web::web;
 use askama::Template;
@@ -15,7 +15,7 @@ use crate::error::ApiError;
 use crate::resources::{causes, event_operations, events};
 use crate::server::Body;
 
-/// Most events of one form: a minute's work of the log. The rest is for another one, or for the command line.
+/// The maximum number of events per form, about a minute of work for the log. Larger sets need another submission or the command line.
 const EVENTS_MAX: usize = 100_000;
 const REFUSED_SHOWN: usize = 20;
 
@@ -50,7 +50,7 @@ impl Deed {
         matches!(self, Self::Discard | Self::Cancel)
     }
 
-    /// On the button.
+    /// The label of the button.
     fn verb(self) -> &'static str {
         match self {
             Self::Retry | Self::CurrentRoute => "Retry",
@@ -65,12 +65,14 @@ impl Deed {
         match self {
             Self::Retry => "Each event continues at its failed step. Steps that succeeded are not run again.",
             Self::CurrentRoute => {
-                "Each event gets its route as it is now. It continues at its failed step, or starts again if an earlier step has changed. An event that would repeat a delivery is left alone."
+                "Each event switches to the current version of its route. It continues at its failed step, or starts again if an earlier step has changed. An event that would repeat a delivery is left alone."
             }
             Self::Happened => {
-                "Confirm only if the receiver has all of them. Each event continues behind the unclear delivery, and a file that did not arrive is not sent again."
+                "Confirm only if the receiver has all of them. Each event continues after the unconfirmed delivery, and a file that did not arrive is not sent again."
             }
-            Self::DoItAgain => "Each unclear delivery is repeated. If it had arrived, the receiver gets it twice.",
+            Self::DoItAgain => {
+                "Each unconfirmed delivery is repeated. If it did arrive the first time, the receiver gets it twice."
+            }
             Self::Discard => {
                 "The remaining steps will never run. This cannot be undone, but you can run all steps again for a file that still exists."
             }
@@ -104,7 +106,7 @@ struct Selection {
     kind: String,
     #[serde(default)]
     reason: String,
-    /// Reason of one of the events: all with the same cause are meant, and `reason` says nothing.
+    /// The failure reason of one event. If set, it selects all events with the same cause, and `reason` is ignored.
     #[serde(default)]
     cause: String,
     /// The digest of the event ids that were counted.
@@ -125,7 +127,7 @@ impl Selection {
         }
     }
 
-    /// In words, for the question.
+    /// The filter conditions as text for the confirmation page.
     fn conditions(&self) -> Vec<(&'static str, &str)> {
         let all = [
             ("state", filters::state_name(&self.state)),
@@ -145,7 +147,7 @@ struct BulkPage {
     frame: Frame,
     selection: Selection,
     count: u64,
-    /// There are more than one form may change.
+    /// More events match than one form may change.
     is_cut: bool,
     counted: String,
     /// The matching events changed between the count and the confirmation, so the user is asked again.
@@ -161,7 +163,7 @@ struct DonePage {
     changed: u64,
     refused: u64,
     refusals: Vec<RefusedEvent>,
-    /// Why it stopped in the middle.
+    /// The error that interrupted the action, if any.
     failure: Option<String>,
 }
 
@@ -252,7 +254,7 @@ async fn change(visitor: &Visitor, deed: Deed, part: &[u64]) -> Result<EventsCha
     Ok(done?.into_inner())
 }
 
-/// A form cannot hold a hundred thousand ids; this stands for them.
+/// A digest that represents the ids, because a form cannot hold 100,000 of them.
 pub(super) fn digest(ids: &[u64]) -> String {
     let mut context = Context::new(&SHA256);
     ids.iter().for_each(|id| context.update(&id.to_be_bytes()));

@@ -61,7 +61,7 @@ async fn live(visitor: Visitor) -> Answer {
 
 #[derive(Deserialize)]
 struct Change {
-    /// Absent: all nodes.
+    /// `None` selects all nodes.
     node: Option<NodeId>,
     is_stopped: bool,
 }

@@ -1,4 +1,4 @@
-//! *Diagnostics*: what every node finds in itself and around it, a row for each cause.
+//! *Diagnostics*: the problems that each node finds in itself and its environment, one row per cause.
 
 use actix_web::web;
 use askama::Template;
@@ -18,14 +18,13 @@ struct DoctorPage {
     frame: Frame,
     failed: usize,
     warnings: usize,
-    /// The worst first.
+    /// Sorted by severity, worst first.
     causes: Vec<Cause>,
 }
 
-/// The same finding of one node or several.
+/// A finding that one or more nodes report.
 struct Cause {
     finding: Finding,
-    /// Nodes that report it.
     nodes: Vec<String>,
 }
 

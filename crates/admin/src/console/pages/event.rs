@@ -1,4 +1,4 @@
-//! One event, and what can be done with it; of an application's event that has ended, how it ended.
+//! The page for one event and its available actions. For a finished application event, it shows the outcome.
 
 use actix_web::web;
 use askama::Template;
@@ -24,7 +24,7 @@ struct EventPage {
 }
 
 impl EventPage {
-    /// How far it is with a step.
+    /// The style that indicates a step's progress.
     fn tone(&self, step: &usize) -> &'static str {
         match u32::try_from(*step) {
             Ok(step) if self.event.doubtful_step == Some(step) => "bad",
@@ -52,7 +52,7 @@ async fn show(visitor: Visitor, id: web::Path<u64>) -> Answer {
     Ok(page(&EventPage { frame, event, data }))
 }
 
-/// Far more than any data that people write; what is nested deeply could grow to a hundred times its size.
+/// Far more than hand-written data needs. Deeply nested data could grow to a hundred times its size when indented.
 const INDENTED_BYTES_MAX: usize = 1 << 20;
 
 /// Indents an event's data. If the result would be too long, the data is shown unchanged.
@@ -78,7 +78,7 @@ struct Act {
 
 async fn act(Form { visitor, fields }: Form<Act>, id: web::Path<u64>) -> Answer {
     let (admin, operate, event) = (visitor.admin.clone(), visitor.operate_of()?, *id);
-    // Before it ends, which may be soon: a file's page tells what became of it.
+    // Read the event first, because it may finish soon; the file's page then shows the outcome.
     let found = events::show(admin.clone(), visitor.read_of()?, web::Path::from(event)).await?;
     let transfer = found.transfer;
     let resolve = |answer| Body(ResolveRequest { answer });
@@ -91,7 +91,7 @@ async fn act(Form { visitor, fields }: Form<Act>, id: web::Path<u64>) -> Answer 
     };
     Ok(see_other(&match transfer {
         Some(transfer) => format!("/console/files/{transfer}"),
-        // A run leaves no page of its own when it ends.
+        // A finished run has no page of its own.
         None if found.kind.starts_with("file.") => format!("/console/schedules?account={}", found.account),
         None => format!("/console/queue/events/{event}"),
     }))

@@ -1,4 +1,4 @@
-//! One file's whole way, and what can be done with it.
+//! The page for one file: its full history and the available actions.
 
 use actix_web::web;
 use askama::Template;
@@ -28,9 +28,9 @@ struct FilePage {
 #[template(path = "file_live.html")]
 struct Live {
     transfer: TransferView,
-    /// While its work has not ended.
+    /// Present until processing has finished.
     event: Option<EventView>,
-    /// Names of the nodes.
+    /// Node ids and names.
     names: Vec<(u64, String)>,
     may_operate: bool,
     is_delegate: bool,
@@ -48,14 +48,14 @@ impl Live {
         names.join(" and ")
     }
 
-    /// Steps that have not run, by their kinds and what they work on.
+    /// The kind and target of each step that has not run yet.
     fn ahead(&self) -> Vec<(&'static str, String)> {
         let Some(event) = &self.event else { return Vec::new() };
         let tried = event.runs.iter().map(|run| run.step + 1).max().unwrap_or(0).max(event.next_step);
         event.steps.iter().skip(tried as usize).map(flotilla_client::api::StepView::summary).collect()
     }
 
-    /// Since the file was stored.
+    /// The time since the file was stored.
     fn after_ms(&self, at: &jiff::Timestamp) -> u64 {
         to_ms(*at).saturating_sub(to_ms(self.transfer.stored_at))
     }
@@ -107,7 +107,7 @@ async fn live(visitor: Visitor, id: web::Path<u64>) -> Answer {
 #[derive(Deserialize)]
 struct Nothing {}
 
-/// From the failed step on.
+/// Retries, starting at the failed step.
 async fn retry(Form { visitor, fields: Nothing {} }: Form<Nothing>, id: web::Path<u64>) -> Answer {
     let found = transfers::show(visitor.admin.clone(), visitor.read_of()?, web::Path::from(*id)).await?.into_inner();
     let event = found.event.ok_or_else(|| ApiError::not_found("No step of this file has failed"))?;
@@ -115,7 +115,7 @@ async fn retry(Form { visitor, fields: Nothing {} }: Form<Nothing>, id: web::Pat
     Ok(see_other(&format!("/console/files/{id}")))
 }
 
-/// All steps, as the account's route has them now.
+/// Runs all steps of the account's current route again.
 async fn resubmit(Form { visitor, fields: Nothing {} }: Form<Nothing>, id: web::Path<u64>) -> Answer {
     let path = format!("/console/files/{id}");
     transfers::resubmit(visitor.admin.clone(), visitor.operate()?, id).await?;

@@ -50,7 +50,7 @@ impl Filter {
         fields.into_iter().all(String::is_empty) && !self.has_more()
     }
 
-    /// Fields that are folded until somebody wants them.
+    /// Whether any of the filter fields that are collapsed by default is set.
     fn has_more(&self) -> bool {
         let fields = [&self.remote, &self.sha256, &self.since, &self.until];
         !fields.into_iter().all(String::is_empty)

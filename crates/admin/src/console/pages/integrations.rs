@@ -1,4 +1,4 @@
-//! *Integrations*: services of the company, and whether every node gets in.
+//! *Integrations*: the company's services, and whether every node can connect to them.
 
 use std::str::FromStr;
 
@@ -39,7 +39,7 @@ async fn list(visitor: Visitor) -> Answer {
     Ok(page(&IntegrationsPage { frame: visitor.frame("Integrations", Section::Integrations), integrations }))
 }
 
-/// One integration with its form; a new one without a name.
+/// The form for one integration. The name is empty for a new one.
 #[derive(Template)]
 #[template(path = "integration.html")]
 struct IntegrationPage {
@@ -58,7 +58,7 @@ fn lines<T: ToString>(values: &[T]) -> String {
     values.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n")
 }
 
-/// A provider with its form; a new one without a name.
+/// The form for a sign-on provider. The name is empty for a new one.
 #[derive(Template)]
 #[template(path = "sign_on.html")]
 struct SignOnPage {
@@ -74,7 +74,7 @@ struct SignOnPage {
 }
 
 impl SignOnPage {
-    /// Set on the command line only.
+    /// Settings that can only be changed on the command line.
     fn hidden(&self) -> [(&'static str, &str); 3] {
         let SignOnSettings { scopes, name_claim, groups_claim, .. } = &self.settings;
         [("scopes", scopes), ("name_claim", name_claim), ("groups_claim", groups_claim)]
@@ -96,7 +96,7 @@ fn provider(frame: Frame, view: IntegrationView, settings: SignOnSettings, check
     }))
 }
 
-/// An Edge with its form; a new one without a name.
+/// The form for an Edge. The name is empty for a new one.
 #[derive(Template)]
 #[template(path = "edge.html")]
 struct EdgePage {
@@ -195,7 +195,7 @@ struct Settings {
     partners: String,
     roles: String,
     authorities_pem: String,
-    /// Set on the command line only.
+    /// Can only be changed on the command line.
     name_attribute: String,
     key_attribute: String,
 }

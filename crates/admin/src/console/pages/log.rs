@@ -1,4 +1,4 @@
-//! *Server log*: what all nodes' processes say, as one.
+//! *Server log*: the merged process logs of all nodes.
 
 use actix_web::{HttpRequest, web};
 use askama::Template;
@@ -31,10 +31,10 @@ struct Filter {
 struct LogPage {
     frame: Frame,
     filter: Filter,
-    /// Id, and what people call it.
+    /// Node ids and display names.
     nodes: Vec<(String, String)>,
     live: Live,
-    /// Where the lines are asked for again; none for what was earlier, which stays as it is.
+    /// The path for live updates. `None` for pages of older lines, which do not change.
     live_path: Option<String>,
     earlier: Option<String>,
 }
@@ -45,9 +45,9 @@ impl LogPage {
         [
             ("", "any level"),
             ("error", "error"),
-            ("warn", "warn and worse"),
-            ("info", "info and worse"),
-            ("debug", "debug and worse"),
+            ("warn", "warn and above"),
+            ("info", "info and above"),
+            ("debug", "debug and above"),
         ]
     }
 }
@@ -59,11 +59,11 @@ struct Live {
     nodes: Vec<LogSourceView>,
 }
 
-/// The lines, and the cursor of earlier ones.
+/// Returns the log lines and the cursor for older ones.
 async fn read(visitor: &Visitor, filter: &Filter) -> Result<(Live, Option<String>), ApiError> {
     let node = filled(&filter.node).map(|text| {
         let node = text.parse().map(NodeId);
-        node.map_err(|_| ApiError::invalid("node", "this is the id of no node"))
+        node.map_err(|_| ApiError::invalid("node", "this is not a valid node id"))
     });
     let query = ServerLogQuery {
         node: node.transpose()?,
@@ -97,7 +97,7 @@ async fn live(visitor: Visitor, filter: web::Query<Filter>) -> Answer {
     Ok(page(&read(&visitor, &filter).await?.0))
 }
 
-/// The query, to which another pair can be added.
+/// The query string without the cursor, ready for another pair to be appended.
 fn without_cursor(query: &str) -> String {
     let kept = query.split('&').filter(|pair| !pair.is_empty() && !pair.starts_with("cursor="));
     kept.map(|pair| format!("{pair}&")).collect()

@@ -96,7 +96,7 @@ async fn log_in(admin: web::Data<Admin>, request: HttpRequest, payload: web::Pay
     }
 }
 
-/// Only to a page of the console: `next` comes from the address.
+/// Restricts the redirect to console pages, because `next` comes from the URL.
 pub(super) fn local(next: &str) -> &str {
     let is_local = next.starts_with("/console/")
         && !next.starts_with(LOGIN_PATH)
@@ -110,7 +110,7 @@ struct Nothing {}
 async fn log_out(request: HttpRequest, Form { visitor, fields: Nothing {} }: Form<Nothing>) -> Answer {
     let (admin, name) = (visitor.admin.clone(), AccountName::parse(&visitor.caller.name).ok());
     let ended = sessions::end_current(visitor.admin, request.clone(), Anybody(visitor.caller)).await?;
-    // Otherwise the next click on the provider would log them in again.
+    // Log out at the provider too; otherwise the next click on it would log the user straight back in.
     let state = admin.view().state;
     let hash = name.and_then(|name| state.administrators.get(&name)).map(|row| row.password_hash.as_str());
     let cookies: Vec<_> = request.headers().get_all(COOKIE).filter_map(|value| value.to_str().ok()).collect();
@@ -134,7 +134,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_log_in_leads_to_pages_of_ours_only() {
+    fn login_redirects_only_to_console_pages() {
         assert_eq!(local("/console/queue?state=dead"), "/console/queue?state=dead");
         for other in [
             "",

@@ -2,9 +2,9 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `overview`, `attention`, `search`, `statistics` | the start page, and ways into the others |
-//! | `files`, `file`, `quarantine`, `activity` | file tracking, and what partners did |
-//! | `queue`, `event`, `bulk`, `control`, `schedules` | events, the nodes that work on them, and schedules |
+//! | `overview`, `attention`, `search`, `statistics` | the start page, and entry points to the other pages |
+//! | `files`, `file`, `quarantine`, `activity` | file tracking, and partner activity |
+//! | `queue`, `event`, `bulk`, `control`, `schedules` | events, the nodes that process them, and schedules |
 //! | `accounts`, `groups`, `routes`, `integrations`, `services` | partners, their routes, and the company's systems |
 //! | `setup`, `cluster`, `parameters`, `certificates`, `secret` | the cluster and its keys |
 //! | `doctor`, `log`, `audit` | diagnostics and logs |
@@ -85,14 +85,15 @@ pub(super) fn configure(config: &mut web::ServiceConfig) {
         .configure(doctor::configure);
 }
 
-/// A time from a form, in UTC: browsers send it to the minute, and without a zone.
+/// Parses a time from a form as UTC. Browsers send it without seconds or a time zone.
 fn time(field: &'static str, text: &str) -> Result<Option<Timestamp>, ApiError> {
     let Some(text) = filled(text) else { return Ok(None) };
     let parsed = text.parse::<Timestamp>().or_else(|_| {
         let at = text.parse::<DateTime>()?;
         Ok(at.to_zoned(TimeZone::UTC)?.timestamp())
     });
-    let wrong = |_: jiff::Error| ApiError::invalid(field, "this is not a time").mend("write it like 2026-11-27T08:00");
+    let wrong =
+        |_: jiff::Error| ApiError::invalid(field, "this is not a valid time").mend("use the format 2026-11-27T08:00");
     parsed.map(Some).map_err(wrong)
 }
 
@@ -101,7 +102,7 @@ mod tests {
     use super::time;
 
     #[test]
-    fn times_are_taken_as_browsers_send_them() {
+    fn times_are_parsed_in_the_format_that_browsers_send() {
         for text in ["2026-11-27T08:00", "2026-11-27T08:00:00Z", "2026-11-27T09:00:00+01:00"] {
             assert_eq!(time("since", text).unwrap().unwrap().to_string(), "2026-11-27T08:00:00Z");
         }

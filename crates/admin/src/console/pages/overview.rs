@@ -1,4 +1,4 @@
-//! *Overview*: what needs attention, how much comes in, how the nodes are, and what happened last.
+//! *Overview*: items that need attention, incoming traffic, node health and recent changes.
 
 use actix_web::web;
 use askama::Template;
@@ -22,7 +22,7 @@ use crate::statuses;
 
 const CAUSES_SHOWN: usize = 4;
 const ROWS_SHOWN: usize = 6;
-/// Changes are shown, and not who logs in.
+/// The overview shows changes but omits logins and logouts.
 const LOGINS: [&str; 2] = ["session.open", "session.end"];
 const ROWS_READ: usize = 200;
 
@@ -44,7 +44,7 @@ struct OverviewPage {
     latest: Latest,
 }
 
-/// Steps of a new cluster.
+/// A setup step for a new cluster.
 struct FirstStep {
     is_done: bool,
     text: &'static str,
@@ -73,11 +73,11 @@ struct Load {
     ships: Vec<Ship>,
 }
 
-/// A node in the row of all.
+/// One entry in the row of nodes.
 struct Ship {
     node: ClusterNode,
     name: String,
-    /// Since when it does not run.
+    /// The time for which the node has been down.
     down_for: Option<String>,
     traffic: Option<Chart>,
     cpu_percent: Option<u64>,
@@ -98,7 +98,7 @@ impl Latest {
 }
 
 async fn show(visitor: Visitor) -> Answer {
-    // A login leads here if nothing else was wanted.
+    // This is the default page after a login.
     if visitor.is_delegate() {
         return Ok(see_other(DELEGATES_START_PATH));
     }
@@ -121,7 +121,7 @@ async fn latest_live(visitor: Visitor) -> Answer {
     Ok(page(&latest(&visitor).await?))
 }
 
-/// None when all are done.
+/// Returns an empty list once all steps are done.
 async fn first_steps(visitor: &Visitor) -> Vec<FirstStep> {
     let cluster = cluster::status(&visitor.admin);
     let own = web::Path::from(visitor.caller.name.clone());
@@ -134,7 +134,7 @@ async fn first_steps(visitor: &Visitor) -> Vec<FirstStep> {
         step(
             cluster.nodes.len() >= 3,
             "Add nodes until there are three",
-            "From three nodes on the cluster survives the loss of one.",
+            "With three or more nodes, the cluster survives the loss of one.",
             "/console/cluster/add",
             "Add node",
         ),
@@ -148,14 +148,14 @@ async fn first_steps(visitor: &Visitor) -> Vec<FirstStep> {
         step(
             cluster.transfers > 0,
             "Send a test file",
-            "Log in on the partner's page, or use the commands on the page of the account.",
+            "Log in on the partner page, or use the commands shown on the account's page.",
             "/console/accounts",
             "Open accounts",
         ),
         step(
             own.is_none_or(|row| row.document.has_second_factor),
             "Protect your login with a second factor",
-            "A code from your phone besides the password.",
+            "A code from your phone in addition to the password.",
             "/console/password",
             "Set up",
         ),

@@ -19,7 +19,7 @@ pub(super) fn configure(config: &mut web::ServiceConfig) {
 struct PasswordPage {
     frame: Frame,
     has_second_factor: bool,
-    /// The password was given out, and nothing else is open before another one is set.
+    /// The password is temporary, and no other page is available until a new one is set.
     must_change: bool,
 }
 

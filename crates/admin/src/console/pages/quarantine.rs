@@ -1,4 +1,4 @@
-//! *Quarantine*: files that a virus scanner has refused.
+//! *Quarantine*: files that a virus scanner has rejected.
 
 use actix_web::web;
 use askama::Template;

@@ -57,7 +57,7 @@ struct Live {
 }
 
 impl Live {
-    /// Name, number, class of the tile and the state to list.
+    /// The label, count and CSS class of each tile, and the state that it lists.
     fn tiles(&self) -> [(&'static str, u64, &'static str, &'static str); 6] {
         let queue = &self.statistics.queue;
         let alarm = |count: u64| if count > 0 { "bad" } else { "" };
@@ -176,7 +176,7 @@ struct Filter {
     lane: String,
     kind: String,
     reason: String,
-    /// The reason of one event: all with the same cause are meant.
+    /// The failure reason of one event, which selects all events with the same cause.
     cause: String,
 }
 

@@ -1,4 +1,4 @@
-//! Search from everywhere: files, partners, transfers, events, settings and pages.
+//! Global search for files, partners, transfers, events, settings and pages.
 
 use actix_web::web;
 use askama::Template;
@@ -30,10 +30,10 @@ struct SearchPage {
     text: String,
     files: Found<TransferView>,
     accounts: Found<AccountView>,
-    /// Number of an event, and what it is.
+    /// The id and description of a matching event.
     event: Option<(u64, String)>,
     settings: Vec<ParameterView>,
-    /// Address and name.
+    /// The path and name of each matching page.
     pages: Vec<(String, String)>,
 }
 
@@ -43,7 +43,7 @@ impl SearchPage {
     }
 }
 
-/// Pages under other names: those of other file-transfer servers, and what people call things.
+/// Alternative names for pages: terms from other file-transfer servers, and common synonyms.
 const OTHER_NAMES: &[(&str, &str, &str)] = &[
     ("Server control, Transaction Manager, start, stop", "/console/control", "Transaction Managers"),
     ("Synchronisation, sync, repair, verify", "/console/cluster/sync", "Synchronisation"),
@@ -96,7 +96,7 @@ async fn event(visitor: &Visitor, text: &str) -> Result<Option<(u64, String)>, A
         .map(|event| (id, format!("{} of {}, {}", event.kind, event.account, filters::state_name(&event.state)))))
 }
 
-/// Every word must be there, in whatever order.
+/// Whether `text` contains every word of `wanted`, in any order.
 fn fits(text: &str, wanted: &str) -> bool {
     let text = text.to_lowercase();
     wanted.to_lowercase().split_whitespace().all(|word| text.contains(word))
@@ -108,7 +108,7 @@ async fn settings(visitor: &Visitor, text: &str) -> Result<Vec<ParameterView>, A
     Ok(rows.into_iter().filter(fits).take(ROWS_SHOWN).collect())
 }
 
-/// Pages that the visitor may open, among them those of groups, integrations and schedules.
+/// The pages that the visitor may open, including those of groups, integrations and schedules.
 fn offered_pages(visitor: &Visitor, frame: &Frame, text: &str) -> Vec<(String, String)> {
     let is_offered = |address: &str| {
         let entry = MENU.iter().flat_map(|(_, entries)| entries.iter()).find(|entry| entry.1 == address);
@@ -147,7 +147,7 @@ mod tests {
     use super::pages;
 
     #[test]
-    fn pages_are_found_by_the_names_that_people_know() {
+    fn pages_are_found_by_their_alternative_names() {
         assert_eq!(pages("server control"), [("/console/control", "Transaction Managers")]);
         assert_eq!(pages("audit"), [("/console/audit", "Audit log")]);
         assert!(pages("nowhere").is_empty());

@@ -21,14 +21,14 @@ pub(super) fn configure(config: &mut web::ServiceConfig) {
 struct EnrolmentPage {
     frame: Frame,
     enrolment: SecondFactorEnrolment,
-    /// The address of the key as a picture.
+    /// The key's URI as a QR code.
     qr: String,
 }
 
 #[derive(Deserialize)]
 struct Nothing {}
 
-/// A reload draws another one, and the one before is void: nobody has confirmed it.
+/// A reload generates a new secret, which replaces the previous, unconfirmed one.
 async fn enrol(Form { visitor, fields: Nothing {} }: Form<Nothing>) -> Answer {
     let own = web::Path::from(visitor.caller.name.clone());
     let enrolment = second_factor::enrol(visitor.admin.clone(), visitor.anybody()?, own).await?.into_inner();

@@ -1,4 +1,4 @@
-//! *Cluster secret* (`taeh`): its fingerprint, its change while the cluster runs, its export.
+//! *Cluster secret* (`taeh`): its fingerprint, rotation while the cluster is running, and export.
 
 use actix_web::web;
 use askama::Template;
@@ -64,7 +64,7 @@ async fn change(Form { visitor, fields: Nothing {} }: Form<Nothing>) -> Answer {
     Ok(see_other(&format!("{PATH}?done=secret-changes")))
 }
 
-/// One of somebody's own, in the form that the export has.
+/// Imports a secret that the operator supplies, in the export format.
 async fn import(Upload { visitor, fields: Nothing {}, file }: Upload<Nothing>) -> Answer {
     let text = text_of(&file)?;
     let body = Body(RotationRequest { secret: Some(text) });

@@ -1,4 +1,4 @@
-//! The form of a site, a scanner or another service among the *Integrations*.
+//! The form for a site, a scanner or another service under *Integrations*.
 
 use actix_web::web;
 use askama::Template;
@@ -11,7 +11,7 @@ use crate::console::form::{SettingsForm, filled};
 use crate::console::{Answer, Form, Frame, Section, Visitor, page};
 use crate::error::ApiError;
 
-/// Texts of the form for one kind. A field without a text is not shown.
+/// The form's labels for one kind of service. A field without a label is hidden.
 pub(super) struct ServiceKind {
     pub(super) name: &'static str,
     pub(super) title: &'static str,
@@ -34,18 +34,14 @@ pub(super) const KINDS: &[ServiceKind] = &[
         "Site",
         [
             "sftp://host/folder, https://host/folder, s3://bucket/prefix or file:///folder",
-            "Password, or secret key of S3",
+            "Password or S3 secret key",
             "",
         ],
     ),
     kind(Integration::PGP_KEY, "OpenPGP key", ["", "", "Your private key, instead of a public one"]),
     kind(Integration::CALENDAR, "Calendar", ["", "", ""]),
     kind(Integration::SCANNER, "Virus scanner", ["icap://host/avscan, icaps://host/avscan or clamd://host", "", ""]),
-    kind(
-        Integration::MAIL,
-        "Mail server",
-        ["smtp://host:587 or smtps://host", "Password, or client secret of OAuth", ""],
-    ),
+    kind(Integration::MAIL, "Mail server", ["smtp://host:587 or smtps://host", "Password or OAuth client secret", ""]),
     kind(
         Integration::TRACKING,
         "Event monitor or database",
@@ -54,9 +50,9 @@ pub(super) const KINDS: &[ServiceKind] = &[
     kind(Integration::STORE, "Object store", ["", "", ""]),
 ];
 
-/// The parts of a secret beside the password, with the kinds that have them and their labels.
+/// The parts of a secret other than the password, each with its label and the service kinds that use it.
 const PARTS: &[(SecretPart, &[&str], &str)] = &[
-    (SecretPart::PrivateKey, &[Integration::SITE], "Private SSH key, instead of the password or beside it"),
+    (SecretPart::PrivateKey, &[Integration::SITE], "Private SSH key, instead of or in addition to the password"),
     (
         SecretPart::ClientCertificate,
         &[Integration::SITE, Integration::TRACKING],
@@ -87,7 +83,7 @@ struct ServicePage<'a> {
     checks: Vec<IntegrationCheck>,
 }
 
-/// A new one has no name.
+/// The name is empty for a new service.
 pub(super) fn shown(visitor: &Visitor, view: &IntegrationView, checks: Vec<IntegrationCheck>) -> Answer {
     let kind = KINDS
         .iter()
@@ -103,7 +99,7 @@ async fn add(visitor: Visitor, kind: web::Path<String>) -> Answer {
     shown(&visitor, &IntegrationView { kind: kind.into_inner(), ..IntegrationView::default() }, Vec::new())
 }
 
-/// Takes the fields of the secret out of a form. A blank field keeps its part.
+/// Removes the secret fields from a form and returns them. A blank field leaves that part unchanged.
 fn take_secrets(fields: &mut Vec<(String, String)>, kind: &str) -> SecretChanges {
     let mut secrets = SecretChanges::new();
     for (field, value) in
@@ -111,7 +107,7 @@ fn take_secrets(fields: &mut Vec<(String, String)>, kind: &str) -> SecretChanges
     {
         match (field.parse::<SecretPart>(), value.parse::<SecretPart>()) {
             (Ok(part), _) if part.is_file() => {
-                // The private key of OpenPGP is the only secret of its integration.
+                // The private key is the only secret of an OpenPGP integration.
                 let part = if kind == Integration::PGP_KEY { SecretPart::Password } else { part };
                 secrets.extend(filled(&value.replace("\r\n", "\n")).map(|text| (part, Some(Password::new(text)))));
             }

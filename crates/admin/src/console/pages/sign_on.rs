@@ -1,4 +1,4 @@
-//! Login at the company's OpenID provider.
+//! Login through the company's OpenID provider.
 
 use actix_web::http::StatusCode;
 use actix_web::http::header::{COOKIE, HeaderValue, SET_COOKIE};
@@ -25,8 +25,8 @@ pub(super) fn configure(config: &mut web::ServiceConfig) {
         .service(web::resource("/sso/{name}/logout").post(logged_out));
 }
 
-/// Page that opens another one. Browsers send the cookie of a new session only with requests from our own pages, and do not follow a form's
-/// redirect to another site.
+/// A page that forwards the browser to another one. Browsers send a new session's cookie only with requests from our own pages, and do not
+/// follow a form's redirect to another site.
 #[derive(Template)]
 #[template(path = "forward.html")]
 struct ForwardPage<'a> {
@@ -55,7 +55,7 @@ fn sign_ons(admin: &Admin) -> Result<&SignOns, ApiError> {
 }
 
 fn told(error: &SignOnError) -> ApiError {
-    tracing::info!(%error, "a login by a provider has failed");
+    tracing::info!(%error, "single sign-on login failed");
     let code = match error {
         SignOnError::Unknown => Code::NotFound,
         SignOnError::NotAdmitted { .. } | SignOnError::NoJourney => Code::Forbidden,
@@ -115,7 +115,7 @@ pub(super) fn set(answer: &mut HttpResponse, cookies: &[String]) -> Result<(), A
     Ok(())
 }
 
-/// The provider itself says that somebody has logged out.
+/// Handles a back-channel logout notification from the provider.
 async fn logged_out(admin: web::Data<Admin>, name: web::Path<String>, body: web::Form<Logout>) -> HttpResponse {
     let ended = async {
         let name = AccountName::parse(&name).map_err(|_| told(&SignOnError::Unknown))?;

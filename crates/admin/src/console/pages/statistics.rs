@@ -1,4 +1,4 @@
-//! *Statistics*: what accounts have sent, and how the nodes fared.
+//! *Statistics*: traffic by account, and the performance of the nodes.
 
 use actix_web::web;
 use askama::Template;
@@ -27,21 +27,21 @@ pub(super) fn configure(config: &mut web::ServiceConfig) {
 struct StatisticsPage {
     frame: Frame,
     filter: Filter,
-    /// With the rows of one page.
+    /// Contains only the rows of the current page.
     found: Statistics,
     pager: Pager,
     arrivals: Chart,
     volume: Chart,
-    /// Delegates see nothing of the cluster.
+    /// `None` for delegates, who may not see the nodes.
     nodes: Option<Nodes>,
 }
 
-/// Live part of the page.
+/// The part of the page that updates live.
 #[derive(Template)]
 #[template(path = "statistics_nodes.html")]
 struct Nodes {
     measures: Vec<(&'static str, Vec<Chart>)>,
-    /// Nodes that have not answered, and why.
+    /// The nodes that did not respond, each with the reason.
     silent: Vec<(String, String)>,
 }
 
@@ -125,7 +125,7 @@ fn cells(StatisticsView { begins_at, account, transfers, events, .. }: Statistic
     [begins_at.to_string(), account, files, bytes, files_failed, events, events_failed]
 }
 
-/// Files and bytes that came in, of one account or of all.
+/// Charts of the files and bytes received, for one account or for all.
 pub(super) async fn of_files(visitor: &Visitor, account: Option<&str>, period: Period) -> Result<[Chart; 2], ApiError> {
     let now = from_ms(now_ms());
     let steps = (period.since_ms(now), period.step_ms);
@@ -157,7 +157,7 @@ async fn nodes_live(visitor: Visitor, which: web::Query<Which>) -> Answer {
     Ok(page(&read(&visitor, Period::of_value(&which.period)).await?))
 }
 
-/// Samples of the last hour, or means of a longer time.
+/// Requests individual samples for the last hour, and averages for longer periods.
 pub(super) fn wanted(period: Period) -> Wanted {
     let now = from_ms(now_ms());
     match period {
@@ -173,7 +173,7 @@ async fn read(visitor: &Visitor, period: Period) -> Result<Nodes, ApiError> {
     Ok(Nodes { silent: found.nodes.iter().filter_map(silent).collect(), measures: measures(&found, period) })
 }
 
-/// A small chart for each node, by what is measured.
+/// For each measure, a small chart per node.
 fn measures(found: &History, period: Period) -> Vec<(&'static str, Vec<Chart>)> {
     let now = from_ms(now_ms());
     let measure = |title, unit, value: fn(&Sample) -> Option<f64>| {
@@ -193,7 +193,7 @@ pub(super) fn node_charts(found: &History, period: Period) -> Vec<Chart> {
     measures(found, period).into_iter().flat_map(titled).collect()
 }
 
-/// One figure of all nodes.
+/// One line per node for the given measure.
 pub(super) fn node_lines(found: &History, value: impl Fn(&Sample) -> Option<f64>) -> Vec<Line> {
     let line = |node: &NodeHistory| Line { name: name_of(node, found), points: points(&node.samples, &value) };
     found.nodes.iter().map(line).collect()
@@ -203,7 +203,7 @@ fn name_of(node: &NodeHistory, all: &History) -> String {
     label(node.node, all.nodes.iter().map(|one| (one.node, one.name.as_str())))
 }
 
-/// One figure of samples over time.
+/// The time series of one measure in the samples.
 pub(super) fn points(samples: &[Sample], value: impl Fn(&Sample) -> Option<f64>) -> Vec<Point> {
     samples.iter().filter_map(|sample| Some(Point { at_ms: to_ms(sample.at), value: value(sample)? })).collect()
 }

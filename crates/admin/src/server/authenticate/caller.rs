@@ -10,39 +10,39 @@ use super::certificate;
 use crate::error::ApiError;
 use crate::problems::Code;
 
-/// How someone showed who they are.
+/// The means by which a caller authenticated.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Credential {
     Password,
     PasswordAndCode,
     PasswordAndRecoveryCode,
-    /// A login at the company's provider.
+    /// A login through the company's provider.
     SignOn,
     /// The token in a node's data folder, which belongs to no administrator.
     LocalToken(FolderReader),
-    /// An API token, by its name.
+    /// An API token, identified by its name.
     ApiToken(AccountName),
     Session(LoginSessionId),
-    /// A client certificate, by its SHA-256.
+    /// A client certificate, identified by its SHA-256.
     Certificate(Sha256),
-    /// A join token, by its id.
+    /// A join token, identified by its id.
     JoinToken(String),
 }
 
 /// A caller who can read the data folder of a node.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct FolderReader {
-    /// Another member, if it is not this node's own folder.
+    /// The member that the folder belongs to, if it is not this node.
     pub(crate) node: Option<NodeId>,
-    /// The user of that host's system, as the command line names them.
+    /// The operating system user, as reported by the command line.
     pub(crate) user: Option<String>,
 }
 
 impl FolderReader {
-    /// The longest name that Linux's own tools give a user.
+    /// The longest user name that Linux's own tools allow.
     const USER_LENGTH_MAX: usize = 32;
 
-    /// A name is for people who read the audit log, and proves nothing: one that is no name is left out.
+    /// The user name is only a hint for readers of the audit log, so an invalid one is simply dropped.
     pub(super) fn new(node: Option<NodeId>, user: Option<&str>) -> Self {
         let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'_' | b'-' | b'@' | b'+');
         let is_name = |user: &&str| (1..=Self::USER_LENGTH_MAX).contains(&user.len()) && user.bytes().all(is_plain);
@@ -50,7 +50,7 @@ impl FolderReader {
     }
 }
 
-/// As the audit log says it.
+/// The description that appears in the audit log.
 impl fmt::Display for Credential {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -71,11 +71,11 @@ impl fmt::Display for Credential {
     }
 }
 
-/// Someone who may administer.
+/// An authenticated caller of the admin API.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Caller {
     pub(crate) name: String,
-    /// Address from which the request comes.
+    /// The address that the request came from.
     pub(crate) remote: String,
     pub(crate) role: AdministratorRole,
     pub(crate) credential: Credential,
@@ -116,7 +116,7 @@ impl Caller {
         Self { credential: Credential::SignOn, ..Self::with_password(row, None, remote) }
     }
 
-    /// A node that joins: its token speaks for it.
+    /// A joining node, authenticated by its token.
     pub(crate) fn joining(token: &str, remote: String) -> Self {
         Self {
             name: format!("join token {token}"),
@@ -128,44 +128,46 @@ impl Caller {
         }
     }
 
-    /// For what is not one's own.
+    /// Requires the auditor role, for reading resources that the caller does not own.
     pub(crate) fn require_auditor(&self) -> Result<(), ApiError> {
         self.require(AdministratorRole::Auditor)
     }
 
-    /// For what depends on more than the role.
+    /// Requires the administrator role, for handlers in which the required role depends on the request.
     pub(crate) fn require_administrator(&self) -> Result<(), ApiError> {
         self.require(AdministratorRole::Administrator)
     }
 
-    /// For what a token or a certificate must not do, whatever its role: who has got hold of it would keep what it made when it is revoked.
+    /// Refuses tokens and certificates, whatever their role. Otherwise anyone who stole one could create credentials that outlive its
+    /// revocation.
     pub(crate) fn require_person(&self) -> Result<(), ApiError> {
         match &self.credential {
             Credential::ApiToken(name) => {
-                let detail = format!("the API token {name} stands for a program, and this is for people");
-                Err(ApiError::new(Code::Forbidden, detail).mend("log in with name and password"))
+                let detail = format!("this operation requires a person, and is not available to the API token {name}");
+                Err(ApiError::new(Code::Forbidden, detail).mend("log in with a name and password"))
             }
             Credential::Certificate(fingerprint) => {
                 let shown = certificate::short(fingerprint);
-                let detail = format!("the certificate {shown} stands for a program, and this is for people");
-                Err(ApiError::new(Code::Forbidden, detail).mend("log in with name and password"))
+                let detail =
+                    format!("this operation requires a person, and is not available to the certificate {shown}");
+                Err(ApiError::new(Code::Forbidden, detail).mend("log in with a name and password"))
             }
             _ => Ok(()),
         }
     }
 
-    /// Whether this is the administrator in person, or somebody with their session.
+    /// Whether the caller is this administrator in person, directly or through a session.
     pub(crate) fn is_in_person(&self, name: &AccountName) -> bool {
         let is_program = matches!(self.credential, Credential::ApiToken(_) | Credential::Certificate(_));
         !is_program && !self.is_local() && self.name == name.as_str()
     }
 
-    /// Whether this is nobody in particular, but who can read a node's folder.
+    /// Whether the caller authenticated only through access to a node's folder.
     pub(crate) fn is_local(&self) -> bool {
         matches!(self.credential, Credential::LocalToken(_))
     }
 
-    /// Whether what this caller has shown would be good now: it was not taken back since.
+    /// Whether the caller's credential is still valid and has not been revoked.
     pub(crate) fn is_in_force(&self, state: &State, now_ms: u64) -> bool {
         if let Credential::LocalToken(reader) = &self.credential {
             return reader.node.is_none_or(|node| state.members.contains(&node));

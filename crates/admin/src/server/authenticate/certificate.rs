@@ -1,4 +1,4 @@
-//! A client certificate, instead of a header.
+//! Authentication by client certificate instead of a header.
 
 use actix_web::HttpRequest;
 use actix_web::http::header::{HOST, ORIGIN};
@@ -10,7 +10,7 @@ use crate::problems::Code;
 use crate::server::shown_certificate::ShownCertificate;
 use crate::server::{Admin, now_ms};
 
-/// `None`: none was shown. The console is for sessions, which end by themselves and have tokens against other sites.
+/// Returns `None` if no certificate was presented. The console requires a session instead, because sessions expire and have CSRF tokens.
 pub(super) fn by_certificate(admin: &Admin, request: &HttpRequest) -> Option<Result<Caller, ApiError>> {
     let ShownCertificate(fingerprint) = request.conn_data::<ShownCertificate>()?;
     if request.path().starts_with("/console") {
@@ -25,13 +25,13 @@ pub(super) fn by_certificate(admin: &Admin, request: &HttpRequest) -> Option<Res
         refused(detail)
     };
     let Some((row, owner)) = owner else {
-        return Some(Err(refuse("the certificate that was shown is registered for no administrator")));
+        return Some(Err(refuse("the client certificate is not registered to any administrator")));
     };
     if !owner.is_enabled() {
-        return Some(Err(refuse("the administrator of the certificate that was shown is disabled")));
+        return Some(Err(refuse("the owner of the client certificate is disabled")));
     }
     if !row.is_valid_at(now_ms()) {
-        return Some(Err(refuse("the certificate that was shown is not valid at this time")));
+        return Some(Err(refuse("the client certificate is not valid at this time")));
     }
     Some(require_own_site(request).map(|()| Caller {
         name: owner.name.to_string(),
@@ -45,12 +45,12 @@ pub(super) fn by_certificate(admin: &Admin, request: &HttpRequest) -> Option<Res
 
 fn refused(detail: &str) -> ApiError {
     ApiError::new(Code::BadCredentials, detail).mend(
-        "have an administrator register it: flotilla admin certificate add NAME; or show none and log in otherwise",
+        "have an administrator register it: flotilla admin certificate add NAME; or log in another way, without a certificate",
     )
 }
 
-/// A browser shows the certificate with whatever request, like a cookie, but says whose page has made one that may change something. One
-/// that does not say how a request came about (Fetch Metadata) names at least its origin; programs name none.
+/// A browser presents the certificate with every request, like a cookie, but reports which site made a modifying request. A browser without
+/// Fetch Metadata at least sends the origin; programs send neither.
 fn require_own_site(request: &HttpRequest) -> Result<(), ApiError> {
     if request.method().is_safe() {
         return Ok(());
@@ -62,10 +62,10 @@ fn require_own_site(request: &HttpRequest) -> Result<(), ApiError> {
     if own.is_some_and(|own| origin.as_bytes().eq_ignore_ascii_case(own.as_bytes())) {
         return Ok(());
     }
-    Err(ApiError::new(Code::CrossSite, "a page of another site has made this request"))
+    Err(ApiError::new(Code::CrossSite, "this request came from a page on another site"))
 }
 
-/// As rows of the audit log and errors call it: the first half of the fingerprint tells all certificates apart.
+/// The first half of the fingerprint, which is enough to identify a certificate in the audit log and in errors.
 pub(super) fn short(fingerprint: &Sha256) -> String {
     fingerprint.to_string()[..32].to_owned()
 }

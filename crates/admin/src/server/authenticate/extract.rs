@@ -1,8 +1,9 @@
-//! The guards of the handlers: who takes one cannot be reached without. What a guard does not name is not allowed.
+//! Authorisation guards. A handler that takes a guard as an argument runs only if the guard passes. Anything that a guard does not grant is
+//! denied.
 //!
-//! [`Read`], [`Operate`] and [`Administer`] are of the whole cluster, and no delegate passes them. [`ReadOf`], [`OperateOf`] and
-//! [`AdministerOf`] let delegates pass as well, with the [`Scope`] that the handler has to keep to. [`Anybody`] is for what people do with
-//! what is their own.
+//! [`Read`], [`Operate`] and [`Administer`] apply to the whole cluster and never admit delegates. [`ReadOf`], [`OperateOf`] and
+//! [`AdministerOf`] also admit delegates, and provide the [`Scope`] that the handler must enforce. [`Anybody`] is for operations on the
+//! caller's own resources.
 
 use std::future::Future;
 use std::pin::Pin;
@@ -17,21 +18,21 @@ use crate::error::ApiError;
 use crate::interface::{Access, Input, Operation};
 use crate::problems::Code;
 
-/// May look at everything: all but delegates.
+/// Permission to read everything, which all roles except delegates have.
 pub(crate) struct Read(pub(crate) Caller);
-/// May steer work: administrators and operators.
+/// Permission to control processing, which administrators and operators have.
 pub(crate) struct Operate(pub(crate) Caller);
-/// May change everything: administrators.
+/// Permission to change everything, which only administrators have.
 pub(crate) struct Administer(pub(crate) Caller);
 
-/// May look at what belongs to the accounts of the scope.
+/// Permission to read the resources of the accounts in the scope.
 pub(crate) struct ReadOf(pub(crate) Scope);
-/// May steer the work for the accounts of the scope.
+/// Permission to control processing for the accounts in the scope.
 pub(crate) struct OperateOf(pub(crate) Caller, pub(crate) Scope);
-/// May change the accounts of the scope: a delegate only what the handler leaves to delegates.
+/// Permission to change the accounts in the scope. The handler decides which changes a delegate may make.
 pub(crate) struct AdministerOf(pub(crate) Caller, pub(crate) Scope);
 
-/// Any administrator; the handler sees to it that they do nothing but what everybody may do with what is their own.
+/// Admits any administrator. The handler must restrict them to their own resources.
 pub(crate) struct Anybody(pub(crate) Caller);
 
 type Extracted<T> = Pin<Box<dyn Future<Output = Result<T, ApiError>>>>;
@@ -49,7 +50,7 @@ fn extract<T: 'static>(request: &HttpRequest, make: fn(Caller, &State) -> Result
 macro_rules! guard {
     ($($guard:ident takes $access:expr, made by $make:expr;)*) => {$(
         impl $guard {
-            /// For who was identified in another way than by the request's headers.
+            /// Applies the guard to a caller who was identified by other means than the request's headers.
             pub(crate) fn of(caller: Caller, state: &State) -> Result<Self, ApiError> {
                 let make: fn(Caller, &State) -> Result<Self, ApiError> = $make;
                 make(caller, state)

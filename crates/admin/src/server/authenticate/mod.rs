@@ -2,8 +2,8 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `caller` | who asks |
-//! | `password`, `session`, `certificate` | the ways to show it |
+//! | `caller` | the identity of the caller |
+//! | `password`, `session`, `certificate` | the authentication methods |
 //! | `refused_change` | the record of changes that a caller was not allowed to make |
 //! | `extract`, `scope` | guards of handlers, and the accounts that a caller may see |
 
@@ -38,7 +38,7 @@ pub(super) use refused_change::record_refused_change;
 pub(crate) use scope::Scope;
 pub(crate) use session::{RenewedCookie, idle_timeout, session_of};
 
-/// Reasons of refused logins, for the activity log.
+/// Reasons for refused logins, as recorded in the activity log.
 const DISABLED: &str = "the administrator is disabled";
 pub(crate) const LOCKED: &str = "the administrator is locked after failed logins";
 
@@ -47,12 +47,12 @@ pub(crate) fn remote_address(request: &HttpRequest) -> String {
     request.peer_addr().map_or_else(String::new, |address| address.ip().to_canonical().to_string())
 }
 
-/// By the headers alone.
+/// Identifies the caller from the request's headers.
 pub(crate) async fn identify(request: &HttpRequest) -> Result<Caller, ApiError> {
     identify_with(request, session::csrf_header(request)).await
 }
 
-/// As [`identify`], for a form: it brings the session's CSRF token in a field of its own.
+/// Like [`identify`], but for a form, which carries the session's CSRF token in a field.
 pub(crate) async fn identify_with(request: &HttpRequest, csrf_token: &[u8]) -> Result<Caller, ApiError> {
     refuse_other_sites(request)?;
     let admin =
@@ -73,10 +73,10 @@ pub(crate) async fn identify_with(request: &HttpRequest, csrf_token: &[u8]) -> R
 }
 
 pub(crate) fn new_password_first(name: &str) -> ApiError {
-    let detail = format!("the password of {name} was given out by the system");
+    let detail = format!("the password of {name} is temporary");
     let path = flotilla_client::api::BASE_PATH;
     let mend = format!(
-        "set a new one: 'flotilla admin password {name}', or PUT {path}/administrators/{name} with nothing else"
+        "set a new one: 'flotilla admin password {name}', or PUT {path}/administrators/{name} with only the password"
     );
     ApiError::new(Code::PasswordChangeRequired, detail).mend(mend)
 }
@@ -99,13 +99,12 @@ fn unreadable(admin: &Admin, remote: &str) -> ApiError {
 }
 
 fn no_credentials() -> ApiError {
-    let detail =
-        "the request has neither an Authorization header nor the cookie of a session, and no certificate was shown";
+    let detail = "the request has no Authorization header, session cookie or client certificate";
     ApiError::new(Code::NoCredentials, detail)
         .mend("send the name and password of an administrator (HTTP Basic), or an API token (Bearer)")
 }
 
-/// An API token, or what lies in the data folder of a member.
+/// Authenticates an API token, or the local token from a member's data folder.
 fn bearer(admin: &Admin, token: &str, user: Option<&str>, remote: String) -> Result<Caller, ApiError> {
     let (now_ms, state) = (now_ms(), admin.view().state);
     let refuse = |row: Option<&ApiToken>, reason: &str| {
@@ -141,8 +140,9 @@ fn bearer(admin: &Admin, token: &str, user: Option<&str>, remote: String) -> Res
 }
 
 pub(crate) fn bad_credentials() -> ApiError {
-    ApiError::new(Code::BadCredentials, "the credentials are not accepted")
-        .mend("check name and password; an API token may have expired; a local token is only good for its own node")
+    ApiError::new(Code::BadCredentials, "the credentials are not accepted").mend(
+        "check the name and password; an API token may have expired; a local token is valid only for its own node",
+    )
 }
 
 /// Whether the request is allowed with a temporary password, which permits only setting a new password and logging out.
@@ -151,16 +151,16 @@ fn is_open_before_new_password(request: &HttpRequest, name: &str) -> bool {
         return [PASSWORD_PATH, LOGOUT_PATH].contains(&request.path());
     };
     match resource.strip_prefix("/administrators/") {
-        // Clients write `@`, `-`, `.` and `_` as they are, or encoded.
+        // Clients may or may not percent-encode `@`, `-`, `.` and `_`.
         Some(segment) => request.method() == Method::PUT && percent_decode_str(segment).eq(name.bytes()),
         None => request.method() == Method::DELETE && resource == "/sessions/current",
     }
 }
 
-/// A browser adds stored credentials to a request that another site's page makes; it also says that it does.
+/// A browser adds stored credentials to a request made by another site's page, but also marks that request as cross-site.
 pub(crate) fn refuse_other_sites(request: &HttpRequest) -> Result<(), ApiError> {
     if is_from_other_site(request.headers().get(SITE_HEADER).map(HeaderValue::as_bytes)) {
-        return Err(ApiError::new(Code::CrossSite, "a page of another site has made this request"));
+        return Err(ApiError::new(Code::CrossSite, "this request came from a page on another site"));
     }
     Ok(())
 }

@@ -1,4 +1,4 @@
-//! Name and password, in whatever form they come.
+//! Authentication by name and password, however they are submitted.
 
 use std::time::Instant;
 
@@ -11,10 +11,9 @@ use crate::error::ApiError;
 use crate::problems::Code;
 use crate::server::{Admin, now_ms};
 
-/// The administrator of this name and password, if the login is open to them.
+/// Returns the administrator with this name and password, if they may log in.
 ///
-/// Whoever is refused learns nothing: that a name is locked, or that nobody has it, is answered like a wrong password and takes
-/// as long.
+/// A refusal reveals nothing: a locked or unknown name gets the same response as a wrong password, and takes just as long.
 pub(crate) async fn check_password(
     admin: &Admin,
     name: &str,
@@ -47,7 +46,7 @@ pub(crate) async fn check_password(
     }
 }
 
-/// Somebody whose password a directory knows. `None`: the password is a matter of the cluster, or nobody has the name.
+/// Checks a password against a directory. Returns `None` if the cluster manages the password or the name is unknown.
 async fn by_directory(
     admin: &Admin,
     typed: &str,
@@ -67,16 +66,14 @@ async fn by_directory(
         Answer::Right(found) => found,
         Answer::NotAsked => return Ok(None),
         Answer::Limited => {
-            let detail = "too many wrong passwords: the directory is not asked again for some minutes";
+            let detail = "too many wrong passwords: directory logins are paused for a few minutes";
             record(detail);
-            return Err(ApiError::new(Code::TooManyRequests, detail).mend("wait, or log in with a local administrator"));
+            return Err(ApiError::new(Code::TooManyRequests, detail).mend("wait, or log in as a local administrator"));
         }
         Answer::Unavailable(reason) => {
             let detail = format!("the password was not checked: {reason}");
             record(&detail);
-            return Err(
-                ApiError::new(Code::Unavailable, detail).mend("try again, or log in with a local administrator")
-            );
+            return Err(ApiError::new(Code::Unavailable, detail).mend("try again, or log in as a local administrator"));
         }
         Answer::Wrong => {
             let reason = "the directory refused the name or the password";
@@ -84,7 +81,7 @@ async fn by_directory(
             return Err(bad_credentials());
         }
     };
-    // The row may have come with this login.
+    // This login may have just created the row.
     let state = admin.fresh_view().await.inspect_err(|error| record(&error.detail))?.state;
     let row = state.administrators.get(&found).filter(|row| row.is_enabled());
     row.cloned().map(Some).ok_or_else(bad_credentials).inspect_err(|_| record(DISABLED))
@@ -95,7 +92,7 @@ pub(super) async fn basic(admin: &Admin, header: &str, remote: String) -> Result
     let row = check_password(admin, &credentials.name, &credentials.password, &remote).await?;
     if admin.view().state.second_factor(&row.name).is_some() {
         admin.login_guard().record(Some(row.name.as_str()), &remote, "a one-time code is needed", None);
-        let detail = format!("{} has a second factor, and HTTP Basic has no place for its code", row.name);
+        let detail = format!("{} has a second factor, and HTTP Basic cannot carry its code", row.name);
         let error = ApiError::new(Code::SecondFactorRequired, detail);
         return Err(error.mend("open a session with POST sessions, or use an API token"));
     }

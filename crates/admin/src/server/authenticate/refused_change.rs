@@ -1,4 +1,4 @@
-//! Changes that an authenticated caller was not allowed to make go to the activity log, whichever handler refuses them.
+//! Records forbidden changes by authenticated callers in the activity log, whichever handler refuses them.
 
 use actix_web::body::MessageBody;
 use actix_web::dev::{ServiceRequest, ServiceResponse};
@@ -10,7 +10,7 @@ use flotilla_model::AdministratorRole;
 use super::{Caller, remote_address};
 use crate::server::Admin;
 
-/// Waits on a changing request for its answer.
+/// The caller of a modifying request, stored in the request until its response is ready.
 struct Changer(String, AdministratorRole);
 
 pub(super) fn note_caller(request: &HttpRequest, caller: &Caller) {
@@ -29,8 +29,8 @@ pub(crate) async fn record_refused_change(
         && let Some(Changer(name, role)) = request.extensions().get()
         && let Some(admin) = request.app_data::<web::Data<Admin>>()
     {
-        // A page of the console no longer carries its error.
-        let of_page = || format!("forbidden: the console refused a form of the role {}", role.name());
+        // A rendered console page no longer carries its error.
+        let of_page = || format!("forbidden: the console refused a form from a user with the role {}", role.name());
         let reason = response.response().error().map_or_else(of_page, ToString::to_string);
         let wanted = format!("{} {}", request.method(), request.path());
         admin.login_guard().record_change(name, &remote_address(request), &reason, &wanted);

@@ -12,12 +12,12 @@ use crate::problems::Code;
 pub(crate) enum Scope {
     /// All accounts: the scope of every role except delegate.
     All,
-    /// A delegate's.
+    /// The accounts of a delegate.
     Accounts(BTreeSet<AccountName>),
 }
 
 impl Scope {
-    /// As the state has it now: accounts that are taken away are so at once.
+    /// Reads the scope from the current state, so that removing an account takes effect immediately.
     pub(super) fn of(caller: &Caller, state: &State) -> Self {
         if caller.role != AdministratorRole::Delegate {
             return Self::All;
@@ -33,16 +33,16 @@ impl Scope {
         }
     }
 
-    /// For what is asked for by the name of an account: also whether it is there is nobody else's business.
+    /// Requires that the account is in scope. The error does not reveal whether the account exists.
     pub(crate) fn require(&self, account: &AccountName) -> Result<(), ApiError> {
         if self.covers(account) {
             return Ok(());
         }
-        let detail = format!("the account {account} is not among those that you look after");
+        let detail = format!("the account {account} is not one of those that you manage");
         Err(ApiError::new(Code::Forbidden, detail).mend("ask an administrator"))
     }
 
-    /// Whether it has bounds.
+    /// Whether the scope is limited to specific accounts.
     pub(crate) fn is_of_delegate(&self) -> bool {
         matches!(self, Self::Accounts(_))
     }
@@ -53,7 +53,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_scope_covers_what_it_names() {
+    fn a_scope_covers_only_its_accounts() {
         let name = |text: &str| AccountName::parse(text).unwrap();
         let of_alice = Scope::Accounts([name("alice")].into());
         assert!(Scope::All.covers(&name("bob")) && Scope::All.require(&name("bob")).is_ok());

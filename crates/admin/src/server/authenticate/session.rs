@@ -1,4 +1,4 @@
-//! The cookie of a session, on a request.
+//! Authentication by session cookie.
 
 use std::time::Duration;
 
@@ -15,10 +15,10 @@ use crate::problems::Code;
 use crate::server::{Admin, now_ms};
 use crate::session::{COOKIE, Opened, SessionCookie};
 
-/// Waits on the request for its answer.
+/// A renewed cookie, stored in the request until its response is ready.
 pub(crate) struct RenewedCookie(pub(crate) HeaderValue);
 
-/// The session of a request: what its cookie says.
+/// Decodes the session cookie of a request.
 pub(crate) fn session_of(admin: &Admin, request: &HttpRequest) -> Option<Opened> {
     let secrets = admin.parts().secrets.current();
     COOKIE.open(cookie_of(request)?, &secrets)
@@ -32,7 +32,7 @@ pub(crate) fn idle_timeout(state: &State) -> Duration {
     Parameters(|name: &str| state.parameter(name, None).map(|row| row.value.clone())).session_idle_timeout()
 }
 
-/// `None`: there is no cookie of ours.
+/// Returns `None` if the request has no session cookie.
 pub(super) async fn by_cookie(
     admin: &Admin,
     request: &HttpRequest,
@@ -67,11 +67,11 @@ async fn identify(admin: &Admin, request: &HttpRequest, opened: Opened, csrf_tok
     })
 }
 
-/// Parts of an open page of the console that its script fetches again and again, whether somebody looks or not. Browsers say how a request
-/// came about (Fetch Metadata).
+/// Whether the request is an automatic refresh by a console page's script, which happens even if nobody is watching. Browsers report how a
+/// request was made (Fetch Metadata).
 fn refreshes_itself(request: &HttpRequest) -> bool {
     let is_script = request.headers().get("sec-fetch-mode").is_some_and(|mode| mode != "navigate");
-    // Forms that a script sends were filled in by a person.
+    // A form that a script submits still counts as user activity.
     is_script && request.method() == Method::GET && request.path().starts_with("/console/")
 }
 
@@ -88,12 +88,12 @@ fn require_csrf_token(request: &HttpRequest, cookie: &SessionCookie, shown: &[u8
     if cookie.permits(request.method().as_str(), shown) {
         return Ok(());
     }
-    let detail = "a change that a session makes needs the header X-CSRF-Token";
+    let detail = "a change made in a session needs the header X-CSRF-Token";
     let error = ApiError::new(Code::CsrfTokenWrong, detail).at("X-CSRF-Token");
-    Err(error.mend("send the csrf_token that POST sessions and GET sessions/current answer with"))
+    Err(error.mend("send the csrf_token returned by POST sessions or GET sessions/current"))
 }
 
-/// A cookie that cannot be sealed is no reason to refuse the request: the old one is still good for a while.
+/// Failing to seal a new cookie does not fail the request, because the old cookie remains valid for a while.
 fn renew(admin: &Admin, request: &HttpRequest, cookie: &SessionCookie) {
     let header = COOKIE.set(cookie, &admin.parts().secrets.current());
     if let Some(value) = header.ok().and_then(|header| HeaderValue::from_str(&header).ok()) {
@@ -102,6 +102,6 @@ fn renew(admin: &Admin, request: &HttpRequest, cookie: &SessionCookie) {
 }
 
 fn is_over() -> ApiError {
-    let detail = "the session is over: it was ended, lay idle for too long, or reached the end of its life";
+    let detail = "the session is over: it was ended, was idle for too long, or reached its maximum lifetime";
     ApiError::new(Code::SessionOver, detail).mend("log in again: POST sessions")
 }

@@ -1,4 +1,4 @@
-//! The form with a partner's contact, networks, expiry and rights on folders: for an account or a group.
+//! The form for the contact, networks, expiry and folder permissions of an account or a group.
 
 use flotilla_client::api::{AccountChange, FolderRightsView};
 use flotilla_model::Protocol;
@@ -19,7 +19,7 @@ use crate::server::{Body, Precondition};
 pub(in crate::console::pages) struct Limits {
     /// The last day, in UTC.
     last_day: String,
-    /// As it was shown. A time within a day is shown as its day, and must not change by that.
+    /// The day that the form showed. An expiry time is displayed as a date only, and must stay unchanged unless the date is edited.
     last_day_before: String,
     networks: String,
     #[serde(default)]
@@ -34,19 +34,19 @@ pub(in crate::console::pages) struct Limits {
     sessions: String,
     bandwidth: String,
     code_for: String,
-    /// Sent on only if it has changed: during an upgrade, the cluster refuses the option.
+    /// Forwarded only if it has changed, because the cluster rejects this option during an upgrade.
     #[serde(default)]
     hold_until_scanned: String,
     #[serde(default)]
     scanner_before: String,
-    /// Also sent on only if it has changed.
+    /// Also forwarded only if it has changed.
     #[serde(default)]
     keys_only: String,
     #[serde(default)]
     keys_only_before: String,
 }
 
-/// Changes by the form.
+/// The changes submitted with the form.
 pub(in crate::console::pages) struct NewLimits {
     pub(in crate::console::pages) expires_at: Option<Option<Timestamp>>,
     pub(in crate::console::pages) networks: Option<Vec<String>>,
@@ -91,7 +91,7 @@ impl Limits {
     }
 }
 
-/// Protocols that an option of a select field names.
+/// Parses the protocols from the selected option of a drop-down list.
 fn read_code_protocols(chosen: &str) -> Result<Vec<Protocol>, ApiError> {
     let protocol = |word: &str| match word {
         "https" => Ok(Protocol::Https),
@@ -101,16 +101,18 @@ fn read_code_protocols(chosen: &str) -> Result<Vec<Protocol>, ApiError> {
     chosen.split_whitespace().map(protocol).collect()
 }
 
-/// Names or addresses in one field. Only a blank field means none.
+/// Parses a list of names or addresses. Only a blank field yields an empty list.
 pub(super) fn read_words(field: &str, text: &str) -> Result<Vec<String>, ApiError> {
     let words = words(text);
     if words.is_empty() && !text.trim().is_empty() {
-        return Err(ApiError::invalid(field, format!("{text:?} names nothing")).mend("fill it in, or leave it blank"));
+        return Err(
+            ApiError::invalid(field, format!("{text:?} contains no entries")).mend("fill it in, or leave it blank")
+        );
     }
     Ok(words)
 }
 
-/// Names or addresses in one field.
+/// Splits a field into names or addresses.
 pub(in crate::console::pages) fn words(text: &str) -> Vec<String> {
     text.split([' ', ',', ';', '\n', '\r']).filter(|word| !word.is_empty()).map(str::to_owned).collect()
 }
@@ -135,17 +137,17 @@ fn end_of(day: &str) -> Result<Option<Timestamp>, ApiError> {
         return Ok(None);
     }
     let end = |day: Date| day.checked_add(1.day())?.to_zoned(TimeZone::UTC).map(|end| end.timestamp());
-    let wrong = |_| ApiError::invalid("last_day", "this is not a day").mend("write it like 2027-12-31");
+    let wrong = |_| ApiError::invalid("last_day", "this is not a valid date").mend("use the format 2027-12-31");
     day.trim().parse::<Date>().and_then(end).map(Some).map_err(wrong)
 }
 
-/// For a field: empty, or the last day on which they may log in.
+/// The value of the form field: the last day on which the partner may log in, or empty.
 pub(in crate::console::pages) fn last_day(expires_at: Option<Timestamp>) -> String {
     let last = expires_at.and_then(|end| end.checked_sub(1.millisecond()).ok());
     last.map_or_else(String::new, |last| last.to_zoned(TimeZone::UTC).date().to_string())
 }
 
-/// For a field of several lines.
+/// Formats values for a multi-line field.
 pub(in crate::console::pages) fn lines(values: &[impl ToString]) -> String {
     values.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n")
 }
@@ -190,7 +192,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_last_day_is_shown_as_it_was_chosen() {
+    fn the_last_day_is_shown_as_entered() {
         for day in ["2027-12-31", "2028-02-29", ""] {
             assert_eq!(last_day(end_of(day).unwrap()), day);
         }

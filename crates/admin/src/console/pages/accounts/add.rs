@@ -1,4 +1,4 @@
-//! A new account: with a password that is drawn here and shown once, or with one that an administrator types.
+//! The form for a new account. The password is either generated and shown once, or entered by the administrator.
 
 use actix_web::web;
 use askama::Template;
@@ -24,13 +24,13 @@ struct AddPage {
     frame: Frame,
 }
 
-/// Addresses to send to the partner.
+/// The page with the addresses to send to the partner.
 #[derive(Template)]
 #[template(path = "account_added.html")]
 struct AddedPage {
     frame: Frame,
     name: String,
-    /// Only if it was drawn: whoever typed one knows it.
+    /// Set only for a generated password; an administrator who entered one already knows it.
     password: Option<String>,
     is_keys_only: bool,
     addresses: Addresses,

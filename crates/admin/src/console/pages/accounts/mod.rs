@@ -1,4 +1,4 @@
-//! *Accounts* of partners.
+//! The *Accounts* page, which lists partner accounts.
 
 mod access;
 mod add;
@@ -20,7 +20,7 @@ const PATH: &str = "/console/accounts";
 
 pub(super) fn configure(config: &mut web::ServiceConfig) {
     config.service(web::resource("/accounts").get(list).post(add::add));
-    // Before those of one account, whose addresses would take theirs.
+    // Register the fixed paths first, because the paths for a single account would also match them.
     config.configure(add::configure).configure(one::configure);
 }
 
@@ -72,7 +72,7 @@ fn cells(row: AccountView) -> [String; 9] {
     ]
 }
 
-/// The page of one of them; their names have no letters that an address could not.
+/// The path of an account's page. Account names need no URL escaping.
 fn of_name(name: &str, done: &str) -> String {
     format!("{PATH}/{name}?done={done}")
 }

@@ -1,4 +1,4 @@
-//! One account: its files, keys, routes, failures and logins, and what its partner needs to know.
+//! The page for one account: its files, keys, routes, failures and logins, and the connection details for the partner.
 
 use actix_web::web;
 use askama::Template;
@@ -39,9 +39,9 @@ const LOGINS_SHOWN: usize = 5;
 
 type Name = web::Path<String>;
 
-/// Where partners find the cluster.
+/// The addresses at which partners reach the cluster.
 pub(super) struct Addresses {
-    /// HTTPS, of each node that serves them; the same once if they share a name.
+    /// The HTTPS URL of each node that serves partners, without duplicates.
     pub(super) urls: Vec<String>,
     pub(super) hosts: Vec<String>,
     pub(super) sftp_port: Option<u16>,
@@ -90,9 +90,9 @@ struct AccountPage {
     keys: Vec<SshKeyView>,
     sessions: Vec<PartnerSessionView>,
     uploads: Vec<UploadView>,
-    /// Unlike most of what is for administrators, delegates may end sessions and set the password as well.
+    /// Delegates may also end sessions and set the password, unlike most other administrator actions.
     may_change: bool,
-    /// For parts that other pages have, too.
+    /// Used by template parts that are shared with other pages.
     may_operate: bool,
     csrf: String,
 }
@@ -114,7 +114,7 @@ impl AccountPage {
 #[derive(Default, Deserialize)]
 #[serde(default)]
 struct Which {
-    /// A part of the paths of the files that are shown.
+    /// Only files whose path contains this text are shown.
     contains: String,
 }
 

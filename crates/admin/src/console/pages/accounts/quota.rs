@@ -1,15 +1,15 @@
-//! Quotas as they stand in a form. An empty field is no quota; a number of bytes is shown so that nothing of it is lost. A number alone
-//! counts megabytes, as the form says.
+//! Quotas in forms. An empty field means no quota, and sizes are displayed without rounding. A number without a unit is in megabytes, as
+//! the form states.
 
 use flotilla_config::parse_size;
 
 use crate::error::ApiError;
 
 const MEGABYTE: u64 = 1_000_000;
-/// Behind the point; more would be parts of a byte.
+/// The number of decimal places; more would represent fractions of a byte.
 const DIGITS: usize = 6;
 
-/// For a template, whose values are borrowed.
+/// A variant for templates, which pass values by reference.
 pub(in crate::console::pages) fn megabytes_of(bytes: &Option<u64>) -> String {
     bytes.map_or_else(String::new, megabytes)
 }
@@ -40,10 +40,10 @@ fn read(field: &str, text: &str, number: impl Fn(&str) -> Option<u64>) -> Result
     if text.is_empty() {
         return Ok(None);
     }
-    let found = number(text).ok_or_else(|| ApiError::invalid(field, format!("'{text}' is no such number")));
+    let found = number(text).ok_or_else(|| ApiError::invalid(field, format!("'{text}' is not a valid number")));
     found
         .map(Some)
-        .map_err(|error| error.mend("write a number like 1500 or a size like 10 GB; leave it empty for no limit"))
+        .map_err(|error| error.mend("enter a number like 1500 or a size like 10 GB; leave it empty for no limit"))
 }
 
 fn count(text: &str) -> Option<u64> {
@@ -55,7 +55,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn no_byte_is_lost_in_a_form() {
+    fn quotas_round_trip_through_a_form_exactly() {
         for (bytes, text) in
             [(0, "0"), (1_500_000_000, "1500"), (250_000, "0.25"), (1, "0.000001"), (u64::MAX, "18446744073709.551615")]
         {
@@ -71,7 +71,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_number_is_refused() {
+    fn invalid_numbers_are_rejected() {
         for text in ["-1", "+1", "1.", ".5", "1.2.3", "1,5", "0.0000001", "many", "18446744073709.551616"] {
             assert!(read_megabytes("", text).is_err(), "{text}");
         }

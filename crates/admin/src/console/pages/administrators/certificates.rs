@@ -1,4 +1,4 @@
-//! Client certificates with which administrators, and programs of theirs, come in: registered and taken away.
+//! Adding and removing the client certificates with which administrators and their programs authenticate.
 
 use actix_web::web;
 use flotilla_client::api::{AdministratorCertificateRequest, AdministratorCertificateView, AdministratorView};
@@ -18,13 +18,13 @@ pub(super) fn configure(config: &mut web::ServiceConfig) {
         .service(web::resource("/client-certificates/remove").post(remove));
 }
 
-/// A certificate and whose it is.
+/// A certificate and its owner.
 pub(super) struct Row {
     pub(super) owner: String,
     pub(super) view: AdministratorCertificateView,
 }
 
-/// Those of all administrators, in their order.
+/// The certificates of all the given administrators, in the same order.
 pub(super) async fn rows(visitor: &Visitor, administrators: &[AdministratorView]) -> Result<Vec<Row>, ApiError> {
     let mut rows = Vec::new();
     for administrator in administrators {
@@ -38,7 +38,7 @@ pub(super) async fn rows(visitor: &Visitor, administrators: &[AdministratorView]
 #[derive(Deserialize)]
 struct Addition {
     owner: String,
-    /// Pasted, in place of the file.
+    /// Pasted text, as an alternative to the file.
     #[serde(default)]
     text: String,
     #[serde(default)]
@@ -49,7 +49,7 @@ async fn add(Upload { visitor, fields, file }: Upload<Addition>) -> Answer {
     // A file and pasted text together are refused: the first would be used, and the user could not tell which that is.
     let certificate_pem = match (file.is_empty(), filled(&fields.text)) {
         (false, None) => match text_of(&file) {
-            // As it is: a private key in it is reported.
+            // Pass the text on unchanged, so that a private key in it is reported.
             Ok(text) => text,
             Err(_) => {
                 let read = read_certificates(&file).map_err(|error| ApiError::invalid("file", error.to_string()));

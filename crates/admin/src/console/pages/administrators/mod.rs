@@ -1,4 +1,4 @@
-//! *Administrators*, their sessions and the tokens of their programs.
+//! *Administrators*, with their sessions and API tokens.
 
 mod certificates;
 mod one;
@@ -21,12 +21,12 @@ const PATH: &str = "/console/administrators";
 
 pub(super) fn configure(config: &mut web::ServiceConfig) {
     config.service(web::resource("/administrators").get(list).post(add));
-    // Before those of one administrator, whose addresses would take theirs.
+    // Register the fixed paths first, because the paths for a single administrator would also match them.
     config.configure(sessions::configure).configure(tokens::configure);
     config.configure(certificates::configure).configure(one::configure);
 }
 
-/// From the least to the most.
+/// Ordered from least to most privileged.
 const ROLES: [AdministratorRole; 3] =
     [AdministratorRole::Auditor, AdministratorRole::Operator, AdministratorRole::Administrator];
 
@@ -45,7 +45,7 @@ struct AdministratorsPage {
 }
 
 impl AdministratorsPage {
-    /// Whether the visitor may end a session, revoke a token or remove a certificate of somebody.
+    /// Whether the visitor may end a session, revoke a token or remove a certificate that belongs to `owner`.
     fn may_end(&self, owner: &str) -> bool {
         self.frame.may_administer || self.frame.who == owner
     }
@@ -94,7 +94,7 @@ async fn add(Form { visitor, fields }: Form<Addition>) -> Answer {
     Ok(see_other(&of_name(&name, "administrator-made")))
 }
 
-/// The page of one of them; their names have no letters that an address could not.
+/// The path of an administrator's page. Administrator names need no URL escaping.
 fn of_name(name: &str, done: &str) -> String {
     format!("{PATH}/{name}?done={done}")
 }

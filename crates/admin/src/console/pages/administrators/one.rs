@@ -1,4 +1,4 @@
-//! One administrator: role, password, whether they are let in.
+//! The page for one administrator: role, password, and whether they may log in.
 
 use actix_web::web;
 use askama::Template;
@@ -65,7 +65,7 @@ async fn set_password(Form { visitor, fields }: Form<NewPassword>, name: Name) -
         must_change_password: Some(fields.must_change.is_some()),
         ..AdministratorChange::default()
     };
-    // Without it, one who was removed meanwhile would be made anew.
+    // Without the precondition, an administrator who was removed in the meantime would be recreated.
     let (path, expected) = (of_name(&name, "password-reset"), Precondition(Some(fields.version)));
     administrators::change(visitor.admin.clone(), visitor.anybody()?, name, expected, Body(change)).await?;
     Ok(see_other(&path))

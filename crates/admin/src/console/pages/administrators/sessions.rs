@@ -1,4 +1,4 @@
-//! Sessions that somebody ends: one, or all of an administrator.
+//! Ending one session, or all sessions of an administrator.
 
 use actix_web::{HttpRequest, web};
 use serde::Deserialize;

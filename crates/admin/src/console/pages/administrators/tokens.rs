@@ -1,4 +1,4 @@
-//! API tokens of one's own programs: made, shown once, revoked.
+//! Creating and revoking the visitor's API tokens. A new token is shown only once.
 
 use actix_web::web;
 use flotilla_client::alerts::span;

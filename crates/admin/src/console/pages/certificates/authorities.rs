@@ -1,4 +1,4 @@
-//! The CAs that the cluster trusts: brought in, given out, made anew, trusted no longer.
+//! Importing, exporting, renewing and removing the CAs that the cluster trusts.
 
 use actix_web::web;
 use flotilla_client::api::{Hidden, ImportAuthorities, RemoveAuthorityQuery, RenewAuthority};
@@ -23,7 +23,7 @@ pub(super) fn configure(config: &mut web::ServiceConfig) {
 
 #[derive(Deserialize)]
 struct Import {
-    /// Pasted, beside the file or in its place.
+    /// Pasted text, in addition to the file or instead of it.
     #[serde(default)]
     text: String,
 }
@@ -63,7 +63,7 @@ async fn distrust(Form { visitor, fields }: Form<Removal>) -> Answer {
 
 const PEM: &str = "application/x-pem-file";
 
-/// For a new node, or for a partner who is to trust whichever node answers.
+/// Downloads all CAs, for a new node or for a partner who needs to trust every node.
 async fn all(visitor: Visitor) -> Answer {
     let found = authorities::list(visitor.admin.clone(), visitor.read()?).await.into_inner().items;
     let text: String = found.into_iter().map(|row| row.certificate_pem).collect();

@@ -1,4 +1,4 @@
-//! Certificates that are made on a node, or brought to it.
+//! Generating certificates on a node, and importing them.
 
 use actix_web::web;
 use flotilla_client::api::{GenerateCertificate, Hidden, ImportCertificate, Password};
@@ -19,7 +19,7 @@ pub(super) fn configure(config: &mut web::ServiceConfig) {
         .service(web::resource("/certificates/import").post(import));
 }
 
-/// The choice of a node that stands for all of them.
+/// The option in the node list that selects all nodes.
 const SHARED: &str = "shared";
 
 #[derive(Deserialize)]
@@ -53,7 +53,7 @@ async fn generate(Form { visitor, fields }: Form<Generation>) -> Answer {
     Ok(see_other(&of_view(&made.document, "certificate-made")))
 }
 
-/// Written one after the other, however they are set apart.
+/// Splits a list of names at any of the usual separators.
 pub(super) fn names_in(text: &str) -> Vec<String> {
     text.split([' ', ',', ';', '\r', '\n']).filter(|name| !name.is_empty()).map(str::to_owned).collect()
 }
@@ -84,7 +84,7 @@ async fn import(Upload { visitor, fields, file }: Upload<Import>) -> Answer {
     Ok(see_other(&of_view(&made.document, "certificate-imported")))
 }
 
-/// The page of what came of it.
+/// The path of the resulting certificate's page.
 fn of_view(made: &flotilla_client::api::CertificateView, done: &str) -> String {
     match made.node {
         Some(node) => format!("{PATH}/{node}/{}?done={done}", made.alias),

@@ -24,7 +24,7 @@ const PATH: &str = "/console/certificates";
 
 pub(super) fn configure(config: &mut web::ServiceConfig) {
     config.service(web::resource("/certificates").get(show)).service(web::resource("/certificates/renew").post(renew));
-    // Before those of one certificate, whose addresses would take theirs.
+    // Register the fixed paths first, because the paths for a single certificate would also match them.
     config
         .configure(authorities::configure)
         .configure(requests::configure)
@@ -103,13 +103,13 @@ async fn renew(Form { visitor, fields }: Form<Renewal>) -> Answer {
     Ok(see_other(&format!("{PATH}?done=renewed")))
 }
 
-/// From a choice that has an entry for none.
+/// Parses the value of a node list that includes an option for no node.
 fn node_of(text: &str) -> Result<Option<NodeId>, ApiError> {
     match text.trim() {
         "" => Ok(None),
         text => text
             .parse()
             .map(|id| Some(NodeId(id)))
-            .map_err(|_| ApiError::invalid("node", "this is not the id of a node")),
+            .map_err(|_| ApiError::invalid("node", "this is not a valid node id")),
     }
 }

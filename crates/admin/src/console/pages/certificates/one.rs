@@ -1,4 +1,4 @@
-//! One certificate: what it says, and what can be done with it.
+//! The page for one certificate: its details and the available actions.
 
 use actix_web::web;
 use askama::Template;
@@ -45,7 +45,7 @@ async fn show(visitor: Visitor, place: Place) -> Answer {
     }))
 }
 
-/// Without the key: for those who are to trust it.
+/// Downloads the chain without the key, for clients that need to trust it.
 async fn chain(visitor: Visitor, place: Place) -> Answer {
     let found = certificates::show(visitor.admin.clone(), visitor.read()?, place).await?.document;
     let chain = found.chain_pem.unwrap_or_default();

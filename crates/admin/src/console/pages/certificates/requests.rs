@@ -1,4 +1,4 @@
-//! Certificates of a CA of someone else: a request goes out, its reply comes back. The key stays on its node.
+//! Certificates from an external CA: creating a signing request and importing the reply. The key stays on its node.
 
 use actix_web::web;
 use askama::Template;
@@ -95,7 +95,7 @@ async fn one(visitor: Visitor, place: web::Path<(NodeId, String)>) -> Answer {
 struct Reply {
     node: NodeId,
     alias: String,
-    /// Pasted, in place of a file.
+    /// Pasted text, as an alternative to a file.
     #[serde(default)]
     text: String,
 }

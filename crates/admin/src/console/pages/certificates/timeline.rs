@@ -6,7 +6,7 @@ use super::{days_until, tone_of};
 
 /// The number of bars, for the earliest expiry dates. The tables list the rest.
 const SHOWN: usize = 12;
-/// Days at which a fifth of the scale is over, two fifths, and so on; the page names them.
+/// The number of days at one fifth of the scale, two fifths, and so on. The page labels these marks.
 const MARKS: [i64; 5] = [7, 30, 90, 365, 3650];
 
 pub(super) struct Ending {
@@ -15,7 +15,7 @@ pub(super) struct Ending {
     pub(super) of: String,
     pub(super) days: i64,
     pub(super) tone: &'static str,
-    /// 0 to 100.
+    /// A percentage from 0 to 100.
     pub(super) width: f64,
 }
 
@@ -57,7 +57,7 @@ mod tests {
     use super::place;
 
     #[test]
-    fn a_bar_ends_at_the_mark_of_its_days() {
+    fn bar_width_matches_the_mark_for_the_remaining_days() {
         for (days, expected) in
             [(-5, 0.0), (0, 0.0), (7, 20.0), (30, 40.0), (60, 50.0), (365, 80.0), (3650, 100.0), (9999, 100.0)]
         {

@@ -1,4 +1,4 @@
-//! A server joins: with a token that is shown this once, or by hand.
+//! Adding a server, either with a join token that is shown once or manually.
 
 use actix_web::web;
 use askama::Template;
@@ -28,7 +28,7 @@ pub(super) fn configure(config: &mut web::ServiceConfig) {
 struct AddPage {
     frame: Frame,
     key: String,
-    /// A host that may join by hand now: its name, until when, and the command for it.
+    /// The host that may now join manually: its name, the deadline, and the command to run.
     invited: Option<(String, jiff::Timestamp, String)>,
 }
 
@@ -81,7 +81,7 @@ async fn invite(Form { visitor, fields }: Form<Invitation>) -> Answer {
     Ok(page(&AddPage { frame: visitor.frame("Add node", Section::Nodes), key: draw_key()?, invited }))
 }
 
-/// The host, and for how many seconds it may join.
+/// Parses the host and the number of seconds during which it may join.
 fn read(host: &str, hours: &str) -> Result<(String, Option<u64>), Refusal> {
     let mut checks = Checks::default();
     let (host, lifetime_s) = (checks.take(host_of(host)), checks.take(seconds("hours", hours, HOUR_S)));
@@ -89,7 +89,7 @@ fn read(host: &str, hours: &str) -> Result<(String, Option<u64>), Refusal> {
     Ok((host.unwrap_or_default(), lifetime_s))
 }
 
-/// Part of a command line that people copy.
+/// Validates the host, because it becomes part of a command line that users copy.
 fn host_of(text: &str) -> Result<String, ApiError> {
     let host = filled(text).ok_or_else(|| ApiError::invalid("host", "Enter a name or an address"))?;
     check_host(&host).map_err(|error| ApiError::invalid("host", error.message).mend(error.mend))?;

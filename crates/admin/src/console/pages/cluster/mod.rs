@@ -1,4 +1,4 @@
-//! *Nodes*: their roles and health, who leads, and the order of promotion.
+//! *Nodes*: their roles and health, the current primary, and the promotion order.
 
 mod add;
 mod node;
@@ -39,7 +39,7 @@ struct ClusterPage {
     live: Live,
 }
 
-/// Live part of the page.
+/// The part of the page that updates live.
 #[derive(Template)]
 #[template(path = "cluster_live.html")]
 struct Live {
@@ -68,7 +68,7 @@ impl Live {
         state_of(node)
     }
 
-    /// Used space, and the whole.
+    /// Used and total disk space.
     fn disk(&self, node: &ClusterNode) -> Option<(u64, u64)> {
         let files = &self.statuses.iter().find(|status| status.node == node.node)?.files;
         Some((files.disk_size_bytes.saturating_sub(files.disk_free_bytes), files.disk_size_bytes))
@@ -80,7 +80,7 @@ impl Live {
     }
 }
 
-/// Without a majority the log declares no node lost, and no role can be handed over.
+/// Without a majority, the log cannot mark a node as lost, and the primary role cannot be handed over.
 fn can_become_primary(node: &ClusterNode, primary: &PrimaryView, statuses: &[NodeStatus]) -> bool {
     primary.order.iter().any(|row| row.node == node.node && row.is_able)
         && primary.node.is_some_and(|primary| primary != node.node)
@@ -88,7 +88,7 @@ fn can_become_primary(node: &ClusterNode, primary: &PrimaryView, statuses: &[Nod
         && statuses.iter().all(|status| !status.consensus.has_lost_quorum())
 }
 
-/// In words, with what a role means that explains itself to nobody.
+/// Describes a node's state, and explains roles that are not self-explanatory.
 fn state_of(node: &ClusterNode) -> String {
     if !node.is_up || node.role == NodeRole::Down {
         let since = node.changed_at.filter(|_| !node.is_up);
@@ -100,7 +100,7 @@ fn state_of(node: &ClusterNode) -> String {
     }
     match &node.link {
         Some(link) if !link.is_connected => {
-            format!("not connected: {}", link.failure.as_deref().unwrap_or("no reason known"))
+            format!("not connected: {}", link.failure.as_deref().unwrap_or("reason unknown"))
         }
         _ if node.role == NodeRole::Learner => "stand-by: takes over a vote when a node fails".to_owned(),
         Some(_) => "connected".to_owned(),
@@ -122,7 +122,7 @@ async fn read(visitor: &Visitor, frame: &Frame) -> Result<Live, ApiError> {
 }
 
 async fn show(visitor: Visitor) -> Answer {
-    // Old bookmarks of delegates lead here.
+    // Delegates may still have bookmarks to this page.
     if visitor.is_delegate() {
         return Ok(see_other(DELEGATES_START_PATH));
     }

@@ -1,4 +1,4 @@
-//! One node: load, disk, traffic and certificate; at the end, how it leaves the cluster.
+//! The page for one node: load, disk, traffic and certificate, followed by the steps for removing it.
 
 use actix_web::web;
 use askama::Template;
@@ -59,7 +59,7 @@ struct Live {
     status: Option<NodeStatus>,
     leaving: Option<LeavingView>,
     can_lead: bool,
-    /// The last member stays.
+    /// The last member cannot be removed.
     is_alone: bool,
     may_administer: bool,
     csrf: String,

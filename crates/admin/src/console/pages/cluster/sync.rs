@@ -1,4 +1,4 @@
-//! *Synchronisation*: continuous; here it is proved, and a node that differs is repaired.
+//! *Synchronisation* runs continuously. This page verifies it and repairs a node whose state differs.
 
 use actix_web::web;
 use askama::Template;
@@ -32,7 +32,7 @@ struct SyncPage {
 #[template(path = "sync_live.html")]
 struct Live {
     status: SyncStatus,
-    /// Another node has to lead before this one can be repaired.
+    /// The primary can be repaired only after another node has taken over its role.
     primary: Option<NodeId>,
     may_administer: bool,
     csrf: String,

@@ -1,4 +1,4 @@
-//! Values as a file: given out, and brought in after a look at what would change.
+//! Exporting parameter values to a file, and importing them after a preview of the changes.
 
 use actix_web::web;
 use askama::Template;
@@ -22,7 +22,7 @@ pub(super) fn configure(config: &mut web::ServiceConfig) {
 
 #[derive(Deserialize)]
 struct Which {
-    /// Those at their default too.
+    /// Also export parameters that have their default value.
     all: Option<String>,
 }
 
@@ -39,7 +39,7 @@ async fn export(visitor: Visitor, which: web::Query<Which>) -> Answer {
 struct ComparePage {
     frame: Frame,
     text: String,
-    /// How many values the file has.
+    /// The number of values in the file.
     count: usize,
     plan: Vec<PlannedParameter>,
     problems: Vec<String>,
@@ -47,7 +47,7 @@ struct ComparePage {
 
 #[derive(Deserialize)]
 struct Import {
-    /// Pasted, in place of a file.
+    /// Pasted text, as an alternative to a file.
     #[serde(default)]
     text: String,
 }
@@ -57,7 +57,7 @@ async fn compare(Upload { visitor, fields, file }: Upload<Import>) -> Answer {
     let text = if file.is_empty() { fields.text } else { text_of(&file)? };
     let (count, plan, mut problems) = planned(&visitor, &text).await?;
     if problems.is_empty() && !plan.is_empty() {
-        // The cluster has the last word: it knows its members and their certificates.
+        // The final check needs the cluster's state, which has the members and their certificates.
         if let Err(error) = change(&visitor, changes(&plan), true).await {
             problems.push(error.detail);
         }
@@ -96,7 +96,7 @@ async fn apply(Form { visitor, fields }: Form<Application>) -> Answer {
 }
 
 impl ComparePage {
-    /// For the form that applies it.
+    /// The changes, encoded for the form that applies them.
     fn changes(&self) -> String {
         serde_json::to_string(&changes(&self.plan)).unwrap_or_default()
     }

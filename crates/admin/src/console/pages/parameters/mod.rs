@@ -27,7 +27,7 @@ pub(super) fn configure(config: &mut web::ServiceConfig) {
 #[serde(default)]
 struct Search {
     search: String,
-    /// Only those that were changed.
+    /// Show only parameters that have been changed.
     changed: Option<String>,
 }
 
@@ -36,7 +36,7 @@ struct Search {
 struct ParametersPage {
     frame: Frame,
     search: Search,
-    /// By subject; in each what was changed is first.
+    /// Grouped by subject, with changed parameters first in each group.
     groups: Vec<(&'static str, Vec<ParameterView>)>,
     all: usize,
 }
@@ -47,7 +47,7 @@ impl ParametersPage {
     }
 }
 
-/// Beginnings of names, and what they are about, in the order of the page.
+/// Name prefixes and their subjects, in display order.
 const SUBJECTS: [(&str, &str); 19] = [
     ("Cluster.", "Cluster"),
     ("Files.", "Files"),
@@ -71,7 +71,7 @@ const SUBJECTS: [(&str, &str); 19] = [
 ];
 
 fn subject_of(name: &str) -> &'static str {
-    // The longest beginning says it best; all names have the empty one.
+    // The longest matching prefix wins; the empty prefix matches every name.
     let found = SUBJECTS.iter().filter(|(beginning, _)| name.starts_with(beginning));
     found.max_by_key(|(beginning, _)| beginning.len()).map_or("Other", |(_, subject)| subject)
 }

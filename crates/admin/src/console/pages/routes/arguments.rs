@@ -1,7 +1,7 @@
-//! A command's arguments in a field of a form: one a line. A line cannot hold an empty one or one of several lines; those are written in
-//! quotes, as in JSON, and so is one that begins with a quotation mark itself.
+//! A command's arguments in a form field, one per line. An argument is written as a quoted JSON string if it is empty, spans several lines
+//! or begins with a quotation mark.
 
-/// So that [`read`] gives the same arguments again.
+/// Formats the arguments so that [`read`] returns them unchanged.
 pub(super) fn write(arguments: &[String]) -> String {
     let line = |argument: &String| {
         let is_plain = !argument.is_empty() && !argument.starts_with('"') && !argument.contains(char::is_control);
@@ -10,7 +10,7 @@ pub(super) fn write(arguments: &[String]) -> String {
     arguments.iter().map(line).collect::<Vec<_>>().join("\n")
 }
 
-/// The error is the place of the argument that cannot be read.
+/// On failure, returns the index of the argument that cannot be parsed.
 pub(super) fn read(text: &str) -> Result<Vec<String>, usize> {
     let argument = |(place, line): (usize, &str)| {
         if line.starts_with('"') { serde_json::from_str(line).map_err(|_| place) } else { Ok(line.to_owned()) }
@@ -23,7 +23,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_form_that_is_sent_back_changes_nothing() {
+    fn arguments_round_trip_through_a_form() {
         for arguments in [
             &[][..],
             &[""],
@@ -34,13 +34,13 @@ mod tests {
             let arguments: Vec<_> = arguments.iter().map(|argument| (*argument).to_owned()).collect();
             let text = write(&arguments);
             assert_eq!(read(&text), Ok(arguments.clone()), "{text}");
-            // Browsers send line breaks so.
+            // Browsers send line breaks as CRLF.
             assert_eq!(read(&text.replace('\n', "\r\n")), Ok(arguments), "{text}");
         }
     }
 
     #[test]
-    fn what_people_write_is_read() {
+    fn hand_typed_arguments_are_parsed() {
         assert_eq!(write(&["--deep".to_owned(), String::new()]), "--deep\n\"\"");
         assert_eq!(read("\n--deep\n\n\"a\\nb\"\n"), Ok(vec!["--deep".to_owned(), "a\nb".to_owned()]));
         for text in ["a\n\"b", "a\n\"b\" c", "a\n\"\\x\""] {

@@ -1,4 +1,4 @@
-//! A route as it stands in the form: what was typed, right or wrong, until it is set.
+//! The draft of a route in the form. It holds the user's input, valid or not, until the route is saved.
 
 use flotilla_client::api::{Action, RouteView, StepChange, StepView};
 use flotilla_config::parse_milliseconds;
@@ -19,7 +19,7 @@ pub(super) struct Draft {
     pub(super) steps: Vec<DraftStep>,
 }
 
-/// The fields of all kinds of steps; each kind has its own.
+/// The fields of all step kinds; each kind uses only some of them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct DraftStep {
     pub(super) kind: String,
@@ -30,7 +30,7 @@ pub(super) struct DraftStep {
     pub(super) reads_file: bool,
     pub(super) url: String,
     pub(super) key: String,
-    /// The route that is there has a key for this URL.
+    /// The existing route has a key for this URL.
     pub(super) has_key: bool,
     pub(super) keep_key: bool,
     /// The CA certificates that are trusted for this receiver only.
@@ -38,7 +38,7 @@ pub(super) struct DraftStep {
     pub(super) timeout_ms: String,
     pub(super) idempotent: bool,
     pub(super) program: String,
-    /// As [`arguments`] has them.
+    /// In the format of [`arguments`].
     pub(super) arguments: String,
     pub(super) message: String,
     pub(super) returns_files: bool,
@@ -50,7 +50,7 @@ pub(super) fn kinds() -> impl Iterator<Item = &'static str> {
     StepChange::BASIC_KINDS.into_iter().chain(Action::KINDS.iter().copied())
 }
 
-/// As many as a route may have.
+/// The maximum number of steps in a route.
 const STEPS_MAX: usize = 32;
 
 impl DraftStep {
@@ -135,7 +135,7 @@ impl DraftStep {
                 program: text(&self.program),
                 arguments: arguments::read(&self.arguments).map_err(|wrong| {
                     let field = format!("steps[{position}].arguments[{wrong}]");
-                    ApiError::invalid(field, "it begins with a quotation mark, but does not end with one")
+                    ApiError::invalid(field, "the closing quotation mark is missing")
                         .mend(r#"write it as in JSON: "two\nlines", "\"quoted\"""#)
                 })?,
                 timeout_ms: timeout_ms()?,
@@ -147,7 +147,7 @@ impl DraftStep {
             )),
             "log" => StepChange::Log { message: text(&self.message) },
             kind => {
-                let detail = format!("steps of the kind {kind:?} do not exist");
+                let detail = format!("unknown step kind {kind:?}");
                 return Err(ApiError::invalid(format!("steps[{position}].type"), detail));
             }
         })
@@ -166,7 +166,7 @@ impl Draft {
         }
     }
 
-    /// From the fields of the form: `url.2` is of the third step.
+    /// Builds a draft from form fields. For example, `url.2` belongs to the third step.
     pub(super) fn of_fields(fields: &[(String, String)]) -> Self {
         let mut draft = Self::default();
         for (name, value) in fields {
@@ -217,7 +217,9 @@ impl Draft {
     }
 
     pub(super) fn priority(&self) -> Result<Option<u8>, ApiError> {
-        let number = |text: String| text.parse().map_err(|_| ApiError::invalid("priority", "a priority is 0 to 9"));
+        let number = |text: String| {
+            text.parse().map_err(|_| ApiError::invalid("priority", "the priority must be between 0 and 9"))
+        };
         filled(&self.priority).map(number).transpose()
     }
 }
@@ -235,7 +237,7 @@ mod tests {
     }
 
     #[test]
-    fn steps_are_read_by_their_places_and_rearranged() {
+    fn steps_are_read_by_index_and_can_be_rearranged() {
         let mut draft = Draft::of_fields(&fields(&[
             ("account", "a"),
             ("kind.1", "log"),

@@ -1,5 +1,5 @@
-//! The form of one route. Its buttons add and move steps, try them on a file or an event, and set the route; without scripts each is a
-//! form that comes back changed.
+//! The route editor. Its buttons add and move steps, start a dry run on a file or an event, and save the route. Without scripts, each
+//! button submits the form and gets an updated form back.
 
 use actix_web::http::StatusCode;
 use actix_web::web;
@@ -34,14 +34,14 @@ struct RoutePage {
     frame: Frame,
     draft: Draft,
     accounts: Vec<AccountView>,
-    /// Number and name of what a dry run may be made on.
+    /// The id and name of each transfer or event that is offered for a dry run.
     subjects: Vec<(u64, String)>,
     subject: String,
     size: String,
-    /// With the names that their fields have in the form.
+    /// Validation errors, with the field names that the form uses.
     errors: Vec<ApiError>,
     rehearsal: Option<DryRun>,
-    /// The question before a schedule that deletes files is saved.
+    /// The deletions to confirm before saving a schedule that deletes files.
     deletions: Option<Deletions>,
 }
 
@@ -50,7 +50,7 @@ impl RoutePage {
         is_of_files(&self.draft.kind)
     }
 
-    /// Kinds of steps that make sense here.
+    /// The step kinds that apply to this route.
     fn kinds_to_add(&self) -> impl Iterator<Item = &'static str> {
         let has = |kind: &str| self.draft.steps.iter().any(|step| step.kind == kind);
         kinds().filter(move |kind| match *kind {
@@ -70,27 +70,27 @@ impl RoutePage {
         if self.schedule().is_some() { "schedule" } else { "route" }
     }
 
-    /// An error is about this step.
+    /// Whether any error refers to this step.
     fn is_wrong(&self, place: &usize) -> bool {
         let suffix = format!(".{place}");
         self.errors.iter().filter_map(|error| error.field.as_deref()).any(|field| field.ends_with(&suffix))
     }
 
-    /// `url.2` is `Step 3, url`.
+    /// Turns `url.2` into `Step 3, url`.
     fn place_of(&self, field: &str) -> String {
         let of_step = field.split_once('.').and_then(|(name, place)| Some((name, place.parse::<usize>().ok()?)));
         of_step.map_or_else(|| field.to_owned(), |(name, place)| format!("Step {}, {name}", place + 1))
     }
 }
 
-/// `steps[2].arguments[1]` is `arguments.2` in the form.
+/// Converts an API field name to the form's: `steps[2].arguments[1]` becomes `arguments.2`.
 fn in_form(error: &ApiError) -> ApiError {
     let of_step = error.field.as_deref().and_then(|field| field.strip_prefix("steps[")?.split_once("]."));
     let field = of_step.map(|(place, name)| format!("{}.{place}", name.split(['[', '.']).next().unwrap_or(name)));
     ApiError { field: field.or_else(|| error.field.clone()), ..in_words(error) }
 }
 
-/// The made-up file of a dry run, or the number of a real one.
+/// The subject of a dry run: a hypothetical file, or the id of a real one.
 #[derive(Default)]
 struct Trial {
     subject: String,
@@ -107,7 +107,7 @@ struct Which {
     account: String,
     #[serde(default)]
     kind: String,
-    /// The name of a further route for files, or of a schedule.
+    /// The name of an additional file route or of a schedule.
     #[serde(default)]
     name: String,
     /// The initial value of the dry run field.
@@ -135,7 +135,7 @@ async fn open(visitor: Visitor, which: web::Query<Which>) -> Answer {
     show(&visitor, draft, Trial { subject, ..Trial::default() }, Ok(None)).await
 }
 
-/// The form with what is in it; `outcome` is a dry run, if one was wanted.
+/// Renders the form with its current input. `outcome` holds the result of a dry run, if one was requested.
 async fn show(visitor: &Visitor, draft: Draft, trial: Trial, outcome: Result<Option<DryRun>, Refusal>) -> Answer {
     let (rehearsal, errors): (_, Vec<_>) = match outcome {
         Ok(rehearsal) => (rehearsal, Vec::new()),
@@ -179,7 +179,7 @@ async fn act(Form { visitor, fields }: Form<Vec<(String, String)>>) -> Answer {
     let value = |name: &str| fields.iter().find(|(field, _)| field == name).map(|(_, value)| value.as_str());
     let [subject, size] = ["subject", "size"].map(|name| value(name).unwrap_or_default().to_owned());
     let trial = Trial { subject, size, deletions: None };
-    // The last one: the first is there for the Enter key.
+    // Use the last value; the first is only the default for the Enter key.
     let deed = fields.iter().rev().find(|(field, _)| field == "do").map_or("", |(_, value)| value.as_str());
     let confirmed = value("deletes");
     match if confirmed.is_some() { SET } else { deed } {
@@ -208,7 +208,7 @@ fn query(draft: &Draft) -> web::Query<RouteQuery> {
     web::Query(RouteQuery { kind: Some(draft.kind.clone()) })
 }
 
-/// The steps, or the errors of all of them.
+/// Validates the steps, and collects the errors of all of them.
 fn checked(visitor: &Visitor, draft: &Draft) -> Result<Vec<StepChange>, Refusal> {
     let (mut checks, secrets) = (Checks::default(), &visitor.admin.parts().secrets);
     for (position, step) in draft.steps.iter().enumerate() {

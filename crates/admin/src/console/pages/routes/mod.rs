@@ -1,4 +1,4 @@
-//! *Routes*: what is done with the files and events of accounts.
+//! *Routes*: the processing steps for each account's files and events.
 
 mod arguments;
 mod draft;
@@ -34,7 +34,7 @@ impl RoutesPage {
         if self.frame.may_administer {
             "Edit"
         } else if self.frame.is_delegate {
-            // Dry runs are not for them.
+            // These visitors may not start dry runs.
             "Show"
         } else {
             "Try"
@@ -48,7 +48,7 @@ struct Search {
     account: String,
 }
 
-/// Names that are offered in a field; others are typed.
+/// The maximum number of account names that the field suggests; other names must be typed.
 const ACCOUNTS_OFFERED: usize = 200;
 
 async fn list(visitor: Visitor, list: ListRequest, search: web::Query<Search>) -> Answer {
@@ -70,7 +70,7 @@ async fn list(visitor: Visitor, list: ListRequest, search: web::Query<Search>) -
     }))
 }
 
-/// For one cell of a table.
+/// Summarises the steps for a table cell.
 pub(super) fn steps_text(steps: &[StepView]) -> String {
     let texts = steps.iter().map(StepView::summary).map(|(kind, on)| format!("{kind} {on}").trim_end().to_owned());
     texts.collect::<Vec<_>>().join("; ")

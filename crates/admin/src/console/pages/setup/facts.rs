@@ -34,7 +34,7 @@ impl Facts {
         })
     }
 
-    /// The value in force; empty for a parameter that this version does not know.
+    /// The effective value, or empty for a parameter that does not exist in this version.
     pub(super) fn value(&self, name: &str) -> &str {
         self.parameters.iter().find(|row| row.name == name).map_or("", |row| row.value.as_str())
     }

@@ -1,5 +1,5 @@
-//! *Set-up*: the steps of the procedure that administrators of file-transfer servers know, each with how it stands now, and the page
-//! that does it.
+//! *Set-up*: the steps of the procedure that is familiar from other file-transfer servers, each with its status and a link to the page
+//! where it is done.
 
 mod facts;
 mod steps;
@@ -58,7 +58,8 @@ async fn live(visitor: Visitor, names: web::Query<Names>) -> Answer {
     Ok(page(&Live { steps: steps::all(&Facts::read(&visitor).await?), names: names.into_inner() }))
 }
 
-/// Apart from the others: every node dials all that it talks to, which is not for every two seconds.
+/// This step is checked separately, because it makes every node dial all its peers and integrations, which is too costly to do every two
+/// seconds.
 async fn names(visitor: &Visitor) -> Result<Step, ApiError> {
     let Ok(operate) = visitor.operate() else { return Ok(steps::names(None)) };
     let query = web::Query(DoctorQuery::default());

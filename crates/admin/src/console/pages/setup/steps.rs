@@ -1,4 +1,4 @@
-//! The steps, judged. Each says how things stand in words that name nodes.
+//! Evaluates the set-up steps. Each result describes the current status and names the nodes concerned.
 
 use flotilla_client::api::{CertificateView, ClusterNode, ManagerState, NodeRole};
 use flotilla_config::parameters::{CLUSTER_CRYPTO_ALIAS, TlsPort};
@@ -22,7 +22,7 @@ pub(super) struct Step {
     pub(super) title: &'static str,
     pub(super) tone: Tone,
     pub(super) finding: String,
-    /// Where it is done, and what the button says.
+    /// The path of the page where the step is done, and the button's label.
     pub(super) page: (&'static str, &'static str),
 }
 
@@ -52,7 +52,7 @@ fn names_of<'a>(facts: &Facts, nodes: impl Iterator<Item = &'a ClusterNode>) -> 
     nodes.map(|node| facts.cluster.label(node.node)).collect::<Vec<_>>().join(", ")
 }
 
-/// `None`: nobody may ask the doctor.
+/// `failed` is `None` if the visitor may not run the diagnostics.
 pub(super) fn names(failed: Option<Vec<String>>) -> Step {
     let (tone, finding) = match failed {
         None => (Tone::Open, "An operator can open Diagnostics to check this.".to_owned()),
@@ -88,7 +88,7 @@ fn primary(facts: &Facts) -> Step {
     let leader = facts.cluster.nodes.iter().find(|node| Some(node.node) == facts.cluster.primary);
     let is_first = facts.cluster.nodes.first().map(|node| node.node) == facts.cluster.primary;
     let (tone, finding) = match leader {
-        None => (Tone::Failed, "There is no primary: a majority of the nodes has to run.".to_owned()),
+        None => (Tone::Failed, "There is no primary: a majority of the nodes must be running.".to_owned()),
         Some(node) if is_first => (
             Tone::Done,
             format!("{} is the primary and the first in the order of promotion.", facts.cluster.label(node.node)),
@@ -124,7 +124,7 @@ fn secondaries(facts: &Facts) -> Step {
     let (tone, finding) = if nodes.len() < 2 {
         (Tone::Open, "There is only one node. Add two more to survive the loss of one.".to_owned())
     } else if down.is_empty() {
-        (Tone::Done, format!("{} nodes run. No licence is needed.", nodes.len()))
+        (Tone::Done, format!("{} nodes are running. No licence is needed.", nodes.len()))
     } else {
         (Tone::Failed, format!("Down: {}.", names_of(facts, down.into_iter())))
     };
@@ -148,7 +148,7 @@ fn own_authorities(facts: &Facts) -> Step {
 
 const CERTIFICATES: (&str, &str) = ("/console/certificates", "Certificates");
 
-/// The certificates that nodes show to each other.
+/// The certificates that nodes present to each other.
 fn shown(facts: &Facts) -> impl Iterator<Item = &CertificateView> {
     facts.certificates.iter().filter(|row| row.ports.iter().any(|port| port == TlsPort::Cluster.name()))
 }
@@ -260,7 +260,7 @@ fn started(facts: &Facts) -> Step {
     let (tone, finding) = if !unknown.is_empty() {
         (Tone::Failed, format!("Not reached: {}.", unknown.join(", ")))
     } else if waiting.is_empty() {
-        (Tone::Done, "All of them run.".to_owned())
+        (Tone::Done, "All of them are running.".to_owned())
     } else {
         (Tone::Open, format!("Stopped on {}.", waiting.join(", ")))
     };
@@ -276,7 +276,7 @@ fn synchronised(facts: &Facts) -> Step {
         (None, Some(index)) => {
             (Tone::Done, format!("Continuous. All nodes were last found equal at log index {index}."))
         }
-        (None, None) => (Tone::Done, "Continuous. Verify it on the page Synchronisation.".to_owned()),
+        (None, None) => (Tone::Done, "Continuous. Verify it on the Synchronisation page.".to_owned()),
     };
     let title = "The secondaries are synchronised";
     Step { number: "20", title, tone, finding, page: ("/console/cluster/sync", "Synchronisation") }
@@ -286,7 +286,7 @@ fn under_load(facts: &Facts) -> Step {
     let (threads, sizing) = (facts.value(THREADS), facts.value(SIZING));
     let finding = match sizing {
         "auto" => format!("Automatic, up to {threads} on each node."),
-        _ => format!("{threads} on each node. For more load set sizing to auto."),
+        _ => format!("{threads} on each node. For higher loads, set sizing to auto."),
     };
     let page = ("/console/parameters/Cluster.ThreadPools.ThreadPool.GeneralMessageProcessing.maxThreads", "Change");
     Step { number: "+", title: "GMP threads are sized for the load", tone: Tone::Done, finding, page }
