@@ -1,4 +1,4 @@
-//! Why an archive cannot be read or written.
+//! Errors in reading or writing an archive.
 
 use std::io;
 use std::path::PathBuf;
@@ -9,22 +9,22 @@ pub enum ArchiveError {
     Open { path: PathBuf, source: io::Error },
     #[error("{path:?} cannot be written: {source}")]
     Write { path: PathBuf, source: io::Error },
-    /// The text of the cause says it all.
+    /// The source's message is sufficient.
     #[error("{0}")]
     Io(#[from] io::Error),
-    #[error("this is not a backup of Flotilla")]
+    #[error("this is not a Flotilla backup")]
     NoArchive,
-    #[error("the archive has format {found}, and this program reads format {known}: restore it with a newer version")]
+    #[error("the archive has format {found}, but this program reads format {known}: restore it with a newer version")]
     Newer { found: u32, known: u32 },
-    #[error("the archive is cut off: it has no end. Copy it again, or use another one")]
+    #[error("the archive is cut off: its end is missing; copy it again, or use another one")]
     CutOff,
     #[error("the archive is damaged: {part}: {reason}")]
     Damaged { part: String, reason: String },
-    #[error("the archive is encrypted: name the file with its password by --archive-password-file")]
+    #[error("the archive is encrypted: pass the file with its password as --archive-password-file")]
     PasswordNeeded,
-    #[error("{path:?} holds no backup")]
+    #[error("{path:?} contains no backup")]
     EmptyFolder { path: PathBuf },
-    #[error("the archive lacks the contents of {count} files, the first is {first}")]
+    #[error("the archive lacks the contents of {count} files, starting with {first}")]
     ContentsMissing { count: u64, first: String },
 }
 

@@ -1,4 +1,4 @@
-//! Contents as files of a folder, beside the archives that refer to them: those that are there are not written again.
+//! Stores contents as files in a folder, next to the archives that refer to them. Contents that already exist are not written again.
 
 use std::fs::{self, DirBuilder, File};
 use std::io::{self, Read, Write};
@@ -15,12 +15,12 @@ pub(crate) struct ContentFolder {
 }
 
 impl ContentFolder {
-    /// In the folder of an archive. It is made with the first content.
+    /// The contents folder within an archive's folder. It is created when the first content is written.
     pub(crate) fn beside(folder: &Path) -> Self {
         Self { root: folder.join(CONTENTS) }
     }
 
-    /// A thousand folders with a thousand files each are looked through faster than one with a million.
+    /// Uses subfolders, because a thousand folders of a thousand files are faster to search than one folder of a million.
     fn path(&self, name: &ContentName) -> PathBuf {
         let text = name.to_string();
         let id = text.split('-').next().unwrap_or_default();
@@ -55,7 +55,7 @@ impl ContentFolder {
         part.persist(&path).map(drop).map_err(|error| wrong(error.error))
     }
 
-    /// The bytes of a content; `None` if there is no such file.
+    /// Opens a content file. Returns `None` if it does not exist.
     pub(crate) fn open(
         &self,
         name: &ContentName,
@@ -69,7 +69,7 @@ impl ContentFolder {
         }
     }
 
-    /// Makes all of them durable at once: one by one would take as long as the disk needs to turn, for each.
+    /// Makes all content files durable in one operation. Syncing them one by one would cost a disk rotation each.
     pub(crate) fn sync(&self) -> Result<(), ArchiveError> {
         if !self.root.exists() {
             return Ok(());
@@ -79,7 +79,7 @@ impl ContentFolder {
     }
 }
 
-/// The newest archive of a folder: their names begin with the time.
+/// The newest archive in a folder. Archive names begin with their time.
 pub(crate) fn newest_archive(folder: &Path) -> Result<PathBuf, ArchiveError> {
     let wrong = |source| ArchiveError::Open { path: folder.to_owned(), source };
     let mut newest = None;

@@ -1,4 +1,4 @@
-//! Names and documents of the parts.
+//! The names and JSON documents of an archive's parts.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::ArchiveError;
 
-/// Raised when an older program would misread an archive.
+/// Increase this whenever an older program would misread an archive.
 pub const FORMAT_VERSION: u32 = 1;
 
 pub(crate) const BEGINNING: &str = "flotilla-backup.json";
@@ -27,23 +27,23 @@ pub struct Beginning {
     pub software_version: String,
     pub cluster_id: String,
     pub cluster_name: String,
-    /// For people, as all times here.
+    /// For display only, like all times in these documents.
     pub started_at: String,
 }
 
 /// The last part.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct End {
-    /// At which the state was taken.
+    /// The log index at which the state was captured.
     pub log_index: u64,
     pub finished_at: String,
-    /// Contents that the state names, and their bytes together.
+    /// The number of contents that the state refers to. The next field is their total size.
     pub contents: u64,
     pub content_bytes: u64,
-    /// Contents that no node could give, though the state names them, by id.
+    /// The ids of contents that the state refers to but no node could supply.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub missing: Vec<String>,
-    /// The other parts but for contents, which carry their checksum in their name.
+    /// Summaries of the other parts, except contents, which have their checksum in their name.
     pub parts: BTreeMap<String, PartSummary>,
 }
 
@@ -67,13 +67,13 @@ pub struct ContentName {
 }
 
 impl ContentName {
-    /// Reads what `Display` writes.
+    /// Parses the output of `Display`.
     pub(crate) fn parse(text: &str) -> Option<Self> {
         let (id, sha256) = text.split_once('-')?;
         Some(Self { id: id.parse().ok()?, sha256: Sha256::parse(sha256)? })
     }
 
-    /// The name of its part.
+    /// The name of this content's part in the archive.
     pub fn part(&self) -> String {
         format!("{CONTENTS}/{self}")
     }

@@ -1,25 +1,25 @@
-//! The archive of a backup: everything that a cluster is, in one file, one stream, or a folder.
+//! The archive format for backups: all of a cluster's data in one file, stream or folder.
 //!
-//! It is a tar archive, so that other programs can open it. Its parts, in this order:
+//! The format is tar, so that other programs can open it. The parts are, in order:
 //!
-//! | part | what |
+//! | part | contents |
 //! |---|---|
-//! | `flotilla-backup.json` | [`Beginning`]: the version of the format, and whose backup it is |
-//! | `contents/<id>-<SHA-256>` | the contents of files, one part each; in a folder they are files beside the archive |
-//! | `secrets` | the cluster secrets, as a list in JSON, the current one first |
-//! | `state` | the replicated state at one index of the log, as nodes write it into their snapshots |
-//! | `end.json` | [`End`]: checksums of the other parts, and how many contents there are |
+//! | `flotilla-backup.json` | [`Beginning`]: the format version, and the cluster that was backed up |
+//! | `contents/<id>-<SHA-256>` | file contents, one part each; in a folder, they are files next to the archive |
+//! | `secrets` | the cluster secrets as a JSON list, the current one first |
+//! | `state` | the replicated state at one log index, in the format of the nodes' snapshots |
+//! | `end.json` | [`End`]: checksums of the other parts, and the number of contents |
 //!
-//! Contents may be there that the state does not name: they were deleted while the backup was made. The state comes last, since it is that of
-//! the end of the backup. An archive without `end.json` is cut off and is never taken for a whole one.
+//! An archive may include contents that the state does not refer to, if they were deleted during the backup. The state comes last because
+//! it is captured at the end of the backup. An archive without `end.json` is truncated and is never accepted as complete.
 //!
-//! Under a password all of it is encrypted: see [`Password`]. Not here: where the parts come from, and what is made of them.
+//! With a password, the whole archive is encrypted; see [`Password`]. This crate does not collect the parts or restore a cluster from them.
 //!
 //! | file | subject |
 //! |---|---|
-//! | `format` | names and documents of the parts |
+//! | `format` | the names and JSON documents of the parts |
 //! | `write`, `read`, `sealing` | the archive, and its encryption |
-//! | `folder`, `state_file` | contents beside archives; a state in a temporary file |
+//! | `folder`, `state_file` | contents stored next to archives; a state in a temporary file |
 
 mod error;
 mod folder;

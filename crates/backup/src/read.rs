@@ -1,4 +1,4 @@
-//! Reads an archive from its beginning to its end, once, and believes nothing of it.
+//! Reads an archive in a single pass, treating all of it as untrusted input.
 
 use std::collections::HashMap;
 use std::fs::File;
@@ -19,12 +19,12 @@ use crate::write::{Checked, Summed};
 use crate::{ArchiveError, StateFile};
 
 const BUFFER_BYTES: usize = 1 << 20;
-/// Far more than any of them has.
+/// Far larger than any real document.
 const DOCUMENT_BYTES_MAX: u64 = 16 << 20;
-/// The end lists the contents that were missing: this is room for seven million.
+/// The end document lists the missing contents; this leaves room for seven million.
 const END_BYTES_MAX: u64 = 256 << 20;
 
-/// Where an archive is read from.
+/// The input from which an archive is read.
 pub struct Source {
     reader: Box<dyn Read + Send>,
     beside: Option<ContentFolder>,
@@ -33,7 +33,7 @@ pub struct Source {
 }
 
 impl Source {
-    /// An archive, or a folder with archives, of which the newest is meant.
+    /// Opens an archive, or the newest archive in a folder.
     pub fn open(path: &Path) -> Result<Self, ArchiveError> {
         let path: PathBuf = if path.is_dir() { newest_archive(path)? } else { path.to_owned() };
         let wrong = |source| ArchiveError::Open { path: path.clone(), source };
@@ -50,11 +50,11 @@ impl Source {
 
 /// A destination for the contents that are read from an archive.
 pub trait Contents {
-    /// Takes one. `bytes` ends with an error if they are not what the name says.
+    /// Stores one content. `bytes` ends with an error if the data does not match the name.
     fn take(&mut self, name: &ContentName, length: u64, bytes: &mut dyn Read) -> Result<(), ArchiveError>;
 }
 
-/// How much has been read or written, for those who wait.
+/// Progress counters for reading or writing.
 #[derive(Debug, Default)]
 pub struct Meter {
     pub contents: AtomicU64,
@@ -75,17 +75,17 @@ impl Read for Metered<'_> {
     }
 }
 
-/// All of an archive but the contents. Everything that it says was compared with its checksum, and each content that the state names was
-/// there, but for those that the end calls missing.
+/// Everything in an archive except the contents. All parts have been verified against their checksums, and every content that the state
+/// refers to was present, except those that the end document lists as missing.
 pub struct Restorable {
     pub beginning: Beginning,
     pub end: End,
-    /// Texts of secret files, the current one first.
+    /// The texts of the secret files, the current one first.
     pub secrets: Vec<Zeroizing<String>>,
     pub state: StateFile,
 }
 
-/// Reads all of it. `scratch` is a folder with room for the state.
+/// Reads the whole archive. `scratch` is a folder with room for the state.
 pub fn read(
     source: Source,
     password: Option<&Password>,
@@ -102,19 +102,19 @@ pub fn read(
     reading.finish(source.beside.as_ref(), password)
 }
 
-/// Reads contents that came as parts, without anything around them.
+/// Reads a tar stream that consists only of content parts.
 pub fn read_parts(
     reader: impl Read,
     mut take: impl FnMut(&ContentName, u64, &mut dyn Read) -> Result<(), ArchiveError>,
 ) -> Result<(), ArchiveError> {
     let content = |part: &str, length, bytes: &mut dyn Read| {
-        let name = ContentName::of_part(part).ok_or_else(|| ArchiveError::damaged(part, "it is not a content"))?;
+        let name = ContentName::of_part(part).ok_or_else(|| ArchiveError::damaged(part, "it is not a content part"))?;
         take(&name, length, bytes)
     };
     each_part(reader, content).map(drop)
 }
 
-/// Decrypts what is encrypted.
+/// Decrypts the input if it is encrypted.
 pub(crate) fn open_layer(
     mut reader: Box<dyn Read>,
     password: Option<&Password>,
@@ -130,13 +130,13 @@ pub(crate) fn open_layer(
     }
 }
 
-/// Gives back the reader, behind the last part.
+/// Visits each part, and returns the reader positioned after the last one.
 fn each_part<R: Read>(
     reader: R,
     mut take: impl FnMut(&str, u64, &mut dyn Read) -> Result<(), ArchiveError>,
 ) -> Result<R, ArchiveError> {
     let mut archive = tar::Archive::new(reader);
-    // As they are: longer names and sparse files, which would be put together in memory, are in no archive of ours.
+    // Read raw entries. Our archives have no long names or sparse files, which the library would assemble in memory.
     for entry in archive.entries()?.raw(true) {
         let mut entry = entry.map_err(cut_off)?;
         let part = String::from_utf8_lossy(&entry.path_bytes()).into_owned();
@@ -149,7 +149,7 @@ fn each_part<R: Read>(
     Ok(archive.into_inner())
 }
 
-/// The library tells of an end within a part's head in words only.
+/// The library reports truncation within a header only through its error text.
 fn cut_off(error: io::Error) -> ArchiveError {
     match error.kind() {
         io::ErrorKind::UnexpectedEof => ArchiveError::CutOff,
@@ -170,7 +170,7 @@ struct Reading<'a> {
     scratch: &'a Path,
     contents: &'a mut dyn Contents,
     meter: &'a Meter,
-    /// Contents that were taken.
+    /// The contents read so far.
     seen: HashMap<BlobId, Sha256>,
     parts: Vec<(String, PartSummary)>,
     found: Found,
@@ -219,7 +219,7 @@ impl Reading<'_> {
         let metered = Metered { inner: bytes, meter: self.meter };
         let mut checked = Checked::new(metered, name.sha256, length, name.part());
         self.contents.take(name, length, &mut checked)?;
-        // The check comes with the end, which a taker may not have reached.
+        // The checksum is verified at the end of the data, which the consumer may not have reached.
         io::copy(&mut checked, &mut io::sink())?;
         self.meter.contents.fetch_add(1, Ordering::Relaxed);
         self.seen.insert(name.id, name.sha256);
@@ -245,7 +245,7 @@ impl Reading<'_> {
         Ok(Restorable { beginning, end, secrets, state })
     }
 
-    /// Each content that the state names must be here, in the archive or beside it.
+    /// Checks that every content that the state refers to is in the archive or next to it.
     fn check_contents(
         &mut self,
         state: &StateFile,
@@ -277,7 +277,7 @@ impl Reading<'_> {
 fn document<T: DeserializeOwned>(part: &str, length: u64, bytes: &mut dyn Read) -> Result<T, ArchiveError> {
     let length_max = if part == END { END_BYTES_MAX } else { DOCUMENT_BYTES_MAX };
     if length > length_max {
-        return Err(ArchiveError::damaged(part, "it is longer than it can be"));
+        return Err(ArchiveError::damaged(part, "it exceeds the size limit"));
     }
     let mut text = Zeroizing::new(Vec::new());
     bytes.read_to_end(&mut text)?;

@@ -1,10 +1,12 @@
-//! Encryption under a password.
+//! Password-based encryption.
 //!
-//! A sealed file, numbers little endian: `FLTLSEAL`, version u16, memory in KiB u32, passes u32 and lanes u32 of Argon2id, its salt (16 bytes),
-//! a nonce (16 bytes), then pieces. Argon2id makes 32 bytes of the password, HKDF-SHA-256 makes of these, with the nonce as its salt and
-//! `flotilla backup v1` as information, the key of AES-256-GCM. A piece holds 64 KiB, the last one less or as much, and the tag behind them.
-//! Its nonce is its number from 0 on (11 bytes, big endian) and 1 for the last piece, 0 for the others: pieces can neither be taken out nor
-//! put into another order, and an end that is missing is noticed (the STREAM construction).
+//! A sealed file has this layout, with little-endian numbers: `FLTLSEAL`, the version (u16), Argon2id's memory in KiB, passes and lanes
+//! (u32 each), its salt (16 bytes), a nonce (16 bytes), and then the pieces.
+//!
+//! Argon2id derives 32 bytes from the password. HKDF-SHA-256 turns these into the AES-256-GCM key, with the nonce as its salt and `flotilla
+//! backup v1` as its info. Each piece holds 64 KiB (the last may hold less), followed by its tag. A piece's nonce is its zero-based number
+//! (11 bytes, big endian) followed by 1 for the last piece and 0 for all others. Removed or reordered pieces and a missing end are
+//! therefore detected (the STREAM construction).
 
 use std::collections::HashMap;
 use std::fmt;
@@ -38,11 +40,11 @@ struct Work {
 
 type Derived = Zeroizing<[u8; 32]>;
 
-/// The password of an archive. Keys are derived once for each salt, since that is made to take long.
+/// The password of an archive. Key derivation is deliberately slow, so keys are derived only once per salt.
 pub struct Password {
     text: Zeroizing<String>,
     keys: Mutex<HashMap<(Work, [u8; SALT_BYTES]), Derived>>,
-    /// For what this process seals.
+    /// The salt for everything that this process seals.
     salt: [u8; SALT_BYTES],
 }
 
@@ -55,7 +57,7 @@ impl fmt::Debug for Password {
 fn random() -> io::Result<[u8; SALT_BYTES]> {
     let mut bytes = [0; SALT_BYTES];
     let drawn = SystemRandom::new().fill(&mut bytes);
-    drawn.map(|()| bytes).map_err(|_| io::Error::other("the system gives no random bytes"))
+    drawn.map(|()| bytes).map_err(|_| io::Error::other("the system's random number generator failed"))
 }
 
 fn wrong(text: &str) -> io::Error {
@@ -94,7 +96,7 @@ impl Password {
         let expanded = Salt::new(HKDF_SHA256, &head.nonce).extract(derived.as_ref());
         let filled = expanded.expand(&[INFORMATION], Length).and_then(|material| material.fill(bytes.as_mut()));
         let key = filled.and_then(|()| UnboundKey::new(&AES_256_GCM, bytes.as_ref()));
-        key.map(LessSafeKey::new).map_err(|_| io::Error::other("no key can be made"))
+        key.map(LessSafeKey::new).map_err(|_| io::Error::other("cannot derive a key"))
     }
 }
 
@@ -123,11 +125,11 @@ impl Head {
         let part = |at: usize| std::array::from_fn(|index| bytes[at + index]);
         let version = u16::from_le_bytes([bytes[8], bytes[9]]);
         if bytes[..8] != MAGIC || version != VERSION {
-            return Err(wrong("the archive is encrypted in a way that this version does not know: use a newer one"));
+            return Err(wrong("this version does not support the archive's encryption: use a newer one"));
         }
         let work = Work { memory_kib: number(10), passes: number(14), lanes: number(18) };
         if work.memory_kib > MOST.memory_kib || work.passes > MOST.passes || work.lanes > MOST.lanes {
-            return Err(wrong("the archive is damaged: its password would take too much work"));
+            return Err(wrong("the archive is damaged: deriving its key would take too much work"));
         }
         Ok(Self { work, salt: part(22), nonce: part(38) })
     }
@@ -140,7 +142,7 @@ fn nonce(number: u64, is_last: bool) -> Nonce {
     Nonce::assume_unique_for_key(bytes)
 }
 
-/// Encrypts what is written. Without [`SealedWriter::finish`] it is cut off.
+/// Encrypts the data written to it. The output is incomplete until [`SealedWriter::finish`] is called.
 pub(crate) struct SealedWriter<W> {
     inner: W,
     key: LessSafeKey,
@@ -173,7 +175,7 @@ impl<W: Write> SealedWriter<W> {
 
 impl<W: Write> Write for SealedWriter<W> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        // A full one waits: it may be the last.
+        // A full piece is sealed only when more data arrives, because it might be the last.
         if self.piece.len() == PIECE_BYTES {
             self.seal(false)?;
         }
@@ -191,7 +193,7 @@ impl<W: Write> Write for SealedWriter<W> {
 pub(crate) struct SealedReader<R> {
     inner: R,
     key: LessSafeKey,
-    /// Read ahead, since the last piece is opened in another way.
+    /// The next piece, which is read ahead because the last piece has a different nonce.
     next: Vec<u8>,
     open: Vec<u8>,
     position: usize,
@@ -217,7 +219,7 @@ impl<R: Read> SealedReader<R> {
             let is_cut = is_last && self.open(&mut sealed, false).is_some();
             return Err(wrong(match (is_cut, self.number) {
                 (true, _) => "the archive is cut off",
-                (false, 0) => "the archive does not open: the password is wrong, or the archive is damaged or cut off",
+                (false, 0) => "cannot decrypt the archive: the password is wrong, or the archive is damaged or cut off",
                 (false, _) => "the archive is damaged or cut off",
             }));
         };
@@ -272,7 +274,7 @@ mod tests {
     }
 
     #[test]
-    fn it_opens_with_its_password_and_only_whole() {
+    fn decryption_needs_the_right_password_and_the_whole_file() {
         let (own, other) = (password("own"), password("other"));
         for length in [0, 1, PIECE_BYTES - 1, PIECE_BYTES, PIECE_BYTES + 1, 3 * PIECE_BYTES] {
             let plain: Vec<u8> = (0..length).map(|index| (index % 251) as u8).collect();
@@ -294,7 +296,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_cannot_ask_for_any_amount_of_work() {
+    fn a_file_cannot_demand_unlimited_key_derivation_work() {
         let own = password("own");
         let mut greedy = sealed(b"", &own);
         greedy[10..14].copy_from_slice(&u32::MAX.to_le_bytes());

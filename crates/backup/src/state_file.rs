@@ -1,4 +1,4 @@
-//! A state in a file without a name: the data of its events stay there, since there may be more of them than memory.
+//! A state in an unnamed temporary file. Event data stays in the file, because it may not fit in memory.
 
 use std::cell::Cell;
 use std::fs::File;
@@ -14,7 +14,7 @@ use crate::format::STATE;
 
 const BUFFER_BYTES: usize = 1 << 20;
 
-/// A state as it was written, and read.
+/// A serialised state together with its decoded form.
 pub struct StateFile {
     pub state: State,
     file: File,
@@ -74,7 +74,7 @@ impl StateFile {
         self.length
     }
 
-    /// Its bytes, from the beginning.
+    /// Reads the serialised state from the beginning.
     pub(crate) fn bytes(&self) -> io::Result<impl Read + '_> {
         let mut file = &self.file;
         file.seek(SeekFrom::Start(0))?;
@@ -85,7 +85,7 @@ impl StateFile {
 fn unreadable(error: SnapshotError) -> ArchiveError {
     match error {
         SnapshotError::Io(source) if source.kind() == io::ErrorKind::UnexpectedEof => {
-            ArchiveError::damaged(STATE, "it ends too early")
+            ArchiveError::damaged(STATE, "it ends prematurely")
         }
         SnapshotError::Version(_) => ArchiveError::damaged(STATE, format!("{error}: use another version of Flotilla")),
         other => ArchiveError::damaged(STATE, other),

@@ -14,7 +14,7 @@ use crate::format::{BEGINNING, Beginning, ContentName, END, End, PartSummary, SE
 use crate::sealing::{Password, SealedWriter};
 use crate::{ArchiveError, StateFile};
 
-/// Dropped before [`ArchiveWriter::finish`], the archive is cut off.
+/// If the writer is dropped before [`ArchiveWriter::finish`], the archive is incomplete.
 pub struct ArchiveWriter<W: Write> {
     archive: tar::Builder<Layer<W>>,
     beside: Option<ContentFolder>,
@@ -44,7 +44,7 @@ impl<W: Write> Write for Layer<W> {
 }
 
 impl<W: Write> ArchiveWriter<W> {
-    /// With a folder, contents become files beside the archive.
+    /// Starts an archive. If a folder is given, contents are stored as files next to the archive.
     pub fn begin(
         inner: W,
         password: Option<Arc<Password>>,
@@ -61,12 +61,12 @@ impl<W: Write> ArchiveWriter<W> {
         Ok(this)
     }
 
-    /// Whether a content is there already, from an earlier backup into the same folder.
+    /// Whether a content already exists from an earlier backup into the same folder.
     pub fn has(&self, name: &ContentName) -> bool {
         self.beside.as_ref().is_some_and(|folder| folder.has(name))
     }
 
-    /// Writes a content, and compares it with its name. After an error the archive is of no use.
+    /// Writes a content and verifies it against its name. After an error, the archive is unusable.
     pub fn content(&mut self, name: &ContentName, length: u64, bytes: &mut dyn Read) -> Result<(), ArchiveError> {
         let mut checked = Checked::new(bytes.take(length), name.sha256, length, name.part());
         match &self.beside {
@@ -75,7 +75,7 @@ impl<W: Write> ArchiveWriter<W> {
         }
     }
 
-    /// Writes what belongs together at the end. `end` says nothing of the other parts yet.
+    /// Writes the secrets, the state and the end document, and fills in the part summaries of `end`.
     pub fn finish(mut self, secrets: &[Zeroizing<String>], state: &StateFile, end: End) -> Result<W, ArchiveError> {
         if let Some(folder) = &self.beside {
             folder.sync()?;
@@ -110,7 +110,7 @@ impl<W: Write> ArchiveWriter<W> {
     }
 }
 
-/// Adds up a checksum of what is read.
+/// Computes a checksum of the data read through it.
 pub(crate) struct Summed<R> {
     inner: R,
     context: Context,
@@ -138,7 +138,7 @@ impl<R: Read> Read for Summed<R> {
     }
 }
 
-/// Fails at the end if the bytes were not the expected ones: whoever copies them never takes them for good.
+/// Fails at the end of the data if it was not as expected, so that a copy of bad data never succeeds.
 pub(crate) struct Checked<R> {
     summed: Option<Summed<R>>,
     sha256: Sha256,

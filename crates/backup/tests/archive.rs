@@ -1,4 +1,4 @@
-//! Archives come back as they were, or are refused.
+//! Archives are either read back unchanged or rejected.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -130,7 +130,7 @@ fn password(text: &str) -> Arc<Password> {
 }
 
 #[test]
-fn an_archive_comes_back_as_it_was() {
+fn an_archive_round_trips() {
     let own = password("own");
     for password in [None, Some(&own)] {
         let archive = written(&beginning(), password, None, &files());
@@ -143,16 +143,16 @@ fn an_archive_comes_back_as_it_was() {
 }
 
 #[test]
-fn what_is_cut_off_or_altered_is_refused() {
+fn truncated_or_altered_archives_are_rejected() {
     let archive = written(&beginning(), None, None, &files());
     let cut = |length: usize| read_back(&archive[..length], None).err();
-    // Beyond the last part there are only zeros.
+    // Only zeros follow the last part.
     let end = archive.len() - 1024 - 512;
     for length in (0..end).step_by(512).chain([1, 700, end - 1]) {
         assert!(cut(length).is_some(), "{length} of {} bytes are taken for a whole archive", archive.len());
     }
     assert!(matches!(cut(archive.len() / 2), Some(ArchiveError::CutOff | ArchiveError::Io(_))));
-    // The heads' owners and times are of no use to us; everything else is.
+    // The owners and times in the tar headers are unused; everything else matters.
     for position in [600, 700, 1024 + 520, 4000, archive.len() / 2] {
         let mut altered = archive.clone();
         altered[position] ^= 1;
@@ -162,7 +162,7 @@ fn what_is_cut_off_or_altered_is_refused() {
 }
 
 #[test]
-fn refusals_say_what_is_wrong() {
+fn errors_describe_the_problem() {
     let (own, other) = (password("own"), password("other"));
     let sealed = written(&beginning(), Some(&own), None, &files());
     let plain = written(&beginning(), None, None, &files());
@@ -185,7 +185,7 @@ fn refusals_say_what_is_wrong() {
 }
 
 #[test]
-fn a_folder_keeps_contents_once_for_all_its_archives() {
+fn a_folder_stores_each_content_once_for_all_its_archives() {
     let (folder, own) = (tempfile::tempdir().unwrap(), password("own"));
     for (name, files) in [("a.tar", files()), ("b.tar", Vec::new())] {
         let archive = written(&beginning(), Some(&own), Some(folder.path()), &files);
@@ -201,7 +201,7 @@ fn a_folder_keeps_contents_once_for_all_its_archives() {
     assert!(matches!(read_folder().err(), Some(ArchiveError::ContentsMissing { count: 3, .. })));
 }
 
-/// `UPDATE_GOLDEN=1` writes one that is not there yet.
+/// `UPDATE_GOLDEN=1` writes the golden archive if it does not exist yet.
 #[test]
 fn archives_of_this_format_stay_readable() {
     let sample = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join(format!("tests/golden/archive-v{FORMAT_VERSION}.tar"));
